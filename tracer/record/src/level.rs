@@ -47,7 +47,14 @@ impl LevelSwitch {
     /// Changes the level for every callsite, at once.
     pub(crate) fn set(&self, level: LevelFilter) {
         let old = self.level.swap(number(level), Ordering::AcqRel);
-        if let (true, Some(dispatch)) = (old != number(level), self.dispatch()) {
+        if old != number(level) {
+            self.rebuild_interest();
+        }
+    }
+
+    /// Makes `tracing` ask the subscriber about every callsite again.
+    pub(crate) fn rebuild_interest(&self) {
+        if let Some(dispatch) = self.dispatch() {
             // With a single subscriber, callsites query the calling thread's default, which may be
             // unset.
             dispatcher::with_default(&dispatch, tracing::callsite::rebuild_interest_cache);

@@ -59,6 +59,8 @@ mod renamed;
 mod resource_variables;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+#[cfg(any(feature = "otel", feature = "recorder"))]
+mod source_path;
 #[cfg(feature = "recorder")]
 #[doc(hidden)]
 pub mod stall;

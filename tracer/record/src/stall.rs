@@ -35,18 +35,29 @@ pub async fn record_stalls_on<F: Future>(
     threshold: Duration,
     sleep: impl Fn(Duration) -> F,
 ) {
+    let record = |stall| record_stall(store_id, stall, FlightRecorder::current().as_ref());
+    watch_stalls(clock, threshold, sleep, record).await;
+}
+
+/// Passes the length of each stall to `record`, and zero at regular intervals. It never returns.
+pub async fn watch_stalls<F: Future>(
+    clock: Stopwatch,
+    threshold: Duration,
+    sleep: impl Fn(Duration) -> F,
+    record: impl Fn(Duration),
+) {
     let interval = (threshold / 2).max(Duration::from_millis(1));
     let mut next_marker = clock.now();
     loop {
         let start = clock.now();
         if start >= next_marker {
-            record_stall(store_id, Duration::ZERO, FlightRecorder::current().as_ref());
+            record(Duration::ZERO);
             next_marker = start + MARKER_INTERVAL;
         }
         sleep(interval).await;
         let stall = clock.now().saturating_duration_since(start);
         if stall.saturating_sub(interval) >= threshold {
-            record_stall(store_id, stall, FlightRecorder::current().as_ref());
+            record(stall);
         }
     }
 }
@@ -56,9 +67,14 @@ pub fn record_stall(store_id: i64, stall: Duration, recorder: Option<&FlightReco
     let span = stall_span(store_id, stall);
     if let Some(recorder) = recorder {
         recorder.keep(&span);
-        if stall >= MIN_STALL_TO_KEEP_ALL {
-            recorder.keep_all_for(MAX_KEEP_AFTER_STALL.min(stall / 4));
-        }
+        keep_backlog(recorder, stall);
+    }
+}
+
+/// Makes `recorder` keep the requests that queued up during a long stall.
+pub fn keep_backlog(recorder: &FlightRecorder, stall: Duration) {
+    if stall >= MIN_STALL_TO_KEEP_ALL {
+        recorder.keep_all_for(MAX_KEEP_AFTER_STALL.min(stall / 4));
     }
 }
 

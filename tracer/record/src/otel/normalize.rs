@@ -5,10 +5,11 @@ use opentelemetry::{KeyValue, Value};
 use opentelemetry_sdk::trace::SpanData;
 
 use super::context::FOLLOWS_AS;
-use raftlens_model::conventions::LINK_KIND;
+use crate::source_path::relative_to_crate;
+use raftlens_model::conventions::{FILE, LINK_KIND};
 
-/// Turns the parent of a handed-off span into a link, deduplicates attributes, and extends the span
-/// to its last event.
+/// Turns the parent of a handed-off span into a link, deduplicates attributes, shortens source paths,
+/// and extends the span to its last event.
 pub(super) fn normalize(mut span: SpanData) -> SpanData {
     if let Some(position) = span.attributes.iter().position(|pair| pair.key.as_str() == FOLLOWS_AS)
     {
@@ -16,10 +17,22 @@ pub(super) fn normalize(mut span: SpanData) -> SpanData {
         parent_to_link(&mut span, kind);
     }
     keep_last_values(&mut span.attributes);
+    shorten_source_path(&mut span.attributes);
+    span.events.events.iter_mut().for_each(|event| shorten_source_path(&mut event.attributes));
     // The bridge ends a span at its last exit. A later event shows that the work continued.
     let last_event = span.events.iter().map(|event| event.timestamp).max();
     span.end_time = span.end_time.max(span.start_time).max(last_event.unwrap_or(span.start_time));
     span
+}
+
+fn shorten_source_path(attributes: &mut [KeyValue]) {
+    let Some(file) = attributes.iter_mut().find(|pair| pair.key.as_str() == FILE) else { return };
+    let Value::String(path) = &file.value else { return };
+
+    let relative = relative_to_crate(path.as_str());
+    if relative.len() < path.as_str().len() {
+        file.value = relative.to_owned().into();
+    }
 }
 
 fn parent_to_link(span: &mut SpanData, kind: Value) {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use raftlens_model::conventions::SERVICE_NAME;
@@ -47,15 +47,20 @@ const DEFAULT_POLL: Duration = Duration::from_millis(20);
 
 /// A builder for a flight recorder.
 ///
-/// By default it keeps failed traces, traces above the p99.9 of their callsite, two baseline traces per
-/// second, and traces that have been open for one second.
+/// By default it keeps:
+///
+/// - failed traces, and traces that have been open for one second;
+/// - traces above the p99.9 of their root span's callsite;
+/// - traces that take three times the median of that callsite, and at least 10 ms more than it. Any
+///   explicit threshold or percentile for root spans replaces this rule;
+/// - about two baseline traces per second for each such callsite.
 #[must_use = "nothing is recorded before .build()"]
 pub struct Builder {
     bytes: usize,
     max_blocks: usize,
     rules: Rules,
     quotas: HashMap<Reason, Option<u32>>,
-    baseline_per_second: u32,
+    baseline_per_second: Option<u32>,
     open_after: Option<Duration>,
     level: LevelFilter,
     filter: Option<Filter>,
@@ -73,6 +78,8 @@ impl Default for Builder {
             root_threshold: None,
             percentile: Some((0.999, 1.0)),
             stage_percentile: None,
+            keep_outliers: true,
+            sample_per_root: true,
             flags: Vec::new(),
             keep_errors: true,
             request_spans: Vec::new(),
@@ -82,7 +89,7 @@ impl Default for Builder {
             max_blocks: DEFAULT_MAX_BLOCKS,
             rules,
             quotas: HashMap::new(),
-            baseline_per_second: 2,
+            baseline_per_second: None,
             open_after: Some(Duration::from_secs(1)),
             level: LevelFilter::INFO,
             filter: None,
@@ -127,6 +134,7 @@ impl Builder {
     /// If no such span has been recorded after a minute, or at a dump or flush, stderr says so once.
     pub fn keep_slower_than(mut self, name: impl Into<String>, limit: Duration) -> Self {
         self.rules.limits.insert(name.into(), limit);
+        self.rules.keep_outliers = false;
         self
     }
 
@@ -142,6 +150,7 @@ impl Builder {
     /// Keeps a trace if its root span takes longer than `limit`, regardless of its name.
     pub fn keep_all_slower_than(mut self, limit: Duration) -> Self {
         self.rules.root_threshold = Some(limit);
+        self.rules.keep_outliers = false;
         self
     }
 
@@ -150,12 +159,14 @@ impl Builder {
     /// For example, `(0.99, 1.5)` keeps traces above 1.5 × p99. The default is `(0.999, 1.0)`.
     pub fn keep_beyond_percentile(mut self, quantile: f64, factor: f64) -> Self {
         self.rules.percentile = Some((quantile, factor));
+        self.rules.keep_outliers = false;
         self
     }
 
-    /// Disables the moving percentile rule for root spans.
+    /// Disables the moving thresholds for root spans.
     pub fn no_percentile(mut self) -> Self {
         self.rules.percentile = None;
+        self.rules.keep_outliers = false;
         self
     }
 
@@ -180,9 +191,11 @@ impl Builder {
         self
     }
 
-    /// Sets the maximum number of baseline traces kept per second. The default is 2.
+    /// Sets the maximum number of baseline traces kept per second, over all root spans. By default,
+    /// each root span callsite gets about two.
     pub fn baseline_per_second(mut self, traces: u32) -> Self {
-        self.baseline_per_second = traces;
+        self.baseline_per_second = Some(traces);
+        self.rules.sample_per_root = false;
         self
     }
 
@@ -264,15 +277,15 @@ impl Builder {
                 Reason::Manual | Reason::Linked | Reason::Open => None,
                 // The baseline sampling interval follows the last second's rate. After an idle
                 // period it selects every trace, so a burst needs this cap.
-                Reason::Baseline => Some(baseline_per_second),
+                Reason::Baseline => baseline_per_second.or(Some(DEFAULT_QUOTA)),
                 _ => Some(DEFAULT_QUOTA),
             },
         };
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
         let store = Store::new(self.bytes / 8 * 3);
-        let collector =
-            Collector::new(store, resource, self.open_after, self.baseline_per_second, self.pace);
+        let total_baseline = baseline_per_second.unwrap_or(0);
+        let collector = Collector::new(store, resource, self.open_after, total_baseline, self.pace);
         let shared = Arc::new_cyclic(|shared| Shared {
             recording: Recording {
                 number,
@@ -293,6 +306,7 @@ impl Builder {
                 trace_states: Default::default(),
             },
             level: LevelSwitch::new(self.level),
+            is_interest_stale: AtomicBool::new(false),
             filter: self.filter,
             collector: ForkMutex::new(collector.clone()),
             empty_collector: collector,

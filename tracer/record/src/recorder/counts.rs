@@ -63,13 +63,16 @@ impl Counters {
         }
     }
 
+    /// Counts a finished trace, and returns how many this thread had before.
     #[inline(always)]
-    pub(super) fn count_trace(&self, thread: usize) {
+    pub(super) fn count_trace(&self, thread: usize) -> u64 {
         let traces = &self.threads[thread.min(SHARED_NUMBER)].traces;
         if thread < EXCLUSIVE_NUMBERS {
-            traces.store(traces.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
+            let before = traces.load(Ordering::Relaxed);
+            traces.store(before + 1, Ordering::Relaxed);
+            before
         } else {
-            traces.fetch_add(1, Ordering::Relaxed);
+            traces.fetch_add(1, Ordering::Relaxed)
         }
     }
 

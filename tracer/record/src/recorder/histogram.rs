@@ -155,6 +155,11 @@ impl Distribution {
         Distribution(self.0.buckets().map(added).collect())
     }
 
+    /// Adds the counts of `other`.
+    pub(super) fn add(&mut self, other: &Distribution) {
+        other.0.buckets().for_each(|(bucket, count)| self.0.add_to_bucket(bucket, count));
+    }
+
     /// Applies exponential decay: halves the counts, then adds `other`.
     pub(super) fn decay_and_add(&mut self, other: &Distribution) {
         let halved = self.0.buckets().map(|(bucket, count)| (bucket, count / 2));

@@ -73,6 +73,7 @@ mod trace_end;
 #[cfg(feature = "tower")]
 pub(crate) mod trace_states;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
@@ -85,6 +86,8 @@ pub use collect::sinks::KeptSink;
 pub use counts::RecorderCounts;
 pub use frontend::direct::{ReadContext, SpanGuard, Values};
 pub use frontend::layer::RecorderLayer;
+#[doc(hidden)]
+pub use frontend::listener::{SpanListener, Timestamp};
 pub use frontend::tee::Tee;
 pub use kind::Kind;
 pub use rules::kept::KeptTrace;
@@ -111,6 +114,8 @@ pub struct FlightRecorder(Arc<Shared>);
 struct Shared {
     recording: Recording,
     level: LevelSwitch,
+    /// Whether a listener has lost interest in a callsite that is still enabled.
+    is_interest_stale: AtomicBool,
     filter: Option<Filter>,
     collector: ForkMutex<Collector>,
     /// The collector of a child that was forked while the parent's was running.
@@ -128,6 +133,9 @@ impl Shared {
 
     /// Runs one iteration of the collector thread.
     fn poll_periodic(&self) {
+        if self.is_interest_stale.swap(false, Ordering::AcqRel) {
+            self.level.rebuild_interest();
+        }
         self.collector().poll_periodic(&self.recording);
         self.write_requested_dumps();
         self.deliver(false);

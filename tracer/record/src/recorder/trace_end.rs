@@ -49,7 +49,7 @@ impl Recording {
     /// Adds every span to the histograms, and returns the reasons to keep the trace.
     #[inline]
     fn count_and_evaluate(&self, root: u32, generation: u64, number: usize) -> Reasons {
-        self.counters.count_trace(number);
+        let sequence = self.counters.count_trace(number);
         let flags = self.pool.block(root).get(HEAD_FLAGS);
         let mut reasons = Reasons::from_flags(flags);
         let histograms = self.histograms.for_thread(number);
@@ -70,6 +70,9 @@ impl Recording {
                     }
                     if exceeds_percentile {
                         reasons.add(Reason::Percentile);
+                    }
+                    if self.limits.baseline.is_sample(callsite, sequence) {
+                        reasons.add(Reason::Baseline);
                     }
                 } else if self.limits.stage_is_slow(callsite, ticks) {
                     reasons.add(Reason::Stage);

@@ -46,6 +46,7 @@ pub(crate) struct Collector {
     pub(crate) resource: Resource,
     /// The age at which an unfinished trace is reported; `None` for never.
     open_after: Option<Duration>,
+    /// The total rate of baseline samples; zero if there are none, or if they are taken per root.
     baseline_per_second: u32,
     recent: RecentLatencies,
     /// The start of recording, until the rules have been checked.
@@ -135,7 +136,8 @@ impl Collector {
     fn update(&mut self, recording: &Recording, elapsed: Duration) {
         recording.timer.refine();
         let scale = recording.timer.scale();
-        self.recent.update(&recording.limits, &recording.rules, &recording.histograms, scale);
+        let Recording { limits, rules, histograms, .. } = recording;
+        self.recent.update(limits, rules, histograms, scale, elapsed);
         let traces = recording.counters.traces();
         let rate = (traces - self.traces_at_update) as f64 / elapsed.as_secs_f64();
         self.traces_at_update = traces;

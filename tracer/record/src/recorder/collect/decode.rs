@@ -18,6 +18,7 @@ use crate::recorder::memory::entry::{
 use crate::recorder::memory::read_fields;
 use crate::recorder::rules::reasons::Reasons;
 use crate::recorder::timer::Scale;
+use crate::source_path::relative_to_crate;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
@@ -141,7 +142,7 @@ impl Decoder {
             &mut FieldTarget::Span(&mut span),
         );
         if let (Some(file), Some(line)) = callsite.map_or((None, None), Callsite::source_location) {
-            let file = Value::Str(self.names.get(file));
+            let file = Value::Str(self.names.get(relative_to_crate(file)));
             set(&mut span.attributes, self.names.get(FILE), file);
             set(&mut span.attributes, self.names.get(LINE), Value::Int(i64::from(line)));
         }

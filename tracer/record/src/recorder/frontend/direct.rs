@@ -24,18 +24,23 @@
 //! assert_eq!(names, ["kv.read", "local_read", "check", "snapshot"]);
 //! ```
 
+use std::ops::Range;
+
 use crate::context::TraceContext;
 use crate::recorder::FlightRecorder;
+use crate::recorder::frontend::listener::Timestamp;
 use crate::recorder::kind::Kind;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::CELL_WORDS;
 use crate::recorder::memory::entry::{
-    CALLSITE, Kind as EntryKind, MARKS_BASE, MARKS_CELLS, MARKS_WORDS, MAX_MARKS, SPAN, Tag,
+    CALLSITE, END, Kind as EntryKind, MARKS_BASE, MARKS_CELLS, MARKS_WORDS, MAX_MARKS, SPAN, START,
+    Tag,
 };
 use crate::recorder::memory::fields::Fields;
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::{Parent, Recording};
+use crate::recorder::rules::reasons::Reason;
 
 /// The values of a span's fields, by their index in its [`Kind`].
 pub struct Values<'a, 'b>(&'a mut Fields<'b>);
@@ -80,7 +85,7 @@ impl Values<'_, '_> {
 /// A small, `Copy` reference to a span, to send with a request and start child spans elsewhere. It
 /// refers to nothing once its trace has finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReadContext(SpanRef);
+pub struct ReadContext(pub(super) SpanRef);
 
 /// A guard that keeps a span open until it is dropped, on any thread.
 #[must_use = "the span ends when the guard is dropped"]
@@ -182,6 +187,21 @@ impl<'r> SpanGuard<'r> {
                 values(Values(fields));
             });
         });
+    }
+
+    /// Ends the span, and gives it the times of work that is already over.
+    #[doc(hidden)]
+    pub fn finish_as(self, period: Range<Timestamp>) {
+        let Some((block, at)) = self.recording.span(self.span) else { return };
+        block.set(at + START, period.start.0);
+        // Zero would mean that the span has not ended.
+        block.set(at + END, period.end.0.max(period.start.0).max(1));
+    }
+
+    /// Forces the span's trace to be kept.
+    #[doc(hidden)]
+    pub fn keep(&self) {
+        self.recording.keep_when_it_ends(self.span, Reason::Manual);
     }
 
     /// Starts a stage and ends the previous one.

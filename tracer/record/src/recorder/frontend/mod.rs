@@ -2,6 +2,7 @@
 
 pub(crate) mod direct;
 pub(crate) mod layer;
+pub(crate) mod listener;
 pub(crate) mod lookup;
 pub(crate) mod subscriber;
 pub(crate) mod tee;

@@ -20,6 +20,8 @@ use tracing_subscriber::Registry;
 
 use crate::otel_ids::has_otel_layer;
 use crate::recorder::FlightRecorder;
+use crate::recorder::frontend::direct::ReadContext;
+use crate::recorder::frontend::listener::SpanListener;
 use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::frontend::tee_event::forward_with_parent;
 use crate::recorder::frontend::tee_ids::{Dropped, IdTable, Placeholders, SpanIds};
@@ -43,6 +45,7 @@ pub struct Tee<S> {
     otel: Option<OtelState>,
     /// Counts spans that the recorder does not have, to give each a distinct address.
     unrecorded: AtomicU64,
+    listener: Option<Box<dyn SpanListener>>,
 }
 
 /// The additional state of a tee whose span ids are those of the other subscriber's registry.
@@ -79,11 +82,33 @@ impl FlightRecorder {
             table: IdTable::default(),
             otel,
             unrecorded: AtomicU64::new(1),
+            listener: None,
         }
     }
 }
 
 impl<S: Subscriber> Tee<S> {
+    /// Adds a listener. Neither side receives the spans and events that only it enables.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_listener(mut self, listener: impl SpanListener) -> Self {
+        self.listener = Some(Box::new(listener));
+        self
+    }
+
+    /// Whether the recorder or the listener enables a callsite.
+    fn is_observed(&self, metadata: &Metadata<'_>) -> bool {
+        self.recorder.wants(metadata)
+            || self.listener.as_ref().is_some_and(|listener| listener.wants(metadata))
+    }
+
+    #[inline(always)]
+    fn notify(&self, act: impl FnOnce(&dyn SpanListener)) {
+        if let Some(listener) = &self.listener {
+            act(&**listener);
+        }
+    }
+
     /// Translates an id that `tracing` sees.
     #[inline(always)]
     fn resolve(&self, id: &Id) -> SpanIds {
@@ -205,45 +230,10 @@ impl<S: Subscriber> Tee<S> {
         }
     }
 
-    fn unrecorded_address(&self, reason: Unrecorded) -> SpanRef {
-        SpanRef::unrecorded(self.unrecorded.fetch_add(1, Ordering::Relaxed), reason)
-    }
-}
-
-impl<S: Subscriber> Subscriber for Tee<S> {
-    fn on_register_dispatch(&self, subscriber: &Dispatch) {
-        self.recorder.0.level.register(subscriber);
-        if let Some(otel) = &self.otel {
-            otel.lookup.register(subscriber);
-        }
-        self.other.call(|other| other.on_register_dispatch(subscriber));
-    }
-
-    fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        let is_recorded = self.recorder.wants(metadata);
-        let other = self.other.register_callsite(metadata, is_recorded);
-        if is_recorded { Interest::always() } else { other }
-    }
-
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        self.other.enabled(metadata, self.recorder.wants(metadata))
-    }
-
-    fn max_level_hint(&self) -> Option<LevelFilter> {
-        // Without a hint, the other subscriber may enable any level.
-        Some(self.recorder.level().max(self.other.call(Subscriber::max_level_hint)?))
-    }
-
-    fn new_span(&self, attributes: &Attributes<'_>) -> Id {
-        if self.other.called().is_some() {
-            // The other subscriber created this span itself; forwarding it could recurse forever.
-            return self.inert_id(attributes);
-        }
+    /// Creates a span in the other subscriber if that enables it, and returns the id that `tracing` sees.
+    #[inline(always)]
+    fn pair_with_other(&self, attributes: &Attributes<'_>, mut address: SpanRef) -> Id {
         let metadata = attributes.metadata();
-        let mut address = match self.recorder.wants(metadata) {
-            true => self.new_span_in_recorder(attributes),
-            false => self.unrecorded_address(Unrecorded::Filtered),
-        };
         if !self.other.wants(metadata) {
             let Some((placeholders, registry)) = self.placeholders() else { return address.id() };
             if address == SpanRef::NOTHING {
@@ -264,6 +254,58 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         }
         let ancestor = address.is_filtered().then(|| self.recorded_ancestor(attributes)).flatten();
         self.table.insert(&id, SpanIds { address, other: Some(other) }, ancestor);
+        id
+    }
+
+    fn unrecorded_address(&self, reason: Unrecorded) -> SpanRef {
+        SpanRef::unrecorded(self.unrecorded.fetch_add(1, Ordering::Relaxed), reason)
+    }
+}
+
+impl<S: Subscriber> Subscriber for Tee<S> {
+    fn on_register_dispatch(&self, subscriber: &Dispatch) {
+        self.recorder.0.level.register(subscriber);
+        if let Some(otel) = &self.otel {
+            otel.lookup.register(subscriber);
+        }
+        self.other.call(|other| other.on_register_dispatch(subscriber));
+    }
+
+    fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
+        let is_observed = self.is_observed(metadata);
+        let other = self.other.register_callsite(metadata, is_observed);
+        if is_observed { Interest::always() } else { other }
+    }
+
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        self.other.enabled(metadata, self.is_observed(metadata))
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        // Without a hint, the other subscriber may enable any level.
+        let other = self.other.call(Subscriber::max_level_hint)?;
+        match self.listener {
+            Some(_) => Some(LevelFilter::TRACE),
+            None => Some(self.recorder.level().max(other)),
+        }
+    }
+
+    fn new_span(&self, attributes: &Attributes<'_>) -> Id {
+        if self.other.called().is_some() {
+            // The other subscriber created this span itself; forwarding it could recurse forever.
+            return self.inert_id(attributes);
+        }
+        let address = match self.recorder.wants(attributes.metadata()) {
+            true => self.new_span_in_recorder(attributes),
+            false => self.unrecorded_address(Unrecorded::Filtered),
+        };
+        let id = self.pair_with_other(attributes, address);
+
+        // A span that the recorder had no space for may share its id with others.
+        if address != SpanRef::NOTHING {
+            let recorded = (!address.is_filtered()).then_some(ReadContext(address));
+            self.notify(|listener| listener.new_span(attributes, &id, recorded));
+        }
         id
     }
 
@@ -308,6 +350,8 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             // As for spans: logging from within the logger would recurse forever.
             return;
         }
+        self.notify(|listener| listener.event(event));
+
         let metadata = event.metadata();
         let parent = event.parent().map(|parent| self.resolve(parent));
         if self.recorder.wants(metadata) {
@@ -336,6 +380,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         if let Some(other) = self.owner_of(id) {
             return other.enter(id);
         }
+        self.notify(|listener| listener.enter(id));
         let span = self.resolve(id);
         if !span.address.is_filtered() {
             self.recorder.enter(&span.address.id());
@@ -349,6 +394,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         if let Some(other) = self.owner_of(id) {
             return other.exit(id);
         }
+        self.notify(|listener| listener.exit(id));
         let span = self.resolve(id);
         if !span.address.is_filtered() {
             self.recorder.exit(&span.address.id());
@@ -366,6 +412,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         if self.otel.is_none() && *id == current_pair_id() {
             return self.new_alias();
         }
+        self.notify(|listener| listener.clone_span(id));
         let span = self.table.clone_handle(id).unwrap_or_else(|| self.unpaired(id));
         if let Some(id) = span.other {
             self.other.call(|other| other.clone_span(&id));
@@ -378,6 +425,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         if let Some(other) = self.owner_of(&id) {
             return other.try_close(id);
         }
+        self.notify(|listener| listener.drop_span(&id));
         let adopt = |span: &SpanIds| span.other.iter().for_each(|id| self.adopt_ids(id));
         let Some(Dropped { ids: span, was_last }) = self.table.drop_handle(&id, adopt) else {
             return self.recorder.try_close(self.unpaired(&id).address.id());

@@ -1,6 +1,8 @@
 //! The tail sampling rules, and their precomputed per-callsite thresholds.
 
+mod baseline;
 pub(crate) mod kept;
+mod outliers;
 pub(crate) mod parked;
 pub(crate) mod peers;
 pub(crate) mod quota;
@@ -13,6 +15,8 @@ use std::time::Duration;
 
 use crate::recorder::callsites::{self, ByCallsite, Callsite};
 use crate::recorder::histogram::{Distribution, Histograms};
+use crate::recorder::rules::baseline::RootSampler;
+use crate::recorder::rules::outliers::LatencyHistory;
 use crate::recorder::timer::Scale;
 use crate::warn::warn;
 
@@ -36,6 +40,10 @@ pub(crate) struct Rules {
     pub(crate) percentile: Option<(f64, f64)>,
     /// The same for non-root spans.
     pub(crate) stage_percentile: Option<(f64, f64)>,
+    /// Whether root spans get a threshold from their median. Any explicit one for them turns it off.
+    pub(crate) keep_outliers: bool,
+    /// Whether baseline traces are sampled per root callsite, instead of at one total rate.
+    pub(crate) sample_per_root: bool,
     /// Fields that cause a trace to be kept.
     pub(crate) flags: Vec<String>,
     pub(crate) keep_errors: bool,
@@ -54,13 +62,14 @@ pub(crate) struct Limits {
     stages: ByCallsite<AtomicU64>,
     /// The thresholds for root spans.
     roots: ByCallsite<RootThresholds>,
+    pub(crate) baseline: RootSampler,
 }
 
 /// The thresholds of a root span, in ticks.
 struct RootThresholds {
     /// The fixed threshold.
     fixed: AtomicU64,
-    /// The moving percentile threshold.
+    /// The moving threshold: the lower of those from the percentile and from the median.
     recent: AtomicU64,
 }
 
@@ -71,6 +80,7 @@ impl Limits {
             fields: ByCallsite::new(|| AtomicU64::new(UNRESOLVED)),
             stages: ByCallsite::new(never),
             roots: ByCallsite::new(|| RootThresholds { fixed: never(), recent: never() }),
+            baseline: RootSampler::new(),
         }
     }
 
@@ -142,46 +152,72 @@ impl Limits {
     }
 }
 
-/// Exponentially decaying latency distributions per callsite, halved on each update.
+/// The latency distributions per callsite from which the moving thresholds are computed.
 #[derive(Clone, Default)]
 pub(crate) struct RecentLatencies {
-    /// For each callsite: the totals at the last update, and the decayed distribution.
-    by_callsite: HashMap<u32, (Distribution, Distribution)>,
+    by_callsite: HashMap<u32, CallsiteLatencies>,
+}
+
+#[derive(Clone, Default)]
+struct CallsiteLatencies {
+    /// The totals at the last update.
+    seen: Distribution,
+    /// An exponentially decaying distribution, halved on each update.
+    recent: Distribution,
+    history: LatencyHistory,
 }
 
 impl RecentLatencies {
-    /// Adds the spans counted since the last update, and recomputes the thresholds.
+    /// Adds the spans counted since the last update, `elapsed` ago, and recomputes the thresholds and
+    /// sampling rates.
     pub(crate) fn update(
         &mut self,
         limits: &Limits,
         rules: &Rules,
         histograms: &Histograms,
         scale: Scale,
+        elapsed: Duration,
     ) {
+        let has_percentile = rules.percentile.is_some() || rules.stage_percentile.is_some();
+
         for (number, callsite) in callsites::all() {
             limits.set_limits(number, callsite, rules, scale);
-            if rules.percentile.is_none() && rules.stage_percentile.is_none() {
+            if !has_percentile && !rules.sample_per_root {
                 continue;
             }
             let total = histograms.distribution(number);
             if total.count() == 0 {
                 continue;
             }
-            let (seen, recent) = self.by_callsite.entry(number).or_default();
-            recent.decay_and_add(&total.since(seen));
-            *seen = total;
-            if recent.count() < MIN_SAMPLES {
-                continue;
+
+            let latencies = self.by_callsite.entry(number).or_default();
+            let added = total.since(&latencies.seen);
+            latencies.seen = total;
+            latencies.recent.decay_and_add(&added);
+            latencies.history.add(&added);
+
+            latencies.set_moving_limits(number, limits, rules, scale);
+            if rules.sample_per_root {
+                limits.baseline.update(number, added.count(), elapsed);
             }
-            let limit = |rule: Option<(f64, f64)>| {
-                let (quantile, factor) = rule?;
-                Some((recent.quantile(quantile)? as f64 * factor) as u64)
-            };
-            let root_limit = limit(rules.percentile).unwrap_or(NEVER);
-            limits.roots.at(number).recent.store(root_limit, Ordering::Relaxed);
-            if let Some(recent) = limit(rules.stage_percentile) {
-                limits.stages.at(number).fetch_min(recent, Ordering::Relaxed);
-            }
+        }
+    }
+}
+
+impl CallsiteLatencies {
+    fn set_moving_limits(&self, number: u32, limits: &Limits, rules: &Rules, scale: Scale) {
+        let limit = |rule: Option<(f64, f64)>| {
+            let (quantile, factor) = rule.filter(|_| self.recent.count() >= MIN_SAMPLES)?;
+            Some((self.recent.quantile(quantile)? as f64 * factor) as u64)
+        };
+        let outlier = self.history.threshold(scale).filter(|_| rules.keep_outliers);
+
+        // With too few spans for a new threshold, the last one stays.
+        if let Some(root) = limit(rules.percentile).into_iter().chain(outlier).min() {
+            limits.roots.at(number).recent.store(root, Ordering::Relaxed);
+        }
+        if let Some(stage) = limit(rules.stage_percentile) {
+            limits.stages.at(number).fetch_min(stage, Ordering::Relaxed);
         }
     }
 }

@@ -16,7 +16,7 @@ pub enum Reason {
     Stage,
     /// The root span exceeded its fixed latency threshold.
     Slow,
-    /// The root span exceeded the moving percentile threshold of its callsite.
+    /// The root span exceeded a moving threshold of its callsite: a percentile, or a multiple of one.
     Percentile,
     /// A kept trace links to this trace or handed it off.
     Linked,
