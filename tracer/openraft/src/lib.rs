@@ -1,6 +1,12 @@
 //! Traces the reads and writes of an openraft store, so that `raftlens slow` can explain the slow
 //! ones.
 //!
+//! A [`Listener`] needs no change to the store: it listens to openraft's own spans, in 0.9 and 0.10.
+//! Start with that.
+//!
+//! A tracer wraps the store's calls instead. It also follows requests to other nodes, and works with
+//! any subscriber. Both can be used together.
+//!
 //! | openraft | Cargo feature | tracer |
 //! |---|---|---|
 //! | 0.9 | none; it is always built | `raftlens_openraft::Tracer` |
@@ -26,6 +32,7 @@
 //! kept traces, and every node keeps its part of them. An empty header stands for an untraced sender.
 
 mod header;
+mod listener;
 mod node;
 mod rounds;
 #[cfg(feature = "openraft-0_10")]
@@ -33,9 +40,17 @@ pub mod v0_10;
 mod v0_9;
 mod writes;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub use listener::Listener;
 pub use v0_9::{ReadError, ReadLogIds, Tracer, WriteError};
 
 /// Converts an id, an index or a duration to the signed integer of a span attribute.
 fn attribute(number: impl TryInto<i64>) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // A panic in a subscriber leaves the state consistent.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

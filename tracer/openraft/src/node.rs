@@ -1,6 +1,6 @@
 //! The spans of one node, independent of the version of openraft.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftlens_record::TraceContext;
@@ -10,10 +10,11 @@ use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
-use crate::attribute;
 use crate::header::{Header, MAX_KEPT_IDS, Origin};
+use crate::listener::traced_by_wrapper;
 use crate::rounds::Rounds;
 use crate::writes::Writes;
+use crate::{attribute, lock};
 
 /// The state behind a `Tracer`. Clones share it.
 #[derive(Clone, Debug)]
@@ -98,7 +99,7 @@ impl Node {
     ) -> T {
         let rounds = &*self.rounds;
         let _waiting = read.map(|read| WaitingRead { rounds, sequence: lock(rounds).start(read) });
-        confirm.await
+        traced_by_wrapper(confirm).await
     }
 
     /// Runs the `rpc` in which a follower asks `leader` for the read index of `read`.
@@ -139,7 +140,7 @@ impl Node {
         let writes = &*self.writes;
         let sequence = lock(writes).start(commit, log_length, self.clock.now());
         let mut waiting = WaitingWrite { writes, sequence, outcome: Err(CANCELLED) };
-        let result = write.await;
+        let result = traced_by_wrapper(write).await;
         waiting.outcome = outcome(&result);
         result
     }
@@ -354,9 +355,4 @@ impl Drop for Call {
             self.span.record("error.type", error_type);
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // A panic in a subscriber leaves the state consistent.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
