@@ -1,8 +1,8 @@
-//! The cost of the adapter and the flight recorder for reads and writes, as a ratio against plain
-//! openraft 0.10 in the same run, and the idle cost of stall detection.
+//! The cost of the wrappers and of the listener for reads and writes, each with the flight recorder, as a
+//! ratio against plain openraft 0.10 in the same run; and the idle cost of stall detection.
 //!
 //! Three nodes run on one thread and call each other directly, so the ratio is the upper bound of the
-//! relative cost. Times are CPU time. Rounds of both variants alternate, and the median is reported.
+//! relative cost. Times are CPU time. Rounds of the variants alternate, and the median is reported.
 //!
 //! `cargo bench --manifest-path tracer/openraft/Cargo.toml --all-features`
 
@@ -15,6 +15,7 @@ mod fault;
 mod storage;
 
 use std::collections::BTreeMap;
+use std::process::Command;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -27,11 +28,13 @@ use openraft_0_10::raft::{
 use openraft_0_10::{
     BasicNode, Config, RaftNetworkFactory, RaftNetworkV2, ReadPolicy, SnapshotPolicy,
 };
+use raftlens_openraft::Listener;
 use raftlens_openraft::v0_10::Tracer;
 use raftlens_record::recorder::FlightRecorder;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Runtime;
 use tracing::dispatcher::with_default;
+use tracing::subscriber::NoSubscriber;
 use tracing::{Dispatch, Instrument as _, info_span};
 
 use crate::fault::{Fault, Injector};
@@ -39,9 +42,35 @@ use crate::node::Types;
 use crate::storage::{Log, StateMachine};
 
 mod node {
+    use tracing::Span;
+
     openraft_0_10::declare_raft_types!(pub(crate) Types);
+
+    /// The tracer of the storage, which only the variant with wrappers has.
+    #[derive(Clone)]
+    pub(crate) struct Tracer(pub(crate) Option<super::Tracer>);
+
+    impl Tracer {
+        pub(crate) fn persist_span(&self) -> Option<Span> {
+            self.0.as_ref().map(super::Tracer::persist_span)
+        }
+
+        pub(crate) fn apply_span(&self) -> Option<Span> {
+            self.0.as_ref().map(super::Tracer::apply_span)
+        }
+    }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Variant {
+    Plain,
+    Wrappers,
+    Listener,
+}
+
+const VARIANTS: [Variant; 3] = [Variant::Plain, Variant::Wrappers, Variant::Listener];
+/// Tells a child process which of them to run, by index.
+const VARIANT_VARIABLE: &str = "RAFTLENS_BENCH_VARIANT";
 const ROUNDS: usize = 11;
 const REQUESTS_PER_ROUND: u32 = if cfg!(debug_assertions) { 100 } else { 2_000 };
 const IDLE_TIME: Duration = Duration::from_secs(3);
@@ -111,15 +140,22 @@ struct Group {
 }
 
 impl Group {
-    fn new(is_traced: bool) -> Group {
-        let recorder = || Dispatch::new(FlightRecorder::builder().build());
+    fn new(variant: Variant) -> Group {
+        let recorder = || FlightRecorder::builder().build();
+        let dispatch = match variant {
+            Variant::Plain => Dispatch::none(),
+            Variant::Wrappers => Dispatch::new(recorder()),
+            Variant::Listener => Dispatch::new(Listener::new(&recorder()).tee(NoSubscriber::new())),
+        };
+
+        let is_traced = variant == Variant::Wrappers;
         let group = Group {
             runtime: runtime(),
-            dispatch: if is_traced { recorder() } else { Dispatch::none() },
+            dispatch,
             link: Link { nodes: Arc::default(), is_traced, from: 0, to: 0 },
         };
         group.run(async {
-            // A group does not run during the rounds of the other, and must not hold an election.
+            // No heartbeat or election may fall into a round.
             let config = Config {
                 heartbeat_interval: 10_000,
                 election_timeout_min: 60_000,
@@ -130,8 +166,9 @@ impl Group {
             let (config, mut nodes) = (Arc::new(config), Vec::new());
             for id in 0..3 {
                 let (tracer, faults) = (Tracer::new(id), Injector::new(Fault::None, id, None));
-                let log = Log::new(tracer.clone(), faults.clone());
-                let machine = StateMachine::new(tracer.clone(), faults);
+                let in_storage = node::Tracer(is_traced.then(|| tracer.clone()));
+                let log = Log::new(in_storage.clone(), faults.clone());
+                let machine = StateMachine::new(in_storage, faults);
                 let link = Link { from: id as usize, ..group.link.clone() };
                 let raft = Raft::new(id, Arc::clone(&config), link, log, machine).await.unwrap();
                 nodes.push((raft, tracer));
@@ -184,16 +221,51 @@ fn cpu_time(work: impl FnOnce()) -> Duration {
     now() - start
 }
 
+/// Prints the times per read and per write of one round of `variant`, after a round of warm-up.
+fn run_round(variant: Variant) {
+    let group = Group::new(variant);
+    let [_, _, read_us, write_us] =
+        [false, true, false, true].map(|is_write| group.round(is_write));
+    println!("{read_us} {write_us}");
+}
+
+/// Returns the times per read and per write of one round, in microseconds.
+///
+/// It runs in a process of its own. `tracing` enables a callsite for the whole process, so one variant
+/// would pay for the callsites of another.
+fn spawn_round(variant: usize) -> Vec<f64> {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    let output = command.env(VARIANT_VARIABLE, variant.to_string()).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let times = String::from_utf8(output.stdout).unwrap();
+    times.split_whitespace().map(|time| time.parse().unwrap()).collect()
+}
+
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
+}
+
 fn main() {
-    let (plain, traced) = (Group::new(false), Group::new(true));
-    for (kind, is_write) in [("read", false), ("write", true)] {
-        let round = |_| (plain.round(is_write), traced.round(is_write));
-        let mut rounds: Vec<_> = (0..ROUNDS).map(round).collect();
-        rounds.sort_by(|a, b| (a.0 / a.1).total_cmp(&(b.0 / b.1)));
-        let (plain_us, traced_us) = rounds[ROUNDS / 2];
-        let ratio = plain_us / traced_us;
-        println!("{plain_us:.1} µs -> {traced_us:.1} µs per {kind}, throughput ratio {ratio:.3}");
+    if let Ok(variant) = std::env::var(VARIANT_VARIABLE) {
+        return run_round(VARIANTS[variant.parse::<usize>().unwrap()]);
     }
+
+    let rounds: Vec<[Vec<f64>; 3]> =
+        (0..ROUNDS).map(|_| std::array::from_fn(spawn_round)).collect();
+    for (column, kind) in ["read", "write"].into_iter().enumerate() {
+        let plain_us = median(rounds.iter().map(|round| round[0][column]));
+        println!("Plain: {plain_us:.1} µs per {kind}");
+
+        for (row, variant) in VARIANTS.iter().enumerate().skip(1) {
+            let traced_us = median(rounds.iter().map(|round| round[row][column]));
+            let ratio = median(rounds.iter().map(|round| round[0][column] / round[row][column]));
+            println!("{variant:?}: {traced_us:.1} µs per {kind}, throughput ratio {ratio:.3}");
+        }
+    }
+
     for threshold in [5, 50].map(Duration::from_millis) {
         let watch = Tracer::new(0).with_stall_threshold(threshold).watch_runtime::<Types>();
         let idle = async { tokio::time::timeout(IDLE_TIME, watch).await.unwrap_err() };

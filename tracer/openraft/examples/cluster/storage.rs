@@ -13,10 +13,9 @@ use openraft::{
     AnyError, BasicNode, Entry, EntryPayload, LogId, LogState, RaftLogReader, RaftSnapshotBuilder,
     Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership, Vote,
 };
-use raftlens_openraft::Tracer;
 
-use crate::fault::Injector;
-use crate::node::Types;
+use super::fault::Injector;
+use super::node::{Tracer, Types};
 
 type Result<T> = std::result::Result<T, StorageError<u64>>;
 

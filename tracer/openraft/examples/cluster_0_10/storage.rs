@@ -17,10 +17,9 @@ use openraft_0_10::{
     EntryPayload, LogIdOptionExt as _, LogState, RaftLogReader, RaftSnapshotBuilder,
     StoredMembership,
 };
-use raftlens_openraft::v0_10::Tracer;
 
-use crate::fault::Injector;
-use crate::node::Types;
+use super::fault::Injector;
+use super::node::{Tracer, Types};
 
 #[derive(Clone)]
 pub(crate) struct Log {

@@ -104,8 +104,10 @@ impl VoteChange {
 /// Returns the node of a vote that a quorum has granted: `T2-N1:committed` in 0.9, `<T2-N1:Q>` in 0.10.
 fn leader_of(vote: &str) -> Option<i64> {
     let leader_id = vote.strip_suffix(":committed").or_else(|| vote.strip_suffix(":Q>"))?;
-    let (_, node_id) = leader_id.split_once("-N")?;
-    Some(store_id(node_id))
+    let (term, node_id) = leader_id.split_once("-N")?;
+
+    // In 0.10, a node that initializes a cluster commits a vote of term 0 without being elected.
+    (!term.ends_with("T0")).then(|| store_id(node_id))
 }
 
 #[cfg(test)]
@@ -116,6 +118,7 @@ mod tests {
     fn only_a_committed_vote_names_a_leader() {
         for (votes, from, to) in [
             ("T1-N3:committed to T2-N1:uncommitted", Some(3), None),
+            ("<T0-N1:Q> to <T1-N1:->", None, None),
             ("<T2-N1:-> to <T2-N1:Q>", None, Some(1)),
             ("<T2-Nwest-1:Q> to ?", Some(store_id("west-1")), None),
         ] {

@@ -1,16 +1,16 @@
-//! Checks that each line of Rust in `docs/own-store.md` is also in a file that compiles: this one, or
-//! one of the `cluster` examples.
+//! Checks that each line of Rust in `docs/own-store.md` is also in a file that compiles: this one,
+//! one of the `cluster` examples, or the doctest of openraft's listener.
 
 use std::error::Error;
-use std::time::Duration;
 
 use raftlens_record::recorder::{DumpTo, FlightRecorder};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 /// The compiled files, relative to this package.
-const SOURCES: [&str; 6] = [
+const SOURCES: [&str; 7] = [
     "tests/adapter/guide.rs",
     "examples/cluster/node.rs",
+    "../openraft/src/listener/mod.rs",
     "../openraft/examples/cluster/node.rs",
     "../openraft/examples/cluster/storage.rs",
     "../openraft/examples/cluster_0_10/node.rs",
@@ -19,10 +19,7 @@ const SOURCES: [&str; 6] = [
 
 #[expect(dead_code, reason = "it would install a global subscriber")]
 fn record(id: u64, serve: impl FnOnce()) -> Result<(), Box<dyn Error>> {
-    let recorder = FlightRecorder::builder()
-        .service_name(format!("store-{id}"))
-        .keep_all_slower_than(Duration::from_millis(10))
-        .build();
+    let recorder = FlightRecorder::builder().service_name(format!("store-{id}")).build();
     let logger = tracing_subscriber::registry();
     recorder.tee(logger).try_init()?;
     serve();

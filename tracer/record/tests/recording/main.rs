@@ -24,9 +24,13 @@ mod recorder_bursts;
 #[cfg(feature = "recorder")]
 mod recorder_capacity;
 #[cfg(feature = "recorder")]
+mod recorder_defaults;
+#[cfg(feature = "recorder")]
 mod recorder_fields;
 #[cfg(all(feature = "otel", feature = "recorder"))]
 mod recorder_front_ends;
+#[cfg(feature = "recorder")]
+mod recorder_listener;
 #[cfg(feature = "recorder")]
 mod recorder_percentiles;
 #[cfg(all(feature = "otel", feature = "recorder"))]
