@@ -361,8 +361,7 @@ impl Observer {
         };
 
         // Inside `append`, the callback completes the latest append of that core, and so all earlier ones.
-        let core = self.spans.current().and_then(|task| task.group);
-        if let Some(key) = core.filter(|_| !self.has_writer_thread.load(Ordering::Relaxed)) {
+        if let Some(key) = self.spans.current().and_then(|task| task.group) {
             return self.with_group(key, |group| record(group, usize::MAX));
         }
 
