@@ -64,14 +64,10 @@ pub(super) fn first_piece(event: &Event<'_>) -> String {
     read("message", |piece| !piece.is_empty(), |visitor| event.record(visitor))
 }
 
-/// Returns the follower in the message `FUNCTION: target: ID, t: TIME`.
-pub(super) fn acking_store(event: &Event<'_>) -> Option<i64> {
-    const BEFORE_TIME: &str = ", t: ";
-
-    // Formatting the time would cost more than all the rest.
-    let text = read("message", |piece| piece == BEFORE_TIME, |visitor| event.record(visitor));
-    let (_, id) = text.strip_suffix(BEFORE_TIME)?.rsplit_once(": target: ")?;
-    Some(store_id(id))
+/// Whether the `Result` in a message is `Ok`. Its contents are not formatted.
+pub(super) fn has_ok_result(event: &Event<'_>) -> bool {
+    let is_variant = |piece: &str| matches!(piece, "Ok" | "Err");
+    !read("message", is_variant, |visitor| event.record(visitor)).ends_with("Err")
 }
 
 /// Returns the `raft.store_id` of a node id: the number itself, or a hash that all nodes agree on.

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use raftlens_record::recorder::Timestamp;
 
-use super::convention::{Election, Outcome, Place, RoundTrip};
+use super::convention::{Election, Outcome, Place};
 use super::fields::{VoteChange, trailing_number};
+use super::followers::Followers;
 
 /// Maximum number of unflushed appends that are followed per group. Further ones count as part of the last.
 const MAX_UNFLUSHED: usize = 4096;
@@ -13,13 +14,6 @@ const MAX_UNFLUSHED: usize = 4096;
 /// Identifies one Raft node of the process. A node that restarts gets a new key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct GroupKey(u64);
-
-/// A response from a follower.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Ack {
-    pub(super) voter: i64,
-    pub(super) at: Timestamp,
-}
 
 /// One Raft group, as one node sees it.
 #[derive(Debug, Default)]
@@ -33,9 +27,7 @@ pub(super) struct Group {
     contacts: [Option<Timestamp>; 2],
     /// When the node last lost its leadership, or entries that it had proposed.
     pub(super) deposed: Option<Timestamp>,
-    pub(super) last_ack: Option<Ack>,
-    /// 0.10: for each follower, since when the leader has been waiting for a response.
-    awaited: BTreeMap<i64, Option<Timestamp>>,
+    pub(super) followers: Followers,
     /// 0.10: the appends whose flush callback has not run, oldest first.
     unflushed: VecDeque<Append>,
     /// 0.9: whether its state machine worker is known.
@@ -63,8 +55,7 @@ impl Group {
         if let Some(previous) = vote.from {
             let last_contact = if vote.from == self.place.store_id {
                 self.deposed = Some(now);
-                self.awaited.clear();
-                self.last_ack.map(|ack| ack.at)
+                std::mem::take(&mut self.followers).last_response().map(|(_, at)| at)
             } else {
                 // A node that missed the election is just handling the next leader's first request.
                 self.contacts[usize::from(vote.to.is_some())]
@@ -83,26 +74,6 @@ impl Group {
         let is_leaderless = self.lost_leader.is_some() || self.leader == self.place.store_id;
         let error_type = Some(if is_leaderless { "no_leader" } else { "not_leader" });
         Outcome { place: self.place, dequeued: Some(dequeued), error_type, ..Outcome::default() }
-    }
-
-    /// Returns the voter of the last response, if it came at or after `since`.
-    pub(super) fn voter_since(&self, since: Timestamp) -> Option<i64> {
-        self.last_ack.filter(|ack| ack.at >= since).map(|ack| ack.voter)
-    }
-
-    /// Notes that the leader sends something to all followers.
-    pub(super) fn on_broadcast(&mut self, now: Timestamp) {
-        for since in self.awaited.values_mut() {
-            since.get_or_insert(now);
-        }
-    }
-
-    /// Returns the round trip that a response ends. openraft 0.10 logs no requests, so it starts with the
-    /// first broadcast after the previous response. With pipelining, that underestimates it.
-    pub(super) fn on_ack(&mut self, voter: i64, now: Timestamp) -> Option<RoundTrip> {
-        self.last_ack = Some(Ack { voter, at: now });
-        let since = self.awaited.entry(voter).or_default().take()?;
-        Some(RoundTrip { voter, period: since..now, has_response: true })
     }
 
     pub(super) fn on_append(&mut self, now: Timestamp) {

@@ -31,7 +31,7 @@ const fn implies(given: Signal, any_of: &'static [Signal], name: &'static str) -
     Implication { given, any_of, name }
 }
 
-const IMPLICATIONS: [Implication; 16] = {
+const IMPLICATIONS: [Implication; 19] = {
     use Signal::*;
     [
         implies(LeaderContact, &[NodeTask], "the span `main`"),
@@ -50,6 +50,9 @@ const IMPLICATIONS: [Implication; 16] = {
         implies(Committed, &[Apply], "the span `apply`"),
         implies(CommittedToWorker, &[Apply], "the span `apply`"),
         implies(AppendRpc, &[AppendResponse], "the event for a follower's response"),
+        implies(StreamRequest, &[StreamResponse], "the event for a follower's response"),
+        implies(HeartbeatIdle, &[HeartbeatEnded], "the event for the end of a heartbeat"),
+        implies(HeartbeatEnded, &[HeartbeatTask], "the span `heartbeat`"),
     ]
 };
 

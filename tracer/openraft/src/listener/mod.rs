@@ -11,6 +11,7 @@
 
 mod convention;
 mod fields;
+mod followers;
 mod groups;
 mod missing;
 mod observer;

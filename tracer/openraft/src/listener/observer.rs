@@ -13,9 +13,9 @@ use tracing::{Event, Metadata};
 
 use super::convention::{self, Outcome, Place, RequestKind, RoundTrip};
 use super::fields::{
-    VoteChange, acking_store, event_field, message, span_field, store_id, trailing_number,
+    VoteChange, event_field, has_ok_result, message, span_field, store_id, trailing_number,
 };
-use super::groups::{Ack, Group, GroupKey, Groups};
+use super::groups::{Group, GroupKey, Groups};
 use super::missing::{self, SignalCounts};
 use super::reads::Reads;
 use super::signals::{EventSignals, Signal, identify_span};
@@ -167,8 +167,10 @@ impl Observer {
 
         match (signal, parent.role) {
             (Signal::Persist, _) => Some(Role::Persist),
-            (Signal::Replication, _) => Some(Role::Replication { voter: target() }),
-            (Signal::AppendRpc, Role::Replication { voter }) => {
+            (Signal::Replication | Signal::HeartbeatTask, _) => {
+                Some(Role::Sender { voter: target() })
+            }
+            (Signal::AppendRpc, Role::Sender { voter }) => {
                 Some(Role::AppendRpc { voter, has_response: false })
             }
             (Signal::ReadDequeued, _) => {
@@ -216,9 +218,8 @@ impl Observer {
             }
             (Signal::HeartbeatRound, Role::ReadDequeued(round)) => {
                 reads.update(round, |round| round.awaits_heartbeat = true);
-                group.on_broadcast(now);
+                group.followers.on_heartbeat_round(now);
             }
-            (Signal::LeaderAppend | Signal::HeartbeatRound, _) => group.on_broadcast(now),
             (Signal::LeaderContact, _) => group.on_leader_contact(now),
             (Signal::Truncate, _) if writes.on_truncated(key, first_truncated?) => {
                 group.deposed = Some(now);
@@ -267,9 +268,14 @@ impl Observer {
                     failed.for_each(|probe| probe.has_response = false);
                 });
             }
+            (_, Role::Sender { voter }) => {
+                self.on_sender_event(signal, event, current.group?, voter)?
+            }
             (Signal::AppendResponse, Role::AppendRpc { voter, .. }) => {
-                let ack = Ack { voter, at: self.recorder.now() };
-                self.with_group(current.group?, |group| group.last_ack = Some(ack));
+                let now = self.recorder.now();
+                self.with_group(current.group?, |group| {
+                    group.followers.on_response(voter, true, now)
+                });
                 let role = Role::AppendRpc { voter, has_response: true };
                 self.spans.set_current(Followed { role, ..current });
             }
@@ -279,6 +285,35 @@ impl Observer {
                 writes.on_accepted((key, groups.get(key)?), current.start, Some(index));
             }
             _ => return self.on_core_event(signal, event, current.group?),
+        }
+        Some(())
+    }
+
+    /// Handles an event of a task that sends to `voter`, in openraft 0.10.
+    fn on_sender_event(
+        &self,
+        signal: Signal,
+        event: &Event<'_>,
+        key: GroupKey,
+        voter: i64,
+    ) -> Option<()> {
+        let has_response = signal == Signal::StreamResponse && has_ok_result(event);
+        let now = self.recorder.now();
+
+        let mut state = self.state();
+        let Group { place, followers, .. } = state.groups.get_mut(key)?;
+        match signal {
+            Signal::StreamStarted => followers.on_new_stream(voter),
+            Signal::StreamRequest => followers.on_request(voter, now),
+            Signal::StreamResponse => {
+                self.record_round_trip(*place, followers.on_response(voter, has_response, now)?);
+            }
+            Signal::HeartbeatEnded => followers.on_heartbeat_ended(voter, now),
+            Signal::HeartbeatFailed => followers.on_heartbeat_failed(voter),
+            Signal::HeartbeatIdle => {
+                self.record_round_trip(*place, followers.on_heartbeat_idle(voter, now)?)
+            }
+            _ => {}
         }
         Some(())
     }
@@ -308,12 +343,6 @@ impl Observer {
             }
             Signal::AppendStarted => self.with_group(key, |group| group.on_append(now()))?,
             Signal::IoSubmitted => self.on_io_submitted(event, key)?,
-            Signal::Ack => {
-                let voter = acking_store(event)?;
-                let (place, rpc) =
-                    self.with_group(key, |group| (group.place, group.on_ack(voter, now())))?;
-                self.record_round_trip(place, rpc?);
-            }
             Signal::VoteChanged => {
                 let vote = VoteChange::parse(&message(event))?;
                 let (place, election) =

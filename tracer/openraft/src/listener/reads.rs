@@ -53,7 +53,10 @@ impl Round {
             return Status::Failed;
         }
         if self.awaits_heartbeat {
-            return group.voter_since(dequeued).map_or(Status::Waiting, |_| Status::Confirmed);
+            return group
+                .followers
+                .voter_since(dequeued)
+                .map_or(Status::Waiting, |_| Status::Confirmed);
         }
         if self.probes_sent == 0 || self.completing_probe().is_some() {
             return Status::Confirmed;
@@ -72,7 +75,7 @@ impl Round {
             _ => Some("deadline_exceeded"),
         };
         let voter = match self.awaits_heartbeat {
-            true => group.voter_since(dequeued),
+            true => group.followers.voter_since(dequeued),
             false => self.completing_probe().map(|probe| probe.voter),
         };
         Outcome { place: group.place, dequeued: Some(dequeued), agreed: None, voter, error_type }

@@ -15,6 +15,9 @@ const API_CHANNEL: &str = "openraft::raft::raft_inner";
 const CORE: &str = "openraft::core::raft_core";
 const WORKER: &str = "openraft::core::sm::worker";
 const REPLICATION: &str = "openraft::replication";
+const STREAM: &str = "openraft::replication::stream_state";
+const HEARTBEATS: &str = "openraft::core::heartbeat::handle";
+const HEARTBEAT: &str = "openraft::core::heartbeat::worker";
 const ENGINE: &str = "openraft::engine::engine_impl";
 const LEADER: &str = "openraft::engine::handler::leader_handler";
 const FOLLOWER: &str = "openraft::engine::handler::following_handler";
@@ -24,8 +27,19 @@ const FLUSH_CALLBACK: &str = "openraft::storage::callback";
 const IO_PROGRESS: &str = "openraft::raft_state::io_state::io_progress";
 
 /// The modules in which [`identify_event`] knows an event.
-const EVENT_MODULES: [&str; 9] =
-    [API_CHANNEL, CORE, REPLICATION, ENGINE, LEADER, PROGRESS, VOTE, FLUSH_CALLBACK, IO_PROGRESS];
+const EVENT_MODULES: [&str; 11] = [
+    API_CHANNEL,
+    CORE,
+    REPLICATION,
+    STREAM,
+    HEARTBEAT,
+    ENGINE,
+    LEADER,
+    PROGRESS,
+    VOTE,
+    FLUSH_CALLBACK,
+    IO_PROGRESS,
+];
 
 /// Capacity of [`EventSignals`]. Those modules have about 300 events in both versions together.
 const EVENT_SLOTS: usize = 1024;
@@ -97,8 +111,20 @@ pub(super) enum Signal {
     AppendRpc,
     /// 0.9: its response.
     AppendResponse,
-    /// 0.10: the core learns of a follower's response.
-    Ack,
+    /// 0.10: that task starts a stream of requests.
+    StreamStarted,
+    /// 0.10: it sends a request.
+    StreamRequest,
+    /// 0.10: it gets a response, or an RPC error.
+    StreamResponse,
+    /// 0.10: the task that sends heartbeats to one follower.
+    HeartbeatTask,
+    /// 0.10: its RPC has ended, in any way.
+    HeartbeatEnded,
+    /// 0.10: that RPC has not confirmed the leadership.
+    HeartbeatFailed,
+    /// 0.10: the task is ready for the next heartbeat.
+    HeartbeatIdle,
     /// A follower handles an `AppendEntries` request.
     LeaderContact,
     /// The node's vote changes.
@@ -139,6 +165,7 @@ pub(super) fn identify_span(metadata: &Metadata<'_>) -> Option<Signal> {
         ("append_to_log", CORE) => Signal::Persist,
         ("apply", WORKER) => Signal::Apply,
         ("replication", CORE) => Signal::Replication,
+        ("heartbeat", HEARTBEATS) => Signal::HeartbeatTask,
         ("send_log_entries", REPLICATION) => Signal::AppendRpc,
         ("handle_append_entries_request", CORE) => Signal::LeaderContact,
         ("raft.read" | "raft.write", _) => Signal::OwnRequest,
@@ -157,13 +184,18 @@ fn identify_event(event: &Event<'_>) -> Option<Signal> {
     let is_error = *metadata.level() == Level::ERROR;
     let start = first_piece(event);
 
-    // Messages of these two modules start alike, and contain only ids.
+    // Messages of these three modules start alike, and contain only ids.
     let contains = |text| message(event).contains(text);
 
     Some(match metadata.target() {
         API_CHANNEL if is_error => Signal::Stopped,
         API_CHANNEL if contains("receives result") => Signal::Responded,
         IO_PROGRESS if contains("; new_submitted: ") => Signal::IoSubmitted,
+        HEARTBEAT if contains(" sent a heartbeat: ") => Signal::HeartbeatEnded,
+        HEARTBEAT if contains(" is waiting for a new heartbeat") => Signal::HeartbeatIdle,
+        HEARTBEAT if contains(" failed to send a heartbeat") => Signal::HeartbeatFailed,
+        HEARTBEAT if contains("returned no response") => Signal::HeartbeatFailed,
+        HEARTBEAT if contains("seen a higher vote") => Signal::HeartbeatFailed,
 
         CORE if start.starts_with("timeout while confirming leadership") => Signal::ProbeFailed,
         CORE if has("upto_index") => Signal::Committed,
@@ -174,7 +206,9 @@ fn identify_event(event: &Event<'_>) -> Option<Signal> {
         ENGINE if start.starts_with("not a leader") => Signal::NotLeader,
         LEADER if start == "assign log id: " => Signal::IndexAssigned,
         PROGRESS if has("upto") => Signal::LeaderFlushed,
-        PROGRESS if start.ends_with("::try_update_leader_clock") => Signal::Ack,
+        REPLICATION if start.contains("new stream start") => Signal::StreamStarted,
+        STREAM if start == "next_request: AppendEntries: " => Signal::StreamRequest,
+        REPLICATION if start == "AppendEntries RPC response: " => Signal::StreamResponse,
         REPLICATION if start == "append_entries resp" => Signal::AppendResponse,
         VOTE if start == "vote is changing from " => Signal::VoteChanged,
         FLUSH_CALLBACK if start.ends_with("::io_completed") => Signal::Flushed,

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::future::poll_fn;
 use std::hash::{BuildHasherDefault, Hasher};
 use std::pin::pin;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
 use raftlens_record::recorder::{ReadContext, Timestamp};
@@ -15,8 +16,10 @@ use super::groups::GroupKey;
 use super::reads::RoundKey;
 use crate::lock;
 
-/// The number of independently locked tables. Every span of the process is looked up in one of them.
+/// The number of independently locked tables.
 const SHARDS: usize = 64;
+/// The size of the filter in front of them: with 40 followed spans, 1% of other spans take a lock.
+const FILTER_SLOTS: usize = 4096;
 /// The multiplier of Fibonacci hashing (Knuth, TAOCP 6.4): 2^64 over the golden ratio.
 const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
 
@@ -44,14 +47,23 @@ pub(super) enum Role {
     OwnRequest(ReadContext),
     Request(Request),
     ReadDequeued(RoundKey),
-    Probe { round: RoundKey, voter: i64 },
+    Probe {
+        round: RoundKey,
+        voter: i64,
+    },
     ProbeWaiter(RoundKey),
     WriteDequeued,
     BatchDequeued,
     Persist,
     Apply,
-    Replication { voter: i64 },
-    AppendRpc { voter: i64, has_response: bool },
+    /// A task that sends to one follower.
+    Sender {
+        voter: i64,
+    },
+    AppendRpc {
+        voter: i64,
+        has_response: bool,
+    },
 }
 
 /// A read or write in its caller's task.
@@ -81,35 +93,47 @@ struct Counted {
 type Shard = HashMap<u64, Counted, BuildHasherDefault<IdHasher>>;
 
 /// The followed spans, by id.
-pub(super) struct Spans([Mutex<Shard>; SHARDS]);
+pub(super) struct Spans {
+    shards: [Mutex<Shard>; SHARDS],
+    /// A counting Bloom filter with one hash (Fan et al., 2000), because every span of the process is
+    /// looked up. Whoever hands a span to another thread also publishes its count.
+    filter: Box<[AtomicU32]>,
+}
 
 impl Spans {
     pub(super) fn new() -> Spans {
-        Spans(std::array::from_fn(|_| Mutex::default()))
+        Spans {
+            shards: std::array::from_fn(|_| Mutex::default()),
+            filter: (0..FILTER_SLOTS).map(|_| AtomicU32::new(0)).collect(),
+        }
     }
 
     pub(super) fn insert(&self, id: &Id, span: Followed) {
+        self.filter_slot(id).fetch_add(1, Ordering::Relaxed);
         self.shard(id.into_u64()).insert(id.into_u64(), Counted { span, handles: 1 });
     }
 
     pub(super) fn get(&self, id: &Id) -> Option<Followed> {
-        self.shard(id.into_u64()).get(&id.into_u64()).map(|counted| counted.span)
+        self.shard_if_followed(id)?.get(&id.into_u64()).map(|counted| counted.span)
     }
 
     pub(super) fn add_handle(&self, id: &Id) {
-        if let Some(counted) = self.shard(id.into_u64()).get_mut(&id.into_u64()) {
+        let Some(mut shard) = self.shard_if_followed(id) else { return };
+        if let Some(counted) = shard.get_mut(&id.into_u64()) {
             counted.handles += 1;
         }
     }
 
     /// Returns the span if this was its last handle.
     pub(super) fn drop_handle(&self, id: &Id) -> Option<Followed> {
-        let mut shard = self.shard(id.into_u64());
+        let mut shard = self.shard_if_followed(id)?;
         let counted = shard.get_mut(&id.into_u64())?;
         counted.handles -= 1;
         if counted.handles > 0 {
             return None;
         }
+
+        self.filter_slot(id).fetch_sub(1, Ordering::Relaxed);
         shard.remove(&id.into_u64()).map(|counted| counted.span)
     }
 
@@ -144,9 +168,18 @@ impl Spans {
         }
     }
 
+    fn filter_slot(&self, id: &Id) -> &AtomicU32 {
+        &self.filter[mix(id.into_u64()) as usize % FILTER_SLOTS]
+    }
+
+    /// Locks the shard of a span, unless the filter shows that it is not followed.
+    fn shard_if_followed(&self, id: &Id) -> Option<MutexGuard<'_, Shard>> {
+        (self.filter_slot(id).load(Ordering::Relaxed) > 0).then(|| self.shard(id.into_u64()))
+    }
+
     fn shard(&self, id: u64) -> MutexGuard<'_, Shard> {
         // The table itself uses the lowest and the highest bits of the hash.
-        lock(&self.0[(mix(id) >> 24) as usize % SHARDS])
+        lock(&self.shards[(mix(id) >> 24) as usize % SHARDS])
     }
 
     fn address(&self) -> usize {

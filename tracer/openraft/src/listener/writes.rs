@@ -96,7 +96,7 @@ impl Writes {
         let uncommitted = log.proposals.iter_mut().skip(log.committed);
         for proposal in uncommitted.take_while(|it| it.index.is_some_and(|own| own <= index)) {
             proposal.outcome.agreed = Some(now);
-            proposal.outcome.voter = group.voter_since(proposal.dequeued);
+            proposal.outcome.voter = group.followers.voter_since(proposal.dequeued);
             log.committed += 1;
         }
     }

@@ -17,6 +17,7 @@ macro_rules! test_scenarios {
             a_request_has_its_store_its_group_and_its_waits,
             a_slow_fsync_is_a_persist_span_of_its_store,
             a_slow_link_is_a_slow_round_trip_and_quorum_wait,
+            overlapping_reads_and_writes_do_not_shorten_round_trips,
             a_slow_apply_in_one_group_delays_only_its_requests,
             a_refused_request_has_an_error,
             requests_without_a_quorum_fail,

@@ -87,6 +87,30 @@ pub(crate) fn a_slow_link_is_a_slow_round_trip_and_quorum_wait<C: Cluster>() {
     assert_eq!(round_trips.iter().filter(|rpc| **rpc == (3, DELAY_MS)).count(), 2);
 }
 
+pub(crate) fn overlapping_reads_and_writes_do_not_shorten_round_trips<C: Cluster>() {
+    let recording = record(async |_| {
+        let cluster = C::start("db", false).await;
+        for follower in [2, 3] {
+            cluster.injector(follower).faults().link = Some(DELAY);
+        }
+
+        let request = async |number: u32| {
+            sleep(DELAY / 3 * number).await;
+            let is_read = number.is_multiple_of(2);
+            assert!(if is_read { cluster.read(1).await } else { cluster.write(1).await });
+        };
+        futures_util::future::join_all((0..12).map(request)).await;
+    });
+
+    let first_read_ns = recording.named("raft.read")[0].start_ns;
+    let mut round_trips = recording.named("raft.heartbeat");
+    round_trips.retain(|span| span.start_ns >= first_read_ns);
+
+    let round_trips = each(round_trips, ms);
+    assert!(round_trips.len() >= 12, "{round_trips:?}");
+    assert_eq!(BTreeSet::from_iter(round_trips), BTreeSet::from([DELAY_MS]));
+}
+
 pub(crate) fn a_slow_apply_in_one_group_delays_only_its_requests<C: Cluster>() {
     let recording = record(async |_| {
         let (slow, fast) = (C::start("db", false).await, C::start("db", false).await);
