@@ -71,7 +71,7 @@ enum Variant {
 const VARIANTS: [Variant; 3] = [Variant::Plain, Variant::Wrappers, Variant::Listener];
 /// Tells a child process which of them to run, by index.
 const VARIANT_VARIABLE: &str = "RAFTLENS_BENCH_VARIANT";
-const ROUNDS: usize = 11;
+const ROUNDS: usize = 31;
 const REQUESTS_PER_ROUND: u32 = if cfg!(debug_assertions) { 100 } else { 2_000 };
 const IDLE_TIME: Duration = Duration::from_secs(3);
 

@@ -46,6 +46,7 @@ impl Rpc {
 
     /// Passes a response to its caller, unless that has timed out.
     pub(crate) fn complete(&self, call: u64, response: Body) {
-        let _ = self.calls().remove(&call).map(|respond| respond.send(response));
+        let Some(respond) = self.calls().remove(&call) else { return };
+        let _ = respond.send(response);
     }
 }

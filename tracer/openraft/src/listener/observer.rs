@@ -144,7 +144,9 @@ impl Observer {
                 (Role::Node, Some(self.state().groups.add(store_id, &cluster_name)))
             }
             Signal::NodeTask => (Role::NodeTask, self.spans.get(attributes.parent()?)?.group),
-            Signal::WorkerLoop => (Role::WorkerLoop, current.and_then(|task| task.group)),
+            // In 0.10 the worker's task names the group already.
+            Signal::WorkerLoop if current.is_some() => return None,
+            Signal::WorkerLoop => (Role::WorkerLoop, None),
             Signal::Apply => (Role::Apply, Some(self.group_of_worker(current?)?)),
             Signal::OwnRequest => (Role::OwnRequest(recorded?), None),
             Signal::Read => (new_request(RequestKind::Read, current)?, None),
@@ -245,6 +247,11 @@ impl Observer {
             return self.on_flushed(event);
         }
 
+        // Reading the id of an append is costly, and needed only if another thread flushes.
+        if signal == Signal::IoSubmitted && !self.has_writer_thread.load(Ordering::Relaxed) {
+            return None;
+        }
+
         let current = self.spans.current()?;
         match (signal, current.role) {
             (Signal::Responded, Role::Request(request)) => {
@@ -252,6 +259,8 @@ impl Observer {
                 let role = Role::Request(Request { outcome, ..request });
                 self.spans.set_current(Followed { role, ..current });
             }
+            // A call that is not followed, such as `append_entries`.
+            (Signal::Responded, _) => {}
             (Signal::Stopped, Role::Request(request)) => {
                 let place = self.state().groups.common_place();
                 let outcome = Outcome { place, error_type: Some("stopped"), ..Outcome::default() };
@@ -369,10 +378,9 @@ impl Observer {
         }
     }
 
-    /// Reads the id of an append. That is costly, and needed only if another thread flushes.
+    /// Reads the id of an append that has just started.
     fn on_io_submitted(&self, event: &Event<'_>, key: GroupKey) -> Option<()> {
-        let has_writer_thread = self.has_writer_thread.load(Ordering::Relaxed);
-        if !has_writer_thread || !self.with_group(key, |group| group.needs_io_id())? {
+        if !self.with_group(key, |group| group.needs_io_id())? {
             return None;
         }
 
