@@ -30,6 +30,8 @@ pub(crate) enum Role {
     Apply,
     /// Marks the end of a period in which the Raft loop was not scheduled.
     Stall,
+    /// The time from a node's last contact with a leader until it knows the next.
+    Election,
     /// TiKV: the local reader forwards the read.
     Route,
     /// TiKV: the Raft thread takes the read from its mailbox.
@@ -45,7 +47,7 @@ pub(crate) enum Role {
 }
 
 /// The neutral span names.
-pub(crate) const NEUTRAL_NAMES: [(&str, Role); 11] = [
+pub(crate) const NEUTRAL_NAMES: [(&str, Role); 12] = [
     ("raft.read", Role::Read),
     ("raft.read_index", Role::ReadIndex),
     ("raft.write", Role::Write),
@@ -57,6 +59,7 @@ pub(crate) const NEUTRAL_NAMES: [(&str, Role); 11] = [
     ("raft.persist", Role::Persist),
     ("raft.apply", Role::Apply),
     ("raft.stall", Role::Stall),
+    ("raft.election", Role::Election),
 ];
 
 impl Role {

@@ -82,7 +82,12 @@ pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
         let Some(explanation) = request.explanation() else { continue };
         let basis = if request.is_logged() { Basis::LoggedRequests } else { Basis::Traces };
         let has_cause = |finding: &Finding| {
-            finding.cause.is_some() && finding.label == explanation.label && finding.basis == basis
+            // An outage has no requests, and may have the label of a finding that does.
+            let is_outage = basis == Basis::Traces && finding.affected == 0;
+            finding.cause.is_some()
+                && finding.label == explanation.label
+                && finding.basis == basis
+                && !is_outage
         };
 
         // Metrics tell two faults with one cause apart.

@@ -29,7 +29,7 @@ static APPLY_WAIT: Kind = raft_kind!("raft.apply_wait");
 static PERSIST: Kind = raft_kind!("raft.persist");
 static APPLY: Kind = raft_kind!("raft.apply");
 static HEARTBEAT: Kind = raft_kind!("raft.heartbeat", "otel.kind", "message.from_store");
-static ELECTION: Kind = raft_kind!("raft.election", "raft.previous_leader_id", "raft.leader_id");
+static ELECTION: Kind = raft_kind!("raft.election", "message.from_store", "raft.leader_id");
 static STALL: Kind = raft_kind!("raft.stall", "wait.mailbox_ns");
 
 /// The shortest apply wait of a read, in nanoseconds. A read that need not wait returns well within it.

@@ -177,7 +177,7 @@ pub(crate) fn a_change_of_leader_is_recorded_and_fails_the_lost_write<C: Cluster
 
     let elections = recording.named("raft.election");
     for span in &elections {
-        let leaders = ["raft.previous_leader_id", "raft.leader_id"].map(|key| number(span, key));
+        let leaders = ["message.from_store", "raft.leader_id"].map(|key| number(span, key));
         assert_eq!(leaders, [1, 2]);
         assert!(Duration::from_nanos(span.duration_ns()) >= LEASE, "{span:?}");
     }

@@ -64,6 +64,8 @@ pub(crate) struct Timelines {
     heard: BTreeSet<(u64, i64)>,
     /// The leader, by region and time bucket.
     leaders: BTreeMap<(Option<i64>, u64), i64>,
+    /// The spans `raft.election`: the lost leader, the region, the start and the end.
+    elections: BTreeSet<(i64, Option<i64>, u64, u64)>,
     /// The leaders that were replaced and not heard from again.
     pub(crate) vanished: Vec<VanishedLeader>,
     /// When the client sent a request that was slow to reach its store, by trace and start.
@@ -136,6 +138,12 @@ impl Timelines {
             self.add_heard(voter, span.start_ns());
         }
         self.add_heard(store, span.start_ns());
+        if role == Role::Election
+            && self.elections.len() < MAX_KEYS
+            && let Some(lost) = span.number(Key::MessageFrom)
+        {
+            self.elections.insert((lost, span.number(Key::Region), span.start_ns(), span.end_ns()));
+        }
         if self.stores.len() < MAX_STORES || self.stores.contains_key(&store) {
             self.stores.entry(store).or_insert_with(|| Timeline::new(store)).add(span, role);
         }

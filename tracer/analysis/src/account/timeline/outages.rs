@@ -24,7 +24,7 @@ const MIN_STALL_NS: u64 = 100_000_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct VanishedLeader {
     pub(crate) store: i64,
-    pub(crate) successor: i64,
+    pub(crate) successor: Option<i64>,
     /// From the last sign of its leadership to the first of its successor's.
     pub(crate) leaderless: Period,
 }
@@ -35,10 +35,12 @@ impl VanishedLeader {
 
     /// Returns the headline of its finding.
     pub(crate) fn describe(&self) -> String {
-        let VanishedLeader { store, successor, .. } = self;
+        let successor =
+            self.successor.map_or("another".to_owned(), |store| format!("store {store}"));
         let gap = write_duration(length(&self.leaderless));
         format!(
-            "the leader, store {store}, vanished; store {successor} was first seen to lead {gap} later"
+            "the leader, store {}, vanished; {successor} was first seen to lead {gap} later",
+            self.store
         )
     }
 }
@@ -69,27 +71,49 @@ impl Timelines {
     }
 
     pub(super) fn vanished_leaders(&self) -> Vec<VanishedLeader> {
+        // A recorded election is exact, so the changes of leader only stand in for it.
+        let all = if self.elections.is_empty() {
+            self.leader_changes()
+        } else {
+            self.recorded_elections()
+        };
+
         let mut by_store: BTreeMap<i64, VanishedLeader> = BTreeMap::new();
-
-        for (((region, last), store), ((next_region, first), successor)) in
-            self.leaders.iter().zip(self.leaders.iter().skip(1))
-        {
-            if region != next_region || store == successor {
-                continue;
-            }
-
-            let leaderless = (last + 1) << LEADER_BUCKET_BITS..first << LEADER_BUCKET_BITS;
-            let is_longest = by_store
-                .get(store)
-                .is_none_or(|known| length(&known.leaderless) < length(&leaderless));
-            if is_longest && !leaderless.is_empty() && self.is_silent_after(*store, &leaderless) {
-                by_store.insert(
-                    *store,
-                    VanishedLeader { store: *store, successor: *successor, leaderless },
-                );
+        for leader in all.into_iter().filter(|leader| !leader.leaderless.is_empty()) {
+            let known = by_store.get(&leader.store);
+            let is_longest =
+                known.is_none_or(|known| length(&known.leaderless) < length(&leader.leaderless));
+            if is_longest && self.is_silent_after(leader.store, &leader.leaderless) {
+                by_store.insert(leader.store, leader);
             }
         }
         by_store.into_values().collect()
+    }
+
+    fn recorded_elections(&self) -> Vec<VanishedLeader> {
+        let candidate = |&(store, region, start_ns, end_ns): &(i64, Option<i64>, u64, u64)| {
+            let mut later =
+                self.leaders.range((region, end_ns >> LEADER_BUCKET_BITS)..=(region, u64::MAX));
+            let successor =
+                later.next().map(|(_, leader)| *leader).filter(|leader| *leader != store);
+            VanishedLeader { store, successor, leaderless: start_ns..end_ns }
+        };
+        self.elections.iter().map(candidate).collect()
+    }
+
+    fn leader_changes(&self) -> Vec<VanishedLeader> {
+        let pairs = self.leaders.iter().zip(self.leaders.iter().skip(1));
+        let changes = pairs.filter(|(((region, _), store), ((next_region, _), successor))| {
+            region == next_region && store != successor
+        });
+
+        let candidates =
+            changes.map(|(((_, last), store), ((_, first), successor))| VanishedLeader {
+                store: *store,
+                successor: Some(*successor),
+                leaderless: (last + 1) << LEADER_BUCKET_BITS..first << LEADER_BUCKET_BITS,
+            });
+        candidates.collect()
     }
 
     /// Whether the other stores go on after a period without a sign of life from `store`.
@@ -116,8 +140,13 @@ impl Timelines {
         let Some(timeline) = self.store(stall.store) else { return false };
         let before = stall.start_ns.saturating_sub(stall.length_ns())..stall.start_ns;
         let after = stall.end_ns..stall.end_ns.saturating_add(stall.length_ns());
-        timeline.has_led(&before)
-            && timeline.has_led(&after)
-            && timeline.handled_count(&stall.period()) == 0
+        if !timeline.has_led(&before) || !timeline.has_led(&after) {
+            return false;
+        }
+
+        // A blocking fsync and a busy thread are recorded as stalls too.
+        let parts = timeline.account(&stall.period(), None, &mut vec![stall.period()]);
+        let unexplained = parts.iter().filter(|part| part.activity.kind == ActivityKind::Stall);
+        unexplained.map(|part| part.ns).sum::<u64>() > stall.length_ns() / 2
     }
 }

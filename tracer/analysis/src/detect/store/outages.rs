@@ -6,7 +6,7 @@ use crate::account::timeline::outages::{Outages, VanishedLeader};
 use crate::account::timeline::store::Activity;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
-use crate::results::figures::{count, duration};
+use crate::results::figures::duration;
 use crate::results::finding::Finding;
 use crate::results::place::Place;
 use crate::stats::periods::{length, touching};
@@ -19,7 +19,7 @@ pub(super) fn add(
 ) {
     let vanished = outages.vanished.iter().filter(|leader| !is_reported(findings, leader));
     let mut found: Vec<Finding> = vanished.map(vanished_leader).collect();
-    found.extend(stalls(findings, &outages.stalls));
+    found.extend(stalls(findings, &outages.stalls, &max_ns));
 
     // A request that arrived at its start would have waited for all of it.
     for outage in found {
@@ -49,10 +49,17 @@ fn vanished_leader(leader: &VanishedLeader) -> Finding {
     finding
 }
 
-/// Returns one finding for the stalls during which no request has a verdict.
-fn stalls(findings: &[Finding], all: &[Activity]) -> Option<Finding> {
+/// Returns one finding for the stalls that no request shows. Those that queued up behind one are short.
+fn stalls(
+    findings: &[Finding],
+    all: &[Activity],
+    max_ns: impl Fn(&Finding) -> u64,
+) -> Option<Finding> {
     let is_explained = |stall: &Activity| {
-        findings.iter().any(|finding| !touching(&finding.windows_ns, &stall.period()).is_empty())
+        findings.iter().any(|finding| {
+            max_ns(finding) >= stall.length_ns() / 2
+                && !touching(&finding.windows_ns, &stall.period()).is_empty()
+        })
     };
     let longest =
         all.iter().filter(|stall| !is_explained(stall)).max_by_key(|stall| stall.length_ns())?;
@@ -60,11 +67,13 @@ fn stalls(findings: &[Finding], all: &[Activity]) -> Option<Finding> {
     let mut windows_ns: Vec<_> = own.map(Activity::period).collect();
     windows_ns.order_by_key(|window| window.start);
 
+    let how_long = match (windows_ns.len(), duration(longest.length_ns())) {
+        (1, length) => format!("for {length}"),
+        (times, length) => format!("{times} times for up to {length}"),
+    };
     let headline = format!(
-        "the leader, store {}, stalled {} for up to {} (blocked worker, GC pause or CPU starvation)",
-        longest.store,
-        count(windows_ns.len(), "time"),
-        duration(longest.length_ns())
+        "the leader, store {}, stalled {how_long} (blocked worker, GC pause or CPU starvation)",
+        longest.store
     );
     let mut finding = Finding::from_cause(Cause::RuntimeStall, headline, Confidence::Likely);
     finding.at_fault = vec![Place::Store(longest.store)];

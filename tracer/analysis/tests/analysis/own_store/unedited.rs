@@ -101,6 +101,22 @@ fn a_leader_that_vanishes_is_a_finding_without_its_spans() {
 }
 
 #[test]
+fn an_election_span_shows_a_leader_of_which_nothing_else_is_recorded() {
+    let mut cluster = with_new_leader();
+    cluster.spans.retain(|span| &*span.name != "raft.step");
+    assert_eq!(findings(&cluster, None), [""; 0]);
+
+    cluster.background("raft.election", 2, T..4 * T);
+    cluster.set("message.from_store", Value::Int(1));
+    cluster.set("raft.region_id", Value::Int(1));
+    let headline = cluster.analysis().report().first_finding().unwrap().headline.clone();
+    assert_eq!(
+        headline,
+        "the leader, store 1, vanished; store 2 was first seen to lead 3.00 s later"
+    );
+}
+
+#[test]
 fn a_stall_of_a_busy_leader_is_a_finding_without_a_slow_request() {
     let with_stall_of = |store| {
         let mut cluster = Cluster::empty();

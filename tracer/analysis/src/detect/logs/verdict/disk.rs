@@ -208,7 +208,9 @@ impl Case<'_> {
 
         // Without steps, only a log from the start on shows that there never was a peer.
         let has_start = !self.node.all(EventKind::STARTUP).is_empty();
-        if !self.waits_for_quorum() && !(has_start && self.is_mostly(&[WaitState::Unattributed])) {
+        let may_wait =
+            self.waits_for_quorum() || has_start && self.is_mostly(&[WaitState::Unattributed]);
+        if !may_wait {
             return None;
         }
 
