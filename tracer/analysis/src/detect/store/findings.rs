@@ -62,9 +62,6 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((time_ns, finding.affected)))
     });
     doubt_symptoms(&mut findings);
-    if reads.is_tail_sampled || writes.is_tail_sampled {
-        doubt_network(&mut findings);
-    }
 
     let max_ns = |finding: &Finding| {
         let all = populations.iter().flat_map(|(_, totals)| &totals.causes);
@@ -72,6 +69,9 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         own.map(|(_, totals)| totals.max_ns).max().unwrap_or(0)
     };
     outages::add(&mut findings, &reads.outages, max_ns);
+    if reads.is_tail_sampled || writes.is_tail_sampled {
+        doubt_network(&mut findings);
+    }
     findings.extend(placement::finding(reads));
 
     if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {

@@ -191,6 +191,34 @@ fn the_tail_that_a_low_threshold_keeps_is_no_slow_network() {
 }
 
 #[test]
+fn in_a_dump_the_network_is_only_possible_beside_a_larger_fault_of_its_store() {
+    let mut cluster = Cluster::empty();
+    for number in 0..40 {
+        let (ms, reason) = if number % 4 == 0 { (150, "slow") } else { (2, "baseline") };
+        let root = cluster.read(2 * T + number * 200, &[(2, ms - 1, ms)], 0);
+        cluster.keep(root.0 as usize - 1, reason);
+    }
+    cluster.stall(1, 0..0);
+    let found = |cluster: &Cluster| -> Vec<_> {
+        cluster
+            .analysis()
+            .report()
+            .findings
+            .iter()
+            .map(|found| (found.label, found.confidence))
+            .collect()
+    };
+    assert_eq!(found(&cluster), [("quorum_network", Confidence::Likely)]);
+
+    cluster.served(READ, (1, 1), T - 10..T - 8);
+    cluster.stall(1, T..2 * T - 10);
+    assert_eq!(
+        found(&cluster),
+        [("runtime_stall", Confidence::Likely), ("quorum_network", Confidence::Possible)]
+    );
+}
+
+#[test]
 fn a_persist_span_that_cannot_include_a_flush_is_a_gap() {
     let gaps = |persist_ns| {
         let mut cluster = Cluster::new();
