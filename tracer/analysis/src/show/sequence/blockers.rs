@@ -120,7 +120,8 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
     }
 
     // The spans of several Raft groups overlap, and the diagram may show more than the request.
-    let mut open = vec![stores.read.start_ns..stores.read.end_ns()];
+    let request_ns = stores.read.start_ns..stores.read.end_ns();
+    let mut open = vec![request_ns];
     let within_request_ns: u64 = found.iter().map(|interval| subtract(&mut open, interval)).sum();
 
     // Ordinary work around the slow spans would only clutter the diagram.

@@ -2,6 +2,7 @@
 //! leader that is killed, and a recorder that keeps the ordinary tail.
 
 use raftlens_analysis::analysis::{Analysis, Confidence, GapKind, Population};
+use raftlens_analysis::show::sequence::Sequence;
 
 use super::*;
 
@@ -145,6 +146,24 @@ fn another_group_that_works_during_an_fsync_does_not_make_it_asynchronous() {
         }
     }
     assert_eq!(findings(&cluster, None), ["disk_sync"]);
+}
+
+#[test]
+fn overlapping_fsyncs_take_no_longer_than_the_write_in_its_diagram() {
+    let mut cluster = Cluster::empty();
+    for at in (0..T).step_by(20) {
+        cluster.served(WRITE, (1, 1), at..at + 2);
+    }
+    cluster.served(WRITE, (1, 1), 2 * T..2 * T + 400);
+    let write = TraceId(cluster.trace);
+    for at in (2 * T..2 * T + 400).step_by(100) {
+        cluster.background("raft.persist", 1, at..at + 100);
+        cluster.background("raft.persist", 1, at + 10..at + 90);
+    }
+
+    let sequence = Sequence::new(&cluster.analysis(), Some(write)).unwrap();
+    let labels: Vec<&str> = sequence.activations.iter().map(|bar| &*bar.label.text).collect();
+    assert!(labels.contains(&"fsync ×8, 400 ms in total"), "{labels:?}");
 }
 
 #[test]
