@@ -48,6 +48,8 @@ const MAX_STORES: usize = 1_000;
 const MAX_ENTRIES: usize = 1 << 19;
 /// Maximum number of entries in each map of requests or leaders.
 const MAX_KEYS: usize = 100_000;
+/// Maximum number of `raft.election` spans; each failed request is compared with all of them.
+const MAX_ELECTIONS: usize = 4_096;
 /// The binary logarithm of the resolution of leaders over time, in nanoseconds: 134 ms, below any
 /// election timeout.
 const LEADER_BUCKET_BITS: u32 = 27;
@@ -139,7 +141,7 @@ impl Timelines {
         }
         self.add_heard(store, span.start_ns());
         if role == Role::Election
-            && self.elections.len() < MAX_KEYS
+            && self.elections.len() < MAX_ELECTIONS
             && let Some(lost) = span.number(Key::MessageFrom)
         {
             self.elections.insert((lost, span.number(Key::Region), span.start_ns(), span.end_ns()));

@@ -90,6 +90,17 @@ impl Timelines {
         by_store.into_values().collect()
     }
 
+    /// Returns the lost leader and the period of a recorded election at a time, or as shortly before it as
+    /// the election lasted.
+    pub(crate) fn election_at(&self, region: Option<i64>, at_ns: u64) -> Option<(i64, Period)> {
+        let own = self.elections.iter().filter(|(_, of, ..)| *of == region);
+        let mut periods =
+            own.map(|&(lost, _, start_ns, end_ns)| (lost, start_ns..end_ns.max(start_ns)));
+        periods.find(|(_, period)| {
+            (period.start..period.end.saturating_add(length(period))).contains(&at_ns)
+        })
+    }
+
     fn recorded_elections(&self) -> Vec<VanishedLeader> {
         let candidate = |&(store, region, start_ns, end_ns): &(i64, Option<i64>, u64, u64)| {
             let mut later =

@@ -59,8 +59,10 @@ pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBas
 
 /// Explains a request that spent most of its time between a vanished leader and its successor.
 pub(super) fn vanished_leader(read: &Attribution, context: &ReadBaseline) -> Option<Blame> {
+    let (period, half_ns) = (read.start_ns..read.end_ns(), read.duration_ns / 2);
     let is_during = |leader: &&VanishedLeader| {
-        overlap(&leader.leaderless, &(read.start_ns..read.end_ns())) > read.duration_ns / 2
+        leader.leaderless.contains(&(period.end - half_ns))
+            && overlap(&leader.leaderless, &period) >= half_ns
     };
     let leader = context.around.spans.timelines.vanished.iter().find(is_during)?;
 
@@ -119,6 +121,15 @@ fn leaderless_cause(read: &Attribution, cause: Cause, context: &ReadBaseline) ->
         false => (read.end_ns(), "reads"),
     };
     let Leaders { before, after, gap_ns, was_long } = context.around.leaders(region, at_ns);
+
+    // The requests around it show only a part of an election, and a deposed leader still answers some.
+    if let Some((lost, election)) = context.around.spans.timelines.election_at(Some(region), at_ns)
+    {
+        let length = write_duration(election.end - election.start);
+        let sentence = format!("leader election: store {lost} was lost, {length} without a leader");
+        return Some(Blame::new(Cause::LeaderChange, sentence).on(lost));
+    }
+
     let gap = write_duration(gap_ns);
     if was_long {
         let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };

@@ -169,6 +169,12 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         blame = vanished_leader(read, context).unwrap_or(blame);
     }
 
+    if blame.cause == Cause::LeaderChange
+        && let Some(vanished) = vanished_leader(read, context)
+    {
+        blame = Blame { confidence: blame.confidence, ..vanished };
+    }
+
     let cause = blame.cause;
     evidence.append(&mut blame.evidence);
     add_facts(facts, &mut evidence);

@@ -203,7 +203,10 @@ impl ReadJudge {
         self.totals.add(&read);
         latencies.all.add(read.duration_ns);
         if is_representative(spans, &read) {
-            latencies.representative.add(read.duration_ns);
+            // A burst of immediate rejections must not make the other requests slow.
+            if read.facts.error.is_none() {
+                latencies.representative.add(read.duration_ns);
+            }
             self.baseline.add(&read);
         } else {
             self.baseline.add_context(&read);
@@ -532,7 +535,9 @@ impl ReadJudge {
     fn set_limits(&mut self, block: &[Pending], spans: &SpanContext) {
         let reads = block.iter().map(|pending| &pending.read);
         let exact = match self.totals.limits.is_empty() {
-            true => exact_medians(reads.filter(|read| is_representative(spans, read))),
+            true => exact_medians(
+                reads.filter(|read| read.facts.error.is_none() && is_representative(spans, read)),
+            ),
             false => BTreeMap::new(),
         };
 

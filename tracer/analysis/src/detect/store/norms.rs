@@ -121,7 +121,13 @@ fn norm(
     let threshold_ns = automatic_threshold_ns(typical_ns);
     let is_hidden = kind_threshold_ns >= LONG_NS && threshold_ns < kind_threshold_ns / 3;
     let is_farther = distance_ns >= typical_ns / 2 && threshold_ns > kind_threshold_ns;
-    (!is_dump && (is_hidden || is_farther)).then_some(Norm {
+
+    // A recorder that finds its own threshold takes a lasting fault for normal, and keeps only its baseline.
+    let is_baseline = |request: &&&Attribution| {
+        spans.selection(request).is_none_or(|selection| selection.is_baseline)
+    };
+    let is_unbiased = requests.iter().filter(is_baseline).count() * 10 >= requests.len() * 9;
+    (is_unbiased && (is_hidden || is_farther && !is_dump)).then_some(Norm {
         typical_ns,
         distance_ns: 0,
         threshold_ns,

@@ -17,25 +17,32 @@ pub(super) fn add(
     outages: &Outages,
     max_ns: impl Fn(&Finding) -> u64,
 ) {
-    let vanished = outages.vanished.iter().filter(|leader| !is_reported(findings, leader));
-    let mut found: Vec<Finding> = vanished.map(vanished_leader).collect();
-    found.extend(stalls(findings, &outages.stalls, &max_ns));
+    let stalled = stalls(findings, &outages.stalls, &max_ns);
+
+    let mut found = Vec::new();
+    for leader in &outages.vanished {
+        // Requests that were rejected meanwhile lost no time, so their finding needs this rank too.
+        let position = findings.iter().position(|finding| is_about(finding, leader));
+        let finding = position.map_or_else(|| vanished_leader(leader), |at| findings.remove(at));
+        found.push((finding, length(&leader.leaderless), position));
+    }
+    if let Some(finding) = stalled {
+        let longest_ns = finding.windows_ns.iter().map(length).max().unwrap_or(0);
+        found.push((finding, longest_ns, None));
+    }
 
     // A request that arrived at its start would have waited for all of it.
-    for outage in found {
-        let longest_ns = outage.windows_ns.iter().map(length).max().unwrap_or(0);
-        let position = findings
-            .iter()
-            .position(|finding| finding.affected > 0 && max_ns(finding) < longest_ns);
-        findings.insert(position.unwrap_or(findings.len()), outage);
+    for (outage, length_ns, earlier) in found {
+        let shorter =
+            findings.iter().position(|other| other.affected > 0 && max_ns(other) < length_ns);
+        let position = shorter.into_iter().chain(earlier).fold(findings.len(), usize::min);
+        findings.insert(position, outage);
     }
 }
 
-fn is_reported(findings: &[Finding], leader: &VanishedLeader) -> bool {
-    findings.iter().any(|finding| {
-        matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader))
-            && !touching(&finding.windows_ns, &leader.leaderless).is_empty()
-    })
+fn is_about(finding: &Finding, leader: &VanishedLeader) -> bool {
+    matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader))
+        && !touching(&finding.windows_ns, &leader.leaderless).is_empty()
 }
 
 fn vanished_leader(leader: &VanishedLeader) -> Finding {

@@ -102,6 +102,31 @@ fn a_leader_that_vanishes_is_a_finding_without_its_spans() {
 }
 
 #[test]
+fn immediate_rejections_have_the_rank_of_their_outage_and_set_no_threshold() {
+    let mut cluster = with_new_leader();
+    for at in (T + 500..3 * T).step_by(10) {
+        cluster.background("raft.read", 2, at..at);
+        cluster.set("error.type", Value::Str("not_leader".into()));
+    }
+    cluster.served(READ, (2, 1), 8 * T..8 * T + 300);
+
+    let analysis = cluster.analysis();
+    let first = analysis.report().first_finding().unwrap();
+    assert!(first.headline.starts_with("the leader, store 1, vanished"), "{analysis}");
+    assert_eq!(analysis.report().budget(Population::Reads).unwrap().slow, 1);
+}
+
+#[test]
+fn a_lasting_apply_lag_shows_in_the_baseline_samples_of_a_dump() {
+    let mut cluster = Cluster::empty();
+    for number in 0..30 {
+        let root = cluster.read(number * 500, &[(2, 1, 2)], 40);
+        cluster.keep(root.0 as usize - 1, "baseline");
+    }
+    assert_eq!(findings(&cluster, None), ["apply_lag_leader"]);
+}
+
+#[test]
 fn an_election_span_shows_a_leader_of_which_nothing_else_is_recorded() {
     let mut cluster = with_new_leader();
     cluster.spans.retain(|span| &*span.name != "raft.step");
