@@ -102,16 +102,27 @@ impl Threads {
         results.iter().filter_map(|result| lock(result).take()).collect()
     }
 
+    /// Like [`map`](Self::map), for work that changes its item.
+    #[doc(hidden)]
+    pub fn map_mut<T: Send, R: Send>(
+        &self,
+        items: &mut [T],
+        work: impl Fn(&mut T) -> R + Sync,
+    ) -> Vec<R> {
+        let items: Vec<Mutex<&mut T>> = items.iter_mut().map(Mutex::new).collect();
+        self.map(&items, |item| work(&mut lock(item)))
+    }
+
     /// Maps `items` in parallel, and passes the results to `consume` in order until it returns false.
     ///
     /// This is flat combining (Hendler et al., 2010): a thread whose result is early leaves it, and
     /// the one whose turn it is consumes all that are ready. Sleeping until its turn would often
     /// cost a thread more than an item takes.
     #[doc(hidden)]
-    pub fn map_into<T: Sync, R: Send>(
+    pub fn map_into<'a, T: Sync, R: Send>(
         &self,
-        items: &[T],
-        work: impl Fn(&T) -> R + Sync,
+        items: &'a [T],
+        work: impl Fn(&'a T) -> R + Sync,
         consume: impl FnMut(R) -> bool + Send,
     ) {
         let results = items.iter().map(|_| None).collect();

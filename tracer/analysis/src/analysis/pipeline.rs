@@ -197,7 +197,7 @@ impl Pipeline {
         for defect in mem::take(&mut intake.defects).into_list() {
             paths.add_defect(defect);
         }
-        paths.finish(found.attributes, &self.threads);
+        paths.finish(found.attributes);
         paths.set_judged_reads(judged);
         if !found.spare.filter.is_empty() {
             paths.set_restricted();

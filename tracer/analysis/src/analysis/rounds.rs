@@ -1,7 +1,8 @@
 //! Runs the rounds of a stream and accumulates their results. A round assembles the complete traces
 //! of a full window, corrects clock skew, and aggregates their reads and other requests.
 //!
-//! Traces are assembled and walked in parallel, and then aggregated in input order.
+//! Traces are assembled and walked in parallel. Each part is aggregated in input order as soon as it
+//! is ready, while other threads walk the next ones.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -46,10 +47,6 @@ use crate::results::place::Place;
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
-/// The number of parts of a round that justifies starting a thread.
-const PARTS_PER_THREAD: usize = 8;
-/// The number of parts whose requests are aggregated at once, regardless of the thread count.
-const PARTS_PER_CHUNK: usize = 16;
 
 /// A full window, with everything needed to analyze it.
 pub(super) struct Round {
@@ -125,7 +122,7 @@ impl Rounds {
             ReadJudge::new(options.threshold_ns, totals)
         });
 
-        let mut paths = PathTotals::new(options.threshold_ns, &options.what_if);
+        let mut paths = PathTotals::new(options.threshold_ns, &options.what_if, &options.threads);
         paths.slow_from(options.counted_thresholds_ns.iter().cloned());
         if options.keeps_stacks {
             paths.keep_stacks();
@@ -358,16 +355,7 @@ impl Rounds {
         }
         let assemblies = &assemblies[..];
 
-        self.spans.observe(assemblies);
-        if let Some(history) = &mut self.spans.history {
-            history.observe(assemblies, |part, at| part.is_among(due, at));
-        }
-        self.reads.observe(assemblies);
-        if assemblies.iter().any(|assembly| {
-            assembly.traces().views().any(crate::account::raft::attribution::is_write)
-        }) {
-            self.writes.observe(assemblies);
-        }
+        self.observe(assemblies, round);
         let has_logs = round.records.resources.iter().any(is_of_log);
         let has_etcd_log = joined::has_etcd_log(&round.records.resources);
         if has_etcd_log {
@@ -376,65 +364,110 @@ impl Rounds {
             }
         }
 
-        for (assembly, reads) in
-            threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
-        {
-            let set = assembly.traces();
-            if let Some(index) = &mut self.index {
-                index.observe(set, due);
+        let attribute = |assembly| (assembly, attribute_due(assembly, due));
+        threads.map_into(assemblies, attribute, |(assembly, reads)| {
+            if has_logs {
+                self.add_log_events(assembly.traces(), due);
             }
-            for at in (0..set.count()).filter(|at| has_logs && set.is_among(due, *at)) {
-                if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
-                    let detail = self.log_details.take(span.trace_id());
-                    self.reads.logs().add(span, set.resources(), detail.as_ref());
-                    self.writes.logs().add(span, set.resources(), detail.as_ref());
-                }
-            }
-            for (root, read) in reads {
-                if self.mark_analyzed(set, root)
-                    && let Some(read) = read
-                {
-                    self.add_read(assembly, root, read);
-                }
-            }
-            self.missing_carriers += missing_carriers(assembly, due);
-        }
+            self.add_reads(assembly, reads, due);
+            true
+        });
 
         // The report on reads covers the work of stores, so that work is walked only for stacks.
         let has_reads = self.has_store_requests || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
         let processes = self.has_store_requests.then(|| Processes::new(assemblies));
-        for parts in assemblies.chunks(PARTS_PER_CHUNK) {
-            let mut parts: Vec<_> = parts
-                .iter()
-                .zip(threads.map(parts, |assembly| walk_due(assembly, due, skips_stores)))
-                .collect();
-            for (assembly, requests) in &mut parts {
-                let is_store_request = |request: &mut WalkedRequest| {
-                    has_reads && is_store_work(assembly, request.ledger.path.root)
-                        || has_etcd_log
-                            && joined::is_etcd_span(assembly.traces(), request.ledger.path.root)
-                };
-                for walked in requests.extract_if(.., is_store_request) {
-                    self.paths.add_stacks(assembly, &walked.ledger.path);
-                }
-                requests.retain_mut(|request| {
-                    self.mark_analyzed(assembly.traces(), request.ledger.path.root)
-                        && self.paths.number(assembly, request)
-                });
-                self.index_requests(assembly, requests);
-                for request in requests {
-                    match &processes {
-                        Some(processes) => {
-                            self.paths.background.add(assembly, request.ledger.path.root, processes)
-                        }
-                        None => self.paths.background.has_requests = true,
-                    }
-                }
+        let walk = |assembly| (assembly, walk_due(assembly, due, skips_stores));
+        threads.map_into(assemblies, walk, |(assembly, mut requests)| {
+            let is_store_request = |request: &mut WalkedRequest| {
+                let root = request.ledger.path.root;
+                (has_reads && is_store_work(assembly, root))
+                    || (has_etcd_log && joined::is_etcd_span(assembly.traces(), root))
+            };
+            for walked in requests.extract_if(.., is_store_request) {
+                self.paths.add_stacks(assembly, &walked.ledger.path);
             }
-            let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
-            self.paths.add(&parts, attributes, threads);
+            self.add_requests(assembly, requests, processes.as_ref(), round);
+            true
+        });
+    }
+
+    /// Adds the spans of stores to their timelines and to the totals of both judges.
+    fn observe(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
+        let Rounds { spans, reads, writes, .. } = self;
+        let mut for_timelines = || {
+            spans.observe(assemblies);
+            if let Some(history) = &mut spans.history {
+                history.observe(assemblies, |part, at| part.is_among(&round.due, at));
+            }
+        };
+        let mut for_judges = || {
+            reads.observe(assemblies);
+            let mut all = assemblies.iter().flat_map(|assembly| assembly.traces().views());
+            if all.any(crate::account::raft::attribution::is_write) {
+                writes.observe(assemblies);
+            }
+        };
+        round.threads.side_by_side(&mut [&mut for_timelines, &mut for_judges]);
+    }
+
+    fn add_log_events(&mut self, set: &Part<'_>, due: &[bool]) {
+        for at in (0..set.count()).filter(|at| set.is_among(due, *at)) {
+            if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
+                let detail = self.log_details.take(span.trace_id());
+                self.reads.logs().add(span, set.resources(), detail.as_ref());
+                self.writes.logs().add(span, set.resources(), detail.as_ref());
+            }
         }
+    }
+
+    /// Adds the Raft reads and writes of one part, each with its root span.
+    fn add_reads(
+        &mut self,
+        assembly: &Assembly<'_, Part<'_>>,
+        reads: Vec<(usize, Option<Attribution>)>,
+        due: &[bool],
+    ) {
+        let set = assembly.traces();
+        if let Some(index) = &mut self.index {
+            index.observe(set, due);
+        }
+
+        for (root, read) in reads {
+            if self.mark_analyzed(set, root)
+                && let Some(read) = read
+            {
+                self.add_read(assembly, root, read);
+            }
+        }
+        self.missing_carriers += missing_carriers(assembly, due);
+    }
+
+    /// Adds the other requests of one part. `stores` is set if the input has Raft requests.
+    fn add_requests(
+        &mut self,
+        assembly: &Assembly<'_, Part<'_>>,
+        mut requests: Vec<WalkedRequest>,
+        stores: Option<&Processes>,
+        round: &Round,
+    ) {
+        requests.retain_mut(|request| {
+            self.mark_analyzed(assembly.traces(), request.ledger.path.root)
+                && self.paths.number(assembly, request)
+        });
+        self.index_requests(assembly, &requests);
+
+        for request in &requests {
+            match stores {
+                Some(stores) => {
+                    self.paths.background.add(assembly, request.ledger.path.root, stores)
+                }
+                None => self.paths.background.has_requests = true,
+            }
+        }
+
+        let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
+        self.paths.add(assembly, &requests, attributes);
     }
 
     fn index_requests(&mut self, assembly: &Assembly<'_, Part<'_>>, requests: &[WalkedRequest]) {

@@ -29,8 +29,12 @@ impl Processes {
             processes.ids.push(*known.entry(identity).or_insert(at));
         }
 
+        // Most resources have one store, which need not be looked up for each span.
+        let mut last_stores = vec![None; processes.ids.len()];
         for span in parts.iter().flat_map(|assembly| assembly.traces().views()) {
-            if let Some(store) = span.number(Key::Store) {
+            let Some(store) = span.number(Key::Store) else { continue };
+            let last = last_stores.get_mut(span.resource() as usize);
+            if last.is_none_or(|last| last.replace(store) != Some(store)) {
                 processes.stores.entry(processes.id(span.resource())).or_default().insert(store);
             }
         }

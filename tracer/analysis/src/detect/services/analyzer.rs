@@ -38,17 +38,6 @@ pub(crate) struct Attributes<'a> {
     pub(crate) resources: &'a ResourceIds,
 }
 
-/// A request that is ready for the sample.
-pub(crate) struct Extracted {
-    /// 0 for the input, 1 for its baseline.
-    side: usize,
-    ticket: Ticket,
-    root: u32,
-    duration_ns: u64,
-    weight: f64,
-    row: Option<Box<Row>>,
-}
-
 /// Collects the requests of a stream in bounded memory.
 #[derive(Debug, Default)]
 pub(crate) struct Collector {
@@ -64,26 +53,34 @@ pub(crate) struct Collector {
     pub(crate) period_ns: Option<Range<u64>>,
     /// The requests to retain, if not all or none.
     pub(crate) wanted: Option<Wanted>,
+    threads: Threads,
 }
 
 impl Collector {
+    pub(crate) fn new(threads: &Threads) -> Self {
+        Collector { threads: threads.clone(), ..Collector::default() }
+    }
+
     /// Keeps every request instead of a sample.
     pub(crate) fn keep_all(&mut self) {
         self.samples[0] = Sample::with_budget(usize::MAX / 2);
     }
 
-    /// Extracts a request that stands for `weight` requests. It reads only, so threads can share it.
-    pub(crate) fn extract<S: SpanSet>(
-        &self,
+    /// Adds a request that stands for `weight` requests.
+    pub(crate) fn add<S: SpanSet>(
+        &mut self,
         assembly: &Assembly<'_, S>,
-        request: &Ledger,
-        (resources, weight): (&ResourceIds, f64),
-    ) -> Option<Extracted> {
-        let (root, node) = (assembly.traces().view(request.path.root)?, request.spans.first()?);
-        let side = usize::from(
-            self.period_ns.as_ref().is_some_and(|period| root.start_ns() < period.start),
-        );
+        (request, weight): (&Ledger, f64),
+        Attributes { ids, resources }: Attributes<'_>,
+    ) {
+        let spans = assembly.traces();
+        let Some((root, node)) = spans.view(request.path.root).zip(request.spans.first()) else {
+            return;
+        };
+        let start_ns = root.start_ns();
+        let is_baseline = self.period_ns.as_ref().is_some_and(|period| start_ns < period.start);
         let duration_ns = request.duration_ns.saturating_add(late_start_ns(assembly, request));
+
         let mut ticket = Ticket::new(
             (root.trace_id(), root.span_id()),
             (node.operation, root.has_failed()),
@@ -94,38 +91,41 @@ impl Collector {
             ticket.prefer();
         }
 
-        let row = self.samples[side].admits(&ticket).then(|| {
+        // The detectors of single requests see only the sample.
+        let sample = &mut self.samples[usize::from(is_baseline)];
+        let is_sampled = sample.admits(&ticket);
+        let row = is_sampled.then(|| {
             let mut row = Row::new(assembly, request, resources);
             detect::label(&mut row, &detect::PER_REQUEST);
             row.truncate();
             Box::new(row)
         });
-        Some(Extracted { side, ticket, root: node.operation, duration_ns, weight, row })
+        sample.add(&ticket, row);
+
+        // These need every request: in a sample, a gap looks like a stall, and no pool is ever full.
+        self.timeline.add(spans, request, (resources, ids));
+        self.locks.add(spans, request, ids);
+        if self.limits.is_full() {
+            self.limits.end_period(&self.threads);
+        }
+        self.limits.add(spans, (request, is_sampled), (resources, ids));
+
+        if !is_baseline {
+            let known = self.starts_ns.get_or_insert(start_ns..start_ns);
+            *known = known.start.min(start_ns)..known.end.max(start_ns);
+            self.census.add(node.operation, duration_ns, weight);
+        }
     }
 
-    /// Adds an extracted request. Pauses shorter than `median_ns`, the median request duration so
-    /// far, are no stalls.
-    pub(crate) fn add<S: SpanSet>(
-        &mut self,
-        spans: &S,
-        (request, extracted): (&Ledger, Extracted),
-        (attributes, median_ns): (Attributes<'_>, u64),
-    ) {
-        if self.timeline.is_full() {
-            self.timeline.end_period(median_ns);
-        }
-        self.timeline.add(spans, request, (attributes.resources, attributes.ids));
-        self.locks.add(spans, request, attributes.ids);
-        let sampled = (request, extracted.row.is_some());
-        self.limits.add(spans, sampled, (attributes.resources, attributes.ids));
-        if let Some(ns) =
-            spans.view(request.path.root).filter(|_| extracted.side == 0).map(SpanView::start_ns)
-        {
-            let known = self.starts_ns.get_or_insert(ns..ns);
-            *known = known.start.min(ns)..known.end.max(ns);
-            self.census.add(extracted.root, extracted.duration_ns, extracted.weight);
-        }
-        self.samples[extracted.side].add(&extracted.ticket, extracted.row);
+    /// Whether [`end_timeline`](Self::end_timeline) is due before the next request.
+    pub(crate) fn has_full_timeline(&self) -> bool {
+        self.timeline.is_full()
+    }
+
+    /// Searches the requests since the last call for stalls. A pause that is shorter than `median_ns`,
+    /// the median request duration so far, is none.
+    pub(crate) fn end_timeline(&mut self, median_ns: u64) {
+        self.timeline.end_period(median_ns);
     }
 
     /// Runs the detectors that need other requests, and returns the analyzer of the result.
@@ -135,9 +135,11 @@ impl Collector {
         attributes: AttributeIds,
         median_ns: u64,
     ) -> Analyzer {
-        self.timeline.end_period(median_ns);
-        self.locks.end_period();
-        self.limits.end_period();
+        self.threads.side_by_side(&mut [
+            &mut || self.limits.end_period(&self.threads),
+            &mut || self.timeline.end_period(median_ns),
+            &mut || self.locks.end_period(),
+        ]);
         let traces = self.samples[0].offered;
         let mut rows = self.samples.map(Sample::into_rows);
         let stalls = self.timeline.into_detector(&attributes);
@@ -150,7 +152,15 @@ impl Collector {
         let data = Dataset::new(operations, attributes, rows);
         let (starts_ns, is_restricted) = (self.starts_ns, self.period_ns.is_some());
         let durations = self.census.finish(operations);
-        Analyzer { data, durations, traces, starts_ns, is_restricted, ..Analyzer::default() }
+        Analyzer {
+            data,
+            durations,
+            traces,
+            starts_ns,
+            is_restricted,
+            threads: self.threads,
+            ..Analyzer::default()
+        }
     }
 }
 
@@ -172,7 +182,7 @@ pub(crate) struct Analyzer {
     /// The traces with a slow Raft read that has a specific verdict.
     pub(crate) judged_reads: BTreeSet<TraceId>,
     pub(crate) defects: Vec<Defect>,
-    pub(crate) threads: Threads,
+    threads: Threads,
 }
 
 impl Analyzer {

@@ -20,7 +20,7 @@ use crate::account::critical_path::CriticalPath;
 use crate::account::ledger::queues::late_start_ns;
 use crate::account::stacks::Stacks;
 use crate::account::what_if::{Outcome, WhatIf};
-use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extracted};
+use crate::detect::services::analyzer::{Analyzer, Attributes, Collector};
 use crate::detect::services::census::Census;
 use crate::detect::services::extract::dataset::OperationName;
 use crate::detect::services::one_run::explain_profile;
@@ -88,12 +88,10 @@ struct Unclassified {
     has_failed: bool,
 }
 
-/// The requests of one part of a window.
-pub(crate) type PartRequests<'a, 'b, S> = (&'a Assembly<'b, S>, Vec<WalkedRequest>);
-
 impl PathTotals {
-    pub(crate) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
+    pub(crate) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf], threads: &Threads) -> Self {
         PathTotals {
+            collector: Collector::new(threads),
             on_paths: OnPaths::new(threshold_ns, what_if),
             thresholds: Thresholds { all_ns: threshold_ns, ..Thresholds::default() },
             ..PathTotals::default()
@@ -135,50 +133,25 @@ impl PathTotals {
         true
     }
 
-    /// Adds requests whose operations have ids. Rows are extracted in parallel, and then aggregated
-    /// in input order.
-    pub(crate) fn add<S: SpanSet + Sync>(
+    /// Adds requests whose operations have ids.
+    pub(crate) fn add<S: SpanSet>(
         &mut self,
-        parts: &[PartRequests<'_, '_, S>],
+        assembly: &Assembly<'_, S>,
+        requests: &[WalkedRequest],
         attributes: Attributes<'_>,
-        threads: &Threads,
     ) {
-        let PathTotals { collector, on_paths, operations, .. } = self;
-        let each = || {
-            parts.iter().flat_map(|(assembly, all)| all.iter().map(|request| (*assembly, request)))
-        };
-        let extract = |(assembly, all): &PartRequests<'_, '_, S>| -> Vec<Option<Extracted>> {
-            let extract = |request: &WalkedRequest| {
-                collector.extract(assembly, &request.ledger, (attributes.resources, request.weight))
-            };
-            all.iter().map(extract).collect()
-        };
-        let mut rows = threads.map(parts, extract).into_iter().flatten();
-        let median_ns = on_paths.all.quantile_ns(0.5).unwrap_or(0);
-        let since_ns = collector.period_ns.as_ref().map_or(0, |period| period.start);
-        threads.side_by_side(&mut [
-            &mut || {
-                for ((assembly, request), row) in each().zip(&mut rows) {
-                    let Some(row) = row else { continue };
-                    collector.add(
-                        assembly.traces(),
-                        (&request.ledger, row),
-                        (attributes, median_ns),
-                    );
-                }
-            },
-            &mut || {
-                for (assembly, request) in each() {
-                    if assembly
-                        .traces()
-                        .view(request.ledger.path.root)
-                        .is_some_and(|root| root.start_ns() >= since_ns)
-                    {
-                        on_paths.add(assembly, request, operations);
-                    }
-                }
-            },
-        ]);
+        let since_ns = self.collector.period_ns.as_ref().map_or(0, |period| period.start);
+        for request in requests {
+            if self.collector.has_full_timeline() {
+                self.collector.end_timeline(self.on_paths.all.quantile_ns(0.5).unwrap_or(0));
+            }
+            self.collector.add(assembly, (&request.ledger, request.weight), attributes);
+
+            let root = assembly.traces().view(request.ledger.path.root);
+            if root.is_some_and(|root| root.start_ns() >= since_ns) {
+                self.on_paths.add(assembly, request, &mut self.operations);
+            }
+        }
     }
 
     /// Sets latency thresholds in nanoseconds, by the service and name of the root span.
@@ -253,7 +226,7 @@ impl PathTotals {
     }
 
     /// Ends the stream and builds the request analyzer.
-    pub(crate) fn finish(&mut self, attributes: AttributeIds, threads: &Threads) {
+    pub(crate) fn finish(&mut self, attributes: AttributeIds) {
         let names: Vec<OperationName> = self.operations.iter().map(Operation::to_name).collect();
         let median_ns = self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
         self.analyzer = mem::take(&mut self.collector).finish(&names, attributes, median_ns);
@@ -261,7 +234,6 @@ impl PathTotals {
         self.analyzer.defects = mem::take(&mut self.defects).into_list();
         self.analyzer.is_stationary = self.is_baseline;
         self.analyzer.keeps_requests = self.keeps_requests;
-        self.analyzer.threads = threads.clone();
     }
 
     /// Sets the traces whose Raft read has a specific verdict, which findings must not restate.

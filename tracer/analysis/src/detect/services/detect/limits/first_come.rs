@@ -64,8 +64,9 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
 fn replay(calls: &[Usage], slots: usize) -> Waits {
     let mut free: BinaryHeap<Reverse<(u64, usize)>> = vec![Reverse((0, 0)); slots].into();
     let serve = |(at, call): (usize, &Usage)| {
-        let Reverse((free_ns, before)) = free.pop().unwrap_or_default();
-        free.push(Reverse((call.end_ns.max(free_ns), at)));
+        let Some(mut slot) = free.peek_mut() else { return (0, 0) };
+        let Reverse((free_ns, before)) = *slot;
+        *slot = Reverse((call.end_ns.max(free_ns), at));
         (free_ns.saturating_sub(call.start_ns), before)
     };
     calls.iter().enumerate().map(serve).collect()

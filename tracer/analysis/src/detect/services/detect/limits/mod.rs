@@ -21,6 +21,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
+use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
@@ -170,9 +171,6 @@ impl Limits {
         (request, is_sampled): (&Ledger, bool),
         (resources, attributes): (&ResourceIds, &AttributeIds),
     ) {
-        if self.calls >= CALLS_MAX {
-            self.end_period();
-        }
         let Some((node, root)) =
             request.spans.first().and_then(|node| Some((node, spans.view(node.span)?)))
         else {
@@ -227,16 +225,24 @@ impl Limits {
         }
     }
 
+    /// Whether the period must end before more is recorded.
+    pub(crate) fn is_full(&self) -> bool {
+        self.calls >= CALLS_MAX
+    }
+
     /// Finds the period's limits, and forgets its calls.
-    pub(crate) fn end_period(&mut self) {
+    pub(crate) fn end_period(&mut self, threads: &Threads) {
         let least_ns = self.total_ns * TUNING.min_share;
         let mut groups: Vec<_> = self.groups.drain().collect();
         groups.sort_unstable_by_key(|(key, _)| *key);
+
+        let found =
+            threads.map_mut(&mut groups, |(_, group)| handoffs::find(&mut group.calls, least_ns));
         let mut pools: BTreeMap<_, Vec<(Vec<Usage>, Option<Queue>)>> = BTreeMap::new();
-        for ((process, ..), Group { mut calls, shared }) in groups {
-            let queue = handoffs::find(&mut calls, least_ns);
+        for (((process, ..), Group { calls, shared }), queue) in groups.into_iter().zip(found) {
             pools.entry((process, shared)).or_default().push((calls, queue));
         }
+
         let (mut queues, mut others) = (Vec::new(), Vec::new());
         for ((_, shared), members) in pools {
             let own_ns: f64 =
@@ -266,9 +272,11 @@ impl Limits {
             let answered = calls.iter().filter(|call| call.is_answered).count();
             answered == 0 || answered as f64 >= calls.len() as f64 * TUNING.agreement
         });
-        queues.extend(others.iter_mut().filter_map(|calls| {
+        let inside_spans = threads.map_mut(&mut others, |calls| {
             completions::find(calls, least_ns).or_else(|| first_come::find(calls, least_ns))
-        }));
+        });
+        queues.extend(inside_spans.into_iter().flatten());
+
         queues.into_iter().for_each(|queue| self.keep(queue));
         self.requests.clear();
         (self.calls, self.total_ns) = (0, 0.0);
