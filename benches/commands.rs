@@ -7,16 +7,15 @@
 // A benchmark prints its results, and may panic as a test does.
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
+mod generated;
 mod process;
 
-use std::fs::{self, File};
-use std::io::BufWriter;
+use std::fs;
 use std::path::Path;
 
-use process::{Run, measure, raftlens};
+use generated::{raft_runs, write};
+use process::{Run, measure};
 use raftlens_test_support::realistic_spans;
-use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::model::TraceSet;
 
 const COMMANDS: [&[&str]; 5] = [
     &["slow"],
@@ -51,41 +50,6 @@ fn main() {
         write(input, *count, || maker.request(BATCH_SPANS));
         compare(&format!("{count} service spans"), input, *runs);
     }
-}
-
-/// Returns a generator that repeats one simulated run with a slow disk, later and with other trace IDs.
-fn raft_runs() -> impl FnMut() -> TraceSet {
-    let arguments =
-        ["sim", "--inject", "disk_sync", "--conditions", "none", "--seeds", "1", "-o", "."];
-    assert!(raftlens().args(arguments).output().unwrap().status.success());
-    let mut run = format::read(&fs::read("seed-1.otlp.jsonl").unwrap()[..]).unwrap().traces;
-    run.spans.sort_by_key(|span| span.start_ns);
-    let length_ns = run.spans.iter().map(|span| span.end_ns).max().unwrap() - run.spans[0].start_ns;
-
-    move || {
-        for span in &mut run.spans {
-            span.start_ns += length_ns;
-            span.end_ns += length_ns;
-            let linked = span.links.iter_mut().map(|link| &mut link.trace_id);
-            for trace in linked.chain([&mut span.trace_id]) {
-                trace.0 = trace.0.wrapping_add(1 << 96);
-            }
-        }
-        run.clone()
-    }
-}
-
-/// Writes at least `count` spans.
-fn write(path: &Path, count: usize, mut generate: impl FnMut() -> TraceSet) {
-    let (mut file, mut written) = (BufWriter::new(File::create(path).unwrap()), 0);
-    while written < count {
-        let batch = generate();
-        format::write(&batch, &mut file, Format::OtlpJsonLines).unwrap();
-        written += batch.spans.len();
-    }
-
-    // Otherwise the first commands would compete with the write-back.
-    file.get_ref().sync_all().unwrap();
 }
 
 /// Prints a row for each command.

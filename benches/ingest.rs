@@ -5,10 +5,14 @@
 //! measures only parsing. The peer is `chdb` from PyPI, in the Python that `CHDB_PYTHON` names
 //! (default `python3`); without it, its row says so. Cases alternate, and the median counts.
 //! `RAFTLENS` selects another build of the command.
+//!
+//! With `-- --pairs [FILE]...`, it instead runs eleven pairs of `slow` and the peer on each file of OTLP
+//! JSON lines, or on generated spans of services and of Raft reads.
 
 // A benchmark reads the clock and prints.
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
+mod generated;
 mod process;
 
 use std::collections::BTreeSet;
@@ -25,6 +29,8 @@ use serde_json::json;
 
 /// The batch size of an exporter, in spans.
 const SPANS_PER_REQUEST: usize = 200;
+/// The number of alternating runs whose median ratio `--pairs` prints.
+const PAIRS: usize = 11;
 /// The peer's script: computes the count and median of each operation, and prints its time without
 /// Python's startup.
 const PEER: &str = r#"
@@ -59,6 +65,10 @@ fn main() {
     let has = |flag: &str| std::env::args().any(|argument| argument == flag);
     let (spans, runs) = if has("--quick") { (20_000, 2) } else { (1_000_000, 5) };
     let folder = tempfile::tempdir().unwrap();
+    if has("--pairs") {
+        return compare_in_pairs(folder.path(), spans);
+    }
+
     let files = inputs(folder.path(), spans);
     let mut cases = Vec::new();
     for (name, file) in &files {
@@ -67,7 +77,7 @@ fn main() {
         }
     }
     let peer = Case { name: PEER_NAME, file: files[0].1.clone(), threads: None, runs: Vec::new() };
-    match count(&peer.file, spans) {
+    match count(&peer.file, Some(spans)) {
         Some(_) => cases.insert(0, peer),
         None => println!("{PEER_NAME} is missing, NOTHING was compared with it: pip install chdb"),
     }
@@ -79,12 +89,43 @@ fn main() {
                 Some(threads) => {
                     Some(measure(&["slow", "--jobs", &threads.to_string()], &case.file))
                 }
-                None => count(&case.file, spans),
+                None => count(&case.file, Some(spans)),
             };
             case.runs.extend(run);
         }
     }
     print(&cases, has("--json"));
+}
+
+/// Prints the median ratio of the wall times of `slow` and of the peer, for each input.
+fn compare_in_pairs(folder: &Path, spans: usize) {
+    let given = std::env::args().skip(1).filter(|argument| !argument.starts_with("--"));
+    let mut files: Vec<PathBuf> = given.map(PathBuf::from).collect();
+    if files.is_empty() {
+        std::env::set_current_dir(folder).unwrap();
+        files = vec!["services.otlp.jsonl".into(), "raft.otlp.jsonl".into()];
+
+        let mut maker = realistic_spans::Maker::new(1);
+        generated::write(&files[0], spans, || maker.request(SPANS_PER_REQUEST));
+        generated::write(&files[1], spans, generated::raft_runs());
+    }
+
+    for file in files {
+        let (mut ratios, mut memory) = (Vec::new(), 0.0_f64);
+        for _ in 0..PAIRS {
+            let peer = count(&file, None).expect("the peer is installed: pip install chdb");
+            let own = measure(&["slow"], &file);
+            ratios.push(own.wall_s / peer.wall_s);
+            memory = memory.max(own.memory);
+        }
+
+        ratios.sort_by(f64::total_cmp);
+        let [low, median, high] = [0, PAIRS / 2, PAIRS - 1].map(|at| ratios[at]);
+        println!(
+            "{}: {median:.2} of the peer's time ({low:.2} to {high:.2}), {memory:.0} MB",
+            file.display()
+        );
+    }
 }
 
 const PEER_NAME: &str = "chdb, counting OTLP JSON lines";
@@ -145,7 +186,7 @@ impl Case {
 }
 
 /// Runs the peer, if it is installed.
-fn count(file: &Path, spans: usize) -> Option<Run> {
+fn count(file: &Path, spans: Option<usize>) -> Option<Run> {
     let python = std::env::var("CHDB_PYTHON").unwrap_or_else(|_| "python3".to_owned());
     let output = Command::new(python).args(["-c", PEER]).arg(file).output().ok()?;
     if !output.status.success() {
@@ -153,7 +194,7 @@ fn count(file: &Path, spans: usize) -> Option<Run> {
     }
     let said = String::from_utf8(output.stdout).unwrap();
     let said: Vec<f64> = said.split_whitespace().map(|it| it.parse().unwrap()).collect();
-    assert_eq!(said[0] as usize, spans, "it read something else");
+    assert!(spans.is_none_or(|spans| said[0] as usize == spans), "it read something else");
     Some(Run { cpu_s: said[1], wall_s: said[3], memory: said[2] })
 }
 

@@ -23,16 +23,16 @@ pub(crate) fn raftlens() -> Command {
 }
 
 /// Runs the command, and samples its memory.
+#[allow(dead_code, reason = "not every benchmark that includes this module has an input file")]
 pub(crate) fn measure(arguments: &[&str], file: &Path) -> Run {
+    measure_command(raftlens().args(arguments).arg(file))
+}
+
+/// Runs any command, and samples its memory.
+pub(crate) fn measure_command(command: &mut Command) -> Run {
     let before = children_cpu_seconds();
     let start = Instant::now();
-    let mut child = raftlens()
-        .args(arguments)
-        .arg(file)
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let status = format!("/proc/{}/status", child.id());
     let mut memory = 0.0_f64;
     let ended = loop {
@@ -45,7 +45,7 @@ pub(crate) fn measure(arguments: &[&str], file: &Path) -> Run {
             None => std::thread::sleep(Duration::from_millis(2)),
         }
     };
-    assert!(ended.success(), "{}", file.display());
+    assert!(ended.success(), "{command:?}");
     Run { cpu_s: children_cpu_seconds() - before, wall_s: start.elapsed().as_secs_f64(), memory }
 }
 

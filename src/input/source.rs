@@ -1,6 +1,7 @@
 //! Reads Rust source given on the command line, and reports what could not be read.
 
 use std::collections::BTreeMap;
+use std::env;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
@@ -36,15 +37,28 @@ pub(crate) fn read_model(
 ) -> Result<SourceModel> {
     // Read the index first, to fail fast on a wrong path.
     let index = precise.map(read_index).transpose()?;
-    let mut model =
-        SourceModel::read_with_features(paths, features).map_err(|error| match error {
+    let mut model = SourceModel::read_cached(paths, features, cache_directory()).map_err(
+        |error| match error {
             SourceError::NoSource { .. } => anyhow::Error::new(Usage(format!("--source: {error}"))),
             other => other.into(),
-        })?;
+        },
+    )?;
     if let Some((name, index)) = &index {
         correct(&mut model, name, index);
     }
     Ok(model)
+}
+
+/// Returns the directory for large sources, by the XDG base directory specification. An empty
+/// `RAFTLENS_CACHE_DIR` turns the cache off.
+fn cache_directory() -> Option<PathBuf> {
+    if let Some(chosen) = env::var_os("RAFTLENS_CACHE_DIR") {
+        return (!chosen.is_empty()).then(|| PathBuf::from(chosen).join("sources"));
+    }
+
+    let caches = env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
+    let caches = caches.or_else(|| Some(env::home_dir()?.join(".cache")))?;
+    Some(caches.join("raftlens/sources"))
 }
 
 /// Reports what could not be read or resolved, followed by `remark`: in one line unless `verbose`.

@@ -1,11 +1,13 @@
 //! Lists the other paths of items: re-exports and type aliases, such as `tokio::spawn`.
 
+use serde::{Deserialize, Serialize};
+
 use super::outline::NameId;
 use super::tables::{Def, Namespace, Tables};
 use super::ty::Ty;
 
 /// A path, and the item that it stands for.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Alias {
     /// From the crate: `tokio::spawn`. For a glob import, the importing module.
     pub path: String,
@@ -13,7 +15,7 @@ pub struct Alias {
 }
 
 /// The item that an alias stands for.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Target {
     /// The path at which a function, a trait or a module is defined.
     Path(String),

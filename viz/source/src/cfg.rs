@@ -2,6 +2,7 @@
 //! conditional code is read and marked with its condition.
 
 use proc_macro2::{Ident, Span, TokenStream};
+use serde::{Deserialize, Serialize};
 use syn::punctuated::Punctuated;
 use syn::{Attribute, Expr, Item, Meta, Token};
 
@@ -11,7 +12,7 @@ use super::features::EnabledFeatures;
 pub type ConditionId = usize;
 
 /// The predicate of a `#[cfg(..)]`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Condition {
     /// As written: `not(feature = "tls")`.
     pub text: String,

@@ -4,10 +4,12 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::outline::NameId;
 
 /// A named field of a struct.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Field {
     /// Its struct.
     pub owner: NameId,
@@ -18,7 +20,7 @@ pub struct Field {
 }
 
 /// What a step does with a field.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Access {
     Read,
     /// Assigns it or a part of it.
@@ -30,7 +32,7 @@ pub enum Access {
 }
 
 /// A value that one step takes from another.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Flow {
     pub from: Origin,
     /// The last variable that held the value; none if it is passed on directly.
@@ -41,7 +43,7 @@ pub struct Flow {
 }
 
 /// Where a value comes from.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Origin {
     /// The steps of the call that returns it, or the step that builds it.
     Steps(Range<usize>),
@@ -50,7 +52,7 @@ pub enum Origin {
 }
 
 /// The place at which a step takes a value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Input {
     /// The receiver of a method, or the right side of an assignment.
     Operand,
@@ -61,7 +63,7 @@ pub enum Input {
 }
 
 /// A literal `true` or `false` that a call passes.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Flag {
     /// The steps of the call.
     pub call: Range<usize>,

@@ -12,6 +12,7 @@ use syn::{Item, ItemMod};
 use raftlens_model::sorting::Order as _;
 
 use super::cfg;
+use super::disk::{Disk, Kind};
 use super::features::{self, Features};
 use super::manifest::Manifest;
 use super::skeleton::{self, Bodies};
@@ -74,6 +75,7 @@ struct PendingModule {
 
 impl Files {
     pub(super) fn read(
+        disk: &Disk,
         paths: &[PathBuf],
         selection: &Features,
         whole: &HashSet<Arc<str>>,
@@ -83,17 +85,17 @@ impl Files {
         for path in paths {
             let mut roots = Vec::new();
             let io = |error| SourceError::Io { path: path.clone(), error };
-            match fs::metadata(path).map_err(io)?.is_dir() {
-                true => find_roots(path, 0, &mut roots).map_err(io)?,
-                false => roots.push(path.clone()),
+            match disk.kind(path).map_err(io)? {
+                Kind::Directory => find_roots(disk, path, 0, &mut roots).map_err(io)?,
+                Kind::File | Kind::Other => roots.push(path.clone()),
             }
             if roots.is_empty() {
                 return Err(SourceError::NoSource { path: path.clone() });
             }
             roots.order();
             for root in roots {
-                if known_roots.insert(fs::canonicalize(&root).unwrap_or_else(|_| root.clone())) {
-                    all.read_crate(&root);
+                if known_roots.insert(disk.real_path(&root)) {
+                    all.read_crate(disk, &root);
                 }
             }
         }
@@ -107,13 +109,13 @@ impl Files {
         Ok(all)
     }
 
-    fn read_crate(&mut self, root: &Path) {
+    fn read_crate(&mut self, disk: &Disk, root: &Path) {
         let first = self.files.len();
         let dir = root.parent().unwrap_or(Path::new("")).to_owned();
         let mut stack =
             vec![PendingModule { path: root.to_owned(), dir, keys: Vec::new(), depth: 0 }];
         while let Some(next) = stack.pop() {
-            let Some(index) = self.read_file(&next.path) else { continue };
+            let Some(index) = self.read_file(disk, &next.path) else { continue };
             if next.keys.len() > 1 {
                 self.declared_repeatedly.insert(index);
             }
@@ -127,7 +129,7 @@ impl Files {
                 dir.extend(inline_modules);
                 // A `#[path]` is relative to the file itself where no inline module is around it.
                 let base = next.path.parent().filter(|_| inline_modules.is_empty()).unwrap_or(&dir);
-                for candidate in module_files(item, &dir, base) {
+                for candidate in module_files(disk, item, &dir, base) {
                     let name = [inline_modules, &[item.ident.to_string()]].concat().join("::");
                     found.push((module_key(index, item), name, candidate));
                 }
@@ -139,8 +141,8 @@ impl Files {
                     continue;
                 }
 
-                let exists = path.is_file();
-                if exists && next.depth < MAX_DEPTH && self.try_add_module(&path) {
+                let exists = disk.is_file(&path);
+                if exists && next.depth < MAX_DEPTH && self.try_add_module(disk.real_path(&path)) {
                     positions.insert((name, path.clone()), stack.len());
                     let keys = vec![(key, predicate)];
                     stack.push(PendingModule { path, dir, keys, depth: next.depth + 1 });
@@ -158,21 +160,20 @@ impl Files {
             }
         }
         if self.files.len() > first {
-            self.crates.push((Manifest::for_root(root), first));
+            self.crates.push((Manifest::for_root(disk, root), first));
         }
     }
 
-    /// Counts another module backed by the file at `path`; returns `false` if that exceeds the
+    /// Counts another module backed by a file; returns `false` if that exceeds the
     /// limit.
-    fn try_add_module(&mut self, path: &Path) -> bool {
-        let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let count = self.module_counts.entry(real).or_default();
+    fn try_add_module(&mut self, real_path: PathBuf) -> bool {
+        let count = self.module_counts.entry(real_path).or_default();
         *count += 1;
         *count <= MAX_MODULES
     }
 
     /// Parses one file, recording any error.
-    fn read_file(&mut self, path: &Path) -> Option<usize> {
+    fn read_file(&mut self, disk: &Disk, path: &Path) -> Option<usize> {
         let name: Arc<str> = path.to_string_lossy().replace('\\', "/").into();
         let skipped = |line: usize, column: usize, reason: String| SkippedSource {
             file: name.clone(),
@@ -180,7 +181,7 @@ impl Files {
             column: column as u32,
             why: reason,
         };
-        let bytes = match fs::read(path) {
+        let bytes = match disk.read(path) {
             Ok(bytes) => bytes,
             Err(error) => {
                 self.skipped.push(skipped(1, 1, format!("cannot be read: {error}")));
@@ -222,39 +223,42 @@ impl Files {
 }
 
 /// Finds the crate root files in a directory; loose files are separate crates.
-fn find_roots(dir: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
+fn find_roots(
+    disk: &Disk,
+    dir: &Path,
+    depth: usize,
+    roots: &mut Vec<PathBuf>,
+) -> std::io::Result<()> {
     let crate_roots = |dir: &Path| -> Vec<PathBuf> {
         let names = ["lib.rs", "main.rs"].map(|name| dir.join(name));
-        names.into_iter().filter(|path| path.is_file()).collect()
+        names.into_iter().filter(|path| disk.is_file(path)).collect()
     };
     let own = crate_roots(dir);
     if !own.is_empty() {
         roots.extend(own);
-        return find_binaries(&dir.join("bin"), roots);
+        return find_binaries(disk, &dir.join("bin"), roots);
     }
     let source = dir.join("src");
     let package = crate_roots(&source);
     let is_package = !package.is_empty();
     if is_package {
         roots.extend(package);
-        find_binaries(&source.join("bin"), roots)?;
+        find_binaries(disk, &source.join("bin"), roots)?;
     }
-    for entry in fs::read_dir(dir)? {
-        let entry = entry?;
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-        // A symlink may point to an ancestor.
-        let kind = entry.file_type()?;
+    for (name, kind) in disk.entries(dir)? {
+        let (path, name) = (dir.join(&name), name.to_string_lossy());
         let is_own_source = is_package && name == "src";
-        if kind.is_dir() && !is_ignored(&name) && !is_own_source && depth < MAX_DEPTH {
-            find_roots(&path, depth + 1, roots)?;
-        } else if kind.is_file() && name.ends_with(".rs") && name != "build.rs" {
+        // A symlink is neither, because it may point to an ancestor.
+        if kind == Kind::Directory && !is_ignored(&name) && !is_own_source && depth < MAX_DEPTH {
+            find_roots(disk, &path, depth + 1, roots)?;
+        } else if kind == Kind::File && name != "build.rs" {
             roots.push(path);
         }
     }
     Ok(())
 }
 
-/// Counts the bytes of Rust in a path, and stops at `enough`.
+/// Counts the bytes of Rust in a path, and stops at `enough`. No result depends on it.
 pub(super) fn size_up_to(path: &Path, enough: u64, depth: usize) -> u64 {
     let Ok(entries) = fs::read_dir(path) else {
         let is_rust = path.extension().is_some_and(|extension| extension == "rs");
@@ -278,15 +282,15 @@ fn is_ignored(name: &str) -> bool {
 }
 
 /// Finds the binaries in a crate's `bin` directory.
-fn find_binaries(dir: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    if !dir.is_dir() {
+fn find_binaries(disk: &Disk, dir: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    if !disk.kind(dir).is_ok_and(|kind| kind == Kind::Directory) {
         return Ok(());
     }
-    for entry in fs::read_dir(dir)? {
-        let path = entry?.path();
+    for (name, _) in disk.entries(dir)? {
+        let path = dir.join(name);
         if path.extension().is_some_and(|extension| extension == "rs") {
             roots.push(path);
-        } else if path.join("main.rs").is_file() {
+        } else if disk.is_file(&path.join("main.rs")) {
             roots.push(path.join("main.rs"));
         }
     }
@@ -318,6 +322,7 @@ fn find_modules(
 /// Returns the files that may back `mod x;` in `dir`, each with the directory of its submodules and
 /// its `cfg_attr` predicate. A `#[path]` is relative to `base`.
 fn module_files(
+    disk: &Disk,
     item: &ItemMod,
     dir: &Path,
     base: &Path,
@@ -341,9 +346,9 @@ fn module_files(
     let mut files: Vec<_> = conditional.collect();
     let inner = dir.join(&*super::collect::ident_text(&item.ident));
     let path = Some(inner.with_extension("rs"))
-        .filter(|path| path.is_file())
+        .filter(|path| disk.is_file(path))
         .unwrap_or(inner.join("mod.rs"));
-    if files.is_empty() || path.is_file() {
+    if files.is_empty() || disk.is_file(&path) {
         files.push((path, inner, None));
     }
     files

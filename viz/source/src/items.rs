@@ -4,10 +4,11 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 /// A function, method or method declaration.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Function {
     /// `Peer::inspect` for a method, `split_wait` for a free function; not unique.
     pub name: String,
@@ -42,7 +43,7 @@ impl Function {
 }
 
 /// The kind of a non-function item.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum NameKind {
     /// A struct, enum, union, trait or alias.
     Type,
@@ -55,7 +56,7 @@ pub enum NameKind {
 }
 
 /// A type or other non-function item.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Name {
     /// `RequestPolicy`, `RequestPolicy::ReadLocal`, `Peer::pending_reads`.
     pub name: String,
@@ -68,7 +69,7 @@ pub struct Name {
 }
 
 /// The syntactic form of a call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum CallKind {
     /// By a path: `split_wait(..)`, `Lease::new(..)`.
     Direct,
@@ -87,7 +88,7 @@ pub enum CallKind {
 }
 
 /// A call site. Calls on one line with the same caller and callee are merged.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
     /// Index of the caller in `SourceGraph::functions`.
     pub from: usize,
@@ -106,7 +107,7 @@ pub struct Call {
 }
 
 /// A reference from a function to a type, variant, field or constant.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mention {
     /// Index in `SourceGraph::functions`.
     pub from: usize,
@@ -117,7 +118,7 @@ pub struct Mention {
 }
 
 /// A call to a function outside the analyzed source.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct External {
     /// Index of the caller in `SourceGraph::functions`.
     pub from: usize,
@@ -128,7 +129,7 @@ pub struct External {
 }
 
 /// A call whose callee could not be resolved.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unresolved {
     /// Index of the caller in `SourceGraph::functions`.
     pub from: usize,
@@ -143,7 +144,7 @@ pub struct Unresolved {
 }
 
 /// The reason that a callee could not be resolved.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum UnresolvedReason {
     /// The receiver's type is unknown, and several functions have the name.
     Receiver {
@@ -181,7 +182,7 @@ impl fmt::Display for UnresolvedReason {
 }
 
 /// Source that could not be read, with its location.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SkippedSource {
     /// The file.
     pub file: Arc<str>,

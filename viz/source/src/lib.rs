@@ -8,18 +8,21 @@
 pub mod aliases;
 mod alternatives;
 mod bodies;
+mod cache;
 #[doc(hidden)]
 pub mod cfg;
 mod collect;
 #[doc(hidden)]
 pub mod data_flow;
 mod declare;
+mod disk;
 #[doc(hidden)]
 pub mod execution_order;
 mod features;
 mod files;
 mod item_macros;
 mod items;
+mod keywords;
 mod lexer;
 mod lookup;
 mod lower;
@@ -44,6 +47,8 @@ mod target_os;
 mod ty;
 mod walk;
 
+#[doc(hidden)]
+pub use cache::Cache;
 pub use features::Features;
 pub use items::{
     Call, CallKind, External, Function, Mention, Name, NameKind, SkippedSource, SourceError,

@@ -2,11 +2,11 @@
 //! its renamed dependencies.
 
 use std::collections::{HashMap, HashSet};
-use std::fs;
 use std::path::Path;
 
 use toml::{Table, Value};
 
+use super::disk::Disk;
 use super::features::EnabledFeatures;
 
 /// The facts about one crate.
@@ -31,18 +31,21 @@ pub(super) struct Manifest {
 impl Manifest {
     /// Reads the manifest of the crate whose root file is `root`. A missing or invalid manifest
     /// gives a crate without features that is named after its file or directory.
-    pub(super) fn for_root(root: &Path) -> Manifest {
+    pub(super) fn for_root(disk: &Disk, root: &Path) -> Manifest {
         let stem =
             |path: &Path| identifier(&path.file_stem().unwrap_or_default().to_string_lossy());
         let is_named = root.file_name().is_some_and(|name| name == "lib.rs" || name == "main.rs");
-        let real = fs::canonicalize(root).unwrap_or_else(|_| root.to_owned());
+        let real = disk.real_path(root);
         // The package of `src/bin/tool.rs` is three directories up.
         let is_binary = real.ancestors().take(3).any(|dir| dir.ends_with("src/bin"));
         let levels = if is_binary { 4 } else { 2 * usize::from(is_named) };
         let found = real.ancestors().skip(1).take(levels).find_map(|dir| {
-            read_table(dir).filter(|table| table.contains_key("package")).map(|table| (dir, table))
+            read_table(disk, dir)
+                .filter(|table| table.contains_key("package"))
+                .map(|table| (dir, table))
         });
-        let mut manifest = found.map(|(dir, table)| Manifest::new(dir, &table)).unwrap_or_default();
+        let mut manifest =
+            found.map(|(dir, table)| Manifest::new(disk, dir, &table)).unwrap_or_default();
         if !is_named {
             (manifest.name, manifest.package) = (stem(root), None);
         } else if is_binary || manifest.name.is_empty() {
@@ -53,7 +56,7 @@ impl Manifest {
         manifest
     }
 
-    fn new(dir: &Path, table: &Table) -> Manifest {
+    fn new(disk: &Disk, dir: &Path, table: &Table) -> Manifest {
         let name = |section: &str| Some(identifier(table.get(section)?.get("name")?.as_str()?));
         let mut manifest = Manifest {
             name: name("lib").or(name("package")).unwrap_or_default(),
@@ -69,7 +72,7 @@ impl Manifest {
                 .insert(feature.clone(), strings(implied).map(str::to_owned).collect());
         }
 
-        let workspace = dir.ancestors().find_map(|dir| read_table(dir)?.remove("workspace"));
+        let workspace = dir.ancestors().find_map(|dir| read_table(disk, dir)?.remove("workspace"));
         let inherited = workspace.as_ref().and_then(|workspace| workspace.get("dependencies"));
         let targets =
             table.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
@@ -104,8 +107,8 @@ fn identifier(name: &str) -> String {
     name.replace('-', "_")
 }
 
-fn read_table(dir: &Path) -> Option<Table> {
-    fs::read_to_string(dir.join("Cargo.toml")).ok()?.parse().ok()
+fn read_table(disk: &Disk, dir: &Path) -> Option<Table> {
+    String::from_utf8(disk.read(&dir.join("Cargo.toml")).ok()?).ok()?.parse().ok()
 }
 
 fn strings(array: &Value) -> impl Iterator<Item = &str> {

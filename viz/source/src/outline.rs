@@ -4,15 +4,18 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::aliases::Alias;
 use super::cfg::{Condition, ConditionId};
 use super::data_flow::{Access, Field, Flag, Flow};
+use super::keywords::{self, Keyword};
 
 /// Index in [`Source::names`](crate::Source::names): a type, a variant or a field.
 pub type NameId = usize;
 
 /// The outlines of all functions, and the data types that they refer to.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Outlines {
     /// In the order of [`Source::functions`](crate::Source::functions).
     pub functions: Vec<Outline>,
@@ -33,7 +36,7 @@ pub struct Outlines {
 }
 
 /// A struct, an enum or a variant.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct DataType {
     /// Each field declaration, with the comments and attributes before it.
     pub fields: Vec<TextRange>,
@@ -48,7 +51,7 @@ pub struct DataType {
 }
 
 /// Signature facts and body of one function.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Outline {
     /// Nested blocks; block 0 is the body, and a parent precedes its children.
     pub blocks: Vec<Block>,
@@ -119,7 +122,7 @@ impl Outline {
 }
 
 /// A branch, a loop, a closure or an async block.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Block {
     pub parent: usize,
     pub kind: BlockKind,
@@ -139,7 +142,8 @@ pub struct Block {
     /// For an arm of a `match`: the value that is matched.
     pub subject: Option<TextRange>,
     /// For a lazy fallback: the method that receives it, such as `unwrap_or_else`.
-    pub fallback_of: Option<&'static str>,
+    #[serde(deserialize_with = "keywords::optional")]
+    pub fallback_of: Option<Keyword>,
     /// For a closure: the fields and variants that it is stored in.
     pub slots: Vec<NameId>,
     /// For a closure: the function that it is passed to.
@@ -149,15 +153,16 @@ pub struct Block {
 }
 
 /// The steps in the right operand of `&&` or `||`, and the left operand that decides whether they run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShortCircuit {
-    pub operator: &'static str,
+    #[serde(deserialize_with = "keywords::required")]
+    pub operator: Keyword,
     pub left: TextRange,
     pub steps: std::ops::Range<usize>,
 }
 
 /// A `return`, `break` or `continue`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Jump {
     pub exit: Exit,
     /// The loop label that it names, without the quote.
@@ -173,7 +178,7 @@ pub struct Jump {
 }
 
 /// The keyword of a [`Jump`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Exit {
     Return,
     Break,
@@ -181,7 +186,7 @@ pub enum Exit {
 }
 
 /// When the steps of a block run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlockKind {
     /// As part of the enclosing block, under no condition worth showing.
     #[default]
@@ -215,7 +220,7 @@ pub enum BlockKind {
 }
 
 /// A call, the construction of a value, or the use of a field.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Step {
     pub kind: StepKind,
     pub block: usize,
@@ -233,7 +238,7 @@ impl Step {
 }
 
 /// The context of a step within its function.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct StepContext {
     /// It is part of an `if` condition or a `match` scrutinee.
     pub decides: bool,
@@ -254,7 +259,8 @@ pub struct StepContext {
     /// The number of its statement within the function.
     pub statement: u32,
     /// The operator, `&&` or `||`, whose right operand it is in.
-    pub short_circuit: Option<&'static str>,
+    #[serde(deserialize_with = "keywords::optional")]
+    pub short_circuit: Option<Keyword>,
     /// For a call through a trait: the step of the first implementation that the same call may run.
     pub dispatch: Option<usize>,
     /// The type that is `Self` in the callee.
@@ -262,7 +268,7 @@ pub struct StepContext {
 }
 
 /// What a call site says about the type that is `Self` in the callee.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SelfType {
     /// Nothing.
     #[default]
@@ -274,7 +280,7 @@ pub enum SelfType {
 }
 
 /// The kind of a step.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum StepKind {
     /// Calls or names a function of the source; `declared` is the trait method of a dynamic call.
     Call { to: usize, declared: Option<usize>, is_by_name: bool },
@@ -297,7 +303,7 @@ pub enum StepKind {
 }
 
 /// The callee of a call that leaves the source.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Boundary {
     /// Its type, trait or module, if known.
     pub owner: Option<String>,
@@ -312,7 +318,7 @@ pub struct Boundary {
 }
 
 /// A range of source text, as lines from 1 and columns in characters from 0.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TextRange {
     pub start: (u32, u32),
     pub end: (u32, u32),

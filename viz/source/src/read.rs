@@ -11,10 +11,12 @@ use std::sync::atomic::AtomicUsize;
 use std::thread::{self, Scope, ScopedJoinHandle};
 
 use raftlens_model::sorting::Order as _;
+use serde::{Deserialize, Serialize};
 
 use super::bodies::{self, Share};
 use super::collect::collect;
 use super::declare::declare;
+use super::disk::Disk;
 use super::files::{self, Files};
 use super::outline::{Outlines, StepKind};
 use super::signatures::add_data_types;
@@ -27,13 +29,13 @@ use super::{
 
 /// Stack size of the analysis thread. Only the pages in use are committed.
 const STACK_BYTES: usize = 1 << 30;
-/// The bytes of source from which more threads are used. Less is read in a tenth of a second.
-const PARALLEL_BYTES: u64 = 2 << 20;
+/// The bytes of source from which threads and a cache are used. Less is read in a tenth of a second.
+const LARGE_BYTES: u64 = 2 << 20;
 /// Maximum number of threads. Each holds all declarations, so a further one costs more than it gains.
 const MAX_THREADS: usize = 2;
 
 /// Everything that was read. Indices of functions and names refer to its own lists.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Source {
     /// The functions, in the order of files and lines.
     pub functions: Vec<Function>,
@@ -60,14 +62,29 @@ pub struct Source {
 /// # Errors
 /// Fails if a path cannot be opened or contains no Rust.
 pub fn read(paths: &[PathBuf], features: &Features) -> Result<Source, SourceError> {
-    let bytes: u64 = paths.iter().map(|path| files::size_up_to(path, PARALLEL_BYTES, 0)).sum();
+    read_from(&Disk::default(), paths, features)
+}
+
+/// Reads like [`read`], and leaves in `disk` all that the result depends on.
+pub(super) fn read_from(
+    disk: &Disk,
+    paths: &[PathBuf],
+    features: &Features,
+) -> Result<Source, SourceError> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let threads = if bytes < PARALLEL_BYTES { 1 } else { cores.min(MAX_THREADS) };
-    Attempt::new(paths, features, threads).until_done()
+    let threads = if is_large(paths) { cores.min(MAX_THREADS) } else { 1 };
+    Attempt::new(disk, paths, features, threads).until_done()
+}
+
+/// Whether a source takes noticeable time to read.
+pub(super) fn is_large(paths: &[PathBuf]) -> bool {
+    let bytes: u64 = paths.iter().map(|path| files::size_up_to(path, LARGE_BYTES, 0)).sum();
+    bytes >= LARGE_BYTES
 }
 
 /// One attempt to read a source.
 struct Attempt<'a> {
+    disk: &'a Disk,
     paths: &'a [PathBuf],
     features: &'a Features,
     threads: usize,
@@ -98,8 +115,15 @@ fn spawn<'scope, T: Send + 'scope>(
 }
 
 impl<'a> Attempt<'a> {
-    fn new(paths: &'a [PathBuf], features: &'a Features, threads: usize) -> Self {
-        Attempt { paths, features, threads, whole: HashSet::new(), next_file: AtomicUsize::new(0) }
+    fn new(disk: &'a Disk, paths: &'a [PathBuf], features: &'a Features, threads: usize) -> Self {
+        Attempt {
+            disk,
+            paths,
+            features,
+            threads,
+            whole: HashSet::new(),
+            next_file: AtomicUsize::new(0),
+        }
     }
 
     /// Runs, and again with what it has learned until its result holds.
@@ -129,7 +153,7 @@ impl<'a> Attempt<'a> {
             let helpers = (1..self.threads).map(|_| spawn(scope, || self.help()));
             let helpers: Vec<_> = helpers.filter(Result::is_ok).collect();
 
-            let mut files = Files::read(self.paths, self.features, &self.whole)?;
+            let mut files = Files::read(self.disk, self.paths, self.features, &self.whole)?;
             let mut skipped = std::mem::take(&mut files.skipped);
             let tables = declarations(&files, &mut skipped);
             let aliases = super::aliases::collect(&tables);
@@ -153,7 +177,7 @@ impl<'a> Attempt<'a> {
     }
 
     fn help(&self) -> Result<Share, SourceError> {
-        let files = Files::read(self.paths, self.features, &self.whole)?;
+        let files = Files::read(self.disk, self.paths, self.features, &self.whole)?;
         Ok(Share::walk(&files, &declarations(&files, &mut Vec::new()), &self.next_file))
     }
 }
@@ -319,13 +343,13 @@ fn renumber(
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::path::Path;
 
     use super::*;
 
     /// Returns what does not depend on the order of a source's lists.
-    fn contents(source: &Source) -> Vec<String> {
+    pub(crate) fn contents(source: &Source) -> Vec<String> {
         let mut calls: Vec<String> = source.calls.iter().map(|call| format!("{call:?}")).collect();
         calls.order();
 
@@ -341,10 +365,12 @@ mod tests {
     fn bodies_that_are_parsed_later_and_on_two_threads_give_the_same_source() {
         let (paths, features) =
             ([Path::new(env!("CARGO_MANIFEST_DIR")).join("src")], Features::default());
-        let split = Attempt::new(&paths, &features, 2).until_done().unwrap();
+        let disk = Disk::default();
+        let split = Attempt::new(&disk, &paths, &features, 2).until_done().unwrap();
 
         let whole = split.outlines.texts.keys().cloned().collect();
-        let at_once = Attempt { whole, ..Attempt::new(&paths, &features, 1) }.until_done().unwrap();
+        let at_once =
+            Attempt { whole, ..Attempt::new(&disk, &paths, &features, 1) }.until_done().unwrap();
         assert!(split.calls.len() > 1_000);
         assert!(contents(&split) == contents(&at_once));
     }

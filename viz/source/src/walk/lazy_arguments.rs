@@ -7,7 +7,7 @@ use crate::ty::Ty;
 
 /// The methods of `Option`, `Result`, map entries and once cells that call their first argument only if
 /// there is no value.
-const FALLBACKS: [&str; 8] = [
+pub(crate) const FALLBACKS: [&str; 8] = [
     "unwrap_or_else",
     "or_else",
     "map_or_else",

@@ -31,6 +31,7 @@ use super::tables::{Generics, Tables};
 use super::ty::{TraitRef, Ty};
 use super::{Call, CallKind, External, Mention, Unresolved, UnresolvedReason};
 pub(super) use expand::TOTAL_BUDGET as MACRO_BUDGET;
+pub(super) use lazy_arguments::FALLBACKS;
 use record::Recorder;
 use values::Values;
 

@@ -1,18 +1,12 @@
 //! Builds a [`SourceGraph`] from what `raftlens-source` reads.
 
-use std::path::PathBuf;
-
 use raftlens_model::sorting::Order as _;
+use raftlens_source::Source;
 use raftlens_source::outline::Outlines;
 
-use super::{Features, SourceError, SourceGraph};
+use super::SourceGraph;
 
-pub(super) fn read(
-    paths: &[PathBuf],
-    features: &Features,
-) -> Result<(SourceGraph, Outlines), SourceError> {
-    let source = raftlens_source::read(paths, features)?;
-
+pub(super) fn split(source: Source) -> (SourceGraph, Outlines) {
     let mut graph = SourceGraph {
         functions: source.functions,
         names: source.names,
@@ -25,7 +19,7 @@ pub(super) fn read(
     };
     graph.sort_and_dedup();
 
-    Ok((graph, source.outlines))
+    (graph, source.outlines)
 }
 
 impl SourceGraph {

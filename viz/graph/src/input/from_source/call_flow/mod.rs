@@ -160,7 +160,25 @@ impl SourceModel {
         paths: &[PathBuf],
         features: &Features,
     ) -> Result<SourceModel, SourceError> {
-        read::read(paths, features).map(|(graph, outlines)| SourceModel { graph, outlines })
+        raftlens_source::read(paths, features).map(SourceModel::new)
+    }
+
+    /// Reads like [`SourceModel::read_with_features`], and keeps a large source in a cache directory.
+    #[doc(hidden)]
+    pub fn read_cached(
+        paths: &[PathBuf],
+        features: &Features,
+        directory: Option<PathBuf>,
+    ) -> Result<SourceModel, SourceError> {
+        match directory.and_then(raftlens_source::Cache::new) {
+            Some(cache) => cache.read(paths, features).map(SourceModel::new),
+            None => SourceModel::read_with_features(paths, features),
+        }
+    }
+
+    fn new(source: raftlens_source::Source) -> SourceModel {
+        let (graph, outlines) = read::split(source);
+        SourceModel { graph, outlines }
     }
 
     /// Returns the call graph.
