@@ -228,6 +228,8 @@ rules! {
     /// A peer that a split creates does not campaign during the parent region's lease, except on
     /// the store of the parent's leader.
     M10 = "M10", TwoRegions;
+    /// No read joins a ReadIndex request that is already confirmed.
+    B6 = "B6", Linearizability;
 }
 
 impl RuleId {

@@ -207,7 +207,7 @@ impl<E: Engine> Peer<E> {
         }
         if !self.rules.holds(Rule::R3)
             && message.context.is_empty()
-            && let Some(newest) = self.pending_reads.back_mut()
+            && let Some(newest) = self.pending_reads.back_mut(self.rules)
         {
             message.context = newest.id.as_bytes().to_vec().into();
         }

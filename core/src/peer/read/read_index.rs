@@ -107,7 +107,7 @@ impl<E: Engine> Peer<E> {
         let now = ctx.monotonic_raw_now();
         let lease_clock = &self.leader_lease;
         let end_of = |sent_at: Instant| lease_clock.next_expired_time(sent_at);
-        let Some(pending) = self.pending_reads.back_mut() else { return Some(read) };
+        let Some(pending) = self.pending_reads.back_mut(self.rules) else { return Some(read) };
         variable!(
             "Peer::pending_reads",
             "Peer/pending_reads",

@@ -14,7 +14,7 @@ use crate::error::{Error, reason};
 use crate::ids::RegionId;
 use crate::request::ReadCommand;
 use crate::request::callback::RaftCommand;
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rule, RuleId, Rules};
 use crate::trace::context::TraceContext;
 use crate::trace::spans::{enter_function, record};
 
@@ -159,10 +159,11 @@ impl<S> ReadIndexQueue<S> {
         self.contexts.insert(id, self.handled_cnt + self.reads.len());
     }
 
-    /// The newest request if it is unconfirmed. Only this one can be joined.
-    pub(crate) fn back_mut(&mut self) -> Option<&mut ReadIndexRequest<S>> {
+    /// The newest request if it is unconfirmed. Only this one can be joined (rule B6).
+    pub(crate) fn back_mut(&mut self, rules: Rules) -> Option<&mut ReadIndexRequest<S>> {
         let _span = enter_function!("back_mut", "Peer/if is_leader", "ReadIndexQueue::back_mut");
-        if self.ready_cnt == self.reads.len() { None } else { self.reads.back_mut() }
+        let is_confirmed = self.ready_cnt == self.reads.len() && rules.holds(RuleId::B6);
+        if is_confirmed { None } else { self.reads.back_mut() }
     }
 
     /// The newest confirmed request.
