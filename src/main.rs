@@ -35,7 +35,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Find out why requests are slow, from traces, logs (etcd, TiDB, ...) or Prometheus.
 #[derive(Debug, Parser)]
-#[command(name = "raftlens", version, propagate_version = true)]
+#[command(name = "raftlens", version = env!("RAFTLENS_VERSION"), propagate_version = true)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
