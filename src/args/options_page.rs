@@ -109,10 +109,11 @@ fn page() -> String {
         "# All options\n\n\
          A subcommand has the shared options that name it, and those of its own table. \
          `raftlens COMMAND -h` lists the common options, and `--help` all of them.\n\n\
-         Earlier names remain as hidden aliases: {}. `slow`, `draw` and `convert` also take their input as `--from INPUT`.\n\n\
-         ## Shared options\n\n| option | meaning | subcommands |\n|---|---|---|\n{}{own}",
-        aliases(&cli),
-        shared.concat()
+         ## Shared options\n\n| option | meaning | subcommands |\n|---|---|---|\n{}{own}\n\
+         ## Earlier names\n\n\
+         These remain as hidden aliases: {}. `slow`, `draw` and `convert` also take their input as `--from INPUT`.\n",
+        shared.concat(),
+        aliases(&cli)
     )
 }
 

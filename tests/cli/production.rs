@@ -18,6 +18,8 @@ use rand::seq::SliceRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::Value;
 
+use crate::invariants::command::Sandbox;
+
 const MS: u64 = 1_000_000;
 
 /// One simulated run.
@@ -303,4 +305,17 @@ fn distance_is_a_finding_only_if_the_leader_is_far_from_all_clients() {
 fn a_seed_gives_the_same_run() {
     let [first, second] = [(); 2].map(|()| Run::new(7, "random", "random"));
     assert!(first.truth == second.truth && first.traces == second.traces);
+}
+
+#[test]
+fn an_export_shows_a_message_to_a_blocked_store_as_queued() {
+    let sandbox = Sandbox::new();
+    sandbox.write(
+        "run.otlp.jsonl",
+        &Run::new(1, "disk_sync", "none").traces,
+        Format::OtlpJsonLines,
+    );
+    sandbox.stdout(&["convert", "run.otlp.jsonl", "--slow", "-o", "slow.jaeger.json"]);
+
+    assert!(sandbox.read_text("slow.jaeger.json").contains(r#""ack queued""#));
 }

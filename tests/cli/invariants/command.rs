@@ -27,6 +27,10 @@ impl Sandbox {
         format::read(&std::fs::read(self.0.path().join(name)).unwrap()[..]).unwrap().traces
     }
 
+    pub(crate) fn read_text(&self, name: &str) -> String {
+        std::fs::read_to_string(self.0.path().join(name)).unwrap()
+    }
+
     pub(crate) fn write_text(&self, name: &str, text: &str) {
         std::fs::write(self.0.path().join(name), text).unwrap();
     }

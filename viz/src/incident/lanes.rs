@@ -304,9 +304,7 @@ impl<'a> Lanes<'a> {
                     ("failed requests".to_owned(), 6.0, 6.0)
                 }
                 MarkKind::Failure => ("failed call".to_owned(), 6.0, 6.0),
-                MarkKind::Wait => {
-                    ("request waits that the finding blames on it".to_owned(), 0.0, 12.0)
-                }
+                MarkKind::Wait => ("wait caused by this node".to_owned(), 0.0, 12.0),
                 MarkKind::Fsync => ("fsync (high: ≥ 10 ms)".to_owned(), 0.0, 3.0),
                 MarkKind::Stall => ("Raft loop late".to_owned(), 0.0, 3.0),
                 MarkKind::Event => ("log line".to_owned(), 6.0, 12.0),

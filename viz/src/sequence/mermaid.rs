@@ -29,8 +29,7 @@ pub fn mermaid(sequence: &Sequence) -> String {
     let mut open: Vec<Option<usize>> = Vec::new();
     for Statement { message, emphasis, text: statement, .. } in statements(sequence) {
         for repeated in sequence.loops.iter().filter(|repeated| Some(repeated.first) == message) {
-            let text = repeated.text.strip_prefix("loop: ").unwrap_or(&repeated.text);
-            lines.push(format!("loop {}", escaped(text)));
+            lines.push(format!("loop {}", escaped(&repeated.text)));
             open.push(Some(repeated.last));
         }
         match emphasis {

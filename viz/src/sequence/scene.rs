@@ -120,7 +120,7 @@ impl Scene {
             .map(|lifeline| self.x(lifeline));
         let (x, y) = (left - BAR_WIDTH, first[0].y - 24.0);
         let frame = Rect { x, y, width: right + BAR_WIDTH - x, height: last[1].y + 6.0 - y };
-        let width = Line::new(&repeated.text, DETAIL_SIZE).width;
+        let width = Line::new(&loop_caption(repeated), DETAIL_SIZE).width;
         let middle = (first[1].y + last[0].y) / 2.0;
         let has_room = last[0].y - first[1].y > 20.0 && width < right - left - 2.0 * BAR_WIDTH;
         let height = if has_room { 18.0 } else { 0.0 };
@@ -283,4 +283,9 @@ fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
     }
     marks.order_by_key(|(ns, _)| *ns);
     marks
+}
+
+/// Returns the text in the frame of a loop.
+pub(super) fn loop_caption(repeated: &raftlens_tracer::sequence::Loop) -> String {
+    format!("loop: {}", repeated.text)
 }

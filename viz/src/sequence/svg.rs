@@ -11,6 +11,7 @@ use raftlens_tracer::write_duration;
 use super::axes::{AXIS_X, MARGIN, WIDTH};
 use super::labels::{DETAIL_SIZE, LINE_HEIGHT, Placed};
 use super::scene::Scene;
+use super::scene::loop_caption;
 use crate::canvas::{
     Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT, coordinates,
     with_arrows,
@@ -126,15 +127,16 @@ impl Svg {
     fn loops(&mut self, sequence: &Sequence, scene: &Scene) {
         for (repeated, frame) in sequence.loops.iter().zip(&scene.frames) {
             let Some([frame, text]) = frame else { continue };
+            let caption = loop_caption(repeated);
             self.0.open("g", &[("class", "loop")]);
-            self.0.element("title", &[], &repeated.text);
+            self.0.element("title", &[], &caption);
             let style = [("fill", "none"), ("stroke", FAINT.1.light), ("stroke-dasharray", "2 3")];
             self.0.rect("stroke-faint", frame, 6.0, &style);
             if text.height > 0.0 {
                 let (font, at) =
                     (Font::new(DETAIL_SIZE, QUIET), Point { x: text.x, y: text.y + 13.5 });
                 self.rect(text, 0.0, GROUND);
-                self.text(&Line::new(&repeated.text, font.size), font, Anchor::Start, at);
+                self.text(&Line::new(&caption, font.size), font, Anchor::Start, at);
             }
             self.0.close("g");
         }

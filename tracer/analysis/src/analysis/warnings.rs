@@ -61,7 +61,8 @@ impl Analysis {
         if options.at.is_some() && self.logs().is_none_or(|logs| logs.clusters.is_empty()) {
             lines.push("--at selects an incident in time series, and the input has none; use --since and --until");
         }
-        if options.threshold_ns.is_some() && has_node_findings {
+        let has_series = self.logs().is_some_and(|logs| !logs.clusters.is_empty());
+        if options.threshold_ns.is_some() && (has_node_findings || has_series) {
             lines.push("--threshold does not apply to metrics, or to events without a duration");
         }
         if !options.filter.is_empty() && has_node_findings {

@@ -181,7 +181,7 @@ fn joined(
     // The slowest request may be from another of its incidents, and its log may be surer.
     if let Some(own) = requests.into_iter().next() {
         let Diagnosis { evidence, longest_wait, confidence, .. } = own.diagnosis.clone();
-        let lines = evidence.into_iter().filter(|cited| cited.line > 0);
+        let lines = evidence.into_iter().filter(|cited| cited.has_line());
         details.diagnosis.evidence.splice(..0, lines);
         let diagnosis = Diagnosis {
             longest_wait,

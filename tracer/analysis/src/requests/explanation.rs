@@ -9,12 +9,11 @@ use crate::prepare::stored::stored_places;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::label::FindingLabel;
 use crate::results::place::Place;
 use crate::results::verdict::Verdict;
 
-/// The label of a request whose client went away before it was slow.
-pub(crate) const CANCELLED_LABEL: &str = "cancelled";
-/// The advice for such a request.
+/// The advice for a request whose client went away before it was slow.
 pub(crate) const CANCELLED_ADVICE: &str =
     "check the client: it disconnected or dropped the request";
 
@@ -103,7 +102,11 @@ impl Explanation {
 
 /// Returns the label of a cause, which tells a cancellation from other refused requests.
 pub(crate) fn label(cause: Cause, facts: &Facts) -> &'static str {
-    if cause == Cause::Refused && facts.is_cancelled() { CANCELLED_LABEL } else { cause.as_str() }
+    if cause == Cause::Refused && facts.is_cancelled() {
+        FindingLabel::Cancelled.as_str()
+    } else {
+        cause.as_str()
+    }
 }
 
 /// Returns the confidence of a cause in traces.

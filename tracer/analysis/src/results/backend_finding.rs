@@ -2,6 +2,7 @@
 
 use super::finding::{Finding, Predicate, ReasonKind};
 use crate::results::confidence::Confidence;
+use crate::results::label::FindingLabel;
 use crate::stats::significance::Counts;
 
 impl Finding {
@@ -11,7 +12,7 @@ impl Finding {
         let (slow, all) = (counts.slow_with, counts.slow_with + counts.others_with);
         Finding {
             kind: ReasonKind::Attribute,
-            label: "slow subset",
+            label: FindingLabel::SlowSubset.as_str(),
             headline: format!("{slow} of the {all} requests with {predicate} are slow"),
             confidence: Confidence::Likely,
             predicate: Some(predicate),

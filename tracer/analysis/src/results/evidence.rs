@@ -77,6 +77,11 @@ impl Evidence {
         self.line == other.line && self.time_ns.abs_diff(other.time_ns) <= TOLERANCE_NS
     }
 
+    /// Whether it cites a line of a log, and not metrics.
+    pub(crate) fn has_line(&self) -> bool {
+        self.line > 0
+    }
+
     /// Cites a metrics dump.
     pub(crate) fn from_metrics(node: &NodeName, text: String) -> Evidence {
         Evidence { node: node.clone(), line: 0, time_ns: 0, text, quote: None }
@@ -100,7 +105,7 @@ impl serde::Serialize for Evidence {
         let object = serde_json::json!({
             "node": &*self.node.name,
             "file": &*self.node.file,
-            "line": (self.line > 0).then_some(self.line),
+            "line": self.has_line().then_some(self.line),
             "time_ns": (self.time_ns > 0).then_some(self.time_ns),
             "text": self.text,
             "quote": self.quote.as_deref(),

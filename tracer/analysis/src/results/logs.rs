@@ -117,6 +117,8 @@ pub struct Diagnosis {
     pub(crate) hub: Option<ArcStr>,
     /// The key of the advice, if it is more specific than the cause.
     pub(crate) topic: Option<&'static str>,
+    /// The size of a large read, in words.
+    pub(crate) size: Option<String>,
     /// The wait state with the most time, and that time in nanoseconds.
     pub(crate) longest_wait: Option<(WaitState, u64)>,
     /// The incident in metrics, if the cause is from there.

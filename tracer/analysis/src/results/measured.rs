@@ -137,6 +137,8 @@ pub(crate) struct MeasuredIncident {
     /// The key of the store's advice, which applies if `help` is empty.
     pub(crate) topic: &'static str,
     pub(crate) help: Vec<String>,
+    /// The store whose logs that advice asks for.
+    pub(crate) asks_for_logs_of: Option<ArcStr>,
     pub(crate) plot: Option<Plot>,
 }
 

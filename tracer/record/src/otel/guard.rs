@@ -113,9 +113,11 @@ impl Guard {
         self.set_level(LevelFilter::OFF);
         // Stop the source first, so that nothing is accepted after the final flush.
         self.collect();
-        if let SpanSource::Sdk(provider, _) = &self.span_source {
+        match &self.span_source {
             // It has only our processor, which cannot fail.
-            let _ = provider.shutdown();
+            SpanSource::Sdk(provider, _) => drop(provider.shutdown()),
+            #[cfg(feature = "recorder")]
+            SpanSource::Recorder(_) => {}
         }
         self.pipeline.shutdown(FLUSH_TIMEOUT)
     }

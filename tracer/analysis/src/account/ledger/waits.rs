@@ -269,9 +269,10 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
         };
 
         let covered_ns = time_ns.end - time_ns.start;
-        let is_close = resume_ns <= step.duration_ns() / divisor
-            && covered_ns >= step.duration_ns() / COVERAGE_DIVISOR
-            || resume_ns <= covered_ns / NAMED_DIVISOR && has_word(waiter.name(), &WAIT_WORDS);
+        let covers_most = resume_ns <= step.duration_ns() / divisor
+            && covered_ns >= step.duration_ns() / COVERAGE_DIVISOR;
+        let is_close = covers_most
+            || (resume_ns <= covered_ns / NAMED_DIVISOR && has_word(waiter.name(), &WAIT_WORDS));
         let fails_alone =
             step.to_ns == waiter.end_ns() && waiter.has_failed() && !work.has_failed();
 
@@ -293,7 +294,7 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
         // A call starts in the process of its true parent.
         let is_foreign = self.view(span).is_some_and(|span| span.kind() == SpanKind::Client)
             && process(span) != process(parent);
-        is_sibling || is_foreign && self.holds_a_waiter(parent, caller)
+        is_sibling || (is_foreign && self.holds_a_waiter(parent, caller))
     }
 
     /// Whether a span may be a task that a child of `caller` started and `caller` then waited for, as a
@@ -352,8 +353,8 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
             || is_own_call
             || is_busy
             || is_named
-            || is_gap && waiter.name() != work.name()
-            || is_local && self.is_last_of_many(at)
+            || (is_gap && waiter.name() != work.name())
+            || (is_local && self.is_last_of_many(at))
     }
 
     /// Whether a span is the last to end of three or more siblings of one name, as in a fork and join.

@@ -63,6 +63,11 @@ pub struct Logged {
 }
 
 impl Logged {
+    /// Whether a log has the request. Otherwise it is from a span, or stands for an incident in metrics.
+    pub(crate) fn has_line(&self) -> bool {
+        self.line != 0
+    }
+
     /// Returns the duration from which it is slow, in nanoseconds. A store logs a request because it
     /// was slow, but any statement can be explained or logged.
     pub(crate) fn slow_from_ns(&self) -> u64 {

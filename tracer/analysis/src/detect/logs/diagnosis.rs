@@ -47,11 +47,18 @@ impl Diagnosis {
             members: Vec::new(),
             hub: None,
             topic: None,
+            size: None,
             longest_wait: None,
             incident: None,
             outcomes: None,
             rejected: Vec::new(),
         }
+    }
+
+    /// A read that was slow because of its size, such as `9,000 keys`.
+    pub(super) fn large(confidence: Confidence, what: &str, size: String) -> Self {
+        let plain = Diagnosis::new(Cause::LargeRange, confidence, format!("{what}: {size}"));
+        Diagnosis { size: Some(size), ..plain }
     }
 
     /// A cause that the input measures or names.
@@ -101,7 +108,7 @@ impl Diagnosis {
             let is_same = |old: &Evidence| {
                 old.node == new.node
                     && old.is_same_record(&new)
-                    && (new.line > 0 || old.text == new.text)
+                    && (new.has_line() || old.text == new.text)
             };
             if !self.evidence.iter().any(is_same) {
                 self.evidence.push(new);

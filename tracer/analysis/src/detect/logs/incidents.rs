@@ -126,7 +126,7 @@ pub(super) fn diagnose_metrics(
     logged: &Logged,
     logs: &Logs,
 ) -> Option<Diagnosis> {
-    if logged.line != 0 || request.facts.mode.as_deref() != Some(EVENT) {
+    if logged.has_line() || request.facts.mode.as_deref() != Some(EVENT) {
         return None;
     }
 

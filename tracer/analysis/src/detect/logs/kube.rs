@@ -48,11 +48,7 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     let detail =
         logs.details.get(request.trace_id).filter(|_| diagnosis.cause == Cause::LargeRange);
     if let Some((resource, client)) = detail.and_then(listed) {
-        let size = diagnosis
-            .summary
-            .split_once(": ")
-            .map(|(_, size)| format!(": {size}"))
-            .unwrap_or_default();
+        let size = diagnosis.size.as_ref().map(|size| format!(": {size}")).unwrap_or_default();
         diagnosis.summary = format!("large LIST of {resource} by {client}{size}");
     }
 
@@ -86,9 +82,10 @@ fn find_cause(
     if state == Some(WaitState::Client) {
         let bytes = logged.bytes.filter(|bytes| *bytes >= LARGE_BYTES);
         return match objects.or(bytes.map(|bytes| format!("{:.0} MB", bytes as f64 / 1e6))) {
-            Some(size) => Diagnosis::likely(
-                Cause::LargeRange,
-                format!("large response: {size} to serialize and send"),
+            Some(size) => Diagnosis::large(
+                Confidence::Likely,
+                "large response",
+                format!("{size} to serialize and send"),
             ),
             None => Diagnosis::possible(Cause::SlowClient, "the client read the response slowly")
                 .or([Cause::LargeRange]),
@@ -137,7 +134,7 @@ fn find_cause(
     if let Some(diagnosis) = without_connection(request, logged, logs) {
         diagnosis
     } else if let Some(objects) = objects {
-        Diagnosis::likely(Cause::LargeRange, format!("large list: {objects}"))
+        Diagnosis::large(Confidence::Likely, "large list", objects)
     } else if let Some(diagnosis) = cluster_wide_list(request, logs) {
         diagnosis
     } else if is_storage {
@@ -182,7 +179,10 @@ fn cluster_wide_list(request: &Attribution, logs: &Logs) -> Option<Diagnosis> {
         is_fast
             .then(|| dump.cite(format!("etcd request latency, mean {}", write_duration(mean_ns))))
     })?;
-    Some(Diagnosis::likely(Cause::LargeRange, "large list: all namespaces").cite([line]))
+    Some(
+        Diagnosis::large(Confidence::Likely, "large list", "all namespaces".to_owned())
+            .cite([line]),
+    )
 }
 
 /// Returns the resource and the client of a LIST, from its audit event or its `Trace[]` line.

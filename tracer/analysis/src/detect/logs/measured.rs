@@ -67,7 +67,7 @@ impl Logs {
             diagnosis.confidence = diagnosis.confidence.max(own.confidence);
         }
         let measured = std::mem::replace(&mut diagnosis.evidence, own.evidence);
-        diagnosis.evidence.retain(|cited| cited.line > 0);
+        diagnosis.evidence.retain(|cited| cited.has_line());
         Diagnosis { longest_wait: own.longest_wait, ..diagnosis.cite(measured) }
     }
 

@@ -162,7 +162,7 @@ impl LogReport {
             let (cause, line) = (new.diagnosis.cause, new.diagnosis.evidence.first());
             let cites = |old: &Evidence| {
                 line.is_some_and(|line| {
-                    line.line > 0 && line.location() == old.location() && line.is_same_record(old)
+                    line.has_line() && line.location() == old.location() && line.is_same_record(old)
                 })
             };
             let is_cited = self.findings.iter().any(|old| old.diagnosis.evidence.iter().any(cites));

@@ -104,9 +104,8 @@ impl Logs {
             alternative.check = tables::check(&incident.store, alternative.cause);
         }
 
-        // All advice that asks for logs begins like this.
-        if self.all().any(|node| node.store == incident.store) {
-            incident.help.retain(|line| !line.starts_with("pass the"));
+        if self.all().any(|node| Some(&node.store) == incident.asks_for_logs_of.as_ref()) {
+            incident.help.clear();
         }
     }
 

@@ -99,7 +99,7 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     let mut diagnosis = find_cause(request, logged, logs);
     // etcd logs what is slow inside of it, so a guess about a span that it did not log has no support.
     let is_unlogged =
-        logged.line == 0 && request.facts.error.is_none() && logs.node(&logged.node).is_some();
+        !logged.has_line() && request.facts.error.is_none() && logs.node(&logged.node).is_some();
     if is_unlogged && diagnosis.confidence == Confidence::Possible && logs.threshold_ns.is_none() {
         diagnosis = Diagnosis::ordinary("the member logged nothing about it");
     }

@@ -69,6 +69,10 @@ pub(super) fn explained(
         outcomes: Some(outcomes.clone()),
         topic: rule.topic.as_deref().unwrap_or(cause.as_str()),
         help: if is_embedded { Vec::new() } else { rule.help.clone() },
+        asks_for_logs_of: rule
+            .asks_for_logs_of
+            .as_deref()
+            .map(|of| if of == exporter(store) { store.clone() } else { of.into() }),
         ..outline(comparison, &period_ns, rejected)
     };
 
@@ -182,6 +186,7 @@ fn outline(
         rejected,
         alternatives: Vec::new(),
         budgets: budget::budgets(comparison),
+        asks_for_logs_of: None,
         changes: Vec::new(),
         evidence: Vec::new(),
         notes: Vec::new(),

@@ -252,6 +252,8 @@ pub(super) struct Rule {
     pub(super) headline: String,
     /// The advice; by default that of the store for the cause.
     pub(super) help: Vec<String>,
+    /// The store whose logs the advice asks for. It is left out if the input has them.
+    pub(super) asks_for_logs_of: Option<String>,
     /// The key of the store's advice, if it is not the cause.
     pub(super) topic: Option<String>,
 }

@@ -18,6 +18,7 @@ use crate::prepare::names::component_of;
 use crate::results::confidence::Confidence;
 use crate::results::figures::{count, percent};
 use crate::results::finding::{Basis, Finding, Part, ReasonKind, ShareOf};
+use crate::results::label::FindingLabel;
 use crate::results::one_request::TimeReason;
 
 /// The number of steps that are named: as many as fit a report of 24 lines.
@@ -64,7 +65,7 @@ fn largest_operation(assembly: &Assembly<'_>, reasons: &Reasons) -> Option<Findi
     );
     Some(Finding {
         headline,
-        label: "self time",
+        label: FindingLabel::SelfTime.as_str(),
         basis: Basis::OneTrace,
         // Without a comparison, nothing shows that the run was slow.
         confidence: Confidence::Possible,

@@ -15,6 +15,7 @@ use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::finding::{Component, Finding, Novelty, ReasonKind};
+use crate::results::label::FindingLabel;
 use crate::results::place::{Place, list_stores};
 use crate::results::wait_labels::wait_label;
 use crate::stats::periods;
@@ -328,7 +329,7 @@ fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
     let added = write_duration(row.excess_ns / row.calls.max(1));
     Some(Finding {
         kind: ReasonKind::Changed,
-        label: "regression",
+        label: FindingLabel::Regression.as_str(),
         headline: format!("{} takes {added} longer than in the baseline", row.name),
         confidence: Confidence::Confirmed,
         novelty: Some(Novelty::New),

@@ -5,6 +5,7 @@
 //! quorum would then take is not in the input, because followers exchange no messages.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use raftlens_model::{TraceId, WaitState};
 
@@ -16,12 +17,8 @@ use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::figures::{count, duration};
 use crate::results::finding::{Finding, Novelty, ShareOf};
+use crate::results::label::FindingLabel;
 use crate::results::place::{Place, list_stores};
-
-/// The label of the finding.
-pub(crate) const LABEL: &str = "leader_placement";
-/// The advice of the finding; a report names the store.
-pub(crate) const ADVICE: &str = "transfer the leadership to the store that serves most reads; if these stores should be close, check their link";
 
 /// Minimum number of reads that show where the clients are.
 const MIN_READS: u64 = 30;
@@ -74,7 +71,7 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let rtt = duration(main.rtt_ns);
     let headline = format!("the leader, store {leader}, is far from its clients (RTT {rtt})");
     let mut finding = Finding::from_cause(Cause::QuorumNetwork, headline, Confidence::Likely);
-    finding.label = LABEL;
+    finding.label = FindingLabel::LeaderPlacement.as_str();
     finding.at_fault = vec![Place::Store(*leader)];
     finding.place = Some(format!("store {leader}"));
     finding.wait_state = Some(WaitState::AskLeader);
@@ -101,7 +98,16 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
         format!("{} on {}", count(reads, "read"), list_stores(&followers)),
         "each of them waits one more round trip for its ReadIndex".to_owned(),
     ];
-    finding.help =
-        vec![ADVICE.replace("the store that serves most reads", &format!("store {busiest}"))];
+    finding.help = vec![advice(&format!("store {busiest}"))];
     Some(finding)
+}
+
+/// Returns the advice of the finding for any cluster.
+pub(crate) fn general_advice() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| advice("the store that serves most reads"));
+    &TEXT
+}
+
+fn advice(store: &str) -> String {
+    format!("transfer the leadership to {store}; if these stores should be close, check their link")
 }

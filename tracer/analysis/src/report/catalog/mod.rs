@@ -16,9 +16,9 @@ use crate::detect::metrics;
 use crate::detect::services::render::advice;
 use crate::detect::store::placement;
 use crate::prepare::defects::DefectKind;
-use crate::requests::explanation::{CANCELLED_ADVICE, CANCELLED_LABEL};
-use crate::results::cause::Cause;
+use crate::requests::explanation::CANCELLED_ADVICE;
 use crate::results::finding::Pattern;
+use crate::results::label::FindingLabel;
 
 const FILES: [&str; 3] =
     [include_str!("stores.toml"), include_str!("services.toml"), include_str!("defects.toml")];
@@ -86,7 +86,7 @@ pub fn find(name: &str) -> Option<&'static Entry> {
     let name = name.trim().trim_end_matches(':');
     let name = name.strip_prefix("cause[").and_then(|rest| rest.strip_suffix(']')).unwrap_or(name);
     // `explain` labels one failed request `error`.
-    let name = if name == "error" { "errors" } else { name };
+    let name = if name == "error" { FindingLabel::Errors.as_str() } else { name };
     let pattern = Pattern::ALL.iter().find(|pattern| pattern.as_str() == name);
     let name = pattern.map_or(name, |pattern| pattern.label());
 
@@ -180,16 +180,14 @@ impl Entry {
 
 /// Returns the advice that a report gives for a label, if it knows nothing about the store.
 fn general_advice(label: &str) -> Option<&'static str> {
-    if let Some(cause) = Cause::ALL.iter().find(|cause| cause.as_str() == label) {
-        return Some(cause.next_step());
-    }
     if let Some(defect) = DefectKind::ALL.iter().find(|defect| defect.label() == label) {
         return Some(defect.help());
     }
-    match label {
-        CANCELLED_LABEL => Some(CANCELLED_ADVICE),
-        placement::LABEL => Some(placement::ADVICE),
-        _ => advice::for_label(label),
+    match FindingLabel::parse(label)? {
+        FindingLabel::Cause(cause) => Some(cause.next_step()),
+        FindingLabel::Cancelled => Some(CANCELLED_ADVICE),
+        FindingLabel::LeaderPlacement => Some(placement::general_advice()),
+        other => advice::for_label(other),
     }
 }
 
@@ -205,14 +203,19 @@ mod tests {
     }
 
     #[test]
-    fn every_label_of_the_analysis_has_one_entry() {
-        let causes = Cause::ALL.iter().map(|cause| cause.as_str());
-        let patterns = Pattern::ALL.iter().map(|pattern| pattern.label());
+    fn every_label_has_one_entry_and_every_entry_a_label() {
         let defects = DefectKind::ALL.iter().map(|defect| defect.label());
-        let others = [CANCELLED_LABEL, placement::LABEL];
+        let labels: Vec<&str> = FindingLabel::all()
+            .map(FindingLabel::as_str)
+            .chain(defects)
+            .chain(metrics::labels())
+            .collect();
 
-        for label in causes.chain(patterns).chain(defects).chain(metrics::labels()).chain(others) {
-            assert_eq!(entries().filter(|entry| entry.label == label).count(), 1, "{label}");
+        for label in &labels {
+            assert_eq!(entries().filter(|entry| entry.label == *label).count(), 1, "{label}");
+        }
+        for entry in entries() {
+            assert!(labels.contains(&&*entry.label), "nothing prints {}", entry.label);
         }
     }
 

@@ -59,7 +59,7 @@ pub(super) fn draw(analysis: &Analysis, finding: Option<&Finding>) -> Incident {
 
     (incident.measure, incident.limit_ns) = (name, Some(drawing.limit_ns));
     incident.notes = notes(analysis);
-    if drawing.cited().any(|line| line.line == 0) {
+    if drawing.cited().any(|line| !line.has_line()) {
         incident.notes.push(
             "Dumps have no timestamps, and so no marks; A → B is before and between two dumps."
                 .to_owned(),
@@ -274,7 +274,7 @@ impl Drawing<'_> {
         }
 
         // The metrics of healthy members matter only beside those that a finding cites.
-        if self.finding.is_none() || self.cited().any(|line| line.line == 0) {
+        if self.finding.is_none() || self.cited().any(|line| !line.has_line()) {
             lane.details.clone_from(&member.metrics);
         }
     }
@@ -341,7 +341,7 @@ impl Drawing<'_> {
         let (logged, measured): (Vec<_>, Vec<_>) = self
             .cited()
             .filter(|line| *line.node.name == *lane.name)
-            .partition(|line| line.line > 0);
+            .partition(|line| line.has_line());
         if !measured.is_empty() {
             lane.details = measured.iter().map(|line| line.text.clone()).collect();
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::results::changes::Change;
+use crate::results::figures::count;
 
 /// One row, which may stand for one signal on several members.
 pub struct ChangeRow<'a> {
@@ -38,8 +39,11 @@ fn row<'a>(group: &[(usize, &'a Change)]) -> Option<ChangeRow<'a>> {
     let (index, change) =
         *group.iter().max_by(|(_, one), (_, other)| one.during.total_cmp(&other.during))?;
     let members: BTreeSet<&str> = group.iter().map(|(_, change)| &*change.member).collect();
-    let others =
-        if members.len() > 1 { format!(" and {} more", members.len() - 1) } else { String::new() };
+    let others = if members.len() > 1 {
+        format!(" and {}", count(members.len() - 1, "other"))
+    } else {
+        String::new()
+    };
 
     let cells = [
         change.signal.clone(),

@@ -11,6 +11,7 @@ use super::wording::capitalized;
 use crate::account::critical_path::{CriticalPath, request_path};
 use crate::analysis::one_trace::{Lead, RequestReasons};
 use crate::results::finding::{Finding, Part, Pattern, ReasonKind};
+use crate::results::label::FindingLabel;
 
 /// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.
 const MAX_CALLERS: usize = 4;
@@ -140,7 +141,7 @@ impl Focus {
 
 /// Errors that began within the input are a change, with the label of errors.
 fn is_about_errors(finding: &Finding) -> bool {
-    finding.kind == ReasonKind::Failures || finding.label == "errors"
+    finding.kind == ReasonKind::Failures || finding.label == FindingLabel::Errors.as_str()
 }
 
 /// Returns the span of the finding's component with the most critical-path time. A finding about a

@@ -169,7 +169,7 @@ fn draw_cause(
 /// Draws a finding without a request: the cited events, over the time that they span.
 pub(super) fn draw_finding(analysis: &Analysis, finding: &Finding, work: &NodeWork) -> Sequence {
     let lines: Vec<&Evidence> = finding.cited.iter().take(MAX_EVENTS).collect();
-    let times = lines.iter().filter(|line| line.line > 0).map(|line| time_of(line, work));
+    let times = lines.iter().filter(|line| line.has_line()).map(|line| time_of(line, work));
     let time_ns =
         times.reduce(|all, one| all.start.min(one.start)..all.end.max(one.end)).unwrap_or_default();
 
@@ -201,7 +201,7 @@ fn metrics_of(sequence: &Sequence, lifeline: Option<usize>, cited: &[Evidence]) 
         |line: &&Evidence| lifeline.is_none_or(|at| sequence.lifelines[at].name == *line.node.name);
     cited
         .iter()
-        .filter(|line| line.line == 0)
+        .filter(|line| !line.has_line())
         .filter(is_own)
         .take(1)
         .map(|line| line.text.clone())
@@ -370,7 +370,7 @@ fn draw_events(
 ) {
     let window = sequence.time_ns.clone();
     let mut is_marked = false;
-    for line in lines.iter().filter(|line| line.line > 0).take(MAX_EVENTS) {
+    for line in lines.iter().filter(|line| line.has_line()).take(MAX_EVENTS) {
         let is_node = |node: &super::Lifeline| node.name == *line.node.name;
         let Some(lifeline) = sequence.lifelines.iter().position(is_node) else { continue };
         let time_ns = time_of(line, work);
@@ -386,9 +386,7 @@ fn draw_events(
             && (overlap(&time_ns, &window) > 0 || window == time_ns);
         is_marked |= is_cause;
         let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
-        let (text, remark) = line.text.split_once(" (").unwrap_or((&line.text, ""));
-        let remark = remark.strip_suffix(')').unwrap_or(remark).to_owned();
-        bar.label = Label::new(text).with([remark, format!("{}{when}", location(line))]);
+        bar.label = Label::new(&line.text).with([format!("{}{when}", location(line))]);
         bar.emphasis = if is_cause { Emphasis::Finding } else { Emphasis::Context };
     }
 }

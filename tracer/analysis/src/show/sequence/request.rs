@@ -304,7 +304,7 @@ impl Drawing<'_> {
             let last = self.draw_response(group, ends);
             let is_nested = group.caller.is_some_and(|caller| groups[caller].calls.len() > 1);
             if let Some(last) = last.filter(|_| group.calls.len() > 1 && !is_nested) {
-                let text = format!("loop: {} {} calls", group.calls.len(), self.order_of(group));
+                let text = format!("{} {} calls", group.calls.len(), self.order_of(group));
                 self.sequence.loops.push(Loop { first, last, text });
             }
         }

@@ -37,10 +37,16 @@ pub fn render(document: &mut Document, findings: &[&Finding], found: &CauseSearc
             .blank()
             .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));
     }
-    if let Some(compared) = found.compared.filter(|_| !findings.is_empty()) {
-        document
-            .blank()
-            .note(format!("counts in findings are estimated from {}", count(compared, "request")));
+    if let Some(compared) = found.compared {
+        let sample = count(compared, "request");
+        if document.is_verbose() {
+            document.blank().note(format!(
+                "the input is large, so causes were sought in a sample of {sample} that favours slow and \
+                 failed ones; the time budget and the counts in findings are estimates"
+            ));
+        } else if !findings.is_empty() {
+            document.blank().note(format!("counts in findings are estimated from {sample}"));
+        }
     }
 }
 

@@ -97,3 +97,37 @@ fn a_lock_that_is_first_held_late_is_found() {
     let reported = first_sentence(&found);
     assert!(reported.contains("a lock held by store POST /restock"), "{reported}");
 }
+
+/// Returns a million spans, in requests whose query takes about `query_us` for their number.
+fn million_spans(query_us: impl Fn(u64) -> u64) -> Run {
+    let mut run = Run::new();
+    for number in 0..250_000 {
+        let query = run.about(query_us(number));
+        run.request(number, number * 2_000, (query, 100));
+    }
+    run
+}
+
+#[test]
+fn fifty_requests_in_a_million_spans_are_a_finding() {
+    let is_affected = |number| number % 5_000 == 7;
+    let mut run = million_spans(|number| if is_affected(number) { 400_000 } else { 500 });
+    for number in 0..250_000 {
+        run.mark(
+            4 * number + 1,
+            "customer",
+            if is_affected(number) { "wholesale" } else { "retail" },
+        );
+    }
+
+    let found = run.findings();
+    assert_eq!((found[0].subject().as_str(), found[0].affected), ("customer=wholesale", 50));
+}
+
+#[test]
+fn a_median_that_rises_by_a_fifth_in_a_million_spans_is_a_finding() {
+    // A request takes about 10 ms before.
+    let found = million_spans(|number| if number < 150_000 { 500 } else { 2_500 }).findings();
+    assert_eq!(found[0].label, "regression", "{}", first_sentence(&found));
+    assert_eq!(found[0].component.to_string(), "store SELECT crates");
+}

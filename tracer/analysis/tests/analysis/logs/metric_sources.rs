@@ -2,10 +2,11 @@
 
 use std::fmt::Write as _;
 
+use raftlens_analysis::analysis::Options;
 use raftlens_test_support::etcd_metrics::{Fault, Recording, START_S};
 use serde_json::json;
 
-use super::time_series::{SECOND_NS, analyzed, findings};
+use super::time_series::{SECOND_NS, analyzed, analyzed_with, findings};
 
 /// Returns an hour of an API server's samples. `scrape` gives the age of the process and its total
 /// wait for etcd, in seconds.
@@ -155,4 +156,47 @@ fn a_computed_series_does_not_hide_the_raw_ones_of_its_target() {
 
     let analysis = analyzed(&[&response.to_string()]);
     assert!(analysis.to_string().contains("slow disk on cp1:2381"), "{analysis}");
+}
+
+#[test]
+fn a_leader_without_peers_is_a_cluster_of_its_own() {
+    let three = Recording::new(Fault::None);
+    let one = Recording { members: 1, subnet: three.subnet + 1, ..three.clone() };
+    let alone = one.text().replace("cp1", "events");
+
+    let text = analyzed(&[&three.text(), &alone]).to_string();
+    assert!(text.contains("3 members") && !text.contains("4 members"), "{text}");
+}
+
+#[test]
+fn steps_of_several_minutes_get_a_note() {
+    let has_note = |scrape_s| {
+        let run = Recording { scrape_s, ..Recording::new(Fault::None) };
+        analyzed(&[&run.text()]).to_string().contains("samples are up to")
+    };
+    assert!(has_note(300) && !has_note(60));
+}
+
+#[test]
+fn the_query_of_a_raft_timer_fits_every_program_that_embeds_hashicorp_raft() {
+    let mut text = String::new();
+    for at_s in (0..1_800_u64).step_by(15) {
+        let (sum_ms, time) = (20 * at_s + 800 * at_s.saturating_sub(1_200), START_S + at_s);
+        let name = "nomad_raft_leader_dispatchLog";
+        writeln!(text, r#"{name}_sum{{instance="a:4646"}} {sum_ms} {time}"#).unwrap();
+        writeln!(text, r#"{name}_count{{instance="a:4646"}} {} {time}"#, 10 * at_s).unwrap();
+    }
+
+    let analysis = analyzed(&[&text]);
+    let query = &analysis.report().findings[0].changes[0].query;
+    assert!(query.contains(r#"__name__=~".+_raft_leader_dispatchLog_sum""#), "{query}");
+}
+
+#[test]
+fn a_threshold_is_refused_also_if_metrics_have_no_finding() {
+    let mut options = Options::default();
+    options.threshold_ns = Some(SECOND_NS);
+
+    let analysis = analyzed_with(&[&Recording::new(Fault::None).text()], &options);
+    assert!(analysis.refused_options()[0].starts_with("--threshold does not apply to metrics"));
 }

@@ -114,3 +114,27 @@ fn go_attributes_may_be_objects_with_one_entry() {
     let span = &read(text.as_bytes()).unwrap().traces.spans[0];
     assert_eq!((span.attribute("items"), span.text("key")), (Some(&Value::Int(3)), Some("a")));
 }
+
+#[test]
+fn the_events_of_a_tracing_log_belong_to_their_spans() {
+    let text = "\
+2026-09-21T14:13:20.001000Z  INFO serve{id=1}:load: app::db: cache miss
+2026-09-21T14:13:20.002000Z  INFO serve{id=2}: app: queued
+2026-09-21T14:13:20.004000Z  INFO serve{id=1}:load: app::db: close time.busy=1.5ms time.idle=2ms
+2026-09-21T14:13:20.005000Z  INFO serve{id=1}: app: close time.busy=2ms time.idle=3ms
+2026-09-21T14:13:20.006000Z  INFO serve{id=2}: app: close time.busy=2ms time.idle=3ms
+";
+    let spans = read(text.as_bytes()).unwrap().traces.spans;
+
+    let mut events = Vec::new();
+    for span in &spans {
+        let own = span.events.iter().map(|event| (&*event.name, event.time_ns - START_NS));
+        events.push((&*span.name, Vec::from_iter(own)));
+    }
+    let expected = [
+        ("load", vec![("cache miss", 1_000_000)]),
+        ("serve", vec![]),
+        ("serve", vec![("queued", 2_000_000)]),
+    ];
+    assert_eq!(events, expected);
+}

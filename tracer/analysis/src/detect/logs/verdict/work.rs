@@ -223,10 +223,10 @@ impl Case<'_> {
             .filter(|bytes| *bytes > 0)
             .map(|bytes| format!(", {:.1} MB", bytes as f64 / 1e6));
         let noun = if keys == 1 { "key" } else { "keys" };
-        Diagnosis::new(
-            Cause::LargeRange,
+        Diagnosis::large(
             confidence,
-            format!("large range read: {keys} {noun}{}", size.unwrap_or_default()),
+            "large range read",
+            format!("{keys} {noun}{}", size.unwrap_or_default()),
         )
     }
 

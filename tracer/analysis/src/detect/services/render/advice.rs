@@ -1,7 +1,7 @@
 //! The advice for findings on services that are not a pattern. `patterns.rs` has that for patterns.
 
 use super::patterns::{Callee, pattern_help};
-use crate::results::finding::Pattern;
+use crate::results::label::FindingLabel;
 
 pub(super) const SHARED_CAUSE: &str =
     "look for a shared cause: the host, the network, a proxy, or the load";
@@ -18,18 +18,16 @@ pub(crate) const PAUSE: &str =
     "look for a timer, a poll interval, a queue or a user's action between the two";
 
 /// Returns the usual advice for a label. A report may be more specific, for example about a database.
-pub(crate) fn for_label(label: &str) -> Option<&'static str> {
-    if let Some(pattern) = Pattern::ALL.iter().find(|pattern| pattern.label() == label) {
-        return Some(pattern_help(*pattern, Callee::Other));
-    }
+pub(crate) fn for_label(label: FindingLabel) -> Option<&'static str> {
     match label {
-        "higher load" => Some(SHARED_CAUSE),
-        "traffic mix" => Some(TRAFFIC_MIX),
-        "early return" => Some(EARLY_RETURN),
-        "extra call" => Some(EXTRA_CALL),
-        "lost parallelism" => Some(LOST_PARALLELISM),
-        "slow requests" => Some(UNEXPLAINED),
-        "pause" => Some(PAUSE),
+        FindingLabel::Pattern(pattern) => Some(pattern_help(pattern, Callee::Other)),
+        FindingLabel::HigherLoad => Some(SHARED_CAUSE),
+        FindingLabel::TrafficMix => Some(TRAFFIC_MIX),
+        FindingLabel::EarlyReturn => Some(EARLY_RETURN),
+        FindingLabel::ExtraCall => Some(EXTRA_CALL),
+        FindingLabel::LostParallelism => Some(LOST_PARALLELISM),
+        FindingLabel::SlowRequests => Some(UNEXPLAINED),
+        FindingLabel::Pause => Some(PAUSE),
         _ => None,
     }
 }

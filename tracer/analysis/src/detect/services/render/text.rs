@@ -16,6 +16,7 @@ use crate::detect::services::extract::series::{ComponentKey, Observation};
 use crate::detect::services::keys;
 use crate::results::figures::dated_time_range;
 use crate::results::finding::{Finding, Part, Pattern, ReasonKind, Test, Window};
+use crate::results::label::FindingLabel;
 use crate::tuning::TUNING;
 
 /// Most attributes, components or operations in one list.
@@ -66,7 +67,7 @@ pub(super) fn describe(
         .as_ref()
         .map(|holder| format!(", waiting for {}", cx.data.label(holder.operation)))
         .unwrap_or_default();
-    (finding.label, finding.headline) = (label, format!("{headline}{holder}{window}"));
+    (finding.label, finding.headline) = (label.as_str(), format!("{headline}{holder}{window}"));
     let versions = text.versions(finding);
     if let (Some(table), Some(versions)) = (&mut finding.table, versions) {
         table
@@ -136,33 +137,35 @@ struct Text<'a> {
 
 impl Text<'_> {
     #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
-    fn headline(&self, finding: &Finding) -> (&'static str, String) {
+    fn headline(&self, finding: &Finding) -> (FindingLabel, String) {
         let Text { cx, candidate, details } = self;
         let subject = cx.data.label(details.key.operation);
         let predicate = finding.predicate.as_ref();
         let condition = predicate.map(|predicate| format!(" for {predicate}")).unwrap_or_default();
         let effect = candidate.effects.first();
-        let change = if candidate.is_burst() { "burst" } else { "regression" };
+        let change =
+            if candidate.is_burst() { FindingLabel::Burst } else { FindingLabel::Regression };
         match (&candidate.basis, candidate.rates, &details.label, effect) {
             (Basis::Mix(counts), ..) if counts[1] <= 1.0 => {
                 let [before, after] = counts.map(percent);
-                ("traffic mix", format!("{subject} {before} -> {after} of requests"))
+                (FindingLabel::TrafficMix, format!("{subject} {before} -> {after} of requests"))
             }
-            (Basis::Mix([before, after]), ..) => {
-                ("traffic mix", format!("{subject} {before:.1} -> {after:.1} calls per request"))
-            }
+            (Basis::Mix([before, after]), ..) => (
+                FindingLabel::TrafficMix,
+                format!("{subject} {before:.1} -> {after:.1} calls per request"),
+            ),
             (Basis::MissingCalls(_), Some(rates), ..) => {
                 let [before, after] = rates.map(percent);
                 let service = finding.suspects.join(", ");
                 (
-                    "early return",
+                    FindingLabel::EarlyReturn,
                     format!(
                         "{service}: {before} -> {after} of {} spans lack child spans",
                         cx.data.name(details.key.operation)
                     ),
                 )
             }
-            (_, Some(rates), ..) => ("errors", self.errors(finding, rates)),
+            (_, Some(rates), ..) => (FindingLabel::Errors, self.errors(finding, rates)),
             (Basis::Global, .., Some(effect)) => self.global(change, effect),
             (Basis::Regression, .., Some(effect)) if candidate.pattern.is_none() => {
                 (change, self.regression(finding, effect))
@@ -177,12 +180,12 @@ impl Text<'_> {
                     .map(|operation| format!(", while {} ran", cx.data.label(operation)));
                 let sentence = pattern_sentence(&subject, label, &other);
                 (
-                    label.pattern.label(),
+                    FindingLabel::Pattern(label.pattern),
                     format!("{sentence}{}{condition}", running.unwrap_or_default()),
                 )
             }
             (Basis::LostParallelism(ns), ..) => (
-                "lost parallelism",
+                FindingLabel::LostParallelism,
                 format!(
                     "the calls of {subject} overlap less, which adds {}; none is slower",
                     time(*ns)
@@ -193,25 +196,26 @@ impl Text<'_> {
                 let [others, count] = effect.latency.map(|group| group.count);
                 let all = count + others;
                 (
-                    "extra call",
+                    FindingLabel::ExtraCall,
                     format!(
                         "{subject} is called by {count} of {all} requests{condition}, which take {after} instead of {before}"
                     ),
                 )
             }
-            (Basis::MoreCalls([before, after]), ..) if *before == 0.0 => {
-                ("new call", format!("{subject}, {after:.2} calls per request{condition}"))
-            }
+            (Basis::MoreCalls([before, after]), ..) if *before == 0.0 => (
+                FindingLabel::NewCall,
+                format!("{subject}, {after:.2} calls per request{condition}"),
+            ),
             (Basis::Excess, ..) => {
                 let each = time(candidate.excess_ns / finding.affected.max(1) as f64);
                 let (count, place) = (finding.affected, place(cx, candidate.key));
                 (
-                    "slow requests",
+                    FindingLabel::SlowRequests,
                     format!("{place} adds {each} on average to {count} slow requests"),
                 )
             }
             (Basis::MoreCalls([before, after]), ..) => (
-                "more calls",
+                FindingLabel::MoreCalls,
                 format!(
                     "{subject} {before:.digits$} -> {after:.digits$} calls per request{condition}",
                     digits = if *after < 1.0 { 2 } else { 1 }
@@ -227,9 +231,9 @@ impl Text<'_> {
                 match predicate {
                     Some(predicate) => {
                         let label = if keys::is_instance(&predicate.key) {
-                            "slow instance"
+                            FindingLabel::SlowInstance
                         } else {
-                            "slow subset"
+                            FindingLabel::SlowSubset
                         };
                         let place = self::place(cx, effect.key);
                         (
@@ -245,7 +249,7 @@ impl Text<'_> {
                             if details.is_extra_call { "call" } else { "lose the most time in" };
                         let place = if details.is_extra_call { subject } else { place };
                         (
-                            "slow requests",
+                            FindingLabel::SlowRequests,
                             format!(
                                 "{count} of {} requests take {after} instead of {before}; they {verb} {place}",
                                 count + others
@@ -253,7 +257,8 @@ impl Text<'_> {
                         )
                     }
                     None => {
-                        let label = finding.pattern.map_or("outliers", Pattern::label);
+                        let label =
+                            finding.pattern.map_or(FindingLabel::Outliers, FindingLabel::Pattern);
                         (
                             label,
                             format!(
@@ -264,7 +269,7 @@ impl Text<'_> {
                     }
                 }
             }
-            _ => ("slow requests", format!("{subject}{condition}")),
+            _ => (FindingLabel::SlowRequests, format!("{subject}{condition}")),
         }
     }
 
@@ -290,11 +295,11 @@ impl Text<'_> {
         )
     }
 
-    fn global(&self, label: &'static str, effect: &Effect) -> (&'static str, String) {
+    fn global(&self, label: FindingLabel, effect: &Effect) -> (FindingLabel, String) {
         let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
         match self.candidate.blame.as_ref().and_then(|blame| blame.load) {
             Some([from, to]) => (
-                "higher load",
+                FindingLabel::HigherLoad,
                 format!(
                     "{from:.1} -> {to:.1} requests/s, and everything is slower: p50 {before} -> {after}"
                 ),

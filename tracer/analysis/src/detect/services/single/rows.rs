@@ -14,6 +14,7 @@ use crate::detect::services::render::patterns::{Callee, pattern_help, timeout_he
 use crate::prepare::names::{label_of, operation_of};
 use crate::results::figures::{count, percent};
 use crate::results::finding::{Part, Pattern, ReasonKind};
+use crate::results::label::FindingLabel;
 use crate::results::one_request::{TimeReason, TimeRow};
 
 /// Returns a row as a reason. `before_query` has the spans that spend their time before a first query.
@@ -25,7 +26,7 @@ pub(super) fn reason<S: SpanSet>(
 ) -> TimeReason {
     let mut reason = TimeReason {
         kind: ReasonKind::SlowOperation,
-        label: "self time",
+        label: FindingLabel::SelfTime.as_str(),
         what: label_of(assembly, row.span),
         span: row.span,
         spans: row.spans.clone(),
@@ -95,7 +96,8 @@ fn queue_wait(row: &TimeRow, reason: &mut TimeReason) {
 fn pause(row: &TimeRow, reason: &mut TimeReason) {
     let (time, after) = (write_duration(row.ns), row.after.as_deref().unwrap_or_default());
 
-    (reason.kind, reason.label, reason.help) = (ReasonKind::Pause, "pause", Some(advice::PAUSE));
+    (reason.kind, reason.label, reason.help) =
+        (ReasonKind::Pause, FindingLabel::Pause.as_str(), Some(advice::PAUSE));
     reason.sentence =
         format!("{time} ({}) pass between {after} and {}", percent(row.share), row.label());
     if row.calls > 1 {
@@ -120,7 +122,7 @@ fn own_time<S: SpanSet>(
     if time == self_time {
         reason.sentence = format!("{name} has {time} of self time ({share}){calls}");
     } else {
-        reason.label = "critical path";
+        reason.label = FindingLabel::CriticalPath.as_str();
         reason.sentence = format!("{name} has {time} on the critical path ({share}){calls}");
         reason
             .evidence

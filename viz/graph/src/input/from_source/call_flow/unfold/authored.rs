@@ -7,6 +7,14 @@ use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
 use crate::input::from_source::call_flow::site_names::SiteName;
 use crate::input::from_source::call_flow::{CallFlowError, StatedEdge};
 
+/// The calls of one branch or loop, or a single call outside of any.
+struct Item<'m, 'a> {
+    calls: &'m [usize],
+    is_framed: bool,
+    /// The title of the group that all of its calls belong to.
+    group: Option<&'a str>,
+}
+
 impl<'a> Unfolder<'a, '_> {
     /// Adds the stated edges, and what is drawn only because one of them leads to it.
     pub(super) fn add_stated_edges(&mut self) -> Result<(), CallFlowError> {
@@ -133,29 +141,40 @@ impl<'a> Unfolder<'a, '_> {
     fn frame_groups(&mut self, siblings: &[usize], group: &dyn Fn(&usize) -> Option<&'a str>) {
         let mut stack = vec![(siblings.to_vec(), 0)];
         while let Some((members, depth)) = stack.pop() {
-            let frame =
-                |index: &usize| self.tree.calls[*index].frames.get(depth).map(|frame| frame.id);
-            let items: Vec<(&[usize], bool)> = members
-                .chunk_by(|a, b| frame(a).is_some() && frame(a) == frame(b))
-                .map(|item| (item, frame(&item[0]).is_some()))
-                .collect();
-            let common_group = |(item, _): &(&[usize], bool)| {
-                group(&item[0]).filter(|title| item.iter().all(|index| group(index) == Some(title)))
-            };
+            let items = self.items_at(&members, depth, group);
 
-            for run in items
-                .chunk_by(|a, b| common_group(a).is_some() && common_group(a) == common_group(b))
-            {
-                if let [(item, true)] = run {
-                    stack.push((item.to_vec(), depth + 1));
-                } else if let Some(title) = common_group(&run[0]) {
-                    let frame = Frame { is_group: true, ..self.frame_ids.frame(title.to_owned()) };
-                    for index in run.iter().flat_map(|(item, _)| *item) {
-                        self.tree.calls[*index].frames.insert(depth, frame.clone());
-                    }
+            for run in items.chunk_by(|a, b| a.group.is_some() && a.group == b.group) {
+                // A frame without a neighbour of its group gets the group inside.
+                if let [Item { calls, is_framed: true, .. }] = run {
+                    stack.push((calls.to_vec(), depth + 1));
+                    continue;
+                }
+
+                let Some(title) = run[0].group else { continue };
+                let frame = Frame { is_group: true, ..self.frame_ids.frame(title.to_owned()) };
+                for index in run.iter().flat_map(|item| item.calls) {
+                    self.tree.calls[*index].frames.insert(depth, frame.clone());
                 }
             }
         }
+    }
+
+    /// Divides siblings into the frames at one depth, and the single calls between them.
+    fn items_at<'m>(
+        &self,
+        members: &'m [usize],
+        depth: usize,
+        group: &dyn Fn(&usize) -> Option<&'a str>,
+    ) -> Vec<Item<'m, 'a>> {
+        let frame = |index: &usize| self.tree.calls[*index].frames.get(depth).map(|frame| frame.id);
+
+        let mut items = Vec::new();
+        for calls in members.chunk_by(|a, b| frame(a).is_some() && frame(a) == frame(b)) {
+            let first = group(&calls[0]);
+            let group = first.filter(|_| calls.iter().all(|index| group(index) == first));
+            items.push(Item { calls, is_framed: frame(&calls[0]).is_some(), group });
+        }
+        items
     }
 
     pub(super) fn find_or_report(&mut self, entry: &str) -> Option<Vec<usize>> {
