@@ -46,7 +46,7 @@ LONG_TESTS := mutants:: in_five_hundred_runs random_search_finds_nothing_in_stri
 LONG_TESTS += a_hundred_thousand_nodes a_million_ oversized_graphs_are_rejected expansion_is_bounded \
 	huge_images_are_scaled_down_or_rejected subgraphs_are_drawn_up_to_the_parser_depth_limit \
 	service_spans_in_several_chunks memory_does_not_grow_with_the_stream \
-	a_live_page_is_bounded_and_evicts_slow_requests_last
+	a_live_page_is_bounded_and_evicts_slow_requests_last in_a_million_spans_
 # Further runs of real clusters, and waits for timeouts:
 LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_another a_cluster_is_recorded_over_grpc \
 	traces_are_drawn_when_the_collector_is_unreachable a_tempo_without_metrics \
@@ -54,6 +54,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 
 .PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
+.PHONY: check-release package test-dist
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
@@ -212,6 +213,7 @@ bench: setup
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench log_export
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench prometheus
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench commands
+	$(BUILD) bench --locked -p raftlens --features rocksdb --bench redraw
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
@@ -235,7 +237,21 @@ env: setup
 setup:
 	@sh .ci/setup
 
-## Write a binary archive of the CLI to out/.
-dist: setup
-	@$(BUILD) build $(RELEASE) -p raftlens --features rocksdb --bin raftlens
-	@CARGO="$(CARGO)" sh .ci/dist "$(CARGO_TARGET_DIR)/release/raftlens" out
+## Write a binary archive of the CLI and its checksum to out/. On Linux, this needs micromamba.
+dist:
+	@CARGO="$(CARGO)" sh .ci/dist out
+
+## Run that archive; on Linux in a root file system that has only an old glibc.
+test-dist:
+	@sh .ci/test-dist out
+
+## Package each crate that is published, and build it from its package.
+package: setup
+	$(ROCKSDB) && CARGO="$(CARGO)" sh .ci/package $(ARGS)
+
+## Check the code with the oldest supported Rust, and the release workflow with actionlint. Installs both
+## with micromamba where possible, and otherwise prints SKIPPED.
+check-release:
+	sh .ci/oldest-rust
+	@. .ci/conda-tool; if conda_tool actionlint; then actionlint .github/workflows/release.yml; \
+	else echo "SKIPPED: actionlint is not installed" >&2; fi
