@@ -10,7 +10,9 @@ use raftlens_test_support::sweep;
 use raftlens_test_support::synthetic_services;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
 use raftlens_tracer::incident::{Incident, MarkKind};
-use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_tracer::model::{
+    Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
+};
 use raftlens_tracer::sequence::{ActivationKind, MessageKind, Sequence};
 use raftlens_tracer::view::SpanView as _;
 use raftlens_viz::{call_flow, incident_timeline, sequence};
@@ -280,4 +282,50 @@ fn the_tutorial_has_current_pictures_and_a_small_window_draws_the_same_lanes() {
 
     stdout(directory.path(), "slow run/seed-3.otlp.jsonl --window 1MiB -o streamed.svg");
     assert_eq!(accented(&drawn("streamed.svg")), accented(&drawn("when.svg")));
+}
+
+#[test]
+fn the_call_that_blocks_a_backend_has_a_lane() {
+    let text =
+        |key: &str, value: &str| Attribute { key: key.into(), value: Value::Str(value.into()) };
+    let services = ["web", "mail", "rates", "search"];
+    let resources = services.map(|name| Resource { attributes: vec![text("service.name", name)] });
+    let mut traces = TraceSet { resources: resources.into(), spans: Vec::new() };
+
+    let mut add = |service: u32, root: &str, command: Option<&str>, time_ms: Range<u64>| {
+        let id = traces.spans.len() as u64 + 1;
+        let root = Span {
+            trace_id: TraceId(id.into()),
+            span_id: SpanId(id),
+            name: root.into(),
+            kind: SpanKind::Server,
+            resource: service,
+            start_ns: time_ms.start * MS,
+            end_ns: time_ms.end * MS,
+            ..Span::default()
+        };
+        traces.spans.extend(command.map(|command| Span {
+            span_id: SpanId(id + 1),
+            parent_span_id: Some(root.span_id),
+            name: command.into(),
+            kind: SpanKind::Client,
+            attributes: vec![text("db.system", "redis"), text("server.address", "cache")],
+            ..root.clone()
+        }));
+        traces.spans.push(root);
+    };
+
+    // Every 10 s, KEYS blocks Redis for 900 ms. A GET arrives every 400 ms, and waits for its end.
+    for at_ms in (1_000..61_000).step_by(400) {
+        let blocked_until_ms = at_ms / 10_000 * 10_000 + 900;
+        add(0, "GET /product", Some("GET"), at_ms + 50..blocked_until_ms.max(at_ms + 50) + 2);
+        (1..4).for_each(|service| add(service, "GET /", None, at_ms..at_ms + 5));
+    }
+    for at_ms in (10_000..60_000).step_by(10_000) {
+        add(0, "GET /admin", Some("KEYS"), at_ms..at_ms + 900);
+    }
+
+    let analysis = analysis_of(traces);
+    assert_eq!(analysis.report().findings[0].label, "stall", "{analysis}");
+    assert!(incident_timeline(&analysis).unwrap().contains(">KEYS<"));
 }

@@ -4,7 +4,7 @@ import { EVERYTHING } from "./address.ts";
 import type { Overview } from "./data.ts";
 import { inShownZone } from "./moments.ts";
 import type { Store } from "./store.ts";
-import { counted, plain } from "./units.ts";
+import { count, counted, plain } from "./units.ts";
 
 export function Headline({ store, data }: { store: Store; data: Overview }) {
   const answer = data.answers[store.finding()];
@@ -21,7 +21,12 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
     );
   }
 
-  const { word, label, headline, summary, evidence, help, rows } = answer;
+  const { word, label, headline, summary, evidence, help, rows, affected } = answer;
+  // The list omits affected requests that are not slow, or not in the sample.
+  const listed =
+    rows.length < affected
+      ? `${count(rows.length)} of ${counted(affected, "request")}`
+      : counted(rows.length, "request");
   const local = (text: string) => plain(inShownZone(text, BigInt(data.base_ns)));
   const select = () =>
     store.go({
@@ -52,7 +57,7 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
       </div>
       {rows.length > 0 && (
         <button type="button" class="select" onClick={select}>
-          List {counted(rows.length, "request")}
+          List {listed}
         </button>
       )}
     </section>

@@ -172,7 +172,9 @@ impl Drawing<'_> {
         };
         let faulty = operations.len();
         if !is_general {
-            operations.extend(self.largest_operations(&operations, MAX_OPERATIONS));
+            operations.extend(self.possible_blocker(&operations));
+            let room = MAX_OPERATIONS - (operations.len() - faulty);
+            operations.extend(self.largest_operations(&operations, room));
         }
 
         let calls = self.calls(&operations, faulty);
@@ -215,6 +217,17 @@ impl Drawing<'_> {
             lanes.push(lane);
         }
         lanes
+    }
+
+    /// For a stall, returns the largest other operation of a stalled service. It may be what blocked the
+    /// `faulty` ones, and is not among them because it is always slow.
+    fn possible_blocker(&self, faulty: &[Operation]) -> Option<Operation> {
+        self.finding.filter(|(_, finding)| finding.pattern == Some(Pattern::Standstill))?;
+
+        let rows = &self.analysis.report().budget(Population::Requests)?.rows;
+        rows.iter()
+            .map(|row| (row.component.service.clone(), row.component.operation.clone()))
+            .find(|own| !faulty.contains(own) && faulty.iter().any(|stalled| stalled.0 == own.0))
     }
 
     /// Returns up to `limit` operations of the budget besides `drawn`. The largest of each service comes
