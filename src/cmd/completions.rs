@@ -10,6 +10,18 @@ use clap_complete::Shell;
 
 use crate::output;
 
+/// The description in the main man page.
+const DESCRIPTION: &str = "raftlens tells you why requests were slow, and draws the answer.
+
+`raftlens slow INPUT` ranks the causes in traces, logs or the Prometheus at HOST:9090. `raftlens explain \
+INPUT` shows where the time of one request went. `raftlens draw --source DIR --root FUNCTION` draws Rust \
+source. Add `-o FILE.svg` to any of them for a picture.
+
+The exit status is 0 on success, 1 for an error or a difference, 2 for invalid usage, 3 for a regression \
+and 4 for an ongoing incident.
+
+The manual begins at share/doc/raftlens/index.md in a binary archive, and at docs/index.md in the source.";
+
 /// Arguments of `raftlens completions`.
 #[derive(Debug, Args)]
 pub(crate) struct CompletionsArgs {
@@ -35,7 +47,18 @@ pub(crate) fn completions(args: &CompletionsArgs, mut command: Command) -> Resul
 pub(crate) fn man(args: &ManArgs, command: Command) -> Result<ExitCode> {
     let shown = args.directory.display();
     std::fs::create_dir_all(&args.directory).with_context(|| format!("cannot create {shown}"))?;
-    clap_mangen::generate_to(command, &args.directory)
-        .with_context(|| format!("cannot write to {shown}"))?;
+
+    // Building gives each subcommand its full name.
+    let mut command = command.long_about(DESCRIPTION).disable_help_subcommand(true);
+    command.build();
+
+    let source = format!("raftlens {}", env!("CARGO_PKG_VERSION"));
+    let subcommands = command.get_subcommands().filter(|own| !own.is_hide_set());
+    for page in subcommands.chain([&command]) {
+        clap_mangen::Man::new(page.clone())
+            .source(&source)
+            .generate_to(&args.directory)
+            .with_context(|| format!("cannot write to {shown}"))?;
+    }
     Ok(ExitCode::SUCCESS)
 }

@@ -39,10 +39,12 @@ fn row<'a>(group: &[(usize, &'a Change)]) -> Option<ChangeRow<'a>> {
     let (index, change) =
         *group.iter().max_by(|(_, one), (_, other)| one.during.total_cmp(&other.during))?;
     let members: BTreeSet<&str> = group.iter().map(|(_, change)| &*change.member).collect();
-    let others = if members.len() > 1 {
-        format!(" and {}", count(members.len() - 1, "other"))
-    } else {
-        String::new()
+    let has_several_peers = group.iter().any(|(_, other)| other.signal != change.signal);
+    let others = match members.len() {
+        // The signal names one peer, and the other members have other peers.
+        _ if has_several_peers => format!(" (+{})", count(group.len() - 1, "link")),
+        1 => String::new(),
+        all => format!(" and {}", count(all - 1, "other")),
     };
 
     let cells = [

@@ -331,3 +331,12 @@ fn packet_loss_lies_with_the_member_whose_links_are_slow_and_not_with_the_busies
     assert!(text != plain);
     assert_eq!(findings(&analyzed(&[&text])), [("packet_loss", "cp2".to_owned())]);
 }
+
+#[test]
+fn a_row_of_several_links_counts_links_and_not_members() {
+    let text =
+        analyzed(&[&Recording { members: 5, ..Recording::new(Fault::Delay) }.text()]).to_string();
+
+    let row = text.lines().find(|line| line.starts_with("  round trip to")).unwrap();
+    assert!(row.contains("(+7 links)"), "{text}");
+}
