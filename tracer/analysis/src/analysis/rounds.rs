@@ -47,6 +47,8 @@ use crate::results::place::Place;
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
+/// The number of parts of a round that justifies starting a thread.
+const PARTS_PER_THREAD: usize = 8;
 
 /// A full window, with everything needed to analyze it.
 pub(super) struct Round {
@@ -364,14 +366,14 @@ impl Rounds {
             }
         }
 
-        let attribute = |assembly| (assembly, attribute_due(assembly, due));
-        threads.map_into(assemblies, attribute, |(assembly, reads)| {
+        // Attributed reads are large, so only a few parts are ahead of the judge.
+        let attribute = |assembly| attribute_due(assembly, due);
+        for (assembly, reads) in threads.map_ahead(assemblies, PARTS_PER_THREAD, attribute) {
             if has_logs {
                 self.add_log_events(assembly.traces(), due);
             }
             self.add_reads(assembly, reads, due);
-            true
-        });
+        }
 
         // The report on reads covers the work of stores, so that work is walked only for stacks.
         let has_reads = self.has_store_requests || has_logs;
