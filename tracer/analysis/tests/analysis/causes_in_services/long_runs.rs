@@ -125,9 +125,9 @@ fn fifty_requests_in_a_million_spans_are_a_finding() {
 }
 
 #[test]
-fn a_median_that_rises_by_a_fifth_in_a_million_spans_is_a_finding() {
-    // A request takes about 10 ms before.
-    let found = million_spans(|number| if number < 150_000 { 500 } else { 2_500 }).findings();
+fn a_median_that_rises_by_a_fifth_in_a_million_spans_is_found_against_a_baseline() {
+    // A request takes about 10 ms before. Without a baseline, a change must reach 30%.
+    let found = million_spans(|_| 2_500).findings_against(million_spans(|_| 500));
     assert_eq!(found[0].label, "regression", "{}", first_sentence(&found));
     assert_eq!(found[0].component.to_string(), "store SELECT crates");
 }
