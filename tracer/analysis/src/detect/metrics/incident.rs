@@ -69,6 +69,7 @@ pub(super) fn explained(
         outcomes: Some(outcomes.clone()),
         topic: rule.topic.as_deref().unwrap_or(cause.as_str()),
         help: if is_embedded { Vec::new() } else { rule.help.clone() },
+        // For PD, the logs of its embedded etcd are its own.
         asks_for_logs_of: rule
             .asks_for_logs_of
             .as_deref()
