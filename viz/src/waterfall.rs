@@ -102,7 +102,7 @@ fn largest_rows(out: &mut Svg, waterfall: &Waterfall, top: f64) {
         out.0.open("g", &[("class", if rank == 0 { "row finding" } else { "row" })]);
         badge(out, rank, Point { x: MARGIN + 8.0, y });
 
-        let figures = [write_duration(row.ns), percent(row.share), count(row.calls, "call")];
+        let figures = [write_duration(row.ns), percent(row.share), count(row.calls, row.noun())];
         for (figure, x) in figures.iter().zip([124.0, 176.0, 272.0]) {
             out.label(figure, font, Anchor::End, Point { x, y }, WIDTH);
         }

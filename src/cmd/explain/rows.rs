@@ -42,8 +42,9 @@ pub(super) fn table(rows: &[TimeRow], is_verbose: bool) -> Table {
     let name_width = (room - target_width).min(NAME_WIDTHS[1]);
     let limit = |width: usize| if is_verbose { usize::MAX } else { width };
 
+    let counted = if rows.iter().any(|row| row.noun() == "slice") { "slices" } else { "calls" };
     let mut columns =
-        vec![("time", Right), ("share", Right), ("calls", Right), ("operation", Left)];
+        vec![("time", Right), ("share", Right), (counted, Right), ("operation", Left)];
     columns.extend((target_width > 0).then_some(("target", Left)));
     columns.extend((remark_width > 0).then_some(("remark", Left)));
     let mut table = Table::new(columns);

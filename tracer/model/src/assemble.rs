@@ -18,7 +18,7 @@ use hashbrown::HashTable;
 use crate::coverage::covered_ns;
 use crate::shared_ids::{Call, calls};
 use crate::view::{Key, LinkView, SpanSet, SpanView};
-use crate::{SpanId, TraceId, TraceSet};
+use crate::{SpanId, SpanKind, TraceId, TraceSet};
 
 /// An asynchronous handoff: a link between two spans of the set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -270,11 +270,45 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         self.inferred.binary_search(&span).is_ok()
     }
 
-    /// Returns the self time of `span`: the nanoseconds of it that none of its children covers.
+    /// Whether `span` is a task that its parent started and did not wait for: it goes on long after that
+    /// parent has ended well. A call to another process may instead have been abandoned after a timeout.
+    #[doc(hidden)]
+    pub fn is_spawned(&self, span: usize) -> bool {
+        /// The least time after the parent, in nanoseconds: one tick of the coarsest clocks of SDKs.
+        const MIN_LATE_NS: u64 = 1_000_000;
+        /// The same as 1/N of the task. Less is the time that two spans take to close.
+        const LATE_DIVISOR: u64 = 10;
+
+        let parent = self.parent(span).and_then(|parent| self.traces.view(parent));
+        let Some((task, parent)) = self.traces.view(span).zip(parent) else { return false };
+        let late_ns = task.end_ns().saturating_sub(parent.end_ns());
+        if late_ns <= MIN_LATE_NS.max(task.duration_ns() / LATE_DIVISOR) {
+            return false;
+        }
+
+        let is_task = match task.kind() {
+            SpanKind::Client | SpanKind::Server => false,
+            SpanKind::Consumer => true,
+            _ => task.resource() == parent.resource(),
+        };
+        // Raft stores record their waits themselves.
+        is_task
+            && !parent.has_failed()
+            && parent.kind() != SpanKind::Client
+            && !task.has(Key::Store)
+    }
+
+    /// Returns the children that `span` may have waited for, by start time.
+    #[doc(hidden)]
+    pub fn awaited_children(&self, span: usize) -> impl Iterator<Item = usize> {
+        self.children(span).iter().copied().filter(|child| !self.is_spawned(*child))
+    }
+
+    /// Returns the self time of `span`: the nanoseconds of it that no awaited child covers.
     #[doc(hidden)]
     pub fn self_ns(&self, span: usize) -> u64 {
         let Some(view) = self.traces.view(span) else { return 0 };
-        let children = self.children(span).iter().filter_map(|child| self.traces.view(*child));
+        let children = self.awaited_children(span).filter_map(|child| self.traces.view(child));
 
         view.duration_ns() - covered_ns(view.time_ns(), children.map(SpanView::time_ns))
     }

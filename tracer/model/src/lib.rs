@@ -23,6 +23,8 @@ pub mod normalize;
 pub mod operation_names;
 #[doc(hidden)]
 pub mod parents;
+#[doc(hidden)]
+pub mod profile;
 #[cfg(feature = "redact")]
 pub mod redact;
 #[doc(hidden)]
@@ -30,6 +32,7 @@ pub mod repair;
 #[doc(hidden)]
 pub mod shared_ids;
 pub mod sketch;
+mod slices;
 #[doc(hidden)]
 pub mod sorting;
 mod spans;

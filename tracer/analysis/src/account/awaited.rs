@@ -47,7 +47,7 @@ impl Candidates {
         start_ns: u64,
         candidates: impl Iterator<Item = usize>,
     ) -> Candidates {
-        let mut ended = Vec::with_capacity(candidates.size_hint().0);
+        let mut ended = Vec::with_capacity(candidates.size_hint().1.unwrap_or(0));
         for span in candidates {
             let time_ns = spans.view(span).map_or(0..0, SpanView::time_ns);
             ended.push(Candidate { end_ns: time_ns.end, start_ns: time_ns.start, span });

@@ -14,6 +14,7 @@
 //!   linking span waited for. Links within the trace take precedence over links to other traces.
 //! - A child is clipped to the start and end of its parent. The exception is work that outlives its
 //!   parent while a remote caller still waits, or while nothing else runs: the walk follows it.
+//! - A spawned task, which goes on long after its parent, gets none of that parent's time.
 //! - A handoff that ends together with an ancestor of its sender waited for that ancestor.
 //! - From a span whose parent is missing, the walk returns to the span that it came from.
 //!
@@ -32,6 +33,7 @@ use std::collections::{HashMap, HashSet};
 use foldhash::fast::RandomState;
 use raftlens_model::SpanKind;
 use raftlens_model::assemble::{Assembly, HandOver};
+use raftlens_model::profile::INFERRED;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
@@ -332,7 +334,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
             let mut awaited = None;
             if self.now > from_ns && !children.is_empty() && open.len() < MAX_FILL_DEPTH {
                 let candidates = self.fillers.entry(at).or_insert_with(|| {
-                    Candidates::new(assembly.traces(), start_ns, children.iter().copied())
+                    Candidates::new(assembly.traces(), start_ns, assembly.awaited_children(at))
                 });
                 awaited = candidates.before(self.now);
             }
@@ -438,9 +440,10 @@ impl<S: SpanSet> Walk<'_, '_, S> {
     fn visit(&mut self, span: usize, back: usize) {
         let assembly = self.assembly;
         let start = self.start(span);
-        let joined = assembly.follows(span).iter().map(|link| link.from);
+        let recorded = assembly.follows(span).iter().filter(|link| link.kind != Some(INFERRED));
+        let joined = recorded.map(|link| link.from);
         let joined = joined.filter(|from| *from != span && self.start(*from) >= start);
-        let candidates = assembly.children(span).iter().copied().chain(joined);
+        let candidates = assembly.awaited_children(span).chain(joined);
 
         let awaited = Candidates::new(assembly.traces(), start, candidates);
         self.visits.insert(span, Visit { awaited, back, is_done: false });
@@ -503,7 +506,9 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         let trace_of = |span: usize| spans.view(span).map(SpanView::trace_id);
         let known = |link: &&HandOver<'_>| {
             // On a coarse clock, a short cause starts in the same tick.
-            self.start(link.from) <= self.start(at) && !self.visits.contains_key(&link.from)
+            self.start(link.from) <= self.start(at)
+                && !self.visits.contains_key(&link.from)
+                && link.kind != Some(INFERRED)
         };
         let causes = self.assembly.follows(at).iter().filter(known);
         let last =

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::mem;
 
 use raftlens_model::TraceSet;
+use raftlens_model::profile::is_profile;
 use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::{Background, Threads};
 
@@ -14,6 +15,9 @@ use crate::prepare::modules::Modules;
 use crate::prepare::stored::Stored;
 use crate::prepare::window::linked_traces::Parts;
 use crate::prepare::window::open_traces::OpenTraces;
+
+/// The size of a typical span of a profile, with four attributes, in bytes.
+const SLICE_BYTES: usize = 320;
 
 /// The window and the batches queued for it.
 pub(super) struct Intake {
@@ -27,6 +31,12 @@ pub(super) struct Intake {
     modules: Modules,
     /// The defects that are repaired on arrival.
     pub(super) defects: Defects,
+    /// The batches of a profile so far, which are joined at the end. `None` once the input is known to be
+    /// something else, or to exceed the window.
+    profile: Option<TraceSet>,
+    max_profile_spans: usize,
+    /// Whether the input was one profile, and is now one batch.
+    pub(super) is_whole_profile: bool,
     /// Whether the window is full and its round has not started.
     is_due: bool,
 }
@@ -42,6 +52,9 @@ impl Intake {
             log_details: Details::default(),
             modules: Modules::default(),
             defects: Defects::default(),
+            profile: Some(TraceSet::default()),
+            max_profile_spans: window_bytes / SLICE_BYTES,
+            is_whole_profile: false,
             is_due: false,
         }
     }
@@ -49,18 +62,51 @@ impl Intake {
     /// Adds queued batches until none remain or the window is full. Returns whether it is full.
     pub(super) fn fill(&mut self) -> bool {
         while !self.is_due
-            && let Some(mut batch) = self.batches.pop_front()
+            && let Some(batch) = self.batches.pop_front()
         {
+            let Some(mut batch) = self.hold_profile(batch) else { continue };
+
             self.stored.take(&mut batch, &mut self.stored_verdicts, &|trace| {
                 self.open.evicted.contains(trace)
             });
             self.log_details.collect(&batch);
             self.modules.qualify(&mut batch);
-            workers::attach(&mut batch, &mut self.defects);
+            workers::attach(&mut batch, self.is_whole_profile, &mut self.defects);
             self.open.add(batch);
             self.is_due = self.open.is_full();
         }
         self.is_due
+    }
+
+    /// Holds a batch back while the input is a profile, whose threads belong together. Otherwise returns
+    /// the next batch to add.
+    fn hold_profile(&mut self, batch: TraceSet) -> Option<TraceSet> {
+        let Some(held) = &mut self.profile else { return Some(batch) };
+        let is_slices = batch.spans.is_empty() || is_profile(&batch);
+
+        if !is_slices || held.spans.len() + batch.spans.len() > self.max_profile_spans {
+            self.batches.push_front(batch);
+            self.release_profile();
+        } else if held.spans.is_empty() {
+            *held = batch;
+        } else {
+            held.append(batch);
+        }
+        None
+    }
+
+    /// Queues the held batches as one, and returns whether there are any.
+    fn release_profile(&mut self) -> bool {
+        let Some(held) = self.profile.take().filter(|held| !held.spans.is_empty()) else {
+            return false;
+        };
+        self.batches.push_front(held);
+        true
+    }
+
+    /// Ends the input, after its last batch has been taken.
+    pub(super) fn end_profile(&mut self) {
+        self.is_whole_profile = self.release_profile();
     }
 
     /// Builds a round from the traces that appear complete, or from all traces if `is_end`.

@@ -113,7 +113,7 @@ impl Analysis {
 
         let (mut totals, index) = pipeline.finish_with_index();
         inputs.finish(totals.whole.as_ref());
-        totals.paths.is_profile = inputs.format == Some(Format::ChromeJson);
+        totals.paths.is_profile |= inputs.format == Some(Format::ChromeJson);
         let mut analysis = Analysis::new(totals, index, options);
         analysis.breakdown.input.sources = inputs.sources;
         Ok(Analysis {

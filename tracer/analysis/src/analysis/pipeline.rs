@@ -174,6 +174,9 @@ impl Pipeline {
     pub(super) fn finish_with_index(mut self) -> (Totals, Option<Index>) {
         self.intake.get().batches.extend(self.waiting.drain(..));
         self.explain_full_windows();
+        self.intake.get().end_profile();
+        self.explain_full_windows();
+
         let mut intake = self.intake.get();
         let mut round = intake.next_round(true, &mut self.rounds, &self.threads);
         let mut found = mem::replace(&mut *self.rounds.get(), Rounds::new(&Options::embedded()));
@@ -194,6 +197,7 @@ impl Pipeline {
         }
 
         let mut paths = found.paths;
+        paths.is_profile = intake.is_whole_profile;
         for defect in mem::take(&mut intake.defects).into_list() {
             paths.add_defect(defect);
         }

@@ -5,7 +5,7 @@
 
 use std::ops::ControlFlow;
 
-use raftlens_formats::format::{Format, remove_duplicates};
+use raftlens_formats::format::remove_duplicates;
 use raftlens_model::TraceSet;
 use raftlens_model::assemble::remove_superseded;
 use raftlens_model::stored_verdicts::Verdicts;
@@ -47,7 +47,7 @@ impl Analysis {
 
         let reasons = [
             (self.logged_requests() > 0, "logged requests are joined across the whole input"),
-            (self.format == Some(Format::ChromeJson), "the threads of a profile belong together"),
+            (totals.paths.is_profile, "the threads of a profile belong together"),
             (totals.paths.is_export, "an export is matched with its source"),
             (!self.repairs.truncated_ids.is_empty(), "some trace IDs are truncated"),
             (is_scattered, "the spans of some traces are too far apart; raise --window"),
@@ -157,7 +157,7 @@ impl Pass<'_> {
         if !self.replayed.is_verbatim {
             Stored::default().take(&mut batch, &mut Verdicts::default(), &|_| false);
             self.modules.qualify(&mut batch);
-            workers::attach(&mut batch, &mut Defects::default());
+            workers::attach(&mut batch, false, &mut Defects::default());
         }
 
         if let Some(traces) = self.replayed.traces {

@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use arcstr::ArcStr;
 use foldhash::fast::RandomState;
+use raftlens_model::profile::CATEGORY;
 use raftlens_model::view::recorded::BUSY;
 use raftlens_model::view::{Key, SpanView};
 use raftlens_model::{Span, TraceSet};
@@ -15,7 +16,6 @@ use super::roles::Role;
 
 /// The attributes in which tracing-opentelemetry and tracing-chrome record the module.
 const MODULE_KEYS: [&str; 3] = ["code.module.name", "code.namespace", CATEGORY];
-const CATEGORY: &str = "chrome.category";
 /// Maximum numbers of names, and of modules per name. The analysis keeps 2,000 operations apart.
 const MAX_NAMES: usize = 10_000;
 const MAX_MODULES: usize = 64;

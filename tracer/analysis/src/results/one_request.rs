@@ -30,6 +30,9 @@ pub struct TimeRow {
     pub patterns: Vec<&'static str>,
     /// Whether an inferred parent or wait put its longest call on the critical path.
     pub is_inferred: bool,
+    /// Whether its spans may be polls of a future, and so are no calls.
+    #[serde(skip)]
+    pub(crate) has_polls: bool,
     /// Its spans, as ascending indices into the span set.
     #[serde(skip)]
     pub spans: Vec<usize>,
@@ -41,6 +44,12 @@ pub struct TimeRow {
 }
 
 impl TimeRow {
+    /// Returns the noun for one of its spans.
+    #[doc(hidden)]
+    pub fn noun(&self) -> &'static str {
+        if self.has_polls { "slice" } else { "call" }
+    }
+
     /// Returns the service and the operation, such as `payment POST bank`.
     pub fn label(&self) -> String {
         format!("{} {}", self.service, self.operation).trim().to_owned()

@@ -15,6 +15,7 @@ mod ledger;
 mod logs;
 mod own_store;
 mod path_totals;
+mod profiles;
 mod reader_view;
 mod retention;
 mod services;

@@ -436,3 +436,38 @@ fn streaming_a_long_third_party_file_gives_the_same_spans() {
         assert!(found == expected, "{} and {} spans", found.len(), expected.len());
     }
 }
+
+/// Reads `+name` and `-name` as the async events of tracing-chrome, each function in its own module.
+/// Returns `parent>name` for each span, with a `?` if that parent is inferred.
+fn async_calls(script: &str) -> Vec<String> {
+    let event = |(ts, step): (usize, &str)| {
+        let (phase, name) = (if step.starts_with('+') { "b" } else { "e" }, &step[1..]);
+        format!(
+            r#"{{".file":"src/{name}.rs",".line":7,"cat":"app::{name}","id":1,"name":"{name}","ph":"{phase}","pid":1,"tid":0,"ts":{ts}}}"#
+        )
+    };
+    let events: Vec<String> = script.split(' ').enumerate().map(event).collect();
+    let spans = read(format!("[{}]", events.join(",")).as_bytes()).unwrap().traces.spans;
+
+    let mut calls = Vec::new();
+    for span in &spans[1..] {
+        assert_eq!(span.text("code.file.path"), Some(&*format!("src/{}.rs", span.name)));
+        assert_eq!(span.text("chrome.category"), Some(&*format!("app::{}", span.name)));
+
+        let parent = spans.iter().find(|other| Some(other.span_id) == span.parent_span_id).unwrap();
+        calls.push(format!("{}>{}{}", parent.name, span.name, "?".repeat(span.links.len())));
+    }
+    calls
+}
+
+#[test]
+fn the_modules_of_tracing_chrome_are_one_tree() {
+    assert_eq!(async_calls("+serve +load +page -page -load -serve"), ["serve>load", "load>page"]);
+}
+
+#[test]
+fn concurrent_futures_of_tracing_chrome_do_not_call_each_other() {
+    let join_all = "+main +get +sql +get +sql -sql +map -map -get -sql +map -map -get -main";
+    let expected = ["main>get", "get>sql", "main>get?", "get>sql", "get>map", "get>map"];
+    assert_eq!(async_calls(join_all), expected);
+}

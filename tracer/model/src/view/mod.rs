@@ -159,6 +159,11 @@ pub trait SpanView<'a>: Copy {
     fn is_cold_start(self) -> bool {
         false
     }
+    /// Whether it may be only one poll of a future.
+    #[doc(hidden)]
+    fn may_be_poll(self) -> bool {
+        false
+    }
 
     /// The value of a duration attribute in nanoseconds; `None` if it is missing or negative.
     fn nanoseconds(self, key: Key) -> Option<u64> {
@@ -266,6 +271,10 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn target(self) -> Option<targets::Target<'a>> {
         targets::target(self)
+    }
+
+    fn may_be_poll(self) -> bool {
+        crate::slices::may_be_poll(self)
     }
 
     fn is_cold_start(self) -> bool {

@@ -14,6 +14,7 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 use raftlens_model::assemble::{Assembly, InferredParent, Place};
 use raftlens_model::coverage::covered_ns;
+use raftlens_model::profile::is_inferred;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanId, SpanKind, TraceId};
 
@@ -71,9 +72,11 @@ fn nest_enclosed<S: SpanSet>(
     let mut budget = siblings.len() * MAX_PASSES;
 
     for (place, outer_at) in siblings.iter().enumerate() {
+        // A profile has recorded all nesting on a thread, so the spans of two threads are no calls.
         let Some(outer) = spans.view(*outer_at) else { continue };
         if !matches!(outer.kind(), SpanKind::Internal | SpanKind::Unspecified)
             || !assembly.children(*outer_at).is_empty()
+            || is_inferred(outer)
         {
             continue;
         }

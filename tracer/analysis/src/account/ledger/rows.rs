@@ -206,6 +206,7 @@ impl<'b, S: SpanSet> Rows<'_, 'b, S> {
                 operation: name.to_string(),
                 target: key.target.filter(|target| !target.is_empty()).map(str::to_owned),
                 part: key.part,
+                has_polls: self.assembly.traces().view(span).is_some_and(SpanView::may_be_poll),
                 span,
                 ..TimeRow::default()
             });

@@ -1,7 +1,7 @@
 //! Explains one run of a program, a profile or a single trace, by its largest steps.
 //!
-//! The root spans of a profile are steps of one run, and not requests. A change in their mix is the
-//! next phase of that run, so the question is which steps took the time.
+//! A profile whose root spans repeat is not joined into one request, since it may be of a server. If it is
+//! not, a change in their mix is the next phase of a run, so the question is which steps took the time.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
+use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, TraceSet, Value};
 
 use super::reason::Reasons;
@@ -61,7 +62,7 @@ fn largest_operation(assembly: &Assembly<'_>, reasons: &Reasons) -> Option<Findi
         row.name,
         write_duration(row.time_ns),
         percent(share),
-        count(calls.len(), "call")
+        count(calls.len(), if calls[0].may_be_poll() { "slice" } else { "call" })
     );
     Some(Finding {
         headline,

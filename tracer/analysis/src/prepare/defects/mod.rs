@@ -200,7 +200,7 @@ pub(crate) fn find<S: SpanSet + Sync>(
 /// Repairs whole traces, and returns their defects, the most frequent first.
 pub fn repair(traces: &mut TraceSet) -> Vec<Defect> {
     let mut defects = Defects::default();
-    workers::attach(traces, &mut defects);
+    workers::attach(traces, true, &mut defects);
 
     let mut repairs = Vec::new();
     for mut occurrence in

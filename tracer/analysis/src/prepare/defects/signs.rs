@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::operation_names::shape;
+use raftlens_model::profile::is_inferred;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanId, SpanKind, TraceId};
 
@@ -193,7 +194,8 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
                     && matches!(outer.kind(), SpanKind::Internal | SpanKind::Unspecified)
                     && [outer.resource(), child.resource()] == [resource; 2]
                     && self.assembly.children(*outer_index).is_empty()
-                    && outer.name() != child.name();
+                    && outer.name() != child.name()
+                    && !is_inferred(child);
                 if !is_nested {
                     return None;
                 }

@@ -6,6 +6,8 @@ use crate::format::parse::ids::hexadecimal;
 use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
+use raftlens_model::conventions::{FILE, LINE};
+use raftlens_model::profile::CATEGORY;
 use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value};
 
 /// A trace event.
@@ -92,6 +94,7 @@ impl Event {
         last: &mut Last,
     ) -> Parsed<Box<Self>> {
         let mut event = Event::new();
+        let (mut file, mut line) = (None, None);
         cursor.object("a trace event", |cursor, key| {
             match key {
                 b"ph" => event.phase = phase(cursor)?,
@@ -108,6 +111,8 @@ impl Event {
                     event.thread =
                         repeated_text(cursor, values, &mut last.thread)?.unwrap_or_default()
                 }
+                b".file" => file = text(cursor, values)?,
+                b".line" => line = value(cursor, values, 0)?.as_int(),
                 b"scope" => event.scope = text(cursor, values)?.unwrap_or_default(),
                 b"ts" => event.time_ns = time(cursor, values)?,
                 b"dur" => event.duration_ns = time(cursor, values)?,
@@ -131,7 +136,30 @@ impl Event {
             }
             Ok(())
         })?;
+
+        // Only tracing-chrome writes a file, or a module as the category.
+        if file.is_some() || event.is_async() && event.category.contains("::") {
+            event.take_call_site(file, line);
+        }
         Ok(event)
+    }
+
+    /// Moves the location of a span of tracing-chrome into its attributes.
+    fn take_call_site(&mut self, file: Option<ArcStr>, line: Option<i64>) {
+        // All spans of a tree have the ID of its root, so here the category separates no operations.
+        let module = self.is_async().then(|| std::mem::take(&mut self.category));
+        if !matches!(self.phase, 'B' | 'b') {
+            return;
+        }
+
+        let fields = [
+            (arcstr::literal!(CATEGORY), module.map(Value::Str)),
+            (arcstr::literal!(FILE), file.map(Value::Str)),
+            (arcstr::literal!(LINE), line.map(Value::Int)),
+        ];
+        self.args.extend(
+            fields.into_iter().filter_map(|(key, value)| Some(Attribute { key, value: value? })),
+        );
     }
 }
 

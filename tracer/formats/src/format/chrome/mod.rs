@@ -18,6 +18,7 @@ mod document;
 mod event;
 mod event_queue;
 mod flows;
+mod futures;
 mod groups;
 mod ids;
 mod ignored;

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use super::event::Event;
 use super::flows::{Bind, Flows};
+use super::futures;
 use super::own;
 use super::own::OwnEvent;
 use super::pairs::Pairs;
@@ -17,6 +18,8 @@ pub(super) struct Slice {
     pub(super) begin: Box<Event>,
     pub(super) track: usize,
     pub(super) parent: Option<usize>,
+    /// Whether concurrent slices enclose it too, so that its parent is a choice among them.
+    pub(super) is_parent_inferred: bool,
     pub(super) start_ns: i128,
     /// `None` in a damaged file when the end was not seen.
     pub(super) end_ns: Option<i128>,
@@ -132,7 +135,7 @@ impl SliceSet {
         interner: &mut Interner,
     ) {
         self.sort(events);
-        let track_index = self.tracks.len();
+        let (track_index, first) = (self.tracks.len(), self.slices.len());
         self.tracks.push(track);
         let mut pairs = std::mem::take(&mut self.pairs);
         for (order, event) in events.drain(..).enumerate() {
@@ -145,6 +148,7 @@ impl SliceSet {
                         begin: event,
                         track: track_index,
                         parent: None,
+                        is_parent_inferred: false,
                         start_ns,
                         end_ns: None,
                         events: Vec::new(),
@@ -175,6 +179,8 @@ impl SliceSet {
             }
         });
         self.pairs = pairs;
+
+        futures::separate(&mut self.slices[first..], first);
     }
 }
 

@@ -13,14 +13,14 @@ use super::tracks::Track;
 use crate::format::builder::span_parts::new_span;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::sorting::permute;
-use raftlens_model::{ArcStr, Attribute, Span, SpanId, TraceId, Value};
+use raftlens_model::{ArcStr, Attribute, Span, SpanId, TraceId, Value, profile};
 
 const PROCESS_ID: &str = "process.pid";
 const PROCESS_LABELS: &str = "process.labels";
-const THREAD_ID: ArcStr = arcstr::literal!("thread.id");
+const THREAD_ID: ArcStr = arcstr::literal!(profile::THREAD);
 const THREAD_NAME: ArcStr = arcstr::literal!("thread.name");
-const CATEGORY: ArcStr = arcstr::literal!("chrome.category");
-const OPERATION_ID: ArcStr = arcstr::literal!("chrome.id");
+const CATEGORY: ArcStr = arcstr::literal!(profile::CATEGORY);
+const OPERATION_ID: ArcStr = arcstr::literal!(profile::TASK);
 
 /// The spans of a file under construction.
 #[derive(Default)]
@@ -76,6 +76,9 @@ impl Converter<'_> {
                 span.parent_span_id = parent.map(|(_, span_id)| span_id);
                 span.trace_id =
                     parent.map_or_else(|| trace(span.span_id, track), |(trace_id, _)| trace_id);
+                if slice.is_parent_inferred {
+                    span.links.extend(parent.map(profile::inferred_link));
+                }
                 span.attributes = std::mem::take(&mut slice.begin.args);
                 self.add_place(&mut span.attributes, &slice, track);
                 span

@@ -170,6 +170,7 @@ impl Sweep<'_> {
             begin: slice.begin,
             track,
             parent,
+            is_parent_inferred: false,
             start_ns,
             end_ns: slice.end_ns,
             events: Vec::new(),

@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::profile::has_only_threads;
 use raftlens_model::redact::Redaction;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
@@ -32,7 +33,6 @@ use crate::detect::services::reason::{CallsBetween, Reasons};
 use crate::detect::services::select::slow::Thresholds;
 use crate::detect::services::single::findings_of_slowest;
 use crate::prepare::attributes::AttributeIds;
-use crate::prepare::defects::workers::is_profile;
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::wanted::Wanted;
 use crate::requests::request::{Class, Request};
@@ -69,7 +69,7 @@ pub struct PathTotals {
     reasons: OnceLock<Reasons>,
     /// Whether the input is an export of slow requests, and the report of its source if that applies.
     pub(crate) is_export: bool,
-    /// Whether the input is in the format of profilers.
+    /// Whether a profiler wrote the input.
     pub(crate) is_profile: bool,
     pub(crate) source_report: Option<Report>,
 }
@@ -255,7 +255,8 @@ impl PathTotals {
 
         let has_steps =
             self.is_profile && self.reasons().requests >= TUNING.min_median_requests as u64;
-        if let Some(whole) = whole.filter(|whole| is_alone && has_steps && is_profile(whole)) {
+        if let Some(whole) = whole.filter(|whole| is_alone && has_steps && has_only_threads(whole))
+        {
             explain_profile(whole, self.reasons_mut());
         }
     }

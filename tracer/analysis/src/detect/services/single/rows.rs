@@ -57,7 +57,7 @@ fn set_pattern(reason: &mut TimeReason, pattern: Pattern) {
 
 /// Returns ` in 3 calls`, or nothing for one call.
 fn in_calls(row: &TimeRow) -> String {
-    if row.calls > 1 { format!(" in {}", count(row.calls, "call")) } else { String::new() }
+    if row.calls > 1 { format!(" in {}", count(row.calls, row.noun())) } else { String::new() }
 }
 
 fn transit<S: SpanSet>(
@@ -135,9 +135,11 @@ fn own_time<S: SpanSet>(
     if row.longest_ns > row.ns / 10 * 9 {
         reason.sentence += &clauses;
     } else {
-        reason
-            .evidence
-            .push(format!("the longest call has {}{clauses}", write_duration(row.longest_ns)));
+        reason.evidence.push(format!(
+            "the longest {} has {}{clauses}",
+            row.noun(),
+            write_duration(row.longest_ns)
+        ));
     }
     reason.evidence.extend(busy.map(|busy| busy.evidence().to_owned()));
 
