@@ -28,6 +28,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     (0..10).for_each(checkout);
     let traces = recording.memory().take();
     let options = Options { title: "A checkout".to_owned(), ..Options::default() };
-    println!("{}", draw(&FlowGraph::from_trace(&traces, &options)?, &DrawOptions::default())?);
+    println!("{}", draw(&FlowGraph::call_flow(&traces, &options)?, &DrawOptions::default())?);
     Ok(())
 }

@@ -53,7 +53,7 @@ fn report(recorder: &FlightRecorder, out: &Path) -> Result<(), Failure> {
         recorder.kept_traces().into_iter().filter(|one| one.reasons.has(Reason::Slow)).collect();
     let mut traces = recorder.kept();
     traces.spans = slow.iter().flat_map(|trace| trace.spans.clone()).collect();
-    let chart = draw(&FlowGraph::from_trace(&traces, &options)?, &DrawOptions::default())?;
+    let chart = draw(&FlowGraph::call_flow(&traces, &options)?, &DrawOptions::default())?;
     std::fs::write(out.join("slow.svg"), chart)?;
     println!("{} requests, {} slow ones kept", recorder.counts().traces, slow.len());
     Ok(())

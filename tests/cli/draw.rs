@@ -202,8 +202,8 @@ fn each_root_operation_gets_a_chart() {
         let svg = fs::read_to_string(directory.path().join(format!("charts/{name}.svg"))).unwrap();
         assert!(svg.contains(title) && node_count(&svg) == 3, "{svg}");
     }
-    // A small graph is not collapsed.
+    // A small graph is drawn whole, and each root has its own callees.
     let svg =
         String::from_utf8(run_ok(draw(directory.path(), &["trace.json", "-f", "svg"]))).unwrap();
-    assert_eq!(node_count(&svg), 4);
+    assert_eq!(node_count(&svg), 6);
 }

@@ -9,7 +9,8 @@
 //! with counts and latencies ([`FlowNode`], [`FlowEdge`]). In the names of public fields, JSON
 //! fields and SVG classes, `box` means node, `arrow` means edge, and `fold` means collapsed group.
 //!
-//! A graph is built from spans ([`FlowGraph::from_trace`]), from hand-written DOT
+//! A graph is built from spans ([`FlowGraph::call_flow`], or [`FlowGraph::from_trace`] for one node per
+//! operation), from hand-written DOT
 //! ([`FlowGraph::from_dot`]) or from a reference chart ([`Chart`]), and [`draw`] renders it. A
 //! [`Layout`] sees only sizes, so engines are interchangeable: [`Embedded`] (a Sugiyama layout) and
 //! [`Lanes`] (swimlanes, for timelines) are built in, and [`Graphviz`] runs an installed `dot`.
@@ -56,6 +57,7 @@
 //! - `wrong`; `target`, `external` and `wait` for those nodes
 //! - `finding` for the nodes, edges and labels that a [`CallFlow`] marks, and `main` for the edges
 //!   that lead there; `plot` for its latency plot
+//! - `inferred` for an edge that only the times of spans suggest
 //! - `end` for an edge endpoint label
 //! - `faint` for elements that a measured run never executed
 //! - `heat0` to `heat4` ([`Heat`])

@@ -43,20 +43,12 @@ pub(crate) fn write(
             &Options { title, ..Options::default() },
         );
         let graph = graph.with_context(context)?;
-        written.extend(write_chart(
-            [&graph, &graph.with_phases(&reference)],
-            &options,
-            &out.join(name),
-        )?);
+        written.extend(write_chart(&graph.with_phases(&reference), &options, &out.join(name))?);
     }
     // With a template, a browser follows the links instead of showing them as source paths.
     let options =
         DrawOptions { source_url: Some("./{file}".to_owned()), heat: Heat::Share, ..options };
-    written.extend(write_chart(
-        [&overview(traces, analysis)?; 2],
-        &options,
-        &out.join("read_path"),
-    )?);
+    written.extend(write_chart(&overview(traces, analysis)?, &options, &out.join("read_path"))?);
     Ok(written)
 }
 
@@ -81,14 +73,10 @@ fn overview(traces: &TraceSet, analysis: &Analysis) -> Result<FlowGraph> {
     Ok(flow.graph)
 }
 
-/// Writes the first graph as DOT, and the second as SVG.
-fn write_chart(
-    [dot, svg]: [&FlowGraph; 2],
-    options: &DrawOptions,
-    path: &Path,
-) -> Result<Vec<PathBuf>> {
+/// Writes a graph as DOT and as SVG.
+fn write_chart(graph: &FlowGraph, options: &DrawOptions, path: &Path) -> Result<Vec<PathBuf>> {
     let mut written = Vec::new();
-    for (extension, format, graph) in [("dot", Format::Dot, dot), ("svg", Format::Svg, svg)] {
+    for (extension, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
         let path = path.with_extension(extension);
         let text = draw(graph, &DrawOptions { format, ..options.clone() })?;
         // These files are opened directly in a browser.

@@ -36,7 +36,7 @@ use crate::input::selection;
 use crate::input::trace_id;
 use crate::output::input_names::{short_name, source_name, source_names, to_paste};
 use crate::output::note;
-use crate::output::picture::{FormatArg, HeatArg, PictureArgs};
+use crate::output::picture::{HeatArg, PictureArgs};
 
 #[cfg(not(feature = "source"))]
 use from_source as recipes;
@@ -64,11 +64,11 @@ pub(crate) struct DrawArgs {
     /// Maximum number of calls between the root and a node.
     #[arg(long, value_name = "CALLS", help_heading = help::IN_BOTH)]
     depth: Option<usize>,
-    /// Maximum number of nodes. The default is 40 for a trace, 32 for a source with --root or --to, otherwise 150. The rest is
-    /// collapsed and counted. A DOT file is collapsed like a trace if it has over 400 nodes.
+    /// Maximum number of nodes. The default is as many as are legible for a trace, 32 for a source with --root or --to,
+    /// otherwise 150. The rest is collapsed and counted. A DOT file with over 400 nodes is collapsed to 40.
     #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
     max_nodes: Option<usize>,
-    /// Show what is collapsed; may be repeated. For a trace: a group, a service, or a node with its callees. For a
+    /// Show what is collapsed; may be repeated. For a trace: a service, a module, or a node with its callees. For a
     /// source: a function with its callees, or getters, conversions, logging, metrics, errors, test-doubles or wrappers.
     #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
     expand: Vec<String>,
@@ -325,11 +325,9 @@ fn draw_documented(
         [name] => charts::reference(name)?,
         _ => None,
     };
-    // A DOT file is compared with the reference, and so keeps its nodes.
-    let has_phases = !matches!(args.picture.picture_format()?, FormatArg::Dot | FormatArg::Mermaid);
     let graph = match reference {
         Some(reference) => FlowGraph::from_documented(traces, &reference, &options)
-            .map(|graph| if has_phases { graph.with_phases(&reference) } else { graph }),
+            .map(|graph| graph.with_phases(&reference)),
         None => FlowGraph::from_trace(traces, &options),
     };
     let graph = graph.with_context(|| source_name(args.input()))?;
@@ -373,7 +371,9 @@ fn note_collapsed(collapsed: &FlowGraph, node_count: usize) {
             largest.name
         ),
         None if retained < node_count => {
-            note!("drew {retained} of {node_count} nodes (--max-nodes {node_count} draws all)");
+            note!(
+                "drew {retained} of {node_count} nodes (--expand NAME adds the callees of one, --max-nodes {node_count} all)"
+            );
         }
         None => {}
     }
@@ -450,9 +450,5 @@ fn draw_merged(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode
 
 fn default_title(args: &DrawArgs) -> String {
     let names: Vec<&str> = args.inputs().iter().map(|input| short_name(input)).collect();
-    let name = names.join(", ");
-    match args.root.first() {
-        Some(root) => format!("{root} in {name}"),
-        None => name,
-    }
+    names.join(", ")
 }

@@ -47,15 +47,15 @@ pub(super) fn call_flow(
     };
     match &flow.drawn {
         Drawn::Reads => {
-            let all = flow.full_node_count.max(flow.graph.node_count() + 1);
             note!(
-                "the chart shows the stages, waits and messages of the reads; --max-nodes {all} draws every span"
+                "the chart shows the stages, waits and messages of the reads; --max-nodes 100 adds their functions"
             );
             return Ok(flow.graph);
         }
         Drawn::Run { name, workers } => note!(
-            "{workers} parentless traces ran during {name}: each is drawn under the phase that \
-             contains it (--root NAME draws one operation alone)"
+            "{name} has {} without a parent on other threads or tasks: a dotted edge leads to each \
+             from the span that it ran in",
+            figures::count(*workers, "span")
         ),
         Drawn::Operations { all, drawn } => {
             let total_ns = |operations: &[RootOperation]| {
@@ -108,8 +108,6 @@ pub(super) fn draw_each(
     let mut names: Vec<String> = Vec::new();
     for operation in operations.iter().take(MAX_CHARTS) {
         let mut own = options.clone();
-        let requests = figures::count(operation.traces.len(), "request");
-        own.spans.title = format!("{}: {requests} in {}", operation.name, options.spans.title);
         own.operation = Some(operation.clone());
         let graph = call_flow(args, traces, analysis, &own)?;
         let name = file_name(&operation.name);

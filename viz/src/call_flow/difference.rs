@@ -6,7 +6,7 @@ use raftlens_tracer::analysis::spans::{assemble, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::model::TraceSet;
 
-use super::requests::RequestFlow;
+use super::requests::by_operation;
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, collapse, distribution, finding};
 use crate::call_flow::{Waits, retained_waits};
 
@@ -33,12 +33,13 @@ impl CallFlow {
         let distribution = before_and_after(runs, finding, options);
         if finding.is_on_store() {
             let mut flow = CallFlow::build(runs[1], std::slice::from_ref(finding), waits, options)?;
+            flow.graph.annotations.report = None;
             finding::describe(&mut flow.graph, Some(finding), options, distribution);
             return Ok(flow);
         }
         let scope = Scope::new(runs[1], &options.spans, |_| true)?;
-        let after = RequestFlow::new(&assemble(runs[1]), &scope, &options.spans, Some(finding))?;
-        let mut graph = with_emphasis(difference, &after.graph);
+        let after = by_operation(&assemble(runs[1]), &scope, &options.spans, Some(finding));
+        let mut graph = with_emphasis(difference, &after);
         finding::describe(&mut graph, Some(finding), options, distribution);
         let full_node_count = graph.node_count();
         Ok(CallFlow { graph: collapse(&graph, options)?, drawn: Drawn::All, full_node_count })

@@ -2,22 +2,40 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use raftlens_graph::internal::{Distribution, Mark, ReportSummary, Scope, units};
+use raftlens_graph::internal::{Distribution, ReportSummary, Scope, units};
 use raftlens_graph::{FlowGraph, NodeId};
-use raftlens_tracer::analysis::{Component, Finding, Part, Pattern, Place};
+use raftlens_tracer::analysis::{Basis, Component, Confidence, Finding, Part, Pattern, Place};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, SpanKind};
 use raftlens_tracer::operation_names::is_name_of;
-use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
 use super::CallFlowOptions;
 
 /// Maximum number of nodes with the accent; a finding on a whole service names all of its entry points.
-const MAX_MARKED: usize = 3;
+pub(super) const MAX_MARKED: usize = 3;
 /// Maximum number of places in a note: a Raft group of five.
 const MAX_PLACES: usize = 5;
+
+/// Whether a finding belongs in a chart. One that rests on a single trace only names the largest step,
+/// which every healthy run has too.
+pub(super) fn is_shown(finding: &Finding) -> bool {
+    finding.is_current() && finding.basis != Basis::OneTrace
+}
+
+/// Returns the root span of the request that blocked the example of a finding.
+pub(super) fn culprit(
+    finding: &Finding,
+    assembly: &Assembly<'_>,
+    scope: &Scope<'_>,
+) -> Option<usize> {
+    let trace = finding.culprits.first()?;
+    let mut spans = scope.spans.iter().copied();
+    spans.find(|at| {
+        assembly.traces().spans[*at].trace_id == *trace && assembly.parent(*at).is_none()
+    })
+}
 
 /// Whether a finding is about the spans that the user selected.
 pub(super) fn is_about(finding: &Finding, assembly: &Assembly<'_>, scope: &Scope<'_>) -> bool {
@@ -130,21 +148,6 @@ pub(super) fn mark(
     graph.emphasis.finding_nodes.extend(marked);
 }
 
-/// Marks the wait that a finding on a Raft store names, in a graph of functions.
-pub(super) fn mark_wait(graph: &mut FlowGraph, finding: &Finding) {
-    let label = finding.wait_state.map(wait_label);
-    let is_wait = |id: &NodeId| {
-        let node = graph.node(*id);
-        graph.annotations.mark(&node.identity) == Some(Mark::Wait) && Some(&*node.title) == label
-    };
-    let ids = || graph.nodes().map(|(id, _)| id);
-    // A wait without a node of its own is part of the first stage, which is the whole read.
-    let found = ids().find(is_wait).or_else(|| ids().find(|id| graph.emphasis.is_pinned(*id)));
-    if let Some(id) = found {
-        mark_store_node(graph, id, finding);
-    }
-}
-
 /// Gives a node the accent, and the cause of a finding on a Raft store and its places as its note.
 pub(super) fn mark_store_node(graph: &mut FlowGraph, id: NodeId, finding: &Finding) {
     graph.node_mut(id).add_note(finding.label.to_owned());
@@ -168,15 +171,30 @@ pub(super) fn describe(
     distribution: Option<Distribution>,
 ) {
     let statement = finding.map(|finding| format!("{}: {}", finding.label, finding.headline));
-    let input = Some(options.spans.title.clone()).filter(|title| !title.is_empty());
-    let details = match finding {
-        Some(finding) => details(finding),
-        None => largest_share(graph).into_iter().collect(),
-    };
-    let mut parts = match (&options.title, statement) {
-        (Some(title), statement) => {
-            [title.clone()].into_iter().chain(statement).chain(details).collect()
+    let mut input = Some(options.spans.title.clone()).filter(|title| !title.is_empty());
+
+    // A tree of contexts comes with the name of its requests, and with its largest share.
+    let own = graph.annotations.report.take();
+    let mut title = options.title.clone();
+    if own.is_some() {
+        let requests = std::mem::take(&mut graph.title);
+        input = Some(input.map_or(requests.clone(), |input| format!("{requests} in {input}")));
+
+        // Readers quote a title without its confidence, so a doubtful finding goes below it.
+        if title.is_none()
+            && finding.is_some_and(|finding| finding.confidence == Confidence::Possible)
+        {
+            title = input.take();
         }
+    }
+
+    let details = match (finding, own) {
+        (Some(finding), _) => details(finding),
+        (None, Some(own)) => Vec::from_iter(Some(own.subtitle).filter(|line| !line.is_empty())),
+        (None, None) => largest_share(graph).into_iter().collect(),
+    };
+    let mut parts = match (title, statement) {
+        (Some(title), statement) => [title].into_iter().chain(statement).chain(details).collect(),
         (None, Some(statement)) => [statement].into_iter().chain(details).chain(input).collect(),
         (None, None) => [input.unwrap_or_default()].into_iter().chain(details).collect::<Vec<_>>(),
     };

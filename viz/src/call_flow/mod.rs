@@ -2,15 +2,16 @@
 //!
 //! Its title states the first finding, whose node or edge has the one accent colour and is never
 //! collapsed. Raft reads are drawn by their stages and waits (`reads.rs`), and any other request by
-//! its operations (`requests.rs`). `finding.rs` marks the finding, and `distribution.rs` collects the
-//! latencies that are plotted beside the graph. `narrow.rs` fits it to a screen, and `streamed.rs` builds
-//! it from an input that exceeds the window.
+//! its calling contexts (`requests.rs`). `finding.rs` marks the finding, and `distribution.rs` collects the
+//! latencies that are plotted beside the graph. `streamed.rs` builds it from an input that exceeds the
+//! window.
 
 mod blocking_work;
 mod difference;
 mod distribution;
 mod finding;
-mod narrow;
+#[cfg(test)]
+mod generated_trees;
 pub(crate) mod read_budget;
 mod read_stages;
 mod reads;
@@ -19,10 +20,10 @@ mod streamed;
 #[cfg(test)]
 mod tests;
 
-use raftlens_graph::internal::{Scope, TITLE_SIZE};
+use raftlens_graph::internal::{Scope, apply_node_filter};
 use raftlens_graph::{
     CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
-    RootOperation, fitted_font_size,
+    RootOperation, root_operations,
 };
 use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
@@ -52,13 +53,6 @@ pub struct CallFlowOptions {
     /// Notes on the stages of reads, by identity. They take space, so they precede the choice of waits.
     #[doc(hidden)]
     pub stage_notes: Vec<(String, String)>,
-}
-
-impl CallFlowOptions {
-    /// Whether they name functions, and so need the graph of all functions.
-    fn names_functions(&self) -> bool {
-        self.spans.boxes.is_some() || self.max_depth.is_some() || !self.expand.is_empty()
-    }
 }
 
 /// The reason that a [`CallFlow`] cannot be built.
@@ -198,7 +192,8 @@ impl CallFlow {
             scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect();
         let is_selection = scope.spans.len() < traces.spans.len();
         let is_shown = |finding: &&Finding| {
-            finding.is_current() && (!is_selection || finding::is_about(finding, &assembly, &scope))
+            finding::is_shown(finding)
+                && (!is_selection || finding::is_about(finding, &assembly, &scope))
         };
         let finding = findings.iter().find(is_shown);
         // A finding that slows only writes is drawn on the writes.
@@ -211,22 +206,35 @@ impl CallFlow {
                 reads = writes;
             }
         }
-        let flow = RequestFlow::new(&assembly, &scope, &options.spans, finding)?;
-        let full_node_count = flow.graph.node_count();
+
+        // Named nodes are operations, whoever calls them.
+        if options.spans.boxes.is_some() {
+            let graph = requests::by_operation(&assembly, &scope, &options.spans, finding);
+            let mut graph = apply_node_filter(graph, &options.spans)?;
+            graph.add_wait_nodes();
+
+            let finding = finding.filter(|_| !graph.emphasis.finding_nodes.is_empty());
+            finding::describe(&mut graph, finding, options, None);
+            let full_node_count = graph.node_count();
+            return Ok(CallFlow {
+                graph: collapse(&graph, options)?,
+                drawn: Drawn::All,
+                full_node_count,
+            });
+        }
+
         let reads: Vec<Attribution> =
             reads.into_iter().filter_map(|root| waits(&assembly, root)).collect();
         if draws_reads(&assembly, &reads, finding, options) {
-            let mut of_reads =
-                ReadFlow::new(&reads::state_times(reads.iter()), reads.iter(), finding);
-            of_reads.add(&assembly, &reads);
-            let graph = of_reads.finish(options);
-            // A higher limit asks for the functions between the stages.
-            if options.max_nodes.is_none_or(|max| max <= graph.node_count()) {
-                return Ok(CallFlow { graph, drawn: Drawn::Reads, full_node_count });
-            }
+            let mut flow =
+                ReadFlow::new(&reads::state_times(reads.iter()), reads.iter(), finding, options);
+            flow.add(&assembly, &reads);
+            return flow.finish(options);
         }
-        let is_chosen = is_selection || options.spans.boxes.is_some();
-        narrow::fit(flow, (!is_chosen).then_some(&assembly), finding, options)
+
+        let mut flow = RequestFlow::new(finding, &options.spans);
+        flow.add(&assembly, &scope);
+        flow.finish(options, || if is_selection { Vec::new() } else { root_operations(traces) })
     }
 
     /// Links the node with this identity to `file`, and adds a line to its note.
@@ -260,7 +268,7 @@ fn draws_reads(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),
         Finding::is_on_store,
     );
-    !reads.is_empty() && !options.names_functions() && is_about_reads
+    !reads.is_empty() && is_about_reads
 }
 
 /// Collapses a graph to the node limit or, without one, until it is legible.
@@ -276,16 +284,5 @@ fn collapse(graph: &FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph, E
     if options.max_nodes.is_some() || root.is_some() || trace_id.is_some() || boxes.is_some() {
         return graph.collapsed(&limits);
     }
-    let connected = |graph: &FlowGraph| requests::without_isolated_nodes(graph, &options.expand);
-    let mut graph = connected(graph);
-    // Wrappers are not worth any smaller text.
-    let is_automatic = options.expand.is_empty() && options.max_depth.is_none();
-    let is_shrunk = || {
-        graph.node_count() > DEFAULT_MAX_NODES
-            || fitted_font_size(&graph).is_ok_and(|size| size < TITLE_SIZE)
-    };
-    if is_automatic && is_shrunk() {
-        graph = graph.without_wrappers().unwrap_or(graph);
-    }
-    Ok(connected(&graph.collapsed_until_legible(&limits)?))
+    graph.collapsed_until_legible(&limits)
 }

@@ -128,6 +128,8 @@ pub(super) struct Builder {
     kinds: usize,
     /// How often each condition led along an edge from `inspect`.
     conditions: HashMap<EdgeId, BTreeMap<String, u64>>,
+    /// The nodes of the spans that are no stages, by name, if those are drawn too.
+    functions: Option<HashMap<String, NodeId>>,
 }
 
 impl Builder {
@@ -151,11 +153,24 @@ impl Builder {
             named,
             kinds: 0,
             conditions: HashMap::default(),
+            functions: None,
         }
+    }
+
+    /// Also draws the functions around the stages. They have no share, so all figures stay the same.
+    pub(super) fn with_functions(self) -> Self {
+        Builder { functions: Some(HashMap::default()), ..self }
     }
 
     /// Returns the graph, and the node that holds the time of each wait state.
     pub(super) fn finish(mut self) -> (FlowGraph, BTreeMap<WaitState, NodeId>) {
+        if let Some(functions) = &self.functions {
+            let functions: HashSet<NodeId> = functions.values().copied().collect();
+            let stages: Vec<NodeId> =
+                self.graph.nodes().map(|(id, _)| id).filter(|id| !functions.contains(id)).collect();
+            self.graph.emphasis.pinned.extend(stages);
+        }
+
         self.add_legend();
         self.label_conditions();
         self.drop_rare_message_edges();
@@ -270,15 +285,16 @@ impl Builder {
         let mut stages = Stages::default();
         let mut seen = HashSet::from_iter([read.root]);
         // By start time, so that `read_index` precedes what follows from it. Each entry has its
-        // start, its span, the nearest drawn node, and the kind of the edge from there.
-        let mut open = std::collections::BTreeSet::from([(0, read.root, root, EdgeKind::Call)]);
-        while let Some((_, at, mut from, mut kind)) = open.pop_first() {
+        // start, its span, the nearest stage, the nearest drawn node, and the kind of the edge from there.
+        let mut open =
+            std::collections::BTreeSet::from([(0, read.root, root, root, EdgeKind::Call)]);
+        while let Some((_, at, mut stage, mut from, mut kind)) = open.pop_first() {
             let span = &spans[at];
             let is_step = matches!(&*span.name, "step" | "raft.step") && span.has(Key::MessageType);
-            let is_from_propose = stages.nodes.get("propose") == Some(&from);
+            let is_from_propose = stages.nodes.get("propose") == Some(&stage);
             // Functions of raft-rs, of the lease and of a whole batch have the names of stages too.
             let is_drawn = match &*span.name {
-                "inspect" | "read_index" | "read_local" => is_from_propose || from == root,
+                "inspect" | "read_index" | "read_local" => is_from_propose || stage == root,
                 "apply_reads" => span.has(Key::AppliedIndex),
                 name => is_step || STAGES.contains(&name),
             };
@@ -329,6 +345,11 @@ impl Builder {
                         stages.last = Some((span.start_ns, id));
                     }
                 }
+                (stage, from, kind) = (id, id, EdgeKind::Call);
+            } else if at != read.root
+                && let Some(id) = self.add_function(assembly, span)
+            {
+                self.connect(from, id, kind, stages.count);
                 (from, kind) = (id, EdgeKind::Call);
             }
             let called = assembly.children(at).iter().map(|child| (*child, kind));
@@ -341,7 +362,7 @@ impl Builder {
                     } else {
                         spans[next].start_ns
                     };
-                    open.insert((start_ns, next, from, kind));
+                    open.insert((start_ns, next, stage, from, kind));
                 }
             }
         }
@@ -409,6 +430,27 @@ impl Builder {
         node.latency.record(span.duration_ns());
         self.graph.add_failures(id, u64::from(span.has_failed()));
         id
+    }
+
+    /// Counts a span that is no stage in the node of its function, if functions are drawn.
+    fn add_function(&mut self, assembly: &Assembly<'_>, span: &Span) -> Option<NodeId> {
+        let functions = self.functions.as_mut()?;
+        let name = span.text(raftlens_tracer::conventions::FUNCTION).unwrap_or(&span.name);
+
+        let id = functions.get(name).copied().unwrap_or_else(|| {
+            let mut node = span_to_node(assembly.traces(), span, name, None);
+            // A stage keeps its figures when its function also runs for something else.
+            if STAGES.contains(&&*span.name) || is_read(span) {
+                node.identity.push_str(", other calls");
+            }
+            *functions.entry(name.to_owned()).or_insert(self.graph.add_node(node))
+        });
+
+        let node = self.graph.node_mut(id);
+        node.calls += 1;
+        node.latency.record(span.duration_ns());
+        self.graph.add_failures(id, u64::from(span.has_failed()));
+        Some(id)
     }
 
     /// Counts a wait of `ns` nanoseconds in the node of its state.

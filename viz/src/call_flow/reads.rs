@@ -12,7 +12,7 @@ use raftlens_tracer::assemble::Assembly;
 use super::blocking_work::BlockingWork;
 use super::read_stages::Builder;
 use super::requests::in_time_order;
-use super::{CallFlowOptions, distribution, finding};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, collapse, distribution, finding};
 
 /// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
 /// adds a rank, which makes all text smaller.
@@ -46,6 +46,8 @@ pub(super) struct ReadFlow<'a> {
     marked: Option<WaitState>,
     /// One for each distinct choice of waits, with the most waits first.
     builders: Vec<Builder>,
+    /// The same reads with every function, if the options may ask for those.
+    detailed: Option<Builder>,
     blocking_work: Option<BlockingWork>,
     /// Each read, and whether it is affected.
     samples: Vec<(Sample, bool)>,
@@ -59,6 +61,7 @@ impl<'a> ReadFlow<'a> {
         totals_ns: &StateTimes,
         known: impl Iterator<Item = &'b Attribution>,
         finding: Option<&'a Finding>,
+        options: &CallFlowOptions,
     ) -> Self {
         let affected: TraceIds =
             finding.iter().flat_map(|finding| &finding.requests).copied().collect();
@@ -69,7 +72,12 @@ impl<'a> ReadFlow<'a> {
         let mut builders =
             Vec::from(MIN_WAIT_SHARES.map(|share| Builder::new(totals_ns, marked, share)));
         builders.dedup_by(|one, other| one.drawn == other.drawn);
+
+        let may_need_functions = options.max_nodes.is_some() || names_functions(options);
+        let detailed = may_need_functions
+            .then(|| Builder::new(totals_ns, marked, MIN_WAIT_SHARES[0]).with_functions());
         ReadFlow {
+            detailed,
             finding,
             affected,
             marked,
@@ -88,7 +96,7 @@ impl<'a> ReadFlow<'a> {
         }
 
         for read in reads {
-            for builder in &mut self.builders {
+            for builder in self.builders.iter_mut().chain(&mut self.detailed) {
                 builder.add_read(assembly, read);
             }
             self.samples.push((
@@ -100,8 +108,28 @@ impl<'a> ReadFlow<'a> {
         }
     }
 
+    /// Returns the stages or, for a higher node limit, also the functions around them.
+    pub(super) fn finish(mut self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
+        let stages = self.legible_stages(options);
+        let has_room = options.max_nodes.is_some_and(|max| max > stages.node_count());
+
+        let Some(builder) = self.detailed.take().filter(|_| has_room || names_functions(options))
+        else {
+            return Ok(CallFlow {
+                full_node_count: stages.node_count(),
+                graph: stages,
+                drawn: Drawn::Reads,
+            });
+        };
+        let mut graph = self.graph(builder);
+        finding::describe(&mut graph, self.finding, options, self.distribution());
+
+        let full_node_count = graph.node_count();
+        Ok(CallFlow { graph: collapse(&graph, options)?, drawn: Drawn::All, full_node_count })
+    }
+
     /// Returns the graph with as many of the minor waits as are legible.
-    pub(super) fn finish(mut self, options: &CallFlowOptions) -> FlowGraph {
+    fn legible_stages(&mut self, options: &CallFlowOptions) -> FlowGraph {
         let mut builders = std::mem::take(&mut self.builders).into_iter();
         let mut graph = FlowGraph::default();
         while let Some(builder) = builders.next() {
@@ -149,6 +177,10 @@ impl<'a> ReadFlow<'a> {
             self.samples.iter().copied(),
         )
     }
+}
+
+fn names_functions(options: &CallFlowOptions) -> bool {
+    options.max_depth.is_some() || !options.expand.is_empty()
 }
 
 /// Puts the [`STACKED`] steps above each other.

@@ -1,67 +1,38 @@
-//! The call flow of any service's requests: operations in time order, with their shares of the time.
+//! The call flow of any program's requests: their calling contexts, with shares of the time and a finding.
 
-use std::collections::{BTreeSet, HashSet};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_graph::internal::{
-    Distribution, GraphSum, NodeMap, Scope, apply_node_filter, is_legible, units,
+    ContextId, ContextTree, Distribution, Limits, PlotKind, Scope, TreeChart, graph_of_scope,
 };
-use raftlens_graph::{DEFAULT_MAX_NODES, FlowGraph, FromTraceError, NodeId, Options};
-use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::spans::{StepKind, is_read, is_store_span, request_path};
+use raftlens_graph::{FlowGraph, NodeId, Options, RootOperation};
+use raftlens_tracer::analysis::spans::{
+    StepKind, budgeted_time, is_read, is_store_span, request_path,
+};
+use raftlens_tracer::analysis::{Finding, Part};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::TraceId;
+use raftlens_tracer::operation_names::is_name_of;
 use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::view::SpanView as _;
 
 use super::read_stages::is_stage;
-use super::{CallFlowOptions, distribution, finding};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
 
-/// Minimum share of the time for which a node without edges is drawn.
-const MIN_ISOLATED_SHARE: f64 = 0.1;
-/// Maximum number of undrawn nodes that the legend names.
-const MAX_NAMED: usize = 2;
-
-/// The graph of all operations, before collapsing.
-pub(super) struct RequestFlow {
-    pub(super) graph: FlowGraph,
-    /// The traces with a span that the finding names, and those that caused it.
-    pub(super) affected_traces: HashSet<TraceId>,
-    distribution: Option<Distribution>,
-}
-
-impl RequestFlow {
-    /// Builds the graph of the spans in `scope`, with the nodes and edges of `finding` marked.
-    pub(super) fn new(
-        assembly: &Assembly<'_>,
-        scope: &Scope<'_>,
-        options: &Options,
-        finding: Option<&Finding>,
-    ) -> Result<RequestFlow, FromTraceError> {
-        let mut sum = RequestSum::new(options, finding);
-        sum.add(assembly, scope);
-        sum.finish()
-    }
-
-    /// Sets the title, the subtitle and the plot.
-    pub(super) fn describe(&mut self, finding: Option<&Finding>, options: &CallFlowOptions) {
-        finding::describe(&mut self.graph, finding, options, self.distribution.take());
-    }
-
-    /// Whether all root operations can be drawn together. Next to a finding, others are drawn only
-    /// if nothing has to be collapsed for them.
-    pub(super) fn fits(&self, has_finding: bool, max_nodes: Option<usize>) -> bool {
-        self.graph.node_count() <= max_nodes.unwrap_or(DEFAULT_MAX_NODES)
-            && (!has_finding || max_nodes.is_some() || is_legible(&self.graph))
-    }
-}
-
-/// Builds a [`RequestFlow`] from chunks of complete traces.
-pub(super) struct RequestSum<'a> {
-    options: &'a Options,
+/// Builds the call flow from chunks of complete traces.
+pub(super) struct RequestFlow<'a> {
     finding: Option<&'a Finding>,
-    sum: GraphSum,
+    tree: ContextTree,
+    /// Whether the user has chosen the root span.
+    is_part: bool,
+    requests: usize,
+    /// The queue waits outside the critical paths, in nanoseconds, by the context of the consumer.
+    late_ns: BTreeMap<Option<ContextId>, u64>,
     named: Option<NamedCalls>,
-    /// The node of the request that blocked the finding's example.
-    culprit: Option<NodeId>,
+    /// The context of the request that blocked the finding's example.
+    culprit: Option<ContextId>,
+    /// The contexts of the stages of Raft reads, with their number of spans, by span name.
+    stages: BTreeMap<String, BTreeMap<ContextId, u64>>,
 }
 
 /// The calls that a finding names.
@@ -69,97 +40,225 @@ pub(super) struct RequestSum<'a> {
 struct NamedCalls {
     /// The rule that found them; see [`finding::named_spans`].
     rule: usize,
-    nodes: BTreeSet<NodeId>,
-    traces: HashSet<TraceId>,
+    contexts: BTreeSet<ContextId>,
+    /// Those of them in which a call failed.
+    failed: BTreeSet<ContextId>,
     calls: Vec<distribution::Call>,
 }
 
-impl<'a> RequestSum<'a> {
-    pub(super) fn new(options: &'a Options, finding: Option<&'a Finding>) -> Self {
-        RequestSum { options, finding, sum: GraphSum::default(), named: None, culprit: None }
+impl<'a> RequestFlow<'a> {
+    /// A finding on a Raft store is about a wait of whole reads, which this chart does not have.
+    pub(super) fn new(finding: Option<&'a Finding>, options: &Options) -> Self {
+        RequestFlow {
+            finding: finding.filter(|finding| !finding.is_on_store()),
+            tree: ContextTree::default(),
+            is_part: options.root.is_some(),
+            requests: 0,
+            late_ns: BTreeMap::new(),
+            named: None,
+            culprit: None,
+            stages: BTreeMap::new(),
+        }
     }
 
     pub(super) fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) {
         let spans = &assembly.traces().spans;
-        let nodes = self.sum.add(assembly.traces(), self.options, scope);
-        add_shares(&mut self.sum.graph, assembly, scope, &nodes);
-        if scope.spans.iter().any(|at| is_read(&spans[*at])) {
-            let stages = scope.spans.iter().filter(|at| is_stage(&spans[**at]));
-            self.sum.graph.emphasis.pinned.extend(stages.filter_map(|at| nodes.span_node(*at)));
+        let contexts = self.tree.add(assembly, scope);
+
+        // A part of a request has its own time alone, without the consumers that link to it.
+        let mut roots = request_roots(assembly, scope, &|at| contexts.get(at).is_some());
+        if self.is_part {
+            roots.retain(|at| contexts.get(*at).is_some_and(|id| self.tree.is_root(id)));
         }
 
-        let Some(finding) = self.finding.filter(|finding| !finding.is_on_store()) else { return };
-        let is_culprit = |at: &&usize| {
-            finding.culprits.first() == Some(&spans[**at].trace_id)
-                && assembly.parent(**at).is_none()
-        };
+        self.requests += roots.len();
+        for root in roots {
+            let (steps, late) = budgeted_time(assembly, root);
+            for step in steps {
+                let is_before = step.doing != StepKind::Running;
+                self.tree.add_path_time(contexts.get(step.span), step.duration_ns(), is_before);
+            }
+            if let Some(late) = late.filter(|_| !self.is_part) {
+                let sum = self.late_ns.entry(contexts.get(late.consumer)).or_default();
+                *sum = sum.saturating_add(late.ns);
+            }
+        }
+
+        if scope.spans.iter().any(|at| is_read(&spans[*at])) {
+            for at in scope.spans.iter().filter(|at| is_stage(&spans[**at])) {
+                let counts = self.stages.entry(spans[*at].name.to_string()).or_default();
+                *counts.entry(contexts.get(*at).unwrap_or(0)).or_default() += 1;
+            }
+        }
+
+        let Some(finding) = self.finding else { return };
         self.culprit =
-            self.culprit.or_else(|| nodes.span_node(*scope.spans.iter().find(is_culprit)?));
+            self.culprit.or_else(|| contexts.get(finding::culprit(finding, assembly, scope)?));
 
         // The first rule that any chunk meets counts.
         let (rule, found) = finding::named_spans(finding, assembly, scope);
         self.named.take_if(|named| rule < named.rule);
         let named = self.named.get_or_insert_with(|| NamedCalls { rule, ..NamedCalls::default() });
         if rule == named.rule {
-            named.nodes.extend(found.iter().filter_map(|at| nodes.span_node(*at)));
-            named.traces.extend(found.iter().map(|at| spans[*at].trace_id));
+            named.contexts.extend(found.iter().filter_map(|at| contexts.get(*at)));
+            let failed = found.iter().filter(|at| spans[**at].has_failed());
+            named.failed.extend(failed.filter_map(|at| contexts.get(*at)));
             named.calls.extend(distribution::calls(finding, assembly, &found));
         }
     }
 
-    pub(super) fn finish(self) -> Result<RequestFlow, FromTraceError> {
-        let mut graph = self.sum.graph;
-        let (mut affected_traces, mut distribution) = (HashSet::new(), None);
-        if let Some((finding, named)) = self.finding.zip(self.named) {
-            finding::mark(&mut graph, finding, named.nodes, self.culprit);
-            affected_traces = named.traces;
-            affected_traces.extend(&finding.culprits);
-            distribution = distribution::of_calls(finding, &named.calls);
+    /// Grows the chart. `operations` returns all root operations, and is called only if some are not drawn.
+    pub(super) fn finish(
+        mut self,
+        options: &CallFlowOptions,
+        operations: impl FnOnce() -> Vec<RootOperation>,
+    ) -> Result<CallFlow, CallFlowError> {
+        // The budget of `slow` counts these waits. `explain`, which describes a single request, does not.
+        if self.requests > 1 {
+            self.late_ns.iter().for_each(|(id, ns)| self.tree.add_path_time(*id, *ns, true));
         }
 
-        let mut graph = apply_node_filter(graph, self.options)?;
-        graph.add_wait_nodes();
-        if let Some(finding) = self.finding.filter(|finding| finding.is_on_store()) {
-            finding::mark_wait(&mut graph, finding);
+        let named = self.named.take().unwrap_or_default();
+        let finding = self.finding.filter(|_| !named.contexts.is_empty());
+        let distribution =
+            finding.and_then(|finding| distribution::of_calls(finding, &named.calls));
+
+        // An operation may fail below one caller and succeed below another.
+        let is_about_failures =
+            finding.is_some_and(Finding::is_counted) && !named.failed.is_empty();
+        let mut marked =
+            Vec::from_iter(if is_about_failures { named.failed } else { named.contexts });
+        marked.order_by_key(|id| Reverse(self.tree.total_time_ns(*id)));
+        marked.truncate(finding::MAX_MARKED);
+
+        let limits = Limits {
+            max_nodes: options.max_nodes,
+            max_depth: options.max_depth,
+            expand: options.expand.clone(),
+            pinned: self.pinned(&marked),
+        };
+        let describe = |chart: &mut TreeChart| {
+            if let Some(finding) = finding {
+                let nodes = marked.iter().map(|id| chart.nodes[id]).collect();
+                let culprit = self.culprit.and_then(|id| chart.nodes.get(&id).copied());
+                chart.graph.emphasis.main_targets.clear();
+                finding::mark(&mut chart.graph, finding, nodes, culprit);
+            }
+
+            // Any plot takes the same room, so the samples are not copied for each size that is tried.
+            let empty = |_| Distribution {
+                title: String::new(),
+                kind: PlotKind::OverTime,
+                series: Default::default(),
+            };
+            finding::describe(&mut chart.graph, finding, options, distribution.as_ref().map(empty));
+        };
+
+        let mut chart = self.tree.chart(&limits, &describe)?;
+        if let Some(report) = &mut chart.graph.annotations.report {
+            report.distribution = distribution;
         }
-        Ok(RequestFlow { graph: in_time_order(&graph), affected_traces, distribution })
+
+        let drawn = match &chart.roots[..] {
+            _ if chart.other_roots > 0 && options.spans.root.is_none() => {
+                drawn_operations(&chart, operations())
+            }
+            [(_, name)] if chart.workers > 0 => {
+                Drawn::Run { name: name.clone(), workers: chart.workers as usize }
+            }
+            _ => Drawn::All,
+        };
+        Ok(CallFlow { graph: chart.graph, drawn, full_node_count: self.tree.node_count() })
+    }
+
+    /// Returns the contexts that a finding needs, and the most frequent one of each stage.
+    fn pinned(&self, marked: &[ContextId]) -> Vec<ContextId> {
+        let mut pinned = marked.to_vec();
+        if !marked.is_empty() {
+            pinned.extend(self.culprit);
+        }
+
+        // Time in transit lies on the edge to the server span.
+        if self.finding.is_some_and(|finding| finding.component.part == Part::Transit) {
+            let largest = |id: &ContextId| {
+                self.tree.callees_of(*id).max_by_key(|id| self.tree.total_time_ns(*id))
+            };
+            pinned.extend(marked.iter().filter_map(largest));
+        }
+
+        for counts in self.stages.values() {
+            pinned.extend(counts.iter().max_by_key(|(_, count)| **count).map(|(id, _)| *id));
+        }
+        pinned
     }
 }
 
-/// Adds each node's time on the critical paths of the requests in `scope`, which is what the
-/// report's budget counts.
-fn add_shares(graph: &mut FlowGraph, assembly: &Assembly<'_>, scope: &Scope<'_>, nodes: &NodeMap) {
+/// Lists the root operations, the drawn ones first.
+fn drawn_operations(chart: &TreeChart, all: Vec<RootOperation>) -> Drawn {
+    let is_drawn = |operation: &RootOperation| {
+        chart.roots.iter().any(|(service, name)| {
+            *service == operation.service && is_name_of(name, &operation.name)
+        })
+    };
+
+    let (mut all, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_drawn);
+    let drawn = all.len();
+    if drawn == 0 || others.is_empty() {
+        return Drawn::All;
+    }
+    all.extend(others);
+    Drawn::Operations { all, drawn }
+}
+
+/// Builds the graph with one node per operation, for charts that name their nodes or compare two runs.
+pub(super) fn by_operation(
+    assembly: &Assembly<'_>,
+    scope: &Scope<'_>,
+    options: &Options,
+    finding: Option<&Finding>,
+) -> FlowGraph {
+    let (mut graph, nodes) = graph_of_scope(assembly.traces(), options, scope);
+
+    let roots = request_roots(assembly, scope, &|at| nodes.span_node(at).is_some());
+    for step in roots.into_iter().flat_map(|root| request_path(assembly, root).0.steps) {
+        graph.annotations.total_ns += u128::from(step.duration_ns());
+
+        // The time of a message in transit belongs to neither of its ends.
+        if let Some(id) = nodes.span_node(step.span).filter(|_| step.doing == StepKind::Running) {
+            *graph.timings.path_ns.entry(id).or_default() += u128::from(step.duration_ns());
+        }
+    }
+
+    if let Some(finding) = finding.filter(|finding| !finding.is_on_store()) {
+        let named = finding::named_spans(finding, assembly, scope).1;
+        let named = named.into_iter().filter_map(|at| nodes.span_node(at)).collect();
+        let culprit = finding::culprit(finding, assembly, scope).and_then(|at| nodes.span_node(at));
+        finding::mark(&mut graph, finding, named, culprit);
+    }
+    graph
+}
+
+/// Returns the root spans of the requests in `scope`, whose critical paths the report's budget counts.
+fn request_roots(
+    assembly: &Assembly<'_>,
+    scope: &Scope<'_>,
+    is_selected: &dyn Fn(usize) -> bool,
+) -> Vec<usize> {
     let spans = &assembly.traces().spans;
-    let is_drawn = |at: usize| nodes.span_node(at).is_some();
     let is_root = |at: &&usize| match assembly.parent(**at) {
-        Some(parent) => !is_drawn(parent),
+        Some(parent) => !is_selected(parent),
         None => {
             !assembly.is_handed_over(**at)
-                || !assembly.follows(**at).iter().any(|link| is_drawn(link.from))
+                || !assembly.follows(**at).iter().any(|link| is_selected(link.from))
         }
     };
     let mut roots: Vec<usize> = scope.spans.iter().filter(is_root).copied().collect();
+
     // Next to reads, the background work of a store is no request.
     if roots.iter().any(|at| is_read(&spans[*at])) {
         roots.retain(|at| is_read(&spans[*at]) || !is_store_span(&spans[*at]));
     }
-    let mut path_ns = vec![0_u128; graph.node_count()];
-    for root in roots {
-        for step in request_path(assembly, root).0.steps {
-            graph.annotations.total_ns += u128::from(step.duration_ns());
-            // The time of a message in transit belongs to neither of its ends.
-            let span = &spans[step.span];
-            let records_wait =
-                || span.attributes.iter().any(|attribute| attribute.key.starts_with("wait."));
-            let is_own = step.doing == StepKind::Running || is_stage(span) && records_wait();
-            if let Some(id) = nodes.span_node(step.span).filter(|_| is_own) {
-                path_ns[id.index()] += u128::from(step.duration_ns());
-            }
-        }
-    }
-    for (at, ns) in path_ns.into_iter().enumerate() {
-        *graph.timings.path_ns.entry(NodeId::new(at)).or_default() += ns;
-    }
+    roots
 }
 
 /// Returns the graph with its nodes in depth-first order, and the callees of each in the order
@@ -173,7 +272,7 @@ pub(super) fn in_time_order(graph: &FlowGraph) -> FlowGraph {
     }
     callees.iter_mut().for_each(|callees| callees.order());
     let mut open: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
-    open.order_by_key(|id| std::cmp::Reverse((is_called[id.index()], *id)));
+    open.order_by_key(|id| Reverse((is_called[id.index()], *id)));
     let (mut order, mut is_seen) = (Vec::new(), vec![false; graph.node_count()]);
     while let Some(id) = open.pop() {
         if !std::mem::replace(&mut is_seen[id.index()], true) {
@@ -182,31 +281,4 @@ pub(super) fn in_time_order(graph: &FlowGraph) -> FlowGraph {
         }
     }
     graph.subgraph(order.into_iter())
-}
-
-/// Moves the nodes that have no edge and little time, such as health checks, to the legend. A graph
-/// without any edge is unchanged.
-pub(super) fn without_isolated_nodes(graph: &FlowGraph, expand: &[String]) -> FlowGraph {
-    let mut stays = vec![graph.edge_count() == 0 || !expand.is_empty(); graph.node_count()];
-    for (_, from, to, _) in graph.edges() {
-        (stays[from.index()], stays[to.index()]) = (true, true);
-    }
-    for (id, _) in graph.nodes() {
-        stays[id.index()] |= graph.emphasis.is_pinned(id)
-            || graph.failures(id) > 0
-            || graph.time_share(id).is_some_and(|share| share >= MIN_ISOLATED_SHARE);
-    }
-    let mut connected =
-        graph.subgraph(graph.nodes().map(|(id, _)| id).filter(|id| stays[id.index()]));
-    let isolated = graph.nodes().filter(|(id, _)| !stays[id.index()]);
-    let names: Vec<&str> = isolated.map(|(_, node)| node.title.as_str()).collect();
-    if !names.is_empty() {
-        let is_short = names.len() <= MAX_NAMED && names.iter().all(|name| name.len() <= 40);
-        let what = match is_short {
-            true => names.join(", "),
-            false => units::pluralize(names.len(), "operation", "operations"),
-        };
-        connected.annotations.legend.push(format!("not drawn, no calls: {what}"));
-    }
-    connected
 }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use raftlens_graph::internal::{RootOperationSum, Scope};
-use raftlens_graph::{FromTraceError, Options, RootOperation};
+use raftlens_graph::{FromTraceError, Options};
 use raftlens_tracer::analysis::inputs::{Replayed, TraceIds};
 use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Input, Population, Request};
@@ -12,10 +12,9 @@ use raftlens_tracer::logs::tell_nodes_apart;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 
 use super::blocking_work::BlockingWork;
-use super::narrow::{self, Spans};
 use super::reads::ReadFlow;
-use super::requests::{RequestFlow, RequestSum};
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, finding};
+use super::requests::RequestFlow;
+use super::{CallFlow, CallFlowError, CallFlowOptions, draws_reads, finding};
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
 type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
@@ -53,37 +52,26 @@ impl CallFlow {
         reopen: Reopen<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        let mut stream = Stream { analysis, reopen, operations: Vec::new() };
+        let stream = Stream { analysis, reopen };
         let finding = stream.finding(&options.spans)?;
-
-        // A higher limit asks for the functions between the stages.
-        if let Some(flow) = stream.of_reads(finding, options)?
-            && options.max_nodes.is_none_or(|max| max <= flow.graph.node_count())
-        {
+        if let Some(flow) = stream.of_reads(finding, options)? {
             return Ok(flow);
         }
 
-        let (mut sum, mut operations) =
-            (RequestSum::new(&options.spans, finding), RootOperationSum::default());
+        let (mut flow, mut operations) =
+            (RequestFlow::new(finding, &options.spans), RootOperationSum::default());
         stream.visit(None, &options.spans, &mut |assembly, scope| {
-            sum.add(assembly, scope);
+            flow.add(assembly, scope);
             operations.add(assembly.traces());
             ControlFlow::Continue(())
         })?;
-        stream.operations = operations.finish();
-        narrow::fit(
-            sum.finish()?,
-            options.spans.root.is_none().then_some(&stream),
-            finding,
-            options,
-        )
+        flow.finish(options, || operations.finish())
     }
 }
 
 struct Stream<'a> {
     analysis: &'a Analysis,
     reopen: Reopen<'a>,
-    operations: Vec<RootOperation>,
 }
 
 impl<'a> Stream<'a> {
@@ -119,7 +107,7 @@ impl<'a> Stream<'a> {
     fn finding(&self, options: &Options) -> Result<Option<&'a Finding>, CallFlowError> {
         let report = self.analysis.report();
         if options.root.is_none() || report.findings.is_empty() {
-            return Ok(report.first_finding());
+            return Ok(report.findings.iter().find(|finding| finding::is_shown(finding)));
         }
 
         let affected = report
@@ -130,7 +118,7 @@ impl<'a> Stream<'a> {
         let result =
             self.visit(Some(&affected.copied().collect()), options, &mut |assembly, scope| {
                 let is_shown = |finding: &Finding| {
-                    finding.is_current() && finding::is_about(finding, assembly, scope)
+                    finding::is_shown(finding) && finding::is_about(finding, assembly, scope)
                 };
                 first = report.findings[..first].iter().position(is_shown).unwrap_or(first);
                 if first == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
@@ -149,7 +137,7 @@ impl<'a> Stream<'a> {
     ) -> Result<Option<CallFlow>, CallFlowError> {
         let analysis = self.analysis;
         let population = drawn_population(analysis, finding);
-        if analysis.report().budget(population).is_none() || options.names_functions() {
+        if analysis.report().budget(population).is_none() {
             return Ok(None);
         }
 
@@ -157,29 +145,25 @@ impl<'a> Stream<'a> {
         let states = &analysis.breakdown().store(population).states;
         let totals_ns = states.iter().map(|total| (total.state, total.times.sum_ns())).collect();
         let known = analysis.requests().iter().filter(|request| request.population == population);
-        let mut flow = ReadFlow::new(&totals_ns, known.filter_map(Request::waits), finding);
+        let mut flow =
+            ReadFlow::new(&totals_ns, known.filter_map(Request::waits), finding, options);
 
         let is_drawn = |span: &Span| if are_writes { is_write(span) } else { is_read(span) };
-        let mut node_count = None;
+        let mut has_reads = false;
         self.visit(None, &options.spans, &mut |assembly, scope| {
             let roots = scope.spans.iter().filter(|at| is_drawn(&assembly.traces().spans[**at]));
             let reads: Vec<Attribution> =
                 roots.filter_map(|root| analysis.waits_at(assembly, *root)).collect();
-            if node_count.is_none() && !reads.is_empty() {
+            if !has_reads && !reads.is_empty() {
                 if !draws_reads(assembly, &reads, finding, options) {
                     return ControlFlow::Break(());
                 }
-                let functions = RequestFlow::new(assembly, scope, &options.spans, None);
-                node_count = Some(functions.map_or(0, |flow| flow.graph.node_count()));
+                has_reads = true;
             }
             flow.add(assembly, &reads);
             ControlFlow::Continue(())
         })?;
-        Ok(node_count.map(|full_node_count| CallFlow {
-            graph: flow.finish(options),
-            drawn: Drawn::Reads,
-            full_node_count,
-        }))
+        has_reads.then(|| flow.finish(options)).transpose()
     }
 }
 
@@ -198,29 +182,5 @@ fn drawn_population(analysis: &Analysis, finding: Option<&Finding>) -> Populatio
         Population::Writes
     } else {
         Population::Reads
-    }
-}
-
-impl Spans for Stream<'_> {
-    fn root_operations(&self) -> Vec<RootOperation> {
-        self.operations.clone()
-    }
-
-    fn flow(
-        &self,
-        traces: &TraceIds,
-        options: &Options,
-        finding: Option<&Finding>,
-    ) -> Result<RequestFlow, CallFlowError> {
-        let mut sum = RequestSum::new(options, finding);
-        self.visit(Some(traces), options, &mut |assembly, scope| {
-            sum.add(assembly, scope);
-            ControlFlow::Continue(())
-        })?;
-        Ok(sum.finish()?)
-    }
-
-    fn all(&self) -> Option<&TraceSet> {
-        None
     }
 }

@@ -1,11 +1,16 @@
 //! The call flow that carries a report: what it marks, what it keeps, and how it counts.
 
+use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::explain::{Explainer, Finding, Settings};
-use raftlens_tracer::model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_tracer::model::profile::inferred_link;
+use raftlens_tracer::model::{
+    Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
+};
 
 use crate::diff::diff;
 use crate::{
-    CallFlow, CallFlowOptions, DotOptions, DrawOptions, FlowGraph, Format, Heat, Options, draw,
+    CallFlow, CallFlowOptions, DotOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options,
+    draw,
 };
 
 const START_NS: u64 = 1_700_000_000_000_000_000;
@@ -169,10 +174,130 @@ fn a_healthy_input_is_shaded_and_has_no_accent() {
 }
 
 #[test]
-fn wrappers_are_collapsed_first_and_siblings_are_in_time_order() {
-    let graph = flow(&shop(2, true), Some(5));
-    assert_eq!(titles(&graph), ["POST /checkout", "aa", "ab", "charge"]);
-    assert!(svg(&graph).contains(">+3 wrappers<"));
+fn callees_are_in_time_order_and_pass_throughs_share_a_node_only_for_lack_of_room() {
+    let traces = shop(2, true);
+    let all = ["POST /checkout", "cors", "auth", "dispatch", "aa", "ab", "charge"];
+    assert_eq!(titles(&flow(&traces, None)), all);
+
+    let nodes = texts(&svg(&flow(&traces, Some(2))), "box");
+    assert!(nodes.len() == 2 && nodes[0].ends_with("→ cors|→ auth|→ dispatch"), "{nodes:?}");
+}
+
+#[test]
+fn the_largest_step_of_one_request_is_no_finding() {
+    let spans = vec![span(0, (1, 0), "order", (0, 90_000)), span(0, (2, 1), "pay", (10, 80_000))];
+    let traces = TraceSet { resources: vec![service("shop")], spans };
+    let analysis = Analysis::from_traces(traces, &Default::default());
+    assert!(!analysis.report().findings.is_empty());
+
+    let graph = CallFlow::from_analysis(&analysis, &CallFlowOptions::default()).unwrap().graph;
+    assert_eq!(graph.title, "order: 1 request of 90.0 ms");
+    assert_eq!(texts(&svg(&graph), "finding"), [""; 0]);
+}
+
+#[test]
+fn a_spawned_task_is_a_hand_off_without_a_share() {
+    let spans = vec![
+        span(0, (1, 0), "order", (0, 100_000)),
+        span(0, (2, 1), "audit", (5_000, 400_000)),
+        span(0, (3, 1), "pay", (10_000, 40_000)),
+    ];
+    let graph = flow(&TraceSet { resources: vec![service("shop")], spans }, None);
+
+    let shares: Vec<_> = graph.nodes().map(|(id, _)| graph.time_share(id).unwrap()).collect();
+    assert_eq!((titles(&graph), shares), (vec!["order", "audit", "pay"], vec![0.7, 0.0, 0.3]));
+    let kinds: Vec<_> = graph.edges().map(|(.., edge)| edge.kind).collect();
+    assert_eq!(kinds, [EdgeKind::Data, EdgeKind::Call]);
+}
+
+#[test]
+fn the_queue_wait_of_a_linked_consumer_has_the_share_that_the_budget_has() {
+    let mut spans = Vec::new();
+    for order in 0..20 {
+        let publish =
+            Span { kind: SpanKind::Producer, ..span(order, (2, 1), "publish", (0, 10_000)) };
+        let link =
+            Link { attributes: Vec::new(), ..inferred_link((publish.trace_id, publish.span_id)) };
+        let consume = Span {
+            trace_id: TraceId(u128::from(order) + 100),
+            kind: SpanKind::Consumer,
+            links: vec![link],
+            ..span(order, (1, 0), "consume", (40_000, 90_000))
+        };
+        spans.extend([span(order, (1, 0), "order", (0, 20_000)), publish, consume]);
+    }
+    let traces = TraceSet { resources: vec![service("shop")], spans };
+    let analysis = Analysis::from_traces(traces, &Default::default());
+
+    let mut options = CallFlowOptions::default();
+    let graph = CallFlow::from_analysis(&analysis, &options).unwrap().graph;
+    assert_eq!(graph.annotations.total_ns, u128::from(analysis.report().budgets[0].time_ns));
+    assert_eq!(texts(&svg(&graph), "measured"), ["wait 30%"]);
+
+    options.spans.root = Some("order".to_owned());
+    let graph = CallFlow::from_analysis(&analysis, &options).unwrap().graph;
+    assert_eq!(graph.time_share(graph.find_identity("publish").unwrap()), Some(0.5));
+}
+
+#[test]
+fn callees_are_in_order_across_the_calls_of_their_caller() {
+    let spans = vec![
+        span(0, (1, 0), "compile", (0, 900)),
+        span(0, (2, 1), "pass", (0, 500)),
+        span(0, (3, 2), "include", (10, 200)),
+        span(0, (4, 2), "parse", (200, 490)),
+        span(0, (5, 1), "pass", (500, 900)),
+        span(0, (6, 5), "emit", (510, 890)),
+    ];
+    let graph = flow(&TraceSet { resources: vec![service("cc")], spans }, None);
+    assert_eq!(titles(&graph), ["compile", "pass", "include", "parse", "emit"]);
+}
+
+#[test]
+fn a_client_span_is_the_edge_to_its_server_span() {
+    let spans = vec![
+        span(0, (1, 0), "order", (0, 100_000)),
+        Span { kind: SpanKind::Client, ..span(0, (2, 1), "ask", (0, 80_000)) },
+        Span { kind: SpanKind::Server, resource: 1, ..span(0, (3, 2), "pay", (10_000, 60_000)) },
+    ];
+    let traces = TraceSet { resources: vec![service("shop"), service("bank")], spans };
+
+    let graph = flow(&traces, None);
+    assert_eq!(titles(&graph), ["order", "pay"]);
+    assert_eq!(texts(&svg(&graph), "measured"), ["transit 30%"]);
+    assert!(texts(&svg(&flow(&traces, Some(3))), "box")[1].ends_with("30% of the time"));
+}
+
+#[test]
+fn a_stage_as_the_root_has_only_its_callees() {
+    let mut options = CallFlowOptions::default();
+    options.spans.root = Some("read_index".to_owned());
+    let traces = reads();
+
+    let graph = CallFlow::new(&traces, &findings(&traces), &options).unwrap().graph;
+    assert_eq!((&*graph.title, titles(&graph)), ("read_index: 100 calls", vec!["read_index"]));
+}
+
+#[test]
+fn the_functions_of_a_read_change_no_figure_of_its_stages() {
+    let [stages, all] = [None, Some(100)].map(|max| texts(&svg(&flow(&reads(), max)), "box"));
+    assert!(all.len() > stages.len() && stages.iter().all(|node| all.contains(node)), "{all:?}");
+}
+
+#[test]
+fn dot_has_the_shapes_the_shading_and_the_bold_path_of_the_svg() {
+    for graph in [flow(&reads(), None), flow(&shop(2, false), None)] {
+        let options = DrawOptions { format: Format::Dot, heat: Heat::Share, ..Default::default() };
+        let (dot, svg) = (draw(&graph, &options).unwrap(), svg(&graph));
+        let lines = |part: &str| dot.lines().filter(|line| line.contains(part)).count();
+
+        assert_eq!(lines("[id="), texts(&svg, "box").len(), "{dot}");
+        assert_eq!(lines("hexagon"), svg.matches("class=\"box function wait").count());
+        assert_eq!(lines("#a7c6e4"), svg.matches(" heat4\" role").count());
+
+        let bold = dot.lines().filter(|line| line.contains("->") && line.contains("\"2.6\""));
+        assert_eq!(bold.count(), svg.matches(" main\" role").count());
+    }
 }
 
 #[test]

@@ -80,21 +80,26 @@ fn node(page: &Content, graph: &FlowGraph, id: NodeId, rect: Rect) -> ChartNode 
     let members = graph.collapsed_group(id).map_or(&[][..], |group| &group.members);
     let mut ops: Vec<u32> = members
         .iter()
-        .flat_map(|member| operations(page, &member.owner, &member.identity))
+        .flat_map(|member| {
+            operations(page, member.owner.first().map_or("", String::as_str), &member.identity)
+        })
         .collect();
-    for name in [&node.identity, &node.title] {
+
+    // The cluster of a calling context may be its module.
+    let cluster = node.owner.first().map_or("", String::as_str);
+    let (service, operation) = graph.operation_of(id).unwrap_or((cluster, &node.identity));
+    for name in [operation, &node.title] {
         if ops.is_empty() {
-            ops = operations(page, &node.owner, name);
+            ops = operations(page, service, name);
         }
     }
 
     let title = truncate(&node.title, MAX_TITLE);
     let Rect { x, y, width: w, height: h } = rect;
-    let service = node.owner.first().cloned().unwrap_or_default();
     ChartNode {
         lines: vec![title.clone()],
         title,
-        service,
+        service: service.to_owned(),
         folded: members.len(),
         identity: node.identity.clone(),
         ops,
@@ -105,13 +110,9 @@ fn node(page: &Content, graph: &FlowGraph, id: NodeId, rect: Rect) -> ChartNode 
     }
 }
 
-/// Returns the operations of a name: those of the owner, if that is a service, or else all.
-fn operations(page: &Content, owner: &[String], name: &str) -> Vec<u32> {
-    let is_own = |number: &u32| {
-        owner
-            .first()
-            .is_some_and(|service| **service == *page.operations.list[*number as usize].service)
-    };
+/// Returns the operations of a name: those of a service if it has any, or else all.
+fn operations(page: &Content, service: &str, name: &str) -> Vec<u32> {
+    let is_own = |number: &u32| *service == *page.operations.list[*number as usize].service;
     let (own, others): (Vec<_>, Vec<_>) = page.operations.named(name).into_iter().partition(is_own);
     if own.is_empty() { others } else { own }
 }

@@ -5,15 +5,17 @@ use super::names::port_names;
 use super::syntax::Attributes;
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
-use crate::graph::flow_graph::{
-    ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
-};
+use crate::graph::flow_graph::{ChartKind, EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind, Tone};
+use crate::graph::heat::HeatMap;
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, CLUSTER_SIZE, EDGE_LABEL_SIZE, FONT, TITLE_SIZE};
 
 /// Graph-level default attributes.
 pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
     let title = &graph.title;
+    let subtitle = graph.annotations.report.iter().map(|report| report.subtitle.clone());
+    let heading: Vec<String> =
+        [title.clone()].into_iter().chain(subtitle.filter(|line| !line.is_empty())).collect();
     let rankdir = match graph.reading {
         ChartKind::Flow => graph.direction().unwrap_or_default().rankdir(),
         ChartKind::Time => "TB",
@@ -27,7 +29,7 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
         ("fontname", quoted(FONT)),
         ("fontsize", quoted("16")),
         ("labelloc", quoted("t")),
-        ("label", quoted(title)),
+        ("label", quoted_lines(&heading)),
         ("tooltip", quoted(title)),
     ];
     if let Some(tree) = graph.annotations.call_tree {
@@ -81,7 +83,12 @@ pub(super) fn for_cluster(title: &[String], path: &[String], is_group: bool) -> 
 }
 
 /// A node's attributes: identity, link, and style by kind.
-pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) -> Attributes {
+pub(super) fn for_node(
+    graph: &FlowGraph,
+    id: NodeId,
+    source_url: Option<&str>,
+    heat_map: &HeatMap,
+) -> Attributes {
     let node = graph.node(id);
     let mark = graph.annotations.mark(&node.identity);
     let appearance = mark.map_or(style::effective_node_style(node), style::mark_style);
@@ -92,7 +99,8 @@ pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) 
         _ if is_highlighted => ("function highlight", "box", "rounded,bold,filled"),
         _ if mark == Some(Mark::Target) => ("function target", "box", "rounded,bold,filled"),
         _ if mark == Some(Mark::External) => ("function external", "box", "rounded,dashed,filled"),
-        _ if mark == Some(Mark::Wait) => ("function wait", "box", "rounded,filled"),
+        _ if mark == Some(Mark::Wait) => ("function wait", "hexagon", "filled"),
+        _ if graph.collapsed_group(id).is_some() => ("function fold", "box3d", "filled"),
         NodeKind::Function => ("function", "box", "rounded,filled"),
         NodeKind::Variable => ("variable", "note", "filled"),
         NodeKind::Struct { .. } => ("struct", "record", "filled"),
@@ -101,13 +109,13 @@ pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) 
     let step = if graph.annotations.call_tree.is_some() { " step" } else { "" };
     let mut attributes = vec![
         ("id", quoted(&node.identity)),
-        ("label", label(node)),
+        ("label", label(graph, id)),
         ("class", quoted(&format!("{class}{step}"))),
         ("shape", quoted(shape)),
         ("style", quoted(style)),
         ("color", quoted(appearance.stroke.light)),
         ("fillcolor", quoted(appearance.fill.light)),
-        ("tooltip", quoted_lines(&describe::node_tooltip(node))),
+        ("tooltip", quoted_lines(&describe::node_tooltip(graph, id))),
     ];
     // Graphviz makes `URL` a link in its SVG, as our own SVG has it.
     let has_line = node.line.is_some() && !graph.is_from_spans();
@@ -120,12 +128,32 @@ pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) 
     }
     let is_record = matches!(node.kind, NodeKind::Struct { .. });
     if is_record && node.note.is_some() && graph.annotations.is_for_column() {
-        attributes.push(("xlabel", quoted_lines(&describe::subtitle_lines(node))));
+        attributes.push(("xlabel", quoted_lines(&describe::subtitle_lines(graph, id))));
+    }
+    if let Some(step) = heat_map.node_step(id.index()) {
+        let (fill, stroke) = heat_map.scale[step];
+        set(&mut attributes, "fillcolor", fill.light);
+        set(&mut attributes, "color", stroke.light);
     }
     if graph.emphasis.finding_nodes.contains(&id) {
         accent(&mut attributes);
     }
     attributes
+}
+
+/// Changes the value of an attribute.
+pub(super) fn set(attributes: &mut Attributes, name: &str, value: &str) {
+    for (_, known) in attributes.iter_mut().filter(|(own, _)| *own == name) {
+        *known = quoted(value);
+    }
+}
+
+/// Puts an edge on the main path.
+pub(super) fn embolden(attributes: &mut Attributes, kind: EdgeKind) {
+    set(attributes, "penwidth", &style::BOLD_WIDTH.to_string());
+    if kind == EdgeKind::Call {
+        set(attributes, "color", style::MAIN_PATH.light);
+    }
 }
 
 /// Gives a node or an edge the class and the colours of a finding.
@@ -143,22 +171,37 @@ pub(super) fn accent(attributes: &mut Attributes) {
 }
 
 /// Title and measurements, or for a record its title and a row with a port for each field.
-fn label(node: &FlowNode) -> String {
+fn label(graph: &FlowGraph, id: NodeId) -> String {
+    let node = graph.node(id);
     let NodeKind::Struct { fields } = &node.kind else {
         let mut lines = vec![node.title.clone()];
-        lines.extend(describe::subtitle_lines(node));
+        lines.extend(describe::subtitle_lines(graph, id));
         return quoted_lines(&lines);
     };
     // In a left-to-right chart, record fields are stacked vertically.
     let rows = port_names(node).into_iter().zip(fields);
     let rows = rows.map(|(port, field)| format!("<{port}> {}", record_field(field)));
-    let all: Vec<String> = std::iter::once(record_field(&node.title)).chain(rows).collect();
+
+    let mut header = vec![record_field(&node.title)];
+    if graph.is_from_spans() {
+        header.extend(describe::subtitle_lines(graph, id).iter().map(|line| record_field(line)));
+    }
+    let all: Vec<String> = std::iter::once(header.join("\\n")).chain(rows).collect();
     format!("\"{}\"", all.join("|"))
 }
 
 /// An edge's attributes: grey for calls, dashed green for data, thicker for more time.
-pub(super) fn for_edge(edge: &FlowEdge, ends: (&FlowNode, &FlowNode), share: f64) -> Attributes {
+pub(super) fn for_edge(
+    graph: &FlowGraph,
+    id: EdgeId,
+    (from, to): (NodeId, NodeId),
+    share: f64,
+) -> Attributes {
+    let (edge, ends) = (graph.edge(id), (graph.node(from), graph.node(to)));
+    let is_inferred = graph.emphasis.inferred_edges.contains(&id);
     let (class, style) = match (edge.kind, edge.tone) {
+        (EdgeKind::Call, _) if is_inferred => ("call inferred", "dotted"),
+        (EdgeKind::Data, _) if is_inferred => ("data inferred", "dotted"),
         (EdgeKind::Call, Tone::Plain) => ("call", "solid"),
         (EdgeKind::Data, Tone::Plain) => ("data", "dashed"),
         (EdgeKind::Call, Tone::Wrong) => ("call wrong", "bold"),
@@ -173,7 +216,7 @@ pub(super) fn for_edge(edge: &FlowEdge, ends: (&FlowNode, &FlowNode), share: f64
         ("penwidth", quoted(&format!("{:.1}", style::effective_edge_width(edge, share)))),
         ("tooltip", quoted_lines(&describe::edge_tooltip(edge, ends))),
     ];
-    let lines = describe::edge_label(edge);
+    let lines = describe::edge_label(graph, id, to);
     if !lines.is_empty() {
         attributes.push(("label", quoted_lines(&lines)));
     }

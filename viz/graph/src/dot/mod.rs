@@ -11,20 +11,22 @@ pub(crate) mod preprocess;
 pub(crate) mod syntax;
 
 use crate::graph::flow_graph::{Cluster, ClusterMembers, EdgeId, FlowEdge, FlowGraph, NodeId};
+use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::style;
 
 pub(crate) use names::node_names;
 pub use parse::{DotError, DotErrorKind};
 
 /// Serializes `graph` as DOT; `source_url` is the template for source links.
-pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
+pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>, heat: Heat) -> String {
     if let Some(authored) = &graph.authored {
         return authored::write(graph, authored, &node_names(graph));
     }
     let (clusters, node_clusters) = graph.clusters();
     let members = FlowGraph::cluster_members(&clusters, &node_clusters);
     let cluster_names = names::cluster_names(&clusters);
-    let writer = Writer { graph, source_url, names: node_names(graph), cluster_names };
+    let heat_map = HeatMap::new(graph, heat);
+    let writer = Writer { graph, source_url, heat_map, names: node_names(graph), cluster_names };
     let mut stmts = vec![
         syntax::graph_defaults(attributes::for_graph(graph)),
         syntax::node_defaults(attributes::node_defaults()),
@@ -40,6 +42,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
 struct Writer<'a> {
     graph: &'a FlowGraph,
     source_url: Option<&'a str>,
+    heat_map: HeatMap,
     names: Vec<String>,
     cluster_names: Vec<String>,
 }
@@ -54,7 +57,7 @@ impl Writer<'_> {
     ) -> Vec<syntax::tree::Stmt> {
         let mut stmts = Vec::new();
         for id in &members[parent].nodes {
-            let attributes = attributes::for_node(self.graph, *id, self.source_url);
+            let attributes = attributes::for_node(self.graph, *id, self.source_url, &self.heat_map);
             stmts.push(syntax::node(&self.names[id.index()], attributes));
         }
         for index in &members[parent].clusters {
@@ -70,22 +73,56 @@ impl Writer<'_> {
         stmts
     }
 
+    /// Numbers the calls of each node in a tree of contexts, since Graphviz does not keep their order.
+    fn call_numbers(&self) -> Vec<Option<String>> {
+        let graph = self.graph;
+        let mut calls = vec![Vec::new(); graph.node_count()];
+        for (id, from, to, _) in graph.edges() {
+            if graph.annotations.is_context_tree && graph.collapsed_group(to).is_none() {
+                calls[from.index()].push(id);
+            }
+        }
+
+        let mut numbers = vec![None; graph.edge_count()];
+        for calls in calls.iter().filter(|calls| calls.len() > 1) {
+            for (number, id) in (1_usize..).zip(calls) {
+                numbers[id.index()] = Some(number.to_string());
+            }
+        }
+        numbers
+    }
+
     /// Returns all edges. They follow the nodes, because an earlier edge would implicitly declare
     /// its endpoints.
     fn edges(&self) -> Vec<syntax::tree::Stmt> {
-        let shares = style::time_shares(self.graph);
+        let (shares, is_main) = (style::time_shares(self.graph), self.graph.main_path());
+        let numbers = self.call_numbers();
         let edge = |(id, from, to, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| {
             let (tail, head) = (self.graph.node(from), self.graph.node(to));
             let from_port = names::port_name(tail, edge.from_port.as_deref());
             let to_port = names::port_name(head, edge.to_port.as_deref());
-            let mut attributes = attributes::for_edge(edge, (tail, head), shares[id.index()]);
+
+            // Other bold edges would hide the main path.
+            let share = if self.graph.emphasis.has_main_path() { 0.0 } else { shares[id.index()] };
+            let mut attributes = attributes::for_edge(self.graph, id, (from, to), share);
+            if let Some(step) = self.heat_map.edge_step(id.index()) {
+                attributes::set(&mut attributes, "color", self.heat_map.scale[step].1.light);
+            }
+            if is_main[id.index()] {
+                attributes::embolden(&mut attributes, edge.kind);
+            }
             if self.graph.emphasis.finding_edges.contains(&id) {
                 attributes::accent(&mut attributes);
             }
             if self.graph.annotations.call_tree.is_some() {
                 attributes.extend(edge.via.as_deref().map(|via| ("via", escape::quoted(via))));
             }
-            let head_label = self.graph.head_label(from, to, edge);
+            let head_label =
+                self.graph.head_label(from, to, edge).or(numbers[id.index()].as_deref());
+            if numbers[id.index()].is_some() {
+                // Otherwise the number lies on the arrowhead.
+                attributes.push(("labeldistance", escape::quoted("2.2")));
+            }
             attributes.extend(head_label.map(|label| ("headlabel", escape::quoted(label))));
             syntax::edge(
                 (&self.names[from.index()], from_port.as_deref()),

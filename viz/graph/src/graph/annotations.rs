@@ -17,6 +17,8 @@ pub struct Annotations {
     pub(crate) head_labels: HashMap<(String, String), String>,
     /// Set if the graph is drawn as a call tree.
     pub(crate) call_tree: Option<CallTree>,
+    /// Whether the nodes are calling contexts in pre-order, each with one edge from its caller.
+    pub(crate) is_context_tree: bool,
     /// For a map of source code: the width of the column that it is read in, in points.
     pub(crate) map_width: Option<u32>,
     /// What `check` later compares with the source; an SVG keeps it as metadata.

@@ -23,6 +23,10 @@ pub(crate) struct ClusterMembers {
 impl FlowGraph {
     /// Returns all clusters, parents before children, and the cluster of each node.
     pub fn clusters(&self) -> (Vec<Cluster>, Vec<Option<usize>>) {
+        if let Some(callers) = self.context_callers() {
+            return self.connected_clusters(&callers);
+        }
+
         let mut clusters: Vec<Cluster> = Vec::new();
         let mut by_path: HashMap<&[String], usize> = HashMap::new();
         let mut node_clusters = Vec::with_capacity(self.node_count());
@@ -45,6 +49,27 @@ impl FlowGraph {
                 parent = Some(index);
             }
             node_clusters.push(parent);
+        }
+        (clusters, node_clusters)
+    }
+
+    /// Returns the clusters of a tree of calling contexts. A node joins that of its caller, or else of its
+    /// previous sibling. One cluster for all nodes of an owner would break the order of the calls.
+    fn connected_clusters(&self, callers: &[Option<NodeId>]) -> (Vec<Cluster>, Vec<Option<usize>>) {
+        let (mut clusters, mut node_clusters) = (Vec::new(), Vec::<Option<usize>>::new());
+        let mut last_callees = HashMap::new();
+
+        for ((id, node), caller) in self.nodes().zip(callers) {
+            let mut neighbours = caller.iter().copied().chain(last_callees.insert(*caller, id));
+            let cluster = match neighbours.find(|other| self.node(*other).owner == node.owner) {
+                Some(other) => node_clusters[other.index()],
+                None if node.owner.is_empty() => None,
+                None => {
+                    clusters.push(Cluster { path: node.owner.clone(), parent: None });
+                    Some(clusters.len() - 1)
+                }
+            };
+            node_clusters.push(cluster);
         }
         (clusters, node_clusters)
     }
@@ -85,6 +110,7 @@ impl FlowGraph {
                 let separator = if self.call_tree().is_some() { "\n" } else { " " };
                 lines.join(separator).trim().to_owned()
             }
+            None if cluster.parent.is_none() && cluster.path.len() > 1 => cluster.path.join(" / "),
             None => {
                 let title = self.annotations.cluster_titles.get(&cluster.path);
                 title.or(cluster.path.last()).cloned().unwrap_or_default()

@@ -10,13 +10,22 @@ use crate::graph::units;
 const MAX_LENGTH: usize = 4_000;
 
 /// Returns the lines below a node's title: measurements, then notes.
-pub(crate) fn subtitle_lines(node: &FlowNode) -> Vec<String> {
-    let mut lines: Vec<String> = measurement_line(node).into_iter().collect();
+pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
+    let node = graph.node(id);
+    let mut lines: Vec<String> = measurements(graph, id).into_iter().collect();
     lines.extend(node.note.iter().flat_map(|note| note.split('\n')).map(str::to_owned));
     lines
 }
 
-/// Formats a node's measurements as one line.
+/// Returns the line with the measurements of a node.
+pub(crate) fn measurements(graph: &FlowGraph, id: NodeId) -> Option<String> {
+    match graph.timings.contexts.get(&id) {
+        Some(context) => context.measurement.clone(),
+        None => measurement_line(graph.node(id)),
+    }
+}
+
+/// Formats a node's count, p50 and p99 as one line.
 pub(crate) fn measurement_line(node: &FlowNode) -> Option<String> {
     if node.calls == 0 {
         return None;
@@ -31,7 +40,13 @@ pub(crate) fn measurement_line(node: &FlowNode) -> Option<String> {
 }
 
 /// Returns an edge's label: its text, then count, p50 and p99; empty if it has none of them.
-pub(crate) fn edge_label(edge: &FlowEdge) -> Vec<String> {
+/// A chart of spans has the same labels in every format.
+pub(crate) fn edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -> Vec<String> {
+    if graph.is_from_spans() {
+        return distinct_edge_label(graph, id, head);
+    }
+
+    let edge = graph.edge(id);
     let mut lines: Vec<String> = edge.words.iter().map(|line| truncate(line)).collect();
     if edge.count == 0 {
         return lines;
@@ -49,8 +64,8 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
     if edge.count > 0 && edge.count != head.calls {
         lines.push(format!("{}×", units::count(edge.count)));
     }
-    let is_on_head =
-        edge.kind == EdgeKind::Call && (head.latency.count() > 0 || edge.count == head.calls);
+    let is_on_head = graph.annotations.is_context_tree
+        || edge.kind == EdgeKind::Call && (head.latency.count() > 0 || edge.count == head.calls);
     if edge.count > 0 && !is_on_head && !graph.timings.untimed_edges.contains(&id) {
         lines.extend(units::p50_p99(&edge.latency));
     }
@@ -58,7 +73,8 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
 }
 
 /// Returns a node's tooltip.
-pub(crate) fn node_tooltip(node: &FlowNode) -> Vec<String> {
+pub(crate) fn node_tooltip(graph: &FlowGraph, id: NodeId) -> Vec<String> {
+    let node = graph.node(id);
     if let Some(text) = node.authored.as_ref().and_then(|authored| authored.tooltip.as_deref()) {
         return vec![truncate(text)];
     }
@@ -78,6 +94,9 @@ pub(crate) fn node_tooltip(node: &FlowNode) -> Vec<String> {
     if node.calls > 0 {
         lines.push(latency_line(node.calls, "executed", &node.latency));
     }
+    lines.extend(
+        graph.timings.contexts.get(&id).into_iter().flat_map(|context| context.tooltip.clone()),
+    );
     lines
 }
 

@@ -27,6 +27,8 @@ pub struct Emphasis {
     pub main_targets: BTreeSet<NodeId>,
     /// The edges that a documented chart puts on the main path.
     pub(crate) main_edges: HashSet<EdgeId>,
+    /// The edges that only the times of spans suggest.
+    pub(crate) inferred_edges: HashSet<EdgeId>,
     /// The routing hints of a documented chart.
     pub(crate) routing: HashMap<EdgeId, EdgeHints>,
 }
@@ -43,6 +45,7 @@ impl Emphasis {
     pub(crate) fn merge_edge(&mut self, to: EdgeId, other: &Emphasis, from: EdgeId) {
         self.finding_edges.extend(other.finding_edges.contains(&from).then_some(to));
         self.main_edges.extend(other.main_edges.contains(&from).then_some(to));
+        self.inferred_edges.extend(other.inferred_edges.contains(&from).then_some(to));
         self.routing.extend(other.routing.get(&from).map(|hints| (to, *hints)));
     }
 
@@ -95,7 +98,8 @@ impl FlowGraph {
         for (id, from, to, edge) in self.edges() {
             // A callback leads back to the start, and a data edge of an event passes no control.
             let passes_control = edge.via.as_deref() != Some("callback")
-                && (edge.kind == EdgeKind::Call || !self.timings.untimed_edges.contains(&id));
+                && (edge.kind == EdgeKind::Call || !self.timings.untimed_edges.contains(&id))
+                || self.annotations.is_context_tree;
             if edge.count > 0 && passes_control {
                 incoming[to.index()].push((id, from));
             }

@@ -120,6 +120,32 @@ impl FlowGraph {
             .filter(|_| self.direction().unwrap_or_default() == Direction::LeftRight)
     }
 
+    /// Returns the caller of each node, if the graph is a tree of calling contexts. A user may have added
+    /// edges to one.
+    pub(crate) fn context_callers(&self) -> Option<Vec<Option<NodeId>>> {
+        if !self.annotations.is_context_tree {
+            return None;
+        }
+
+        let mut callers = vec![None; self.node_count()];
+        for (_, from, to, _) in self.edges() {
+            if callers[to.index()].replace(from).is_some() {
+                return None;
+            }
+        }
+
+        // In pre-order, the caller of a node is on the path to the previous one.
+        let mut path: Vec<NodeId> = Vec::new();
+        for (id, caller) in self.graph.node_indices().zip(&callers) {
+            while path.pop_if(|last| Some(*last) != *caller).is_some() {}
+            if path.last() != caller.as_ref() {
+                return None;
+            }
+            path.push(id);
+        }
+        Some(callers)
+    }
+
     /// Returns the parent of each node in a call tree, with the edge that joins them.
     pub(crate) fn tree_parents(&self) -> Vec<Option<(NodeId, EdgeId)>> {
         let is_inverted = self.annotations.call_tree.is_some_and(|tree| tree.is_inverted);
@@ -367,7 +393,7 @@ impl FlowGraph {
             first_owners: self.first_owners.clone(),
             left_out: self.left_out,
             authored: self.authored.clone(),
-            annotations: self.annotations.clone(),
+            annotations: Annotations { is_context_tree: false, ..self.annotations.clone() },
             direction: self.direction,
             ..FlowGraph::default()
         }

@@ -3,11 +3,10 @@
 use std::borrow::Cow;
 
 use crate::graph::failures;
-use crate::graph::flow_graph::{FlowGraph, FlowNode};
-use crate::graph::units;
+use crate::graph::flow_graph::{FlowGraph, FlowNode, NodeId};
 
 /// Minimum share of the time that a node prints. Smaller ones would add a line to most nodes.
-const MIN_PRINTED_SHARE: f64 = 0.05;
+pub(crate) const MIN_PRINTED_SHARE: f64 = 0.05;
 
 impl FlowNode {
     /// Appends a line to the note.
@@ -21,22 +20,34 @@ impl FlowNode {
 }
 
 impl FlowGraph {
-    /// Returns the graph with shares of the time, collapsed wrappers, error rates and transit times
-    /// in its labels.
+    /// Returns the graph with shares of the time, error rates and transit times in its labels.
     pub(crate) fn labelled(&self) -> Cow<'_, FlowGraph> {
         let mut graph = Cow::Borrowed(self);
         for (id, _) in self.nodes() {
-            if let Some(share) = self.time_share(id).filter(|share| *share >= MIN_PRINTED_SHARE) {
-                graph.to_mut().node_mut(id).add_note(format!("{:.0}% of the time", share * 100.0));
-            }
-            if let Some(wrappers) = self.timings.wrappers.get(&id) {
-                let count = units::pluralize(wrappers.len(), "wrapper", "wrappers");
-                graph.to_mut().node_mut(id).add_note(format!("+{count}"));
+            if let Some(line) = self.share_line(id) {
+                graph.to_mut().node_mut(id).add_note(line);
             }
         }
         if let Some(labelled) = failures::with_error_rates(&graph) {
             graph = Cow::Owned(labelled);
         }
         graph.with_transit_labels().map_or(graph, Cow::Owned)
+    }
+
+    /// States the share of a node. Reports add up an operation over all its callers, so that figure
+    /// follows if it differs.
+    fn share_line(&self, id: NodeId) -> Option<String> {
+        let own = self.time_share(id)?;
+        let in_all_ns = self.timings.contexts.get(&id).map_or(0, |context| context.in_all_ns);
+        let in_all = own.max(in_all_ns as f64 / self.annotations.total_ns as f64);
+
+        let [own_percent, percent] = [own, in_all].map(|share| format!("{:.0}%", share * 100.0));
+        if in_all < MIN_PRINTED_SHARE || own_percent == "0%" {
+            return None;
+        }
+        if own_percent == percent {
+            return Some(format!("{percent} of the time"));
+        }
+        Some(format!("{own_percent} of the time, {percent} in all"))
     }
 }

@@ -12,7 +12,7 @@ pub(crate) mod failures;
 pub(crate) mod flow_graph;
 pub(crate) mod geometry;
 pub(crate) mod heat;
-mod labels;
+pub(crate) mod labels;
 pub(crate) mod latency;
 mod node;
 pub(crate) mod provenance;

@@ -10,8 +10,18 @@ use crate::graph::units;
 /// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
 pub(crate) const SIGNIFICANCE_DIVISOR: u128 = 10;
 
-/// The distance between two consecutive call positions. It leaves room for the calls of wrappers.
-pub(crate) const POSITION_UNIT: u128 = 1 << 30;
+/// What the node of a calling context shows besides a [`FlowNode`](crate::FlowNode).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ContextNode {
+    pub(crate) service: String,
+    /// The name of its operation. Its identity also has a number if that has several nodes.
+    pub(crate) operation: String,
+    /// The line below its title.
+    pub(crate) measurement: Option<String>,
+    pub(crate) tooltip: Vec<String>,
+    /// The critical-path time of its operation in all contexts, in nanoseconds.
+    pub(crate) in_all_ns: u128,
+}
 
 /// The additional times of a graph made from spans.
 #[derive(Clone, Debug, Default)]
@@ -23,9 +33,8 @@ pub struct Timings {
     pub(crate) transits: HashMap<EdgeId, Latency>,
     /// Time on the critical paths of the drawn requests, in nanoseconds.
     pub path_ns: HashMap<NodeId, u128>,
-    /// The identities of the wrappers that were collapsed into a node.
-    pub(crate) wrappers: HashMap<NodeId, Vec<String>>,
-    /// The sum of an edge's positions among the calls of its tail, in units of [`POSITION_UNIT`].
+    pub(crate) contexts: HashMap<NodeId, ContextNode>,
+    /// The sum of an edge's positions among the calls of its tail.
     /// Unlike start times, positions do not depend on which requests were slow.
     pub call_positions: HashMap<EdgeId, u128>,
     /// Edges of span events. Their time is only the position of the event in its span.
@@ -42,9 +51,6 @@ impl Timings {
         }
         if let Some(path_ns) = other.path_ns.get(&from) {
             *self.path_ns.entry(to).or_default() += path_ns;
-        }
-        if let Some(wrappers) = other.wrappers.get(&from) {
-            self.wrappers.entry(to).or_default().extend_from_slice(wrappers);
         }
         for (name, times) in other.waits.get(&from).into_iter().flatten() {
             self.waits.entry(to).or_default().entry(name.clone()).or_default().merge(times);
@@ -86,10 +92,19 @@ impl FlowGraph {
         Some(*path_ns as f64 / total_ns as f64)
     }
 
+    /// Returns the service and the operation of a node, if it is a calling context.
+    #[doc(hidden)]
+    pub fn operation_of(&self, id: NodeId) -> Option<(&str, &str)> {
+        let context =
+            self.timings.contexts.get(&id).filter(|context| !context.operation.is_empty())?;
+        Some((&context.service, &context.operation))
+    }
+
     /// Returns the mean position of an edge among the calls of its tail.
     #[doc(hidden)]
     pub fn mean_call_position(&self, id: EdgeId) -> Option<u128> {
-        self.timings.call_positions.get(&id)?.checked_div(u128::from(self.edge(id).count))
+        // In thousandths, so that close means stay apart.
+        (self.timings.call_positions.get(&id)? * 1_000).checked_div(u128::from(self.edge(id).count))
     }
 
     /// Whether the latencies of nodes were measured from spans.
@@ -102,8 +117,14 @@ impl FlowGraph {
     pub(crate) fn with_transit_labels(&self) -> Option<FlowGraph> {
         let mut labelled = None;
         for (id, transit) in &self.timings.transits {
-            let is_significant =
-                transit.sum_ns() * SIGNIFICANCE_DIVISOR >= self.edge(*id).latency.sum_ns().max(1);
+            // A tree of contexts has the share of a long transit in its label.
+            let is_significant = match self.annotations.is_context_tree {
+                true => self.emphasis.finding_edges.contains(id),
+                false => {
+                    transit.sum_ns() * SIGNIFICANCE_DIVISOR
+                        >= self.edge(*id).latency.sum_ns().max(1)
+                }
+            };
             if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
                 let graph = labelled.get_or_insert_with(|| self.clone());
                 graph.edge_mut(*id).words.extend(["transit".to_owned(), times]);

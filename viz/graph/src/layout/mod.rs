@@ -5,6 +5,7 @@
 //! rendering after, so engines are interchangeable and can be compared.
 
 mod call_tree;
+mod context_tree;
 mod embedded;
 mod fit;
 mod graphviz;
@@ -21,6 +22,7 @@ use thiserror::Error;
 
 use crate::graph::geometry;
 
+pub(crate) use context_tree::place_tree;
 pub use embedded::Embedded;
 pub(crate) use fit::place_to_fit;
 pub use geometry::{

@@ -5,7 +5,8 @@ use thiserror::Error;
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::layout::{
-    self, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size, SizedGraph,
+    self, Direction, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size,
+    SizedGraph,
 };
 use crate::output::legible::place_on_screen;
 use crate::output::measure::measure;
@@ -31,10 +32,14 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
     {
         return draw_with(graph, options, &tree);
     }
+
+    // A tree of contexts runs from left to right anyway.
+    let is_tree =
+        graph.annotations.is_context_tree && graph.direction() == Some(Direction::LeftRight);
     match (options.engine, graph.reading) {
         // An authored chart, an explicit direction or a previous layout fixes the rank direction.
         (Engine::Embedded, ChartKind::Flow)
-            if graph.direction().is_none() && options.previous.is_none() =>
+            if (graph.direction().is_none() || is_tree) && options.previous.is_none() =>
         {
             draw_placed(graph, options, &place_on_screen)
         }
@@ -95,7 +100,7 @@ fn draw_placed(
     let source_url = options.source_url.as_deref();
     let graph = &*graph.labelled();
     if options.format == Format::Dot {
-        return Ok(dot::write(graph, source_url));
+        return Ok(dot::write(graph, source_url, options.heat));
     }
     if options.format == Format::Mermaid {
         return Ok(mermaid::write(graph, source_url));

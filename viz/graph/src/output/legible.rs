@@ -6,7 +6,7 @@ use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
 use crate::layout::{
-    Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
+    Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit, place_tree,
 };
 use crate::output::column::place_in_column;
 use crate::output::measure::measure;
@@ -50,6 +50,14 @@ pub(super) fn place_on_screen(
 ) -> Result<Placed, LayoutError> {
     if let Some(width) = graph.annotations.map_width {
         return place_in_column(graph, sized, width);
+    }
+    if sized.hints.aspect.is_none() && graph.context_callers().is_some() {
+        let mut all = Vec::new();
+        for viewport in svg::viewports(graph) {
+            let placed = place_tree(sized, viewport)?;
+            all.push((svg::screen_scale(svg::size(graph, &placed)), placed));
+        }
+        return Ok(all.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)).unwrap_or_default().1);
     }
     if !graph.is_report()
         || sized.hints.aspect.is_some()

@@ -38,6 +38,8 @@ pub(crate) const CLUSTER_LINE: f64 = 16.0;
 const NODE_TEXT_WIDTH: f64 = 250.0;
 /// The same in a call tree, whose texts were already fitted to their place.
 const TREE_TEXT_WIDTH: f64 = 700.0;
+/// The same in a tree of contexts, which mostly runs out of height first.
+const CONTEXT_TEXT_WIDTH: f64 = 300.0;
 /// The same in a swimlane layout, where several columns share the width.
 const LANE_TEXT_WIDTH: f64 = 176.0;
 /// Maximum width of a cluster title.
@@ -109,6 +111,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     }
     let max_width = match graph.reading {
         ChartKind::Flow if is_tree => TREE_TEXT_WIDTH,
+        ChartKind::Flow if graph.annotations.is_context_tree => CONTEXT_TEXT_WIDTH,
         ChartKind::Flow => NODE_TEXT_WIDTH,
         ChartKind::Time => LANE_TEXT_WIDTH,
     };
@@ -116,14 +119,14 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     for ((id, node), cluster) in graph.nodes().zip(node_clusters) {
         let (sized, text) = match &node.authored {
             Some(authored) => {
-                let notes = notes(node, note_size, max_width);
+                let notes = notes(graph, id, note_size, max_width);
                 let (sized, cells) = cells::authored(authored, &notes);
                 let text =
                     NodeText { title: Vec::new(), notes, fields: Vec::new(), cells: Some(cells) };
                 (sized, text)
             }
             None => {
-                let mut text = node_text(node, note_size, max_width);
+                let mut text = node_text(graph, id, note_size, max_width);
                 if graph.emphasis.finding_nodes.contains(&id) {
                     text.title.iter_mut().for_each(embolden);
                 }
@@ -234,9 +237,9 @@ fn authored_ends(
 }
 
 /// Returns the measurement and note lines below a node's title.
-fn notes(node: &FlowNode, size: f64, max_width: f64) -> Vec<Line> {
+fn notes(graph: &FlowGraph, id: NodeId, size: f64, max_width: f64) -> Vec<Line> {
     // Measurements always fit one line; notes may wrap.
-    let measured = describe::measurement_line(node);
+    let (node, measured) = (graph.node(id), describe::measurements(graph, id));
     let mut lines: Vec<Line> =
         measured.iter().map(|line| Line::truncated(line, size, max_width)).collect();
     for note in node.note.iter().flat_map(|note| note.split('\n')) {
@@ -245,14 +248,23 @@ fn notes(node: &FlowNode, size: f64, max_width: f64) -> Vec<Line> {
     lines
 }
 
-fn node_text(node: &FlowNode, note_size: f64, max_width: f64) -> NodeText {
+fn node_text(graph: &FlowGraph, id: NodeId, note_size: f64, max_width: f64) -> NodeText {
+    let node = graph.node(id);
     let fields = match &node.kind {
         NodeKind::Struct { fields } => fields.as_slice(),
         NodeKind::Function | NodeKind::Variable | NodeKind::Case => &[],
     };
+
+    // The names in a tree of contexts are already short and distinct, and must not be cut again.
+    let mut title = wrap(&node.title, TITLE_SIZE, max_width, MAX_TITLE_LINES);
+    let is_cut = title.last().is_some_and(|line| line.text.ends_with('…'));
+    if is_cut && graph.annotations.is_context_tree && !node.title.ends_with('…') {
+        title = wrap(&node.title, TITLE_SIZE, TREE_TEXT_WIDTH, MAX_TITLE_LINES);
+    }
+
     NodeText {
-        title: wrap(&node.title, TITLE_SIZE, max_width, MAX_TITLE_LINES),
-        notes: notes(node, note_size, max_width),
+        title,
+        notes: notes(graph, id, note_size, max_width),
         cells: None,
         fields: fields
             .iter()

@@ -7,7 +7,7 @@
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{
-    ChartKind, Cluster, ClusterMembers, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind,
+    ChartKind, Cluster, ClusterMembers, EdgeId, EdgeKind, FlowGraph, FlowNode, NodeId, NodeKind,
 };
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
@@ -26,8 +26,8 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
     out.push_str(&format!("flowchart {}\n", direction(graph)));
     let members = FlowGraph::cluster_members(&clusters, &node_clusters);
     write_members(graph, clusters.len(), 1, &clusters, &members, &mut out);
-    for (_, from, to, edge) in graph.edges() {
-        out.push_str(&format!("  {}\n", edge_statement(from, to, edge)));
+    for (id, from, to, _) in graph.edges() {
+        out.push_str(&format!("  {}\n", edge_statement(graph, id, from, to)));
     }
     write_styles(graph, &mut out);
     let accent = style::FINDING;
@@ -40,7 +40,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
     }
     for (id, node) in graph.nodes() {
         if let Some(link) = source_link(node, source_url) {
-            let tooltip = quoted(&describe::node_tooltip(node).join(", "));
+            let tooltip = quoted(&describe::node_tooltip(graph, id).join(", "));
             out.push_str(&format!("  click b{} href \"{link}\" {tooltip}\n", id.index()));
         }
     }
@@ -75,7 +75,7 @@ fn write_members(
     for id in &members[parent].nodes {
         let node = graph.node(*id);
         let (open, close) = shape(&node.kind);
-        let label = label(node);
+        let label = label(graph, *id);
         out.push_str(&format!("{indent}b{}{open}{label}{close}\n", id.index()));
     }
     for index in &members[parent].clusters {
@@ -96,19 +96,24 @@ fn shape(kind: &NodeKind) -> (&'static str, &'static str) {
 }
 
 /// Returns a node's label: title, record fields and measurements.
-fn label(node: &FlowNode) -> String {
+fn label(graph: &FlowGraph, id: NodeId) -> String {
+    let node = graph.node(id);
     let mut lines = vec![describe::truncate(&node.title)];
     if let NodeKind::Struct { fields } = &node.kind {
         lines.extend(fields.iter().map(|field| describe::truncate(field)));
     }
-    lines.extend(describe::subtitle_lines(node));
+    lines.extend(describe::subtitle_lines(graph, id));
     quoted(&lines.join("\n"))
 }
 
-fn edge_statement(from: NodeId, to: NodeId, edge: &FlowEdge) -> String {
-    let is_dotted = edge.kind == EdgeKind::Data || edge.provenance.is_dashed();
+fn edge_statement(graph: &FlowGraph, id: EdgeId, from: NodeId, to: NodeId) -> String {
+    let (edge, is_inferred) = (graph.edge(id), graph.emphasis.inferred_edges.contains(&id));
+    let is_dotted = edge.kind == EdgeKind::Data || edge.provenance.is_dashed() || is_inferred;
     let shaft = if is_dotted { "-.->" } else { "-->" };
-    let lines = describe::edge_label(edge);
+    let mut lines = describe::edge_label(graph, id, to);
+    if is_inferred {
+        lines.push("inferred".to_owned());
+    }
     let label = match lines.is_empty() {
         true => String::new(),
         false => format!("|{}|", quoted(&lines.join("\n"))),

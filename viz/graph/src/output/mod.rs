@@ -2,6 +2,7 @@
 
 mod call_order;
 mod column;
+mod context_chart;
 pub(crate) mod draw;
 pub(crate) mod draw_options;
 pub(crate) mod interactive;

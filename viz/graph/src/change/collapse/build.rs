@@ -83,7 +83,6 @@ pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
         };
         let time = (group.calls > 0 && total_ns > 0)
             .then(|| format!("total {}", units::duration(total_ns)));
-        collapsed.timings.wrappers.remove(&new_id);
         let edges = omits_edges[at].then(|| "some edges omitted".to_owned());
         let summaries: Vec<String> = time.into_iter().chain(edges).collect();
         if !summaries.is_empty() {

@@ -1,14 +1,12 @@
 //! Collapses a graph until it fits a screen. Important nodes are retained; the others become a few
 //! group nodes that show their member count, call count and time.
 //!
-//! Wrappers go first (`wrappers.rs`). The finding, the path to it and the stages of a Raft read
-//! always stay. The other retained nodes are those with the most time and the most errors or, in a chart without
+//! The finding, the path to it and the stages of a Raft read always stay. The other retained nodes are those with the most time and the most errors or, in a chart without
 //! measurements, those closest to the entry points. The rest are grouped by service, or by caller
 //! if one service owns nearly all of them. Nothing is dropped: a group lists its [members](Fold).
 
 mod build;
 mod select;
-mod wrappers;
 
 use thiserror::Error;
 
@@ -48,12 +46,6 @@ pub struct ExpandError {
 }
 
 impl FlowGraph {
-    /// Returns the graph with its wrappers merged into their callers; `None` if it has none.
-    #[doc(hidden)]
-    pub fn without_wrappers(&self) -> Option<FlowGraph> {
-        wrappers::collapse(self, &vec![false; self.node_count()]).map(|(graph, _)| graph)
-    }
-
     /// Collapses the graph to the node limit in `options`. A graph within the limit is unchanged.
     ///
     /// # Errors
@@ -68,17 +60,7 @@ impl FlowGraph {
         if self.node_count() <= options.boxes_max && options.depth_max.is_none() {
             return Ok(self.clone());
         }
-        // A depth limit counts the calls as they were recorded.
-        let unwrapped =
-            wrappers::collapse(self, &is_expanded).filter(|_| options.depth_max.is_none());
-        let Some((graph, old_ids)) = unwrapped else {
-            return Ok(build::build(self, &select::groups(self, options, &is_expanded)));
-        };
-        if graph.node_count() <= options.boxes_max {
-            return Ok(graph);
-        }
-        let is_expanded: Vec<bool> = old_ids.iter().map(|id| is_expanded[id.index()]).collect();
-        Ok(build::build(&graph, &select::groups(&graph, options, &is_expanded)))
+        Ok(build::build(self, &select::groups(self, options, &is_expanded)))
     }
 }
 

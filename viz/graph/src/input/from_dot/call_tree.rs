@@ -34,7 +34,8 @@ pub(super) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph
     });
 
     let native = native(document, &authored, &order);
-    let written = parse::document(&Source::plain(crate::dot::write(&native, None), None));
+    let written =
+        parse::document(&Source::plain(crate::dot::write(&native, None, crate::Heat::None), None));
     let has_own_styles = written.is_ok_and(|written| styles(document).is_subset(&styles(&written)));
     let mut graph = if has_own_styles { native } else { authored.subgraph(order.into_iter()) };
     if !clusters_hold_siblings(&graph) {

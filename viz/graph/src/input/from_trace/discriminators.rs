@@ -10,12 +10,11 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use raftlens_model::conventions::FUNCTION;
 use raftlens_model::operation_names::shape;
+use raftlens_model::profile::is_slice;
 use raftlens_model::view::Key;
-use raftlens_model::{Span, TraceSet, Value};
+use raftlens_model::{Span, SpanKind, TraceSet, Value};
 
-use super::node_map::NodeMap;
 use super::scope::Scope;
-use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId};
 
 /// Number of an operation's self-calls that are examined.
 const MAX_CALLS: usize = 2_000;
@@ -68,48 +67,44 @@ impl Candidate {
 }
 
 impl Discriminators {
-    /// Looks at the operations that call themselves in `graph`, which was made without discriminators.
+    /// Looks at the spans in `scope` that have the name of their parent.
     pub(super) fn find(
         traces: &TraceSet,
         scope: &Scope<'_>,
-        (graph, node_map): &(FlowGraph, NodeMap),
+        parent_of: &dyn Fn(usize) -> Option<usize>,
     ) -> Discriminators {
-        let calls_itself: HashSet<NodeId> = graph
-            .edges()
-            .filter(|(_, from, to, edge)| from == to && edge.kind == EdgeKind::Call)
-            .map(|(_, from, ..)| from)
-            .collect();
-        let mut discriminators = Discriminators::default();
-        if calls_itself.is_empty() {
-            return discriminators;
-        }
+        let service = |span: &Span| traces.resources.get(span.resource as usize)?.service_name();
+
         let mut calls: HashMap<&str, Vec<(&Span, &Span)>> = HashMap::new();
         for index in &scope.spans {
-            let node_id = node_map.span_node(*index).filter(|node| calls_itself.contains(node));
             let span = &traces.spans[*index];
-            // Function names are authoritative, and functions may really be recursive.
-            if node_id.is_none() || span.attribute(FUNCTION).is_some() {
+            let Some(caller) = parent_of(*index).map(|parent| &traces.spans[parent]) else {
+                continue;
+            };
+
+            // Function names are authoritative, and functions may really be recursive. So may the steps of a
+            // profile, and the two sides of a call share a name.
+            if caller.name != span.name
+                || service(caller) != service(span)
+                || span.attribute(FUNCTION).is_some()
+                || is_slice(span)
+                || (caller.kind, span.kind) == (SpanKind::Client, SpanKind::Server)
+            {
                 continue;
             }
-            let caller =
-                scope.parent_of(span).filter(|parent| node_map.span_node(*parent) == node_id);
-            let Some(caller) = caller.map(|parent| &traces.spans[parent]) else { continue };
             let known = calls.entry(&span.name).or_default();
             if known.len() < MAX_CALLS {
                 known.push((caller, span));
             }
         }
+
+        let mut discriminators = Discriminators::default();
         for (name, calls) in calls {
             if let Some(key) = best_attribute(&calls) {
                 discriminators.keys.insert(name.to_owned(), key.to_owned());
             }
         }
         discriminators
-    }
-
-    /// Whether no operation needs a discriminator.
-    pub(super) fn is_empty(&self) -> bool {
-        self.keys.is_empty()
     }
 
     /// Returns a span's discriminator.

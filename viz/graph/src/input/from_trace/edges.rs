@@ -12,7 +12,6 @@ use super::node_map::event_text;
 use super::scope::Scope;
 use super::times;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
-use crate::graph::timings::POSITION_UNIT;
 
 /// Adds all edges of the selected spans.
 pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, node_map: &NodeMap) {
@@ -109,7 +108,7 @@ impl<'a> EdgeBuilder<'a> {
         if self.call_positions.len() <= edge.index() {
             self.call_positions.resize(edge.index() + 1, 0);
         }
-        self.call_positions[edge.index()] += u128::from(position) * POSITION_UNIT;
+        self.call_positions[edge.index()] += u128::from(position);
     }
 
     /// Adds the edge to an event's node, from the span's function or the node that the event names.
@@ -173,7 +172,7 @@ fn wait_ns(followed: &Span, follower: &Span) -> u64 {
 }
 
 /// Returns an event's edge kind. A branch defaults to data, because taking it calls nothing.
-fn edge_kind(event: &SpanEvent) -> EdgeKind {
+pub(super) fn edge_kind(event: &SpanEvent) -> EdgeKind {
     match event_text(event, FLOW) {
         Some("call") => EdgeKind::Call,
         Some("data") => EdgeKind::Data,

@@ -1,17 +1,17 @@
 //! Builds a [`FlowGraph`] from recorded spans, with call counts and latencies.
 //!
 //! Three passes make the result independent of span order: select the spans (`scope`), map them and
-//! their events to nodes (`node_map`), then add edges for parents, links and events (`edges`). If
-//! operations with the same name call each other, the last two passes are repeated with a
-//! distinguishing attribute (`discriminators`). Attribute, event and link names follow
+//! their events to nodes (`node_map`), then add edges for parents, links and events (`edges`).
+//! Operations of one name that call each other get a distinguishing attribute (`discriminators`).
+//! `contexts` adds the same spans up by caller instead. Attribute, event and link names follow
 //! [`raftlens_model::conventions`].
 
+mod contexts;
 mod discriminators;
 mod edges;
 mod node_map;
 mod roots;
 mod scope;
-mod sum;
 mod times;
 mod workers;
 
@@ -20,11 +20,12 @@ use raftlens_model::{Span, TraceId, TraceSet};
 use thiserror::Error;
 
 use crate::graph::flow_graph::FlowGraph;
+pub(crate) use contexts::Operation;
+pub use contexts::{ContextId, ContextTree};
 use discriminators::Discriminators;
 pub use node_map::{NodeMap, span_to_node};
 pub use roots::{RootOperation, RootOperationSum, root_operations};
 pub use scope::Scope;
-pub use sum::GraphSum;
 
 /// Selects the spans to draw.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +78,7 @@ pub enum FromTraceError {
 
 impl FlowGraph {
     /// Builds the flow graph of `traces`: one node per function, and one edge per call or hand-off
-    /// between two functions.
+    /// between two functions. [`FlowGraph::call_flow`] has a node per caller instead, and fits a screen.
     ///
     /// ```
     /// # use {raftlens_formats as raftlens_tracer, raftlens_graph as raftlens_viz};
@@ -119,11 +120,7 @@ impl FlowGraph {
         let mut discriminators = Discriminators::default();
         for traces in runs {
             if let Ok(scope) = Scope::new(traces, options, |_| true) {
-                discriminators.add(&Discriminators::find(
-                    traces,
-                    &scope,
-                    &build_graph(traces, options, &scope, &discriminators),
-                ));
+                discriminators.add(&find_discriminators(traces, &scope));
             }
         }
         runs.map(|traces| {
@@ -144,14 +141,16 @@ impl FlowGraph {
 
 /// Builds the graph of the spans in `scope`, with the discriminators that they need, and the map
 /// from spans to nodes.
-pub(crate) fn graph_of_scope(
+pub fn graph_of_scope(
     traces: &TraceSet,
     options: &Options,
     scope: &Scope<'_>,
 ) -> (FlowGraph, NodeMap) {
-    let mut sum = GraphSum::default();
-    let nodes = sum.add(traces, options, scope);
-    (sum.graph, nodes)
+    build_graph(traces, options, scope, &find_discriminators(traces, scope))
+}
+
+fn find_discriminators(traces: &TraceSet, scope: &Scope<'_>) -> Discriminators {
+    Discriminators::find(traces, scope, &|at| scope.parent_of(&traces.spans[at]))
 }
 
 /// Builds the graph of the spans in `scope`, and the map from spans to nodes.

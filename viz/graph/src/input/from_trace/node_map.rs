@@ -63,15 +63,6 @@ impl NodeMap {
         node_map
     }
 
-    /// Replaces each node by the entry of `ids` at its index.
-    pub(super) fn renumber(&mut self, ids: &[NodeId]) {
-        let of_spans = self.span_node.iter_mut().flatten();
-        for id in of_spans.chain(self.event_node.values_mut()).chain(self.by_identity.values_mut())
-        {
-            *id = ids[id.index()];
-        }
-    }
-
     /// Returns the node of a selected span.
     pub fn span_node(&self, index: usize) -> Option<NodeId> {
         self.span_node.get(index).copied().flatten()
@@ -217,7 +208,7 @@ struct Event<'a> {
 
 /// The node kind of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum EventKind<'a> {
+pub(super) enum EventKind<'a> {
     Case,
     Variable,
     /// With its fields as they are written.
@@ -240,7 +231,7 @@ impl Event<'_> {
 }
 
 impl EventKind<'_> {
-    fn node_kind(self) -> NodeKind {
+    pub(super) fn node_kind(self) -> NodeKind {
         match self {
             EventKind::Case => NodeKind::Case,
             EventKind::Variable => NodeKind::Variable,
@@ -284,13 +275,13 @@ pub fn span_to_node(
 }
 
 /// `RaftKV/inner` as a path; empty parts name nothing.
-fn split_owner(owner: &str) -> Vec<String> {
+pub(super) fn split_owner(owner: &str) -> Vec<String> {
     owner.split('/').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
 }
 
 /// Returns a node's title: the function alone if an enclosing cluster already names its type, else
 /// type and function.
-fn node_title(identity: &str, owner: &[String]) -> String {
+pub(super) fn node_title(identity: &str, owner: &[String]) -> String {
     let mut parts = identity.rsplit("::").filter(|part| !part.is_empty());
     let (Some(function), Some(type_name)) = (parts.next(), parts.next()) else {
         return identity.to_owned();
@@ -302,7 +293,7 @@ fn node_title(identity: &str, owner: &[String]) -> String {
     format!("{type_name}::{function}")
 }
 
-fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
+pub(super) fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
     match &*event.name {
         EVENT_CASE => Some(EventKind::Case),
         EVENT_VARIABLE => Some(EventKind::Variable),

@@ -122,6 +122,9 @@ impl<'a> Scope<'a> {
             let span = &traces.spans[*index];
             let linked =
                 span.links.iter().filter_map(|link| self.index_of(link.trace_id, link.span_id));
+
+            // A link to a later span names work that this one waited for.
+            let linked = linked.filter(|source| traces.spans[*source].start_ns <= span.start_ns);
             for before in self.parent_of(span).into_iter().chain(linked) {
                 next.entry(before).or_default().push(*index);
             }

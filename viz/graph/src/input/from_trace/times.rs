@@ -42,7 +42,7 @@ pub(super) fn add(
 }
 
 /// Iterates over the positive attributes `wait.NAME_ns` of a span.
-fn waits(span: &Span) -> impl Iterator<Item = (&str, u64)> {
+pub(super) fn waits(span: &Span) -> impl Iterator<Item = (&str, u64)> {
     span.attributes.iter().filter_map(|attribute| {
         let name = attribute.key.strip_prefix("wait.")?.strip_suffix("_ns")?;
         Some((name, u64::try_from(attribute.value.as_int()?).ok().filter(|ns| *ns > 0)?))

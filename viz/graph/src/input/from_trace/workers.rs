@@ -17,6 +17,7 @@ impl RootOperation {
     /// If this is a single run and most other traces are work by the same service during it,
     /// returns its trace with each of those reparented under the shortest phase that contains it,
     /// and their number.
+    #[deprecated = "`FlowGraph::call_flow` and the analysis attach the workers of a profile themselves"]
     pub fn with_workers(&self, traces: &TraceSet) -> Option<(TraceSet, usize)> {
         let run = *self.traces.iter().next().filter(|_| self.traces.len() == 1)?;
         let is_long =
@@ -67,6 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[allow(deprecated, reason = "it is released")]
     fn worker_traces_are_reparented_under_their_phase_but_requests_are_not() {
         let span = |id: u64, name: &str, start_ns, end_ns| Span {
             trace_id: TraceId(id.into()),

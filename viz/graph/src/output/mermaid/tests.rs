@@ -1,6 +1,7 @@
 //! Tests that the output conforms to the Mermaid grammar subset in use, for any label text.
 
 use super::*;
+use crate::FlowEdge;
 use crate::{Chart, DrawOptions, Format, draw};
 
 fn mermaid(graph: &FlowGraph) -> String {

@@ -19,6 +19,9 @@ use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 /// Length and half-width of an arrowhead, in points.
 pub(super) const ARROWHEAD: (f64, f64) = (8.0, 3.4);
 
+/// The dashes of an inferred edge.
+pub(super) const DOTTED: &str = "1.5 3";
+
 const LABEL_STYLE: TextStyle =
     TextStyle { class: "measured", size: EDGE_LABEL_SIZE, fill: SECONDARY_TEXT.light };
 
@@ -36,7 +39,14 @@ pub(super) fn write(
 ) {
     let shares = style::time_shares(graph);
     let (repeats, is_main) = (graph.repeated_calls(), graph.main_path());
-    for (id, from, to, edge) in graph.edges() {
+
+    // The edges of a tree share their first part. There, the main path lies on top.
+    let mut edges: Vec<_> = graph.edges().collect();
+    if graph.annotations.is_context_tree {
+        edges.sort_by_key(|(id, ..)| is_main[id.index()]);
+    }
+
+    for (id, from, to, edge) in edges {
         let points = &placed.arrows[id.index()].points;
         if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
@@ -53,7 +63,9 @@ pub(super) fn write(
         } else {
             ""
         };
-        let class = format!("arrow {}{extra_classes}{emphasis}", class(edge.kind));
+        let is_inferred = graph.emphasis.inferred_edges.contains(&id);
+        let inferred = if is_inferred { " inferred" } else { "" };
+        let class = format!("arrow {}{extra_classes}{emphasis}{inferred}", class(edge.kind));
         let ends = [from, to].map(|end| ids.node(end.index()));
         let count = edge.count.to_string();
         let times = super::latency_attributes(&edge.latency);
@@ -88,6 +100,7 @@ pub(super) fn write(
             None => style::effective_edge_color(edge).light,
         };
         let dashed = match edge.provenance {
+            _ if is_inferred => Some(DOTTED),
             provenance if provenance.is_dashed() => Some("3 3"),
             _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some("6 3"),
             _ => None,

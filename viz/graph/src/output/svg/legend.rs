@@ -38,6 +38,7 @@ enum Sample {
     Mark(Mark),
     Provenance(Provenance),
     Faint,
+    Inferred,
     Heat(&'static [(Color, Color); STEPS]),
     Finding,
     MainPath,
@@ -177,6 +178,13 @@ impl Entry {
                 edges::line(out, &ends, color, None, style::edge_width(0.0));
                 out.close("g");
             }
+            Sample::Inferred => {
+                let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
+                out.open("g", &[("class", "arrow call inferred")]);
+                let color = style::edge_color(EdgeKind::Call).light;
+                edges::line(out, &ends, color, Some(edges::DOTTED), style::edge_width(0.1));
+                out.close("g");
+            }
             Sample::Finding => {
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", "accent"), ("stroke-width", "2")]);
@@ -244,7 +252,13 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
         }
     }
+    let is_tree = graph.annotations.is_context_tree;
     let edges = match graph.reading {
+        ChartKind::Flow
+            if is_tree && graph.nodes().all(|(_, node)| node.kind == NodeKind::Function) =>
+        {
+            [(EdgeKind::Call, "call"), (EdgeKind::Data, "to another task, thread or process")]
+        }
         ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data or hand-off")],
         ChartKind::Time => {
             [(EdgeKind::Call, "next event in this process"), (EdgeKind::Data, "message")]
@@ -257,6 +271,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             entries.push(Entry::new(sample, caption));
         }
     }
+    if !graph.emphasis.inferred_edges.is_empty() {
+        entries.push(Entry::new(Sample::Inferred, "dotted: inferred from the times"));
+    }
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
         let caption = match graph.reading {
             ChartKind::Flow => "back edge of a cycle",
@@ -266,15 +283,19 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     }
     if graph.main_path().contains(&true) {
         entries.push(Entry::new(Sample::MainPath, graph.emphasis.main_path_name()));
-    } else if graph.edges().any(|(.., edge)| edge.latency.count() > 0) {
+    } else if !is_tree && graph.edges().any(|(.., edge)| edge.latency.count() > 0) {
         let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "edge width: share of time"));
     }
     let has_percentiles = graph.edges().any(|(.., edge)| edge.latency.count() > 1)
         || graph.nodes().any(|(_, node)| node.latency.count() > 1);
-    if has_percentiles {
+
+    // A tree of contexts says itself what its figures are.
+    if has_percentiles && !is_tree {
         entries.push(Entry::new(Sample::None, "n× p50 / p99: calls, latency"));
-    } else if graph.edges().any(|(.., edge)| edge.count > u64::from(graph.is_from_spans())) {
+    } else if !is_tree
+        && graph.edges().any(|(.., edge)| edge.count > u64::from(graph.is_from_spans()))
+    {
         entries.push(Entry::new(Sample::None, "n×: calls"));
     }
     if !graph.collapsed_groups().is_empty() {

@@ -31,7 +31,7 @@ use crate::output::measure::{CLUSTER_LINE, Scene, embolden};
 use ids::Ids;
 use markup::{Markup, TextStyle, number};
 use page_layout::PageLayout;
-pub(crate) use page_layout::{SCREEN, screen_scale};
+pub(crate) use page_layout::{SCREEN, screen_scale, viewports};
 
 const CLUSTER_TITLE_STYLE: TextStyle =
     TextStyle { class: "title", size: CLUSTER_SIZE, fill: SECONDARY_TEXT.light };
@@ -50,7 +50,8 @@ impl Shading {
 
 /// Returns the size of the chart for `graph` laid out as `placed`, including title and legend.
 pub(crate) fn size(graph: &FlowGraph, placed: &Placed) -> Size {
-    PageLayout::new(graph, placed, &Shading::new(graph, Heat::None)).size
+    let heat = if graph.annotations.is_context_tree { Heat::Share } else { Heat::None };
+    PageLayout::new(graph, placed, &Shading::new(graph, heat)).size
 }
 
 /// Returns the latency attributes of a node or edge, in nanoseconds, for scripts.

@@ -104,10 +104,8 @@ pub(super) fn write(
             out.open("a", &[("href", link)]);
         }
         // Must be the first child, or viewers show no tooltip.
-        let mut tooltip = describe::node_tooltip(node);
+        let mut tooltip = describe::node_tooltip(graph, id);
         tooltip.extend(group.into_iter().flat_map(describe::group_tooltip));
-        let wrappers = graph.timings.wrappers.get(&id).into_iter().flatten();
-        tooltip.extend(wrappers.map(|name| format!("through {}", describe::truncate(name))));
         tooltip.extend(is_finding.then(|| describe::truncate(&graph.title)));
         out.element("title", &[], &tooltip.join("\n"));
         let description = match node.owner.last() {

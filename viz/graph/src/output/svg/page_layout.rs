@@ -52,6 +52,20 @@ pub(crate) fn screen_scale(size: Size) -> f64 {
     (SCREEN.width / size.width).min(SCREEN.height / size.height).min(MAX_ZOOM)
 }
 
+/// Returns the room that a window has for the graph of a report: beside its plot, and above it.
+pub(crate) fn viewports(graph: &FlowGraph) -> Vec<Size> {
+    // The title and the legend take about this much height.
+    let (width, height) =
+        (SCREEN.width - 2.0 * MARGIN, SCREEN.height - 2.0 * MARGIN - 3.0 * HEADING);
+    if distribution(graph).is_none() {
+        return vec![Size { width, height }];
+    }
+    vec![
+        Size { width: width - PLOT_GAP - MIN_PLOT.width, height },
+        Size { width, height: height - PLOT_GAP - MIN_PLOT.height },
+    ]
+}
+
 /// Returns the distribution that a chart plots.
 pub(super) fn distribution(graph: &FlowGraph) -> Option<&Distribution> {
     graph.annotations.report.as_ref()?.distribution.as_ref()

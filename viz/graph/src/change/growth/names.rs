@@ -1,0 +1,205 @@
+//! Names the nodes and clusters of a chart of spans, so that they are short and none reads like another.
+
+use std::collections::{HashMap, HashSet};
+
+use crate::input::from_trace::Operation;
+
+/// Maximum length of a node's title, in characters: two lines.
+const MAX_TITLE: usize = 60;
+/// The characters at the start of a long name that stay, even if others have them too.
+const KEPT_START: usize = 26;
+/// Maximum length of a module as the title of a cluster, in characters: the width of a large node.
+const MAX_MODULE: usize = 26;
+
+/// Returns the cluster of an operation. Among several services, each is one cluster. Within one, the
+/// modules or types are.
+pub(super) fn owner(operation: &Operation, has_services: bool) -> Vec<String> {
+    if !operation.node.owner.is_empty() {
+        return operation.node.owner.clone();
+    }
+
+    let name = match has_services || operation.module.is_empty() {
+        true => operation.service.as_str(),
+        false => short_module(&operation.module),
+    };
+    if name.is_empty() { Vec::new() } else { vec![name.to_owned()] }
+}
+
+/// Returns the outer part of a long Rust module, or the type at the end of a long Java or PHP name.
+fn short_module(module: &str) -> &str {
+    if module.len() <= MAX_MODULE {
+        return module;
+    }
+
+    let ends: Vec<usize> = module.match_indices("::").map(|(at, _)| at).collect();
+    match ends.iter().rfind(|end| **end <= MAX_MODULE).or(ends.first()) {
+        Some(end) => &module[..*end],
+        None => module.rsplit(['.', '\\']).next().unwrap_or(module),
+    }
+}
+
+/// Whether a user's name means an operation, with or without its module.
+pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
+    let node = &operation.node;
+    node.identity == name || node.title == name || node.identity.rsplit("::").next() == Some(name)
+}
+
+/// Whether a user's name means a cluster that an operation may be in.
+pub(super) fn is_owner(operation: &Operation, name: &str) -> bool {
+    let inner = operation.module.strip_prefix(name);
+
+    operation.service == name
+        || operation.node.owner.iter().any(|owner| owner == name)
+        || short_module(&operation.module) == name
+        || inner.is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
+}
+
+/// Returns a title for each of some distinct operations.
+pub(super) fn titles(operations: &[&Operation]) -> Vec<String> {
+    let full = qualified(operations);
+
+    // In sorted order, the name that is most like another is next to it.
+    let mut sorted: Vec<&str> = full.iter().map(String::as_str).collect();
+    sorted.sort_unstable();
+    sorted.dedup();
+
+    let mut ends: HashMap<String, usize> = HashMap::new();
+    for name in &sorted {
+        *ends.entry(shortened(name, 0)).or_default() += 1;
+    }
+
+    let mut short: HashMap<&str, String> = HashMap::new();
+    let mut taken = HashSet::new();
+    for (at, name) in sorted.iter().enumerate() {
+        let neighbours =
+            [at.checked_sub(1), Some(at + 1)].into_iter().filter_map(|at| sorted.get(at?));
+        let shared = neighbours
+            .map(|other| name.chars().zip(other.chars()).take_while(|(a, b)| a == b).count());
+
+        // The end of a path or a qualified name says the most.
+        let by_end = shortened(name, 0);
+        let is_path = !name.contains(' ') && ends[&by_end] == 1;
+        let mut title = if is_path { by_end } else { shortened(name, shared.max().unwrap_or(0)) };
+        if !taken.insert(title.clone()) {
+            title = format!("{title} #{}", at + 1);
+        }
+        short.insert(name, title);
+    }
+    full.iter().map(|name| short[name.as_str()].clone()).collect()
+}
+
+/// Returns the titles, with the module or else the line of those that have a namesake in their service.
+fn qualified(operations: &[&Operation]) -> Vec<String> {
+    let mut names: Vec<String> = operations.iter().map(|one| one.node.title.clone()).collect();
+
+    let with_module = |name: &str, one: &Operation| match one.module.rsplit([':', '.', '\\']).next()
+    {
+        Some(module) if !module.is_empty() && !name.starts_with(module) => {
+            format!("{module}::{name}")
+        }
+        _ => name.to_owned(),
+    };
+    let with_line = |name: &str, one: &Operation| match one.node.line {
+        Some(line) => format!("{name} (line {line})"),
+        None => name.to_owned(),
+    };
+
+    for qualify in [&with_module as &dyn Fn(&str, &Operation) -> String, &with_line] {
+        let mut namesakes: HashMap<_, Vec<usize>> = HashMap::new();
+        for (at, one) in operations.iter().enumerate() {
+            namesakes
+                .entry((&one.service, &one.node.owner, names[at].clone()))
+                .or_default()
+                .push(at);
+        }
+
+        for group in namesakes.into_values().filter(|group| group.len() > 1) {
+            let longer: Vec<String> =
+                group.iter().map(|at| qualify(&names[*at], operations[*at])).collect();
+            if longer.iter().any(|name| *name != longer[0]) {
+                group.iter().zip(longer).for_each(|(at, name)| names[*at] = name);
+            }
+        }
+    }
+    names
+}
+
+/// Shortens a long name whose first `shared` characters another name has too. It keeps its start, and the
+/// word in which they differ. Without such a name, it keeps its end.
+fn shortened(name: &str, shared: usize) -> String {
+    let letters: Vec<char> = name.chars().collect();
+    if letters.len() <= MAX_TITLE {
+        return name.to_owned();
+    }
+
+    let room = MAX_TITLE - KEPT_START - 2;
+    let last_part = letters.len() - room;
+    let mut from = last_part;
+    if shared >= KEPT_START {
+        let word = letters[..shared]
+            .iter()
+            .rev()
+            .take(room / 2)
+            .take_while(|letter| letter.is_alphanumeric());
+        from = (shared - word.count()).clamp(KEPT_START, last_part);
+    }
+
+    let gap = if from > KEPT_START { "…" } else { "" };
+    let end = if from < last_part { "…" } else { "" };
+    let [start, part] =
+        [&letters[..KEPT_START], &letters[from..from + room]].map(String::from_iter);
+    format!("{start}{gap}{part}{end}")
+}
+
+/// Returns the words with which all names begin, if they say anything.
+pub(super) fn common_start<'a>(mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let mut start = names.next()?;
+    for name in names {
+        let differs = start.char_indices().zip(name.chars()).find(|((_, one), other)| one != other);
+        let end = differs.map_or(start.len().min(name.len()), |((at, _), _)| at);
+        start = &start[..end];
+    }
+
+    let end = start.rfind([' ', '/', '.', ':', '_'])?;
+    Some(&start[..=end]).filter(|start| (4..=MAX_TITLE).contains(&start.len()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn titles_of(names: &[(&str, &str)]) -> Vec<String> {
+        let mut all = vec![Operation::default(); names.len()];
+        for (line, (operation, (module, name))) in (1..).zip(all.iter_mut().zip(names)) {
+            (operation.module, operation.node.title) = ((*module).to_owned(), (*name).to_owned());
+            operation.node.line = Some(line);
+        }
+        titles(&Vec::from_iter(&all))
+    }
+
+    #[test]
+    fn long_names_keep_the_word_in_which_they_differ() {
+        let columns = "id, created_at, updated_at, deleted_at, tenant_id, region, owner";
+        let rest = "WHERE tenant_id = ? AND deleted_at IS NULL ORDER BY created_at";
+        let [orders, users] =
+            ["orders", "users"].map(|table| format!("SELECT {columns} FROM {table} {rest}"));
+
+        let titles = titles_of(&[("", &orders), ("", &users)]);
+        assert!(titles[0].starts_with("SELECT id") && titles[0].contains("…orders"), "{titles:?}");
+        assert!(
+            titles[1].contains("…users") && titles[1].chars().count() <= MAX_TITLE,
+            "{titles:?}"
+        );
+    }
+
+    #[test]
+    fn namesakes_get_their_module_or_their_line() {
+        let titles = titles_of(&[
+            ("farm::barn", "new"),
+            ("farm::silo", "new"),
+            ("farm", "open"),
+            ("farm", "open"),
+        ]);
+        assert_eq!(titles, ["barn::new", "silo::new", "open (line 3)", "open (line 4)"]);
+    }
+}

@@ -1,0 +1,272 @@
+//! Decides which spans are one operation. Names that differ only in IDs are; functions of one name in
+//! different places are not.
+
+use foldhash::HashMap;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::conventions::{FILE, FUNCTION, LINE, OWNER, TITLE};
+use raftlens_model::operation_names::{OperationName, shape};
+use raftlens_model::view::SpanView as _;
+use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, profile};
+
+use crate::graph::flow_graph::{EdgeKind, FlowNode};
+use crate::input::from_trace::Scope;
+use crate::input::from_trace::discriminators::Discriminators;
+use crate::input::from_trace::edges::edge_kind;
+use crate::input::from_trace::node_map::{
+    event_kind, event_text, node_title, span_to_node, split_owner,
+};
+
+/// What the spans, events or waits of one operation have in common.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Operation {
+    /// Its names, kind and source location. The owner is only one that the spans state.
+    pub(crate) node: FlowNode,
+    pub(crate) service: String,
+    /// Its module or type; empty if the spans name none.
+    pub(crate) module: String,
+    pub(crate) is_client: bool,
+    pub(crate) is_wait: bool,
+    /// Whether it is an event that passes a value, and calls nothing.
+    pub(crate) is_data: bool,
+    /// Whether it is from a profile, and whether its spans may be the polls of a future.
+    pub(crate) is_slice: bool,
+    pub(crate) may_be_poll: bool,
+    /// Whether it stands for all that exceeds the limits of the tree.
+    pub(crate) is_rest: bool,
+    /// Its name with the IDs that do not vary, if it has any IDs.
+    pattern: Option<OperationName>,
+}
+
+/// What tells an operation from all others, in any chunk.
+#[derive(PartialEq, Eq, Hash)]
+enum Key {
+    Span {
+        service: String,
+        place: Place<String>,
+        name: String,
+    },
+    /// An event or a wait, by the operation of its span.
+    Inner {
+        of: usize,
+        name: String,
+    },
+    Rest,
+}
+
+/// Where a span was created.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+struct Place<T> {
+    owner: Option<T>,
+    module: Option<T>,
+    line: Option<i64>,
+    is_client: bool,
+}
+
+/// The operations of the chunks so far.
+#[derive(Default)]
+pub(super) struct Operations {
+    pub(super) all: Vec<Operation>,
+    indices: HashMap<Key, usize>,
+    /// Chosen by the first chunk, so that all chunks group their spans alike.
+    discriminators: Option<Discriminators>,
+}
+
+impl Operations {
+    /// Prepares for the spans of a chunk.
+    pub(super) fn namer<'a>(&mut self, assembly: &Assembly<'a>, scope: &Scope<'_>) -> Namer<'a> {
+        let traces = assembly.traces();
+        let discriminators = self
+            .discriminators
+            .get_or_insert_with(|| Discriminators::find(traces, scope, &|at| assembly.parent(at)));
+        Namer {
+            traces,
+            discriminators: discriminators.clone(),
+            spans: HashMap::default(),
+            events: HashMap::default(),
+        }
+    }
+
+    /// Returns the wait `name` of an operation.
+    pub(super) fn of_wait(&mut self, of: usize, name: &str) -> usize {
+        let title = format!("{} wait", name.replace('_', " "));
+        let identity = format!("{title} of {}", self.all[of].node.identity);
+
+        let node = FlowNode { identity, title, ..FlowNode::default() };
+        let wait = self.inner(of, node);
+        self.all[wait].is_wait = true;
+        wait
+    }
+
+    /// Returns the operation of all spans beyond the limits of the tree.
+    pub(super) fn rest(&mut self) -> usize {
+        let name = "all further spans".to_owned();
+        let node = FlowNode { identity: name.clone(), title: name, ..FlowNode::default() };
+        self.index(Key::Rest, |_| Operation { node, is_rest: true, ..Operation::default() })
+    }
+
+    /// Returns an event or a wait, which has the owner of its span unless it states one.
+    fn inner(&mut self, of: usize, mut node: FlowNode) -> usize {
+        self.index(Key::Inner { of, name: node.identity.clone() }, |all| {
+            let Operation { node: outer, service, module, .. } = all[of].clone();
+            if node.owner.is_empty() {
+                node.owner = outer.owner;
+            }
+            (node.file, node.line) = (outer.file, outer.line);
+            Operation { node, service, module, ..Operation::default() }
+        })
+    }
+
+    fn index(&mut self, key: Key, new: impl FnOnce(&[Operation]) -> Operation) -> usize {
+        *self.indices.entry(key).or_insert_with(|| {
+            self.all.push(new(&self.all));
+            self.all.len() - 1
+        })
+    }
+}
+
+/// All that decides the operation of a span, borrowed from it.
+#[derive(PartialEq, Eq, Hash)]
+struct SpanKey<'a> {
+    resource: u32,
+    name: ArcStr,
+    function: Option<&'a str>,
+    discriminator: Option<&'a str>,
+    place: Place<&'a str>,
+}
+
+/// Looks up the operations of one chunk. It has a million spans but few names, so each is examined once.
+pub(super) struct Namer<'a> {
+    traces: &'a TraceSet,
+    discriminators: Discriminators,
+    spans: HashMap<SpanKey<'a>, usize>,
+    events: HashMap<(usize, &'a str), usize>,
+}
+
+impl<'a> Namer<'a> {
+    pub(super) fn of_span(&mut self, operations: &mut Operations, span: &'a Span) -> usize {
+        let key = self.key(span);
+        if let Some(known) = self.spans.get(&key) {
+            return *known;
+        }
+
+        let name = match (key.function, key.discriminator) {
+            (Some(function), _) => function.to_owned(),
+            (None, Some(discriminator)) => format!("{} {discriminator}", key.name),
+            (None, None) => key.name.to_string(),
+        };
+        let without_ids = shape(&name).filter(|_| key.function.is_none());
+        let resource = self.traces.resources.get(span.resource as usize);
+        let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
+
+        let Place { owner, module, line, is_client } = key.place;
+        let global = Key::Span {
+            service: service.to_owned(),
+            place: Place {
+                owner: owner.map(str::to_owned),
+                module: module.map(str::to_owned),
+                line,
+                is_client,
+            },
+            name: without_ids.clone().unwrap_or_else(|| name.clone()),
+        };
+        let index = operations.index(global, |_| Operation {
+            node: self.node(span, &key, &name),
+            service: service.to_owned(),
+            module: module.unwrap_or("").to_owned(),
+            is_client,
+            is_slice: profile::is_slice(span),
+            may_be_poll: span.may_be_poll(),
+            pattern: without_ids.map(|_| OperationName::new(name.as_str().into())),
+            ..Operation::default()
+        });
+
+        // Only an ID that varies is replaced.
+        let Operation { node, pattern, .. } = &mut operations.all[index];
+        if let Some(pattern) = pattern
+            && pattern.add(&name)
+        {
+            let FlowNode { identity, title, .. } = self.node(span, &key, pattern.as_str());
+            (node.identity, node.title) = (identity, title);
+        }
+
+        self.spans.insert(key, index);
+        index
+    }
+
+    /// Returns the operation of an event, if that is drawn.
+    pub(super) fn of_event(
+        &mut self,
+        operations: &mut Operations,
+        of: usize,
+        event: &'a SpanEvent,
+    ) -> Option<usize> {
+        let (kind, identity) = (event_kind(event)?, event_text(event, TITLE)?);
+
+        Some(*self.events.entry((of, identity)).or_insert_with(|| {
+            let owner = event_text(event, OWNER).map(split_owner).unwrap_or_default();
+            let title = node_title(identity, &owner);
+
+            let node = FlowNode {
+                identity: identity.to_owned(),
+                title,
+                kind: kind.node_kind(),
+                owner,
+                ..FlowNode::default()
+            };
+            let index = operations.inner(of, node);
+            operations.all[index].is_data = edge_kind(event) == EdgeKind::Data;
+            index
+        }))
+    }
+
+    fn key(&self, span: &'a Span) -> SpanKey<'a> {
+        let mut place = Place { is_client: span.kind == SpanKind::Client, ..Place::default() };
+        let mut function = None;
+
+        // The second names are those of earlier semantic conventions.
+        for attribute in &span.attributes {
+            match &*attribute.key {
+                OWNER => place.owner = attribute.value.as_str(),
+                FUNCTION => function = attribute.value.as_str(),
+                "code.module.name" | "code.namespace" => place.module = attribute.value.as_str(),
+                profile::CATEGORY => place.module = profile::module_of(span),
+                LINE | "code.lineno" => place.line = attribute.value.as_int(),
+                _ => {}
+            }
+        }
+
+        // The readers of span logs keep the target as the scope.
+        place.module =
+            place.module.or_else(|| Some(&*span.scope_name).filter(|scope| scope.contains("::")));
+
+        // A span such as `GET /orders` may also name its handler, but reports use its own name.
+        let function =
+            function.filter(|function| place.owner.is_some() || function.ends_with(&*span.name));
+        place.line = place.line.filter(|_| place.module.is_some() && function.is_none());
+
+        SpanKey {
+            resource: span.resource,
+            name: if place.is_client { span.operation() } else { span.name.clone() },
+            function,
+            discriminator: self.discriminators.value(span).filter(|_| function.is_none()),
+            place,
+        }
+    }
+
+    fn node(&self, span: &Span, key: &SpanKey<'_>, name: &str) -> FlowNode {
+        let mut node = span_to_node(self.traces, span, name, None);
+
+        if key.function.is_none() {
+            name.clone_into(&mut node.title);
+        }
+        if name.is_empty() {
+            "(unnamed)".clone_into(&mut node.title);
+        }
+        if key.place.owner.is_none() {
+            node.owner.clear();
+        }
+        node.file = span.text(FILE).or_else(|| span.text("code.filepath")).map(str::to_owned);
+        node.line = node.line.or_else(|| u32::try_from(key.place.line?).ok());
+        node
+    }
+}

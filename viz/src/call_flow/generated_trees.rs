@@ -1,0 +1,191 @@
+//! Properties of the call flows of seeded programs with shared helpers, recursion, concurrent calls and
+//! worker threads.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftlens_graph::internal::draw_with_geometry;
+use raftlens_tracer::analysis::{Analysis, Options};
+use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use rand::rngs::SmallRng;
+use rand::{Rng as _, SeedableRng as _};
+
+use crate::{
+    CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, NodeId, Size, layout_violations,
+    sized,
+};
+
+/// Few functions, so that they have several callers and call themselves.
+const FUNCTIONS: [&str; 9] =
+    ["load", "parse", "check", "plan", "fetch", "merge", "hash", "store", "emit"];
+
+type Path = Vec<String>;
+
+struct Program {
+    random: SmallRng,
+    spans: Vec<Span>,
+    /// The names from the root of its thread to each span.
+    stacks: BTreeSet<Path>,
+    has_workers: bool,
+}
+
+impl Program {
+    /// An even seed gives one run with workers, and an odd one several requests.
+    fn new(seed: u64) -> Program {
+        let mut program = Program {
+            random: SmallRng::seed_from_u64(seed),
+            spans: Vec::new(),
+            stacks: BTreeSet::new(),
+            has_workers: seed.is_multiple_of(2),
+        };
+        for request in 0..if program.has_workers { 1 } else { 12 } {
+            program.call(vec!["main".to_owned()], None, 0, request * 10_000_000_000);
+        }
+        program
+    }
+
+    /// Adds a span with its callees, and returns its end.
+    fn call(&mut self, stack: Path, parent: Option<usize>, thread: i64, start_ns: u64) -> u64 {
+        let (at, name) = (self.spans.len(), stack[stack.len() - 1].as_str());
+        let module = format!("app::part{}", name.len() % 3);
+        self.spans.push(Span {
+            trace_id: parent.map_or(TraceId(at as u128 + 1), |parent| self.spans[parent].trace_id),
+            span_id: SpanId(at as u64 + 1),
+            parent_span_id: parent.map(|parent| self.spans[parent].span_id),
+            name: name.into(),
+            start_ns,
+            attributes: vec![
+                Attribute { key: "thread.id".into(), value: Value::Int(thread) },
+                Attribute { key: "code.namespace".into(), value: Value::Str(module.into()) },
+            ],
+            ..Span::default()
+        });
+
+        let (mut now_ns, mut end_ns) = (start_ns + 1_000, start_ns);
+        let calls = if stack.len() == 1 { 3 } else { self.random.random_range(0..4) };
+        for _ in 0..if stack.len() < 6 && self.spans.len() < 600 { calls } else { 0 } {
+            let callee = FUNCTIONS[self.random.random_range(0..FUNCTIONS.len())].to_owned();
+
+            let is_worker = self.has_workers && thread == 0 && self.random.random_ratio(1, 6);
+            let done_ns = match is_worker {
+                true => self.call(vec![callee], None, self.spans.len() as i64, now_ns),
+                false => self.call([&stack[..], &[callee]].concat(), Some(at), thread, now_ns),
+            };
+
+            // A concurrent call starts before the previous one has ended.
+            end_ns = end_ns.max(done_ns);
+            now_ns = 1_000 + if self.random.random_ratio(1, 4) { now_ns } else { end_ns };
+        }
+
+        self.spans[at].end_ns = end_ns.max(now_ns) + self.random.random_range(1_000..3_000_000);
+        self.stacks.insert(stack);
+        self.spans[at].end_ns
+    }
+
+    fn traces(&self) -> TraceSet {
+        TraceSet { resources: vec![Resource::default()], spans: self.spans.clone() }
+    }
+
+    fn has_path(&self, path: &[String]) -> bool {
+        self.stacks.iter().any(|stack| stack.ends_with(path))
+    }
+}
+
+/// Returns the name of a node, and those of the pass-throughs in it.
+fn names(graph: &FlowGraph, id: NodeId) -> Path {
+    let node = graph.node(id);
+    let notes = node.note.iter().flat_map(|note| note.lines());
+    let chain = notes.filter_map(|line| line.strip_prefix("→ "));
+    [node.title.as_str()].into_iter().chain(chain).map(str::to_owned).collect()
+}
+
+/// Checks the paths of a chart, and returns the figures of each node by its path from the root.
+fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap<Path, String> {
+    let (mut paths, mut solid_paths) = (Vec::<Path>::new(), Vec::<Path>::new());
+    let mut figures = BTreeMap::new();
+
+    for (id, node) in graph.nodes() {
+        let (mut path, mut solid) = (Vec::new(), Vec::new());
+        match graph.edges().find(|(_, _, to, _)| *to == id) {
+            Some((_, from, _, edge)) => {
+                path.clone_from(&paths[from.index()]);
+                if edge.kind == EdgeKind::Call && !edge.words.contains(&"via recursion".to_owned())
+                {
+                    solid.clone_from(&solid_paths[from.index()]);
+                }
+            }
+            None => {
+                assert!(node.title == "main" && id.index() == 0, "seed {seed}: {node:?} is loose")
+            }
+        }
+
+        if graph.collapsed_group(id).is_none() {
+            solid.extend(names(graph, id));
+            assert!(program.has_path(&solid), "seed {seed}: no trace has {solid:?}");
+
+            // A worker and a call of the same function are two nodes.
+            let figure = format!("{}× {:?} {:?}", node.calls, node.latency, graph.time_share(id));
+            let is_link = graph.edges().any(|(_, _, to, edge)| to == id && edge.via.is_some());
+            path.push(format!("{} {is_link}", node.title));
+            figures.insert(path.clone(), figure);
+            path.extend(names(graph, id)[1..].iter().map(|name| format!("{name} false")));
+        }
+        paths.push(path);
+        solid_paths.push(solid);
+    }
+    figures
+}
+
+/// Checks that nothing overlaps, and that callees stand in their order.
+fn check_layout(graph: &FlowGraph, seed: u64) {
+    let placed = draw_with_geometry(graph, &DrawOptions::default()).unwrap().1.placed;
+
+    // Drawing adds the shares to the labels.
+    let mut sizes = sized(graph);
+    for (node, rect) in sizes.boxes.iter_mut().zip(&placed.boxes) {
+        node.size = Size { width: rect.width, height: rect.height };
+    }
+    assert_eq!(layout_violations(&sizes, &placed), [""; 0], "seed {seed}");
+
+    let mut lowest = BTreeMap::new();
+    for (_, from, to, _) in graph.edges() {
+        let (caller, callee) = (placed.boxes[from.index()], placed.boxes[to.index()]);
+        let previous = lowest.insert(from, callee.y).unwrap_or(f64::MIN);
+        assert!(callee.y > previous && callee.x >= caller.x, "seed {seed}: {:?}", graph.node(to));
+    }
+}
+
+#[test]
+fn solid_paths_happened_and_no_figure_depends_on_the_node_limit() {
+    for seed in 0..24 {
+        let program = Program::new(seed);
+        let analysis = Analysis::from_traces(program.traces(), &Options::default());
+        let chart = |max_nodes| {
+            let options = CallFlowOptions { max_nodes, ..CallFlowOptions::default() };
+            CallFlow::from_spans(&analysis, analysis.traces().unwrap(), &[], &options)
+                .unwrap()
+                .graph
+        };
+
+        let all = check(&program, &chart(Some(usize::MAX)), seed);
+        for max_nodes in [None, Some(2), Some(7), Some(30)] {
+            let graph = chart(max_nodes);
+            assert!(graph.node_count() <= max_nodes.unwrap_or(40), "seed {seed}");
+            check_layout(&graph, seed);
+
+            for (path, figure) in check(&program, &graph, seed) {
+                assert_eq!(all.get(&path), Some(&figure), "seed {seed}, {max_nodes:?}: {path:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_library_has_the_same_structure_without_an_analysis() {
+    for seed in 0..12 {
+        let program = Program::new(seed);
+        let graph = FlowGraph::call_flow(&program.traces(), &Default::default()).unwrap();
+
+        assert!(check(&program, &graph, seed).len() > 2, "seed {seed}");
+        check_layout(&graph, seed);
+    }
+}
