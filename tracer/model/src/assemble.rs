@@ -276,8 +276,8 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     pub fn is_spawned(&self, span: usize) -> bool {
         /// The least time after the parent, in nanoseconds: one tick of the coarsest clocks of SDKs.
         const MIN_LATE_NS: u64 = 1_000_000;
-        /// The same as 1/N of the task. Less is the time that two spans take to close.
-        const LATE_DIVISOR: u64 = 10;
+        /// The same as 1/N of the task. Less may be rounding: CI systems stamp their steps in whole seconds.
+        const LATE_DIVISOR: u64 = 4;
 
         let parent = self.parent(span).and_then(|parent| self.traces.view(parent));
         let Some((task, parent)) = self.traces.view(span).zip(parent) else { return false };

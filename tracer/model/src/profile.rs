@@ -42,6 +42,10 @@ const MAX_DEPTH: usize = 64;
 const MIN_REQUESTS: usize = 8;
 /// Beside the requests of a server, its own spans are at most 1/N of all.
 const SERVER_DIVISOR: usize = 10;
+/// The least idle time between two runs, in nanoseconds: longer than the usual timeouts within one.
+const MIN_IDLE_NS: u64 = 60_000_000_000;
+/// The same as a multiple of the time in which any span runs.
+const IDLE_FACTOR: u64 = 10;
 
 /// The root span of a worker, and the span that waits for it. Both are indices into the span set.
 #[derive(Clone, Copy, Debug)]
@@ -157,6 +161,7 @@ impl Plan {
 
         plan.is_one_run = is_profile
             && !processes.iter().any(|roots| has_several_runs(spans, roots))
+            && !is_mostly_idle(spans, &plan.tops)
             && !plan.is_server(&assembly);
         Some(plan)
     }
@@ -277,6 +282,16 @@ fn has_several_runs(spans: &[Span], roots: &[usize]) -> bool {
             && lane_of(one) == lane_of(other)
             && other.start_ns - one.start_ns < one.duration_ns() / 2
     })
+}
+
+/// Whether nothing runs for nearly all the time of some roots, as between the builds of several days.
+fn is_mostly_idle(spans: &[Span], roots: &[usize]) -> bool {
+    let start_ns = roots.iter().map(|root| spans[*root].start_ns).min().unwrap_or(0);
+    let end_ns = roots.iter().map(|root| spans[*root].end_ns).max().unwrap_or(0);
+
+    let busy_ns = covered_ns(spans, roots.iter().copied());
+    let idle_ns = end_ns.saturating_sub(start_ns).saturating_sub(busy_ns);
+    idle_ns > MIN_IDLE_NS.max(busy_ns.saturating_mul(IDLE_FACTOR))
 }
 
 fn has_links(assembly: &Assembly<'_>, root: usize) -> bool {

@@ -39,6 +39,13 @@ fn successive_phases_are_one_run() {
 }
 
 #[test]
+fn builds_that_are_a_day_apart_are_separate_runs() {
+    const DAY_MS: u64 = 86_400_000;
+    let events = [slice("build", (1, 1), (0, 400)), slice("build", (1, 1), (DAY_MS, DAY_MS + 600))];
+    assert_eq!(budget_of(&events), (2, 1_000, "build".to_owned()));
+}
+
+#[test]
 fn the_steps_of_many_hosts_are_one_run_that_waits_for_the_slowest() {
     let mut events = Vec::new();
     for host in 1..=10 {
