@@ -18,10 +18,12 @@ pub(super) const MAX_MARKED: usize = 3;
 /// Maximum number of places in a note: a Raft group of five.
 const MAX_PLACES: usize = 5;
 
-/// Whether a finding belongs in a chart. One that rests on a single trace only names the largest step,
-/// which every healthy run has too.
+/// Whether a finding belongs in a chart. One that rests on a single trace needs a pattern, such as N+1.
+/// Otherwise it only names the largest step or gap, which every healthy run has too.
 pub(super) fn is_shown(finding: &Finding) -> bool {
-    finding.is_current() && finding.basis != Basis::OneTrace
+    let is_largest_part =
+        matches!(finding.pattern, None | Some(Pattern::OnTheWay | Pattern::Queue));
+    finding.is_current() && !(finding.basis == Basis::OneTrace && is_largest_part)
 }
 
 /// Returns the root span of the request that blocked the example of a finding.
