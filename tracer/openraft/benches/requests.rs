@@ -145,7 +145,9 @@ impl Group {
         let dispatch = match variant {
             Variant::Plain => Dispatch::none(),
             Variant::Wrappers => Dispatch::new(recorder()),
-            Variant::Listener => Dispatch::new(Listener::new(&recorder()).tee(NoSubscriber::new())),
+            Variant::Listener => {
+                Dispatch::new(Listener::new(&recorder()).beside(NoSubscriber::new()))
+            }
         };
 
         let is_traced = variant == Variant::Wrappers;

@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use raftlens_record::TraceContext;
+use raftlens_record::recorder::current_span;
 use raftlens_record::stopwatch::Stopwatch;
 use tracing::{Span, info_span};
 
@@ -50,7 +51,7 @@ impl Writes {
         if self.proposed.is_empty() && self.committed.is_empty() {
             self.offset = attribute(log_length.max(self.next_index)) - attribute(sequence);
         }
-        let (write, context) = (Span::current(), TraceContext::of(&commit));
+        let (write, context) = (current_span(), TraceContext::of(&commit));
         self.proposed.insert(sequence, Proposal { write, commit, context, started });
         sequence
     }

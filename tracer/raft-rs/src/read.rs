@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use raftlens_record::recorder::current_span;
 use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
@@ -18,6 +19,8 @@ pub struct ReadAttempt {
 impl ReadAttempt {
     /// Starts an attempt in the current span, which should be `raft.read` or one below it. Start
     /// another for each retry.
+    ///
+    /// `raft.read` ends at its last exit. If a callback responds, enter that span there again.
     pub fn start() -> ReadAttempt {
         let span = info_span!(
             "raft.read_index",
@@ -28,7 +31,7 @@ impl ReadAttempt {
             message.from_store = Empty,
             "error.type" = Empty,
         );
-        ReadAttempt { read: Span::current(), span, started: Instant::now() }
+        ReadAttempt { read: current_span(), span, started: Instant::now() }
     }
 
     /// Returns an attempt that records nothing on any node, for a store that traces only a sample of

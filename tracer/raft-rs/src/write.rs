@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use raft::eraftpb::{Message, MessageType};
 use raftlens_record::TraceContext;
+use raftlens_record::recorder::current_span;
 use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
@@ -29,6 +30,8 @@ pub struct WriteAttempt {
 
 impl WriteAttempt {
     /// Starts an attempt in the current span, which should be `raft.write` or one below it.
+    ///
+    /// `raft.write` ends at its last exit. If a callback responds, enter that span there again.
     pub fn start() -> WriteAttempt {
         let span = info_span!(
             "raft.commit",
@@ -39,7 +42,7 @@ impl WriteAttempt {
             message.from_store = Empty,
             "error.type" = Empty,
         );
-        WriteAttempt { write: Span::current(), span, started: Instant::now() }
+        WriteAttempt { write: current_span(), span, started: Instant::now() }
     }
 
     /// Like [`start`](Self::start), for a node [with a clock](crate::TracedNode::with_clock) that

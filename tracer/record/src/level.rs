@@ -17,16 +17,35 @@ const LEVELS: [LevelFilter; 6] = [
     LevelFilter::TRACE,
 ];
 
+/// A level that threads share.
+#[derive(Debug)]
+pub(crate) struct AtomicLevel(AtomicU8);
+
+impl AtomicLevel {
+    pub(crate) const fn new(level: LevelFilter) -> Self {
+        AtomicLevel(AtomicU8::new(number(level)))
+    }
+
+    pub(crate) fn get(&self) -> LevelFilter {
+        LEVELS[usize::from(self.0.load(Ordering::Acquire)) % LEVELS.len()]
+    }
+
+    /// Sets the level, and returns whether it has changed.
+    pub(crate) fn set(&self, level: LevelFilter) -> bool {
+        self.0.swap(number(level), Ordering::AcqRel) != number(level)
+    }
+}
+
 /// The current level, and the subscriber whose callsite interest is rebuilt when it changes.
 #[derive(Debug)]
 pub(crate) struct LevelSwitch {
-    level: AtomicU8,
+    level: AtomicLevel,
     dispatch: OnceLock<WeakDispatch>,
 }
 
 impl LevelSwitch {
     pub(crate) fn new(level: LevelFilter) -> Self {
-        LevelSwitch { level: AtomicU8::new(number(level)), dispatch: OnceLock::new() }
+        LevelSwitch { level: AtomicLevel::new(level), dispatch: OnceLock::new() }
     }
 
     /// Stores the subscriber that uses this filter.
@@ -41,13 +60,12 @@ impl LevelSwitch {
     }
 
     pub(crate) fn get(&self) -> LevelFilter {
-        LEVELS[usize::from(self.level.load(Ordering::Acquire)) % LEVELS.len()]
+        self.level.get()
     }
 
     /// Changes the level for every callsite, at once.
     pub(crate) fn set(&self, level: LevelFilter) {
-        let old = self.level.swap(number(level), Ordering::AcqRel);
-        if old != number(level) {
+        if self.level.set(level) {
             self.rebuild_interest();
         }
     }
@@ -66,7 +84,7 @@ impl LevelSwitch {
     }
 }
 
-fn number(level: LevelFilter) -> u8 {
+const fn number(level: LevelFilter) -> u8 {
     match level.into_level() {
         None => 0,
         Some(Level::ERROR) => 1,

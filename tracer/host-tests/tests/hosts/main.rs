@@ -2,4 +2,5 @@
 
 mod logger;
 mod stress;
+mod unchanged;
 mod web;

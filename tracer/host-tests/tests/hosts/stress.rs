@@ -81,6 +81,7 @@ fn alone_and_as_a_layer() {
 #[test]
 fn in_a_tee_and_in_nested_tees() {
     stress(|recorder| recorder.tee(logger()));
+    stress(|recorder| recorder.beside(logger()));
     stress(|outer| {
         Box::new(outer.tee(recorder().tee(logger()))) as Box<dyn Subscriber + Send + Sync>
     });

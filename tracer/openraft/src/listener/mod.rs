@@ -27,6 +27,7 @@ use raftlens_record::recorder::{FlightRecorder, Tee};
 use raftlens_record::stall::{DEFAULT_THRESHOLD, watch_stalls};
 use raftlens_record::stopwatch::Stopwatch;
 use tracing::Subscriber;
+use tracing::dispatcher::SetGlobalDefaultError;
 use tracing::level_filters::STATIC_MAX_LEVEL;
 
 use self::observer::{Observer, SharedObserver};
@@ -45,7 +46,6 @@ const STARTUP_POLLS_TO_WARN: u64 = 1200;
 /// ```no_run
 /// use raftlens_openraft::Listener;
 /// use raftlens_record::recorder::{DumpTo, FlightRecorder};
-/// use tracing_subscriber::util::SubscriberInitExt as _;
 ///
 /// # async fn serve() {}
 /// # async fn run(id: u64) -> Result<(), Box<dyn std::error::Error>> {
@@ -53,7 +53,7 @@ const STARTUP_POLLS_TO_WARN: u64 = 1200;
 ///
 /// let recorder = FlightRecorder::builder().service_name(format!("store-{id}")).build();
 /// let listener = Listener::new(&recorder);
-/// listener.tee(logger).try_init()?;
+/// listener.install(logger)?;
 /// tokio::spawn(listener.watch_runtime(tokio::time::sleep));
 /// serve().await;
 /// recorder.dump(&DumpTo::otlp_protobuf(format!("store-{id}.otlp.pb")))?;
@@ -85,9 +85,33 @@ impl Listener {
         self
     }
 
-    /// Returns the subscriber to install: the listener, its recorder and `logger`.
+    /// Installs the listener, its recorder and `logger` as the global subscriber. Call it instead of
+    /// `logger.init()`; see [`FlightRecorder::install`] and [`beside`](Self::beside).
     ///
-    /// `logger` receives what it would receive alone, as with [`FlightRecorder::tee`].
+    /// # Errors
+    ///
+    /// If a global subscriber is already installed.
+    pub fn install<S>(&self, logger: S) -> Result<(), SetGlobalDefaultError>
+    where
+        S: Subscriber + Send + Sync,
+    {
+        self.beside(logger).install()
+    }
+
+    /// Returns the listener, its recorder and `logger` as one subscriber, for `set_global_default` or
+    /// `with_default`.
+    ///
+    /// It is like [`FlightRecorder::beside`], but records only the requested spans, such as `raft.*`.
+    /// The application's other spans and its log lines need
+    /// [`also_record`](raftlens_record::recorder::Builder::also_record).
+    pub fn beside<S: Subscriber>(&self, logger: S) -> Tee<S> {
+        let observer = SharedObserver(Arc::clone(&self.observer));
+        self.observer.recorder().beside(logger).only_requested().with_listener(observer)
+    }
+
+    /// Like [`beside`](Self::beside), but with [`FlightRecorder::tee`], which records the application's
+    /// spans and events even if `logger` has turned them off. That can change the program, and stderr
+    /// says so once.
     pub fn tee<S: Subscriber>(&self, logger: S) -> Tee<S> {
         let observer = SharedObserver(Arc::clone(&self.observer));
         self.observer.recorder().tee(logger).with_listener(observer)

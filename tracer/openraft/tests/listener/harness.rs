@@ -69,7 +69,7 @@ pub(crate) fn record_beside(
     recorder.keep_all_for(Duration::from_secs(3600));
 
     let listener = Listener::new(&recorder);
-    with_default(listener.tee(logger), || runtime.block_on(scenario(&listener)));
+    with_default(listener.beside(logger), || runtime.block_on(scenario(&listener)));
 
     assert_eq!(recorder.counts().lost(), 0);
     Recording(recorder.kept())

@@ -11,6 +11,8 @@ use raftlens_record::TimeSource;
 use raftlens_record::recorder::FlightRecorder;
 use tracing::Dispatch;
 use tracing::dispatcher::with_default;
+use tracing::level_filters::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt as _;
 
 /// A recorder's clock, in nanoseconds.
 #[derive(Clone, Default)]
@@ -22,7 +24,7 @@ impl TimeSource for Clock {
     }
 }
 
-/// Three processes, each with a flight recorder.
+/// Three processes, each with a flight recorder. That of store 1 is beside a logger at WARN.
 pub(crate) struct Stores {
     pub(crate) recorders: [FlightRecorder; 3],
     dispatches: [Dispatch; 3],
@@ -36,7 +38,10 @@ impl Stores {
             let builder = FlightRecorder::builder().memory_bytes(4 << 20).baseline_per_second(0);
             builder.time(clock.clone()).poll_every(None).build()
         });
-        Stores { dispatches: recorders.clone().map(Dispatch::new), recorders, clock }
+        let mut dispatches = recorders.clone().map(Dispatch::new);
+        let logger = tracing_subscriber::registry().with(LevelFilter::WARN);
+        dispatches[0] = Dispatch::new(recorders[0].beside(logger));
+        Stores { dispatches, recorders, clock }
     }
 
     pub(crate) fn advance_ms(&self, ms: u64) {

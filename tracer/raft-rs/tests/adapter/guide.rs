@@ -4,7 +4,6 @@
 use std::error::Error;
 
 use raftlens_record::recorder::{DumpTo, FlightRecorder};
-use tracing_subscriber::util::SubscriberInitExt as _;
 
 /// The compiled files, relative to this package.
 const SOURCES: [&str; 7] = [
@@ -21,7 +20,7 @@ const SOURCES: [&str; 7] = [
 fn record(id: u64, serve: impl FnOnce()) -> Result<(), Box<dyn Error>> {
     let recorder = FlightRecorder::builder().service_name(format!("store-{id}")).build();
     let logger = tracing_subscriber::registry();
-    recorder.tee(logger).try_init()?;
+    recorder.install(logger)?;
     serve();
     std::fs::create_dir_all("traces")?;
     recorder.dump(&DumpTo::otlp_protobuf(format!("traces/store-{id}.otlp.pb")))?;

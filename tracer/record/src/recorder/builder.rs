@@ -64,6 +64,7 @@ pub struct Builder {
     open_after: Option<Duration>,
     level: LevelFilter,
     filter: Option<Filter>,
+    also_record: Option<Filter>,
     clock: Option<Clock>,
     pace: Stopwatch,
     seed: Option<u64>,
@@ -93,6 +94,7 @@ impl Default for Builder {
             open_after: Some(Duration::from_secs(1)),
             level: LevelFilter::INFO,
             filter: None,
+            also_record: None,
             clock: None,
             pace: Stopwatch::default(),
             seed: None,
@@ -231,6 +233,17 @@ impl Builder {
         self
     }
 
+    /// [Beside a logger](FlightRecorder::beside), also records the `tracing` spans and events that
+    /// `filter` accepts, within the [level](Self::level). They are enabled even if the logger has turned
+    /// them off, so their fields are evaluated and end up in dumps.
+    pub fn also_record(
+        mut self,
+        filter: impl Fn(&Metadata<'_>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.also_record = Some(Box::new(filter));
+        self
+    }
+
     /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
     #[doc(hidden)]
     pub fn paced_by(mut self, time: impl TimeSource) -> Self {
@@ -308,6 +321,7 @@ impl Builder {
             level: LevelSwitch::new(self.level),
             is_interest_stale: AtomicBool::new(false),
             filter: self.filter,
+            also_record: self.also_record,
             collector: ForkMutex::new(collector.clone()),
             empty_collector: collector,
             sinks: ForkMutex::default(),

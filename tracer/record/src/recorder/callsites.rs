@@ -72,7 +72,8 @@ pub(super) fn number(metadata: &'static Metadata<'static>) -> u32 {
 }
 
 /// Returns the number of a callsite, or [`UNKNOWN`] if it has not been registered.
-pub(super) fn registered_number(metadata: &'static Metadata<'static>) -> u32 {
+#[inline]
+pub(super) fn registered_number(metadata: &Metadata<'_>) -> u32 {
     probe(std::ptr::from_ref(metadata).addr() as u64).unwrap_or(UNKNOWN)
 }
 

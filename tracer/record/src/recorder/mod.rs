@@ -53,8 +53,8 @@
 //! # Overhead
 //!
 //! See `BENCHMARKS.md`. As a standalone subscriber, the recorder is more than 20 times faster per
-//! span than `tracing-opentelemetry`. As a [layer](FlightRecorder::layer) it also pays for the
-//! registry, which alone costs three times as much as the recorder.
+//! span than `tracing-opentelemetry`. [Beside a logger](FlightRecorder::beside) it also pays for a table
+//! of span ids.
 
 mod builder;
 mod callsites;
@@ -89,6 +89,8 @@ pub use frontend::layer::RecorderLayer;
 #[doc(hidden)]
 pub use frontend::listener::{SpanListener, Timestamp};
 pub use frontend::tee::Tee;
+#[doc(hidden)]
+pub use frontend::tee::current_span;
 pub use kind::Kind;
 pub use rules::kept::KeptTrace;
 pub use rules::reasons::{Reason, Reasons};
@@ -97,7 +99,6 @@ pub use rules::shared_ids::KeptCursor;
 use self::collect::collector::Collector;
 use self::collect::dump::DumpRequest;
 use self::frontend::lookup::Lookup;
-use self::frontend::tee_ids::IdTable;
 use self::memory::address::SpanRef;
 use self::recording::Recording;
 use self::rules::kept::trace_set;
@@ -117,6 +118,7 @@ struct Shared {
     /// Whether a listener has lost interest in a callsite that is still enabled.
     is_interest_stale: AtomicBool,
     filter: Option<Filter>,
+    also_record: Option<Filter>,
     collector: ForkMutex<Collector>,
     /// The collector of a child that was forked while the parent's was running.
     empty_collector: Collector,
@@ -136,12 +138,14 @@ impl Shared {
         if self.is_interest_stale.swap(false, Ordering::AcqRel) {
             self.level.rebuild_interest();
         }
+        frontend::log_level::restore();
         self.collector().poll_periodic(&self.recording);
         self.write_requested_dumps();
         self.deliver(false);
     }
 
     fn poll(&self) {
+        frontend::log_level::restore();
         self.collector().poll(&self.recording, true);
         self.write_requested_dumps();
         self.deliver(false);
@@ -403,12 +407,8 @@ fn with_recorder<T>(
         if let Some(lookup) = dispatch.downcast_ref::<Lookup>() {
             return Some(act(&lookup.recorder, lookup.find(dispatch, id)?));
         }
-        // Without a lookup, the span id is the address, or a tee's alias of it.
-        let mut address = SpanRef::from_id(id);
-        if address.is_alias() {
-            address = dispatch.downcast_ref::<IdTable>()?.get(id)?.address;
-        }
-        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, address))
+        // Without a lookup, the span id is the address.
+        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, SpanRef::from_id(id)))
     })
     .flatten()
 }
@@ -423,9 +423,7 @@ fn with_enclosing<T>(
         if let Some(lookup) = dispatch.downcast_ref::<Lookup>() {
             return Some(act(&lookup.recorder, lookup.find_enclosing(dispatch, id)?));
         }
-        let in_table = dispatch.downcast_ref::<IdTable>().and_then(|table| table.enclosing(id));
-        let address = in_table.unwrap_or_else(|| SpanRef::from_id(id));
-        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, address))
+        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, SpanRef::from_id(id)))
     })
     .flatten()
 }

@@ -76,9 +76,9 @@ pub(super) fn server_span<B>(request: &Request<B>) -> Span {
 }
 
 pub(super) fn client_span<B>(request: &Request<B>) -> Span {
-    let (parent, uri) = (Span::current().id(), request.uri());
+    let (parent, uri) = (crate::recorder::current_span(), request.uri());
     let url = uri.scheme().map(|_| display(FullUrl(uri)));
-    http_span!(parent, "call", "client", request, None::<&str>, url.full = url)
+    http_span!(&parent, "call", "client", request, None::<&str>, url.full = url)
 }
 
 fn known_method<B>(request: &Request<B>) -> Option<&str> {

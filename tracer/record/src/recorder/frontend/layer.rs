@@ -1,10 +1,11 @@
 //! The recorder as a layer, for programs that already use a `tracing_subscriber` registry.
 //!
 //! It costs several times as much as the standalone recorder, almost all of it in the registry.
-//! [`FlightRecorder::tee`] is the cheaper way to combine the two.
+//! [`FlightRecorder::install`] is the way to combine the two that does not affect the other layers.
 
 use std::any::TypeId;
 use std::marker::PhantomData;
+use std::sync::Once;
 
 use tracing::dispatcher::Dispatch;
 use tracing::level_filters::LevelFilter;
@@ -20,10 +21,18 @@ use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Parent;
+use crate::warn::warn;
+
+const LEVEL_WARNING: &str = "`layer` enables levels that the other layers may have turned off. The \
+    arguments of disabled macros are then evaluated, and beside a per-layer filter the line after \
+    `enabled!` or `log_enabled!` can be lost. Add a global filter, or use `install`";
 
 /// The layer; made by [`FlightRecorder::layer`].
 pub struct RecorderLayer<S> {
     lookup: Lookup,
+    /// The level hint of the layers below this one.
+    inner_level: Option<LevelFilter>,
+    level_check: Once,
     registry: PhantomData<fn(S)>,
 }
 
@@ -34,7 +43,10 @@ struct Recorded(SpanRef);
 struct Adopted;
 
 impl FlightRecorder {
-    /// The recorder as a layer on a registry.
+    /// The recorder as a layer on a registry. Prefer [`install`](Self::install).
+    ///
+    /// A global filter limits it too. Without one it enables every level for the whole program, and
+    /// stderr says so once.
     ///
     /// Beside a `tracing-opentelemetry` layer, and with the feature `otel`, the recorder uses that
     /// layer's trace and span ids, and [`TraceContext`](crate::TraceContext) acts on both. Add
@@ -46,7 +58,7 @@ impl FlightRecorder {
     {
         let lookup =
             Lookup::new(self.clone(), find_in::<S>, find_unadopted_in::<S>, find_enclosing_in::<S>);
-        RecorderLayer { lookup, registry: PhantomData }
+        RecorderLayer { lookup, inner_level: None, level_check: Once::new(), registry: PhantomData }
     }
 }
 
@@ -94,7 +106,21 @@ where
         self.lookup.register(subscriber);
     }
 
+    fn on_layer(&mut self, subscriber: &mut S) {
+        self.inner_level = subscriber.max_level_hint();
+    }
+
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
+        // The maximum level is off until the subscriber is complete.
+        let level = LevelFilter::current();
+        if level != LevelFilter::OFF {
+            self.level_check.call_once(|| {
+                if level > self.inner_level.unwrap_or(LevelFilter::DEBUG) {
+                    warn(LEVEL_WARNING);
+                }
+            });
+        }
+
         // Other layers may be interested in a callsite that the recorder is not.
         if self.lookup.recorder.wants(metadata) {
             Interest::always()

@@ -11,8 +11,7 @@ use crate::otel_ids::otel_context;
 use crate::recorder::FlightRecorder;
 use crate::recorder::memory::address::SpanRef;
 
-/// The downcast target of a front end whose span ids are a registry's: the layer, or a tee beside
-/// OpenTelemetry.
+/// The downcast target of a front end whose span ids are another subscriber's: the layer or a tee.
 pub(crate) struct Lookup {
     pub(crate) recorder: FlightRecorder,
     /// Returns the address of a span.

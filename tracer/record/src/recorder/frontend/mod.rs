@@ -3,9 +3,12 @@
 pub(crate) mod direct;
 pub(crate) mod layer;
 pub(crate) mod listener;
+pub(crate) mod log_level;
 pub(crate) mod lookup;
+pub(crate) mod setup;
 pub(crate) mod subscriber;
 pub(crate) mod tee;
 pub(crate) mod tee_event;
 pub(crate) mod tee_ids;
-pub(crate) mod tee_inner;
+pub(crate) mod tee_logger;
+pub(crate) mod tee_policy;

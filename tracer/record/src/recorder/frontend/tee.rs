@@ -1,110 +1,93 @@
-//! Combines the recorder with another subscriber, such as a terminal or file logger. Each receives
-//! the spans and events that it enables, and the recorder keeps its low overhead.
+//! Combines the recorder with the program's own subscriber, here called the logger.
 //!
-//! The two use different span ids, which a [table](crate::recorder::frontend::tee_ids) pairs.
-//! Normally `tracing` sees the recorder's, and the table is skipped while the other subscriber has no
-//! span. But `tracing-opentelemetry` looks the id of a `Span` up in its registry, so beside that layer
-//! `tracing` sees the registry's ids, and every span is in the table. During a call into the other
-//! subscriber, ids are [its own](crate::recorder::frontend::tee_inner).
+//! The logger stays in charge. `tracing` sees its span ids and downcasts reach it, so extensions such as
+//! `tracing-opentelemetry` work in any version. A [table](crate::recorder::frontend::tee_ids) maps those
+//! ids to the recorder's. The tee only adds the callsites that its [`Policy`] names, and
+//! [hides](crate::recorder::frontend::tee_logger) them from the logger.
+//!
+//! A `Layer` in the logger's registry cannot do that. Under a global filter it never sees Raft's spans.
+//! Beside per-layer filters, the spans that it enables become `Span::current()` for the whole program.
 
 use std::any::TypeId;
+use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tracing::dispatcher::Dispatch;
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
-use tracing::{Event, Metadata, Subscriber};
+use tracing::{Event, Level, Metadata, Span, Subscriber};
 use tracing_core::span::Current;
 use tracing_subscriber::Registry;
 
-use crate::otel_ids::has_otel_layer;
 use crate::recorder::FlightRecorder;
 use crate::recorder::frontend::direct::ReadContext;
 use crate::recorder::frontend::listener::SpanListener;
+use crate::recorder::frontend::log_level;
 use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::frontend::tee_event::forward_with_parent;
-use crate::recorder::frontend::tee_ids::{Dropped, IdTable, Placeholders, SpanIds};
-use crate::recorder::frontend::tee_inner::OtherSubscriber;
-use crate::recorder::memory::address::{SpanRef, Unrecorded};
+use crate::recorder::frontend::tee_ids::{Dropped, IdTable, Placeholders, SpanIds, SyntheticIds};
+use crate::recorder::frontend::tee_logger::{Logger, Route};
+use crate::recorder::frontend::tee_policy::Policy;
+use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread;
-use crate::recorder::recording::Parent;
+use crate::recorder::recording::{Parent, Recording};
+use crate::recorder::rules::reasons::Reason;
 
-/// The id that stands for the current spans of both sides where they differ. Cloning it, as
-/// `Span::current()` does, creates an alias for that pair.
-fn current_pair_id() -> Id {
-    SpanRef::unrecorded(0, Unrecorded::Alias).id()
+thread_local! {
+    /// Whether this thread is inside [`current_span`].
+    static WANTS_BOTH_SIDES: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The recorder and another subscriber; made by [`FlightRecorder::tee`].
+/// Like `Span::current()`, but beside a logger it is the current span of the recorder too. The adapters
+/// use it to find a `raft.read` that the logger has disabled.
+#[doc(hidden)]
+pub fn current_span() -> Span {
+    WANTS_BOTH_SIDES.set(true);
+    let span = Span::current();
+    WANTS_BOTH_SIDES.set(false);
+    span
+}
+
+/// The recorder and a logger; made by [`FlightRecorder::beside`] or [`FlightRecorder::tee`].
 pub struct Tee<S> {
-    recorder: FlightRecorder,
-    other: OtherSubscriber<S>,
-    table: IdTable,
-    /// Present if the other subscriber has a `tracing-opentelemetry` layer.
-    otel: Option<OtelState>,
-    /// Counts spans that the recorder does not have, to give each a distinct address.
-    unrecorded: AtomicU64,
-    listener: Option<Box<dyn SpanListener>>,
-}
-
-/// The additional state of a tee whose span ids are those of the other subscriber's registry.
-struct OtelState {
+    pub(super) logger: Logger<S>,
+    pub(super) policy: Policy,
     lookup: Lookup,
+    table: IdTable,
     placeholders: Placeholders,
-}
-
-impl FlightRecorder {
-    /// Combines the recorder with `other`. Each has its own level and filter.
-    ///
-    /// `other` receives what it would receive alone. `Span::current()` is the current span of both
-    /// sides, and has the fields of `other`'s where they differ. A span that only the recorder enables
-    /// is not disabled, so its `or_current()` does not return `other`'s span.
-    ///
-    /// If `other` has a layer of `tracing-opentelemetry` 0.34, and with the feature `otel`, the
-    /// recorder uses that layer's trace and span ids, `OpenTelemetrySpanExt` reaches the layer, and
-    /// [`TraceContext`](crate::TraceContext) acts on both. `Span::current()` then prefers a span that
-    /// `other` has enabled. Any other subscriber is hidden from downcasts.
-    pub fn tee<S: Subscriber>(&self, other: S) -> Tee<S> {
-        let has_registry = (&other as &dyn Subscriber).is::<Registry>();
-        let otel = (has_registry && has_otel_layer(&other)).then(|| OtelState {
-            lookup: Lookup::new(
-                self.clone(),
-                |dispatch, id| Some(dispatch.downcast_ref::<Tee<S>>()?.table.get(id)?.address),
-                |dispatch, id| dispatch.downcast_ref::<Tee<S>>()?.table.take_unadopted(id),
-                |dispatch, id| dispatch.downcast_ref::<Tee<S>>()?.table.enclosing(id),
-            ),
-            placeholders: Placeholders::default(),
-        });
-        Tee {
-            recorder: self.clone(),
-            other: OtherSubscriber::new(other),
-            table: IdTable::default(),
-            otel,
-            unrecorded: AtomicU64::new(1),
-            listener: None,
-        }
-    }
+    synthetic: SyntheticIds,
 }
 
 impl<S: Subscriber> Tee<S> {
-    /// Adds a listener. Neither side receives the spans and events that only it enables.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_listener(mut self, listener: impl SpanListener) -> Self {
-        self.listener = Some(Box::new(listener));
-        self
+    pub(super) fn new(policy: Policy, logger: S) -> Self {
+        static TEES: AtomicU64 = AtomicU64::new(0);
+        let number = TEES.fetch_add(1, Ordering::Relaxed) % SyntheticIds::TEES;
+
+        let lookup = Lookup::new(
+            policy.recorder.clone(),
+            |dispatch, id| dispatch.downcast_ref::<IdTable>()?.get(id)?.address,
+            |dispatch, id| dispatch.downcast_ref::<IdTable>()?.take_unadopted(id),
+            |dispatch, id| dispatch.downcast_ref::<IdTable>()?.enclosing(id),
+        );
+        Tee {
+            logger: Logger::new(logger, number),
+            policy,
+            lookup,
+            table: IdTable::default(),
+            placeholders: Placeholders::default(),
+            synthetic: SyntheticIds::new(number),
+        }
     }
 
-    /// Whether the recorder or the listener enables a callsite.
-    fn is_observed(&self, metadata: &Metadata<'_>) -> bool {
-        self.recorder.wants(metadata)
-            || self.listener.as_ref().is_some_and(|listener| listener.wants(metadata))
+    #[inline(always)]
+    fn recording(&self) -> &Recording {
+        &self.policy.recorder.0.recording
     }
 
     #[inline(always)]
     fn notify(&self, act: impl FnOnce(&dyn SpanListener)) {
-        if let Some(listener) = &self.listener {
+        if let Some(listener) = &self.policy.listener {
             act(&**listener);
         }
     }
@@ -112,375 +95,360 @@ impl<S: Subscriber> Tee<S> {
     /// Translates an id that `tracing` sees.
     #[inline(always)]
     fn resolve(&self, id: &Id) -> SpanIds {
-        self.table.get(id).unwrap_or_else(|| self.unpaired(id))
-    }
-
-    /// Translates an id that is not in the table.
-    #[inline(always)]
-    fn unpaired(&self, id: &Id) -> SpanIds {
-        let address = if self.otel.is_some() { SpanRef::NOTHING } else { SpanRef::from_id(id) };
-        if address.is_alias() { self.current_pair() } else { SpanIds { address, other: None } }
-    }
-
-    /// Returns the current span of each side.
-    #[cold]
-    fn current_pair(&self) -> SpanIds {
-        let recorded = thread::with(|thread| self.recorder.0.recording.current(thread));
-        SpanIds {
-            address: recorded.unwrap_or(SpanRef::unrecorded(0, Unrecorded::Filtered)),
-            other: self.other.call(Subscriber::current_span).id().cloned(),
+        if self.synthetic.is_inert(id) {
+            return SpanIds::default();
         }
+        self.table.get(id).unwrap_or_else(|| SpanIds { address: None, logger: Some(id.clone()) })
+    }
+
+    /// Returns the nearest recorded ancestor of a new span.
+    fn recorded_parent(&self, attributes: &Attributes<'_>) -> Option<SpanRef> {
+        if attributes.is_root() || self.table.is_empty() {
+            return None;
+        }
+
+        let logged_parent = match attributes.parent() {
+            Some(parent) => parent.clone(),
+            None => match thread::with(|thread| self.recording().current(thread)) {
+                Some(current) => return Some(current),
+                // A task may have been given a span that only the logger has.
+                None => self.logger.subscriber.current_span().id()?.clone(),
+            },
+        };
+        let enclosing = self.table.enclosing(&logged_parent)?;
+        (enclosing.is_nothing() || self.recording().span(enclosing).is_some()).then_some(enclosing)
+    }
+
+    fn new_span_in_recorder(&self, attributes: &Attributes<'_>) -> SpanRef {
+        let parent = match attributes.parent() {
+            // For a standalone recorder, a parent that it filters out would be disabled.
+            Some(parent) if self.policy.is_independent() => self.resolve(parent).address,
+            _ => self.recorded_parent(attributes),
+        };
+        let parent = parent.map_or(Parent::None, Parent::Span);
+        thread::with(|thread| self.recording().begin_traced(thread, parent, attributes))
+    }
+
+    /// Creates a span in the logger. A parent that the logger does not have would be disabled alone.
+    fn new_span_in_logger(&self, attributes: &Attributes<'_>) -> Id {
+        let (logger, metadata) = (&self.logger.subscriber, attributes.metadata());
+        match attributes.parent().map(|parent| self.resolve(parent).logger) {
+            None => logger.new_span(attributes),
+            Some(None) => logger.new_span(&Attributes::new_root(metadata, attributes.values())),
+            Some(Some(parent)) => {
+                logger.new_span(&Attributes::child_of(parent, metadata, attributes.values()))
+            }
+        }
+    }
+
+    /// Returns a new id for a span that the logger does not know by an id of its own.
+    fn new_placeholder(&self, ids: SpanIds) -> Id {
+        let registry = (&self.logger.subscriber as &dyn Subscriber).downcast_ref::<Registry>();
+        let address = ids.address.unwrap_or(SpanRef::NOTHING);
+
+        let id = self.placeholders.acquire(address, registry, &self.synthetic);
+        self.table.insert(&id, ids, None);
+        id
     }
 
     /// Returns a new id with a handle to the current span of each side.
     fn new_alias(&self) -> Id {
-        let SpanIds { address, other } = self.current_pair();
-        self.recorder.clone_span(&address.id());
-        let other = other.map(|id| self.other.call(|other| other.clone_span(&id)));
-        let id = self.unrecorded_address(Unrecorded::Alias).id();
-        self.table.insert(&id, SpanIds { address, other }, None);
-        id
+        let address = thread::with(|thread| self.recording().current(thread));
+        if let Some(address) = address {
+            self.recording().hold(address);
+        }
+
+        let logger = &self.logger.subscriber;
+        let logger = logger.current_span().id().map(|id| logger.clone_span(id));
+        self.new_placeholder(SpanIds { address, logger })
     }
 
-    /// Returns the current span where `tracing` sees the recorder's ids.
-    fn current_span_by_address(&self) -> Current {
-        let in_other = (self.table.len() > 0).then(|| self.other.call(Subscriber::current_span));
-        let Some((other, metadata)) = in_other.and_then(Current::into_inner) else {
-            return self.recorder.current_span();
+    /// Closes a span in the recorder, and frees its id if that is a placeholder.
+    fn close(&self, id: &Id, span: SpanIds) {
+        if span.logger.as_ref() != Some(id) {
+            self.placeholders.release(span.address.unwrap_or(SpanRef::NOTHING), id.clone());
+        }
+        if let Some(address) = span.address {
+            thread::with(|thread| self.recording().drop_handle(thread, address));
+        }
+    }
+
+    /// Gives a span that is still open its OpenTelemetry ids, so that snapshots of its trace have them.
+    /// That fixes its parent, which only [`FlightRecorder::tee`] may do.
+    fn adopt_ids_early(&self, id: impl FnOnce() -> Option<Id>) {
+        if self.policy.is_independent_with_otel()
+            && let Some(id) = id()
+        {
+            self.lookup.adopt_ids(&id);
+        }
+    }
+
+    /// Records an event, or only keeps its trace if it is an error that the recorder does not record.
+    fn event_in_recorder(&self, event: &Event<'_>, is_recorded: bool) {
+        let recording = self.recording();
+        let is_error = *event.metadata().level() == Level::ERROR && recording.rules.keep_errors;
+        if !is_recorded && !is_error {
+            return;
+        }
+
+        let span = match event.parent() {
+            Some(parent) => self.resolve(parent).address,
+            None if event.is_root() => None,
+            None => thread::with(|thread| recording.current(thread)),
         };
-        let recorded = thread::with(|thread| self.recorder.0.recording.current(thread));
-        let is_same =
-            |id: &Id| self.table.get(id).is_some_and(|span| span.other.as_ref() == Some(&other));
-        Current::new(
-            recorded.map(SpanRef::id).filter(is_same).unwrap_or_else(current_pair_id),
-            metadata,
-        )
-    }
-
-    /// Returns the other subscriber if this thread is executing it and `id` is its own.
-    #[inline(always)]
-    fn owner_of(&self, id: &Id) -> Option<&S> {
-        self.other.called().filter(|_| match &self.otel {
-            Some(otel) => !otel.placeholders.is_inert(id),
-            None => SpanRef::from_id(id) != SpanRef::NOTHING,
-        })
-    }
-
-    fn placeholders(&self) -> Option<(&Placeholders, &Registry)> {
-        Some((&self.otel.as_ref()?.placeholders, self.other.for_downcast().downcast_ref()?))
-    }
-
-    /// Returns the id of a span that neither side has.
-    fn inert_id(&self, attributes: &Attributes<'_>) -> Id {
-        match self.placeholders() {
-            Some((placeholders, registry)) => placeholders.inert(registry, attributes),
-            None => SpanRef::NOTHING.id(),
-        }
-    }
-
-    /// Gives a span its OpenTelemetry ids, if it has any.
-    #[inline(always)]
-    fn adopt_ids(&self, id: &Id) {
-        if let Some(otel) = &self.otel {
-            self.other.call(|_| otel.lookup.adopt_ids(id));
-        }
-    }
-
-    fn new_span_in_recorder(&self, attributes: &Attributes<'_>) -> SpanRef {
-        let recording = &self.recorder.0.recording;
-        thread::with(|thread| {
-            let parent = match attributes.parent() {
-                Some(parent) => Some(self.resolve(parent).address),
-                None if attributes.is_contextual() => recording.current(thread),
-                None => None,
-            };
-            let parent = parent.filter(|parent| !parent.is_filtered());
-            recording.begin_traced(thread, parent.map_or(Parent::None, Parent::Span), attributes)
-        })
-    }
-
-    /// Returns the nearest ancestor of a new span that the recorder has.
-    fn recorded_ancestor(&self, attributes: &Attributes<'_>) -> Option<SpanRef> {
-        match attributes.parent() {
-            Some(id) => Some(self.table.enclosing(id).unwrap_or_else(|| self.unpaired(id).address)),
-            None if attributes.is_contextual() => {
-                thread::with(|thread| self.recorder.0.recording.current(thread))
+        match span {
+            Some(span) if is_recorded => {
+                thread::with(|thread| recording.event_in(thread, span, event));
             }
-            None => None,
+            Some(span) => recording.flag(span, Reason::Error),
+            None => {}
         }
-    }
-
-    /// Creates a span in the other subscriber, translating the parent id.
-    fn new_span_in_other(&self, attributes: &Attributes<'_>) -> Id {
-        let (metadata, values) = (attributes.metadata(), attributes.values());
-        let parent = attributes.parent().map(|parent| self.resolve(parent).other);
-        self.other.call(|other| match parent {
-            None => other.new_span(attributes),
-            Some(Some(parent)) => other.new_span(&Attributes::child_of(parent, metadata, values)),
-            Some(None) => other.new_span(&Attributes::new_root(metadata, values)),
-        })
-    }
-
-    /// Adopts the ids of a new span's parent, which the child has fixed. The parent may stay open long.
-    fn adopt_parent_ids(&self, attributes: &Attributes<'_>) {
-        let current = self.other.call(Subscriber::current_span);
-        let contextual = current.id().filter(|_| attributes.is_contextual());
-        if let Some(parent) = attributes.parent().or(contextual) {
-            self.adopt_ids(parent);
-        }
-    }
-
-    /// Creates a span in the other subscriber if that enables it, and returns the id that `tracing` sees.
-    #[inline(always)]
-    fn pair_with_other(&self, attributes: &Attributes<'_>, mut address: SpanRef) -> Id {
-        let metadata = attributes.metadata();
-        if !self.other.wants(metadata) {
-            let Some((placeholders, registry)) = self.placeholders() else { return address.id() };
-            if address == SpanRef::NOTHING {
-                return self.inert_id(attributes);
-            }
-            let id = placeholders.acquire(registry, attributes, address);
-            self.table.insert(&id, SpanIds { address, other: None }, None);
-            return id;
-        }
-        if address == SpanRef::NOTHING {
-            address = self.unrecorded_address(Unrecorded::NoSpace);
-        }
-        let other = self.new_span_in_other(attributes);
-        let mut id = address.id();
-        if self.otel.is_some() {
-            self.adopt_parent_ids(attributes);
-            id = other.clone();
-        }
-        let ancestor = address.is_filtered().then(|| self.recorded_ancestor(attributes)).flatten();
-        self.table.insert(&id, SpanIds { address, other: Some(other) }, ancestor);
-        id
-    }
-
-    fn unrecorded_address(&self, reason: Unrecorded) -> SpanRef {
-        SpanRef::unrecorded(self.unrecorded.fetch_add(1, Ordering::Relaxed), reason)
     }
 }
 
 impl<S: Subscriber> Subscriber for Tee<S> {
     fn on_register_dispatch(&self, subscriber: &Dispatch) {
-        self.recorder.0.level.register(subscriber);
-        if let Some(otel) = &self.otel {
-            otel.lookup.register(subscriber);
-        }
-        self.other.call(|other| other.on_register_dispatch(subscriber));
+        self.lookup.register(subscriber);
+        self.logger.subscriber.on_register_dispatch(subscriber);
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        let is_observed = self.is_observed(metadata);
-        let other = self.other.register_callsite(metadata, is_observed);
-        if is_observed { Interest::always() } else { other }
+        let interest = self.logger.interest(metadata);
+        let flags = self.policy.route_flags(metadata, &interest);
+        let route = self.logger.set_route(metadata, &interest, flags);
+
+        let is_wanted = flags & Route::ADDED != 0 || !interest.is_never();
+        if route.has(Route::ADDED) && is_wanted { Interest::always() } else { interest }
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        self.other.enabled(metadata, self.is_observed(metadata))
+        // `tracing` asks about an added callsite only if another subscriber disagrees.
+        if self.logger.route(metadata).has(Route::ADDED) {
+            return true;
+        }
+
+        // A `log` record above the logger's level shows that something has raised that of `log`.
+        if *metadata.level() > self.logger.level() {
+            log_level::restore();
+        }
+        self.logger.enabled(metadata)
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
-        // Without a hint, the other subscriber may enable any level.
-        let other = self.other.call(Subscriber::max_level_hint)?;
-        match self.listener {
-            Some(_) => Some(LevelFilter::TRACE),
-            None => Some(self.recorder.level().max(other)),
-        }
+        let level = self.logger.refresh_level();
+        Some(self.policy.max_level(level))
     }
 
     fn new_span(&self, attributes: &Attributes<'_>) -> Id {
-        if self.other.called().is_some() {
-            // The other subscriber created this span itself; forwarding it could recurse forever.
-            return self.inert_id(attributes);
-        }
-        let address = match self.recorder.wants(attributes.metadata()) {
-            true => self.new_span_in_recorder(attributes),
-            false => self.unrecorded_address(Unrecorded::Filtered),
-        };
-        let id = self.pair_with_other(attributes, address);
+        let metadata = attributes.metadata();
+        let route = self.logger.route(metadata);
 
-        // A span that the recorder had no space for may share its id with others.
-        if address != SpanRef::NOTHING {
-            let recorded = (!address.is_filtered()).then_some(ReadContext(address));
-            self.notify(|listener| listener.new_span(attributes, &id, recorded));
-        }
+        // The logger goes first: formatting a field for the recorder may log, and disturb its filters.
+        let is_logged = self.logger.takes(metadata, route);
+        let logger = is_logged.then(|| self.new_span_in_logger(attributes));
+        let is_recorded = self.policy.records(metadata, route);
+        let address = is_recorded.then(|| self.new_span_in_recorder(attributes));
+
+        let id = match logger {
+            None if route.has(Route::INTERNAL) && !is_recorded => self.synthetic.inert(),
+            None => self.new_placeholder(SpanIds { address, logger: None }),
+            Some(id) => {
+                let ancestor = if is_recorded { None } else { self.recorded_parent(attributes) };
+                let ids = SpanIds { address, logger: Some(id.clone()) };
+                if address.or(ancestor).is_some()
+                    && let Some(replaced) = self.table.insert(&id, ids, ancestor)
+                {
+                    self.close(&id, replaced);
+                }
+
+                self.adopt_ids_early(|| match attributes.is_contextual() {
+                    true => self.logger.subscriber.current_span().id().cloned(),
+                    false => attributes.parent().cloned(),
+                });
+                id
+            }
+        };
+
+        self.notify(|listener| listener.new_span(attributes, &id, address.map(ReadContext)));
         id
     }
 
     fn record(&self, id: &Id, values: &Record<'_>) {
-        if let Some(other) = self.owner_of(id) {
-            return other.record(id, values);
-        }
         let span = self.resolve(id);
-        // The fields of an alias are those of the other subscriber's span.
-        if !SpanRef::from_id(id).is_alias() || self.otel.is_some() {
-            self.recorder.record(&span.address.id(), values);
+        if let Some(id) = &span.logger {
+            self.logger.subscriber.record(id, values);
         }
-        if let Some(id) = span.other {
-            self.other.call(|other| other.record(&id, values));
+
+        // The fields of an alias are those of the logger's span.
+        let is_alias = span.logger.is_some_and(|logger| logger != *id);
+        if let Some(address) = span.address.filter(|_| !is_alias) {
+            thread::with(|thread| self.recording().record(thread, address, values));
         }
     }
 
     fn record_follows_from(&self, id: &Id, follows: &Id) {
-        if let Some(other) = self.owner_of(id) {
-            return other.record_follows_from(id, follows);
-        }
         let (span, source) = (self.resolve(id), self.resolve(follows));
-        let recording = &self.recorder.0.recording;
-        if let Some(own) = recording.context_of(source.address) {
-            let adopted = self.otel.as_ref().and_then(|OtelState { lookup, .. }| {
-                self.other.call(|_| lookup.adopt(&lookup.dispatch()?, follows))
-            });
-            recording.link_on_this_thread(span.address, adopted.unwrap_or(own), "follows_from");
+        let mut adopted = None;
+        if let (Some(id), Some(follows)) = (&span.logger, &source.logger) {
+            self.logger.subscriber.record_follows_from(id, follows);
+            // OpenTelemetry has just fixed the ids of the source for its own link.
+            adopted =
+                source.address.and_then(|_| self.lookup.adopt(&self.lookup.dispatch()?, follows));
         }
-        if let (Some(id), Some(follows)) = (span.other, source.other) {
-            self.other.call(|other| other.record_follows_from(&id, &follows));
-        }
-    }
 
-    fn event_enabled(&self, _: &Event<'_>) -> bool {
-        // `event` asks the other subscriber; the recorder filters by level.
-        true
+        let own = source.address.and_then(|source| self.recording().context_of(source));
+        if let (Some(span), Some(own)) = (span.address, own) {
+            self.recording().link_on_this_thread(span, adopted.unwrap_or(own), "follows_from");
+        }
     }
 
     fn event(&self, event: &Event<'_>) {
-        if self.other.called().is_some() {
-            // As for spans: logging from within the logger would recurse forever.
-            return;
-        }
-        self.notify(|listener| listener.event(event));
-
         let metadata = event.metadata();
-        let parent = event.parent().map(|parent| self.resolve(parent));
-        if self.recorder.wants(metadata) {
-            let recording = &self.recorder.0.recording;
-            match &parent {
-                Some(span) => {
-                    thread::with(|thread| recording.event_in(thread, span.address, event))
+        let route = self.logger.route(metadata);
+
+        let logger = &self.logger.subscriber;
+        if self.logger.takes(metadata, route) {
+            match event.parent().map(|parent| self.resolve(parent).logger) {
+                Some(parent) if parent.as_ref() != event.parent() => {
+                    forward_with_parent(event, parent, logger);
                 }
-                None => self.recorder.event(event),
+                _ if logger.event_enabled(event) => logger.event(event),
+                // A filter has rejected it by its fields.
+                _ if !route.has(Route::ADDED) => return,
+                _ => {}
             }
         }
-        if !self.other.wants(metadata) {
-            return;
-        }
-        self.other.call(|other| match parent {
-            // Rebuilding the event would lose the types of its error values.
-            Some(parent) if parent.other.as_ref() != event.parent() => {
-                forward_with_parent(event, parent.other, other);
-            }
-            _ if other.event_enabled(event) => other.event(event),
-            _ => {}
-        });
+
+        self.notify(|listener| listener.event(event));
+        self.event_in_recorder(event, self.policy.records(metadata, route));
     }
 
     fn enter(&self, id: &Id) {
-        if let Some(other) = self.owner_of(id) {
-            return other.enter(id);
-        }
         self.notify(|listener| listener.enter(id));
         let span = self.resolve(id);
-        if !span.address.is_filtered() {
-            self.recorder.enter(&span.address.id());
+        if let Some(address) = span.address {
+            thread::with(|thread| self.recording().enter(thread, address));
         }
-        if let Some(id) = span.other {
-            self.other.call(|other| other.enter(&id));
+        if let Some(id) = &span.logger {
+            self.logger.subscriber.enter(id);
         }
     }
 
     fn exit(&self, id: &Id) {
-        if let Some(other) = self.owner_of(id) {
-            return other.exit(id);
-        }
         self.notify(|listener| listener.exit(id));
         let span = self.resolve(id);
-        if !span.address.is_filtered() {
-            self.recorder.exit(&span.address.id());
+        if let Some(address) = span.address {
+            thread::with(|thread| self.recording().exit(thread, address));
         }
-        if let Some(id) = span.other {
-            self.other.call(|other| other.exit(&id));
-            self.adopt_ids(&id);
+        if let Some(id) = span.logger {
+            self.logger.subscriber.exit(&id);
+            self.adopt_ids_early(|| Some(id));
         }
     }
 
     fn clone_span(&self, id: &Id) -> Id {
-        if let Some(other) = self.owner_of(id) {
-            return other.clone_span(id);
-        }
-        if self.otel.is_none() && *id == current_pair_id() {
+        if *id == self.synthetic.current_pair() {
             return self.new_alias();
         }
         self.notify(|listener| listener.clone_span(id));
-        let span = self.table.clone_handle(id).unwrap_or_else(|| self.unpaired(id));
-        if let Some(id) = span.other {
-            self.other.call(|other| other.clone_span(&id));
+        if self.synthetic.is_inert(id) {
+            return id.clone();
         }
-        self.recorder.clone_span(&span.address.id());
-        id.clone()
+
+        match self.table.clone_handle(id) {
+            Some(span) if span.logger.as_ref() != Some(id) => {
+                if let Some(aliased) = &span.logger {
+                    self.logger.subscriber.clone_span(aliased);
+                }
+                id.clone()
+            }
+            _ => self.logger.subscriber.clone_span(id),
+        }
     }
 
     fn try_close(&self, id: Id) -> bool {
-        if let Some(other) = self.owner_of(&id) {
-            return other.try_close(id);
+        if self.synthetic.is_inert(&id) {
+            self.notify(|listener| listener.drop_span(&id));
+            return false;
         }
-        self.notify(|listener| listener.drop_span(&id));
-        let adopt = |span: &SpanIds| span.other.iter().for_each(|id| self.adopt_ids(id));
-        let Some(Dropped { ids: span, was_last }) = self.table.drop_handle(&id, adopt) else {
-            return self.recorder.try_close(self.unpaired(&id).address.id());
-        };
-        match (span.other, &self.otel) {
-            (Some(id), _) => _ = self.other.call(|other| other.try_close(id)),
-            (None, Some(otel)) if was_last => otel.placeholders.release(span.address),
-            (None, _) => {}
+
+        let mut logger_id = Some(id.clone());
+        let mut is_closed = false;
+        let is_handle = !self.logger.is_closing() || self.resolve(&id).logger != logger_id;
+        if is_handle {
+            self.notify(|listener| listener.drop_span(&id));
+            if let Some(Dropped { ids, was_last }) = self.table.drop_handle(&id) {
+                // Without a handle, the program can no longer set the span's parent.
+                if was_last && ids.address.is_some() && ids.logger == logger_id {
+                    self.lookup.adopt_ids(&id);
+                }
+                (logger_id, is_closed) = (ids.logger, was_last);
+            }
         }
-        self.recorder.try_close(span.address.id())
+
+        // Remove the entry first, because the logger may give its id to another thread at once.
+        if let Some(span) = is_closed.then(|| self.table.remove(&id)).flatten() {
+            self.close(&id, span);
+        }
+        let Some(logger_id) = logger_id else { return is_closed };
+        let is_closed = self.logger.try_close(logger_id);
+
+        // A layer has dropped the last handle while it closed another span.
+        if let Some(span) = (is_closed && !is_handle).then(|| self.table.remove(&id)).flatten() {
+            self.close(&id, span);
+        }
+        is_closed
     }
 
     fn current_span(&self) -> Current {
-        if let Some(other) = self.other.called() {
-            return other.current_span();
+        let in_logger = self.logger.subscriber.current_span();
+        let is_for_adapter = WANTS_BOTH_SIDES.get();
+        if !is_for_adapter && !self.policy.is_independent() {
+            return in_logger;
         }
-        let Some(otel) = &self.otel else { return self.current_span_by_address() };
-        // `Span::current().context()` must give the context to propagate, even inside a span that
-        // only the recorder has.
-        let in_other = self.other.call(Subscriber::current_span);
-        if in_other.id().is_some() {
-            return in_other;
+
+        let Some((address, recorded)) = self.policy.recorder.0.current_span().into_inner() else {
+            return in_logger;
+        };
+        let address = SpanRef::from_id(&address);
+        let (Some(id), Some(logged)) = (in_logger.id(), in_logger.metadata()) else {
+            let id =
+                self.placeholders.get(address).unwrap_or_else(|| self.synthetic.current_pair());
+            return Current::new(id, recorded);
+        };
+
+        // OpenTelemetry would find no context to propagate in an alias.
+        let needs_logger_id = self.policy.is_independent_with_otel() && !is_for_adapter;
+        if needs_logger_id || self.resolve(id).address == Some(address) {
+            return in_logger;
         }
-        let in_recorder = self.recorder.current_span().into_inner().and_then(|(id, metadata)| {
-            Some(Current::new(otel.placeholders.get(SpanRef::from_id(&id))?, metadata))
-        });
-        in_recorder.unwrap_or_else(Current::none)
+        Current::new(self.synthetic.current_pair(), logged)
     }
 
     // SAFETY: the pointers are to `self`, to one of its fields, or come from the same method of the
-    // other subscriber, which is a field too. They have the requested types, and the trait requires
-    // the caller to use them only while it borrows the subscriber. The other subscriber is exposed
-    // only if `tracing` sees its ids.
+    // logger, which is a field too. They have the requested types, and the trait requires the caller to
+    // use them only while it borrows the subscriber.
     #[allow(unsafe_code)]
     unsafe fn downcast_raw(&self, id: TypeId) -> Option<*const ()> {
         if id == TypeId::of::<Self>() {
             return Some(std::ptr::from_ref(self).cast());
         }
         if id == TypeId::of::<FlightRecorder>() {
-            return Some(std::ptr::from_ref(&self.recorder).cast());
+            return Some(std::ptr::from_ref(&self.policy.recorder).cast());
         }
         if id == TypeId::of::<IdTable>() {
             return Some(std::ptr::from_ref(&self.table).cast());
         }
-        let otel = self.otel.as_ref()?;
         if id == TypeId::of::<Lookup>() {
-            return Some(std::ptr::from_ref(&otel.lookup).cast());
+            return Some(std::ptr::from_ref(&self.lookup).cast());
         }
-        unsafe { self.other.for_downcast().downcast_raw(id) }
+        unsafe { self.logger.subscriber.downcast_raw(id) }
     }
 }
 
 impl<S> std::fmt::Debug for Tee<S> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Tee({:?})", self.recorder)
+        write!(f, "Tee({:?})", self.policy.recorder)
     }
 }
 
@@ -493,13 +461,15 @@ mod tests {
     #[test]
     fn the_table_forgets_a_parent_that_its_child_outlives() {
         let recorder = FlightRecorder::builder().memory_bytes(1 << 18).poll_every(None).build();
-        let dispatch = Dispatch::new(recorder.tee(Registry::default()));
-        let open_spans = || dispatch.downcast_ref::<Tee<Registry>>().unwrap().table.len();
+        let dispatch = Dispatch::new(recorder.beside(Registry::default()));
+        let table = dispatch.downcast_ref::<IdTable>().unwrap();
         tracing::dispatcher::with_default(&dispatch, || {
-            let child = info_span!("parent").in_scope(|| info_span!("child"));
-            drop(child.clone());
-            assert_eq!(open_spans(), 1);
+            let parent = info_span!("parent");
+            let parent_id = parent.id().unwrap();
+            let child = parent.in_scope(|| info_span!("child"));
+            drop((parent, child.clone()));
+            assert!(table.get(&parent_id).is_none() && !table.is_empty());
         });
-        assert_eq!(open_spans(), 0);
+        assert!(table.is_empty());
     }
 }

@@ -1,80 +1,88 @@
-//! The span ids of a [tee](crate::recorder::frontend::tee): the table that pairs the recorder's with
-//! the other subscriber's, and placeholder ids for spans that a registry has disabled.
+//! The span ids of a [tee](crate::recorder::frontend::tee): the table that maps them to the recorder's
+//! addresses, and the ids of spans that the logger does not have.
 
 use std::collections::HashMap;
+use std::hash::{BuildHasherDefault, Hasher};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock};
 
-use tracing::Subscriber as _;
 use tracing::span::{Attributes, Id};
+use tracing::{Level, Metadata, Subscriber as _};
+use tracing_core::callsite::DefaultCallsite;
 use tracing_subscriber::Registry;
 
 use crate::recorder::memory::address::SpanRef;
 use raftlens_model::threads::lock;
 
-/// Log2 of the number of shards of the table, which reduce lock contention.
-const SHARD_BITS: u32 = 4;
+/// Log2 of the number of shards of a table, which reduce lock contention.
+const SHARD_BITS: u32 = 6;
 /// 2^64 over the golden ratio, for Fibonacci hashing (Knuth, TAOCP 3, section 6.4).
 const FIBONACCI: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The ids of one span on both sides.
-#[derive(Clone)]
+/// One span on both sides.
+#[derive(Clone, Default)]
 pub(crate) struct SpanIds {
-    pub(crate) address: SpanRef,
-    /// The other subscriber's id, if it has the span.
-    pub(crate) other: Option<Id>,
+    /// The recorder's address, if it has the span.
+    pub(crate) address: Option<SpanRef>,
+    /// The logger's id, if it has the span.
+    pub(crate) logger: Option<Id>,
 }
 
 struct Entry {
     ids: SpanIds,
-    /// For a span that the recorder filtered out, its nearest recorded ancestor. This is no handle, so
+    /// For a span that the recorder does not have, its nearest recorded ancestor. This is no handle, so
     /// that trace may have finished.
     ancestor: Option<SpanRef>,
-    /// The number of `Span` handles. The other subscriber's own count is of no use here, because a
-    /// registry also counts children, and releases those references past the tee.
+    /// The number of `Span` handles. A registry's own count also includes the span's children.
     handles: usize,
     is_adopted: bool,
 }
 
-/// The open spans whose ids need translation, by the id that `tracing` sees.
+/// The open spans that concern the recorder, by the id that `tracing` sees.
 #[derive(Default)]
 pub(crate) struct IdTable {
-    shards: [Mutex<HashMap<u64, Entry>>; 1 << SHARD_BITS],
+    shards: Shards<IdMap<Entry>>,
     /// The number of entries. While it is zero, lookups take no lock.
     len: AtomicU64,
 }
 
 impl IdTable {
-    fn shard(&self, id: &Id) -> &Mutex<HashMap<u64, Entry>> {
-        &self.shards[(id.into_u64().wrapping_mul(FIBONACCI) >> (u64::BITS - SHARD_BITS)) as usize]
-    }
-
-    /// Returns the number of entries.
     #[inline(always)]
-    pub(crate) fn len(&self) -> u64 {
+    pub(crate) fn is_empty(&self) -> bool {
         // Relaxed suffices: a caller can only have obtained an id after its span was counted.
-        self.len.load(Ordering::Relaxed)
+        self.len.load(Ordering::Relaxed) == 0
     }
 
     #[inline(always)]
     fn with_entry<T>(&self, id: &Id, act: impl FnOnce(&mut Entry) -> T) -> Option<T> {
-        if self.len() == 0 {
+        if self.is_empty() {
             return None;
         }
-        lock(self.shard(id)).get_mut(&id.into_u64()).map(act)
+        lock(self.shards.of(id.into_u64())).get_mut(&id.into_u64()).map(act)
     }
 
-    /// Adds a span with one handle.
-    pub(crate) fn insert(&self, id: &Id, ids: SpanIds, ancestor: Option<SpanRef>) {
-        self.len.fetch_add(1, Ordering::Relaxed);
+    /// Adds a span with one handle. Returns the span that had this id, if the logger reuses ids early.
+    pub(crate) fn insert(
+        &self,
+        id: &Id,
+        ids: SpanIds,
+        ancestor: Option<SpanRef>,
+    ) -> Option<SpanIds> {
         let entry = Entry { ids, ancestor, handles: 1, is_adopted: false };
-        lock(self.shard(id)).insert(id.into_u64(), entry);
+        let replaced = lock(self.shards.of(id.into_u64())).insert(id.into_u64(), entry);
+        if replaced.is_none() {
+            self.len.fetch_add(1, Ordering::Relaxed);
+        }
+        replaced.map(|entry| entry.ids)
     }
 
-    /// Returns the address of a span or, if the recorder filtered it out, of its nearest recorded
-    /// ancestor.
-    pub(crate) fn enclosing(&self, id: &Id) -> Option<SpanRef> {
-        self.with_entry(id, |entry| entry.ancestor.unwrap_or(entry.ids.address))
+    pub(crate) fn remove(&self, id: &Id) -> Option<SpanIds> {
+        if self.is_empty() {
+            return None;
+        }
+        let entry = lock(self.shards.of(id.into_u64())).remove(&id.into_u64())?;
+        self.len.fetch_sub(1, Ordering::Relaxed);
+        Some(entry.ids)
     }
 
     #[inline(always)]
@@ -82,10 +90,17 @@ impl IdTable {
         self.with_entry(id, |entry| entry.ids.clone())
     }
 
+    /// Returns the address of a span or, if the recorder does not have it, of its nearest recorded
+    /// ancestor.
+    pub(crate) fn enclosing(&self, id: &Id) -> Option<SpanRef> {
+        self.with_entry(id, |entry| entry.ids.address.or(entry.ancestor))?
+    }
+
     /// Returns the address of a span, the first time that this is called for it.
     pub(crate) fn take_unadopted(&self, id: &Id) -> Option<SpanRef> {
         self.with_entry(id, |entry| {
-            (!std::mem::replace(&mut entry.is_adopted, true)).then_some(entry.ids.address)
+            let was_adopted = std::mem::replace(&mut entry.is_adopted, true);
+            entry.ids.address.filter(|_| !was_adopted)
         })?
     }
 
@@ -98,20 +113,13 @@ impl IdTable {
         })
     }
 
-    /// Counts a dropped handle. After the last one, calls `on_last` and removes the span.
+    /// Counts a dropped handle.
     #[inline(always)]
-    pub(crate) fn drop_handle(&self, id: &Id, on_last: impl FnOnce(&SpanIds)) -> Option<Dropped> {
-        let (ids, was_last) = self.with_entry(id, |entry| {
+    pub(crate) fn drop_handle(&self, id: &Id) -> Option<Dropped> {
+        self.with_entry(id, |entry| {
             entry.handles = entry.handles.saturating_sub(1);
-            (entry.ids.clone(), entry.handles == 0)
-        })?;
-        if was_last {
-            on_last(&ids);
-            if lock(self.shard(id)).remove(&id.into_u64()).is_some() {
-                self.len.fetch_sub(1, Ordering::Relaxed);
-            }
-        }
-        Some(Dropped { ids, was_last })
+            Dropped { ids: entry.ids.clone(), was_last: entry.handles == 0 }
+        })
     }
 }
 
@@ -121,59 +129,146 @@ pub(crate) struct Dropped {
     pub(crate) was_last: bool,
 }
 
-/// Registry ids for the spans that only the recorder has.
+/// Ids that no logger assigns, so that a tee recognizes its own without a lookup.
 ///
-/// `tracing-opentelemetry` panics if it is given a span whose id the registry does not know. A
-/// placeholder is a root span that is created in the registry itself, so that no layer sees it. It is
-/// never entered or closed, and is reused, so there are as many as such spans were ever open at once.
-#[derive(Default)]
-pub(crate) struct Placeholders {
-    pool: Mutex<PlaceholderPool>,
-    /// The one id of all spans that neither side has.
-    inert: OnceLock<Id>,
+/// The layout is `1 | serial:25 | 0xff | tee:6 | serial:23 | in_table:1`. For a registry, the eight
+/// ones would be a slot beyond 2^37 of one thread. Counters and pointers never have the top bit.
+pub(crate) struct SyntheticIds {
+    tag: u64,
+    serial: AtomicU64,
 }
+
+impl SyntheticIds {
+    /// The number of tees that can be nested.
+    pub(crate) const TEES: u64 = 64;
+    const MARK: u64 = 1 << 63 | 0xff << 30;
+    const TAG_MASK: u64 = Self::MARK | (Self::TEES - 1) << 24;
+
+    pub(crate) fn new(tee_number: u64) -> Self {
+        SyntheticIds { tag: Self::MARK | tee_number << 24, serial: AtomicU64::new(1) }
+    }
+
+    /// Returns a new id for a span that neither the logger nor the recorder has.
+    #[inline(always)]
+    pub(crate) fn inert(&self) -> Id {
+        self.encode(self.serial.fetch_add(1, Ordering::Relaxed) << 1)
+    }
+
+    /// Returns a new id for a span in the [`IdTable`].
+    fn for_table(&self) -> Id {
+        self.encode(self.serial.fetch_add(1, Ordering::Relaxed) << 1 | 1)
+    }
+
+    /// Returns the id that stands for the current spans of both sides.
+    pub(crate) fn current_pair(&self) -> Id {
+        self.encode(0)
+    }
+
+    #[inline(always)]
+    pub(crate) fn is_inert(&self, id: &Id) -> bool {
+        id.into_u64() & (Self::TAG_MASK | 1) == self.tag
+    }
+
+    fn encode(&self, number: u64) -> Id {
+        Id::from_u64(self.tag | number & 0xff_ffff | (number >> 24) << 38)
+    }
+}
+
+/// Ids for the spans that the program can see but the logger does not have.
+///
+/// `tracing-opentelemetry` and `tracing-error` panic if they are given a span whose id the registry does
+/// not know. A placeholder is a root span that is created in the registry itself, so that no layer sees
+/// it. It is never entered or closed, and is reused.
+#[derive(Default)]
+pub(crate) struct Placeholders(Shards<PlaceholderPool>);
 
 #[derive(Default)]
 struct PlaceholderPool {
     free: Vec<Id>,
-    in_use: HashMap<SpanRef, Id>,
+    /// The id of each recorded span, by address.
+    in_use: IdMap<Id>,
 }
 
+static PLACEHOLDER_CALLSITE: DefaultCallsite = DefaultCallsite::new(&PLACEHOLDER);
+static PLACEHOLDER: Metadata<'static> = tracing_core::metadata! {
+    name: "raftlens.placeholder",
+    target: module_path!(),
+    level: Level::TRACE,
+    fields: &[],
+    callsite: &PLACEHOLDER_CALLSITE,
+    kind: tracing_core::metadata::Kind::SPAN,
+};
+
 impl Placeholders {
-    /// Returns an unused id for the span at `address`.
+    /// Returns an unused id for a span. [`get`](Self::get) finds it under `address`.
     pub(crate) fn acquire(
         &self,
-        registry: &Registry,
-        span: &Attributes<'_>,
         address: SpanRef,
+        registry: Option<&Registry>,
+        synthetic: &SyntheticIds,
     ) -> Id {
-        let mut pool = lock(&self.pool);
-        let id = pool.free.pop().unwrap_or_else(|| new_root(registry, span));
-        pool.in_use.insert(address, id.clone());
+        let mut pool = lock(self.0.of(address.0));
+        let id = pool.free.pop().unwrap_or_else(|| match registry {
+            Some(registry) => {
+                let values = PLACEHOLDER.fields().value_set(&[]);
+                registry.new_span(&Attributes::new_root(&PLACEHOLDER, &values))
+            }
+            None => synthetic.for_table(),
+        });
+
+        // An alias has the address of a span that may have an id already.
+        if !address.is_nothing() {
+            pool.in_use.entry(address.0).or_insert_with(|| id.clone());
+        }
         id
     }
 
-    pub(crate) fn release(&self, address: SpanRef) {
-        let mut pool = lock(&self.pool);
-        let id = pool.in_use.remove(&address);
-        pool.free.extend(id);
+    pub(crate) fn release(&self, address: SpanRef, id: Id) {
+        let mut pool = lock(self.0.of(address.0));
+        if pool.in_use.get(&address.0) == Some(&id) {
+            pool.in_use.remove(&address.0);
+        }
+        pool.free.push(id);
     }
 
     /// Returns the id that stands for the span at `address`.
     pub(crate) fn get(&self, address: SpanRef) -> Option<Id> {
-        lock(&self.pool).in_use.get(&address).cloned()
-    }
-
-    /// Returns the id of spans that neither side has.
-    pub(crate) fn inert(&self, registry: &Registry, span: &Attributes<'_>) -> Id {
-        self.inert.get_or_init(|| new_root(registry, span)).clone()
-    }
-
-    pub(crate) fn is_inert(&self, id: &Id) -> bool {
-        self.inert.get() == Some(id)
+        lock(self.0.of(address.0)).in_use.get(&address.0).cloned()
     }
 }
 
-fn new_root(registry: &Registry, span: &Attributes<'_>) -> Id {
-    registry.new_span(&Attributes::new_root(span.metadata(), span.values()))
+/// Independently locked parts of a table.
+struct Shards<T>(Box<[Mutex<T>]>);
+
+impl<T: Default> Default for Shards<T> {
+    fn default() -> Self {
+        Shards((0..1 << SHARD_BITS).map(|_| Mutex::default()).collect())
+    }
+}
+
+impl<T> Shards<T> {
+    fn of(&self, key: u64) -> &Mutex<T> {
+        &self.0[(key.wrapping_mul(FIBONACCI) >> (u64::BITS - SHARD_BITS)) as usize]
+    }
+}
+
+type IdMap<T> = HashMap<u64, T, BuildHasherDefault<IdHasher>>;
+
+/// A folded multiplication, because ids may differ only in their low or only in their high bits.
+#[derive(Default)]
+struct IdHasher(u64);
+
+impl Hasher for IdHasher {
+    fn write(&mut self, bytes: &[u8]) {
+        bytes.iter().for_each(|byte| self.write_u64(u64::from(*byte)));
+    }
+
+    fn write_u64(&mut self, id: u64) {
+        let product = u128::from(self.0 ^ id) * u128::from(FIBONACCI);
+        self.0 = (product >> 64) as u64 ^ product as u64;
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
+    }
 }

@@ -28,28 +28,10 @@ impl SpanRef {
     /// A span that was not recorded, for lack of space or because its trace had finished.
     pub(crate) const NOTHING: SpanRef = SpanRef(u64::MAX);
 
-    /// Returns a distinct placeholder address for an unrecorded span that another subscriber
-    /// tracks.
-    pub(crate) fn unrecorded(number: u64, reason: Unrecorded) -> Self {
-        SpanRef::new(number & GENERATION_MASK, MAX_BLOCKS as u32, reason as usize)
-    }
-
-    /// Whether this is a placeholder for a span that was dropped.
+    /// Whether this stands for a span that was dropped.
     #[inline]
     pub(crate) fn is_nothing(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() != Unrecorded::Filtered as usize
-    }
-
-    /// Whether this is a placeholder for a span that was filtered out.
-    #[inline]
-    pub(crate) fn is_filtered(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Filtered as usize
-    }
-
-    /// Whether this is a tee's second id for a span.
-    #[inline]
-    pub(crate) fn is_alias(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Alias as usize
+        self == SpanRef::NOTHING
     }
 
     #[inline]
@@ -101,17 +83,6 @@ impl SpanRef {
     pub(crate) fn cell(self) -> usize {
         (self.0 & ((1 << CELL_BITS) - 1)) as usize
     }
-}
-
-/// The reason why a span has only a placeholder address.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unrecorded {
-    /// The level or the filter rejected it.
-    Filtered = 1,
-    /// There was no space.
-    NoSpace = 2,
-    /// The address is a second id, which a tee maps to a span on each side.
-    Alias = 3,
 }
 
 /// A keyed, invertible hash from addresses to external ids.
