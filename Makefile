@@ -93,9 +93,9 @@ mutants: setup
 test-hosts: setup
 	CARGO="$(CARGO)" sh .ci/hosts
 
-## Test the openraft adapter.
+## Test the openraft adapter, with each version that it admits.
 test-openraft: setup
-	$(CARGO) test --manifest-path tracer/openraft/Cargo.toml --all-features
+	CARGO="$(CARGO)" sh .ci/openraft
 
 ## Check the verdicts on the Go example, if Go is installed.
 test-go: test-cli

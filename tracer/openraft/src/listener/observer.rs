@@ -307,6 +307,9 @@ impl Observer {
         voter: i64,
     ) -> Option<()> {
         let has_response = signal == Signal::StreamResponse && has_ok_result(event);
+        // From 0.10.2, the event for the end of a heartbeat also says whether it has failed.
+        let lacks_reply =
+            signal == Signal::HeartbeatEnded && message(event).ends_with(", reply: None");
         let now = self.recorder.now();
 
         let mut state = self.state();
@@ -317,6 +320,7 @@ impl Observer {
             Signal::StreamResponse => {
                 self.record_round_trip(*place, followers.on_response(voter, has_response, now)?);
             }
+            Signal::HeartbeatEnded if lacks_reply => followers.on_heartbeat_failed(voter),
             Signal::HeartbeatEnded => followers.on_heartbeat_ended(voter, now),
             Signal::HeartbeatFailed => followers.on_heartbeat_failed(voter),
             Signal::HeartbeatIdle => {

@@ -154,6 +154,12 @@ pub(crate) fn requests_without_a_quorum_fail<C: Cluster>() {
     let outcomes = |name| each(recording.named(name), |span| (store(span), error(span)));
     assert_eq!(outcomes("raft.write"), [(1, Some("cancelled"))]);
     assert_eq!(outcomes("raft.read"), [(1, Some("deadline_exceeded"))]);
+
+    // No heartbeat of that read counts as a response.
+    let read_ns = recording.named("raft.read")[0].start_ns;
+    let mut heartbeats = recording.named("raft.heartbeat");
+    heartbeats.retain(|span| span.start_ns >= read_ns);
+    assert_eq!(BTreeSet::from_iter(each(heartbeats, error)), BTreeSet::from([Some("unavailable")]));
 }
 
 pub(crate) fn a_change_of_leader_is_recorded_and_fails_the_lost_write<C: Cluster>() {
