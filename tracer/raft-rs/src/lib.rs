@@ -10,7 +10,7 @@
 //! 3. Put a span `raft.write` around each write, and pass a [`WriteAttempt`] from there to
 //!    [`TracedNode::propose_traced`].
 //! 4. Pass outgoing messages through [`TracedNode::outgoing`].
-//! 5. Append to the log in [`TracedNode::persist_span`].
+//! 5. Append to the log in [`TracedNode::persist_span`]; any other fsync in [`TracedNode::fsync_span`].
 //! 6. Apply entries under [`ApplyTracer::apply`].
 //!
 //! ```
@@ -18,6 +18,10 @@
 //! use raftlens_raft_rs::{ReadAttempt, TracedNode};
 //!
 //! # fn send(_: raft::eraftpb::Message) {}
+//! # fn respond() {}
+//! # let recorder = raftlens_record::recorder::FlightRecorder::builder().build();
+//! # recorder.keep_all_for(std::time::Duration::from_secs(60));
+//! # tracing::subscriber::set_global_default(recorder.clone()).unwrap();
 //! # let logger = slog::Logger::root(slog::Discard, slog::o!());
 //! let storage = MemStorage::new_with_conf_state((vec![1], vec![]));
 //! let mut node = TracedNode::new(RawNode::new(&Config::new(1), storage, &logger)?);
@@ -38,6 +42,13 @@
 //! // Wherever entries are applied:
 //! let entries = ready.take_committed_entries();
 //! let _applying = applier.apply(&entries);
+//!
+//! // Wherever the read is answered. A span ends at its last exit, so enter it again.
+//! read.in_scope(respond);
+//! # drop(read);
+//! # let spans = recorder.kept().spans;
+//! # let end_ns = |name| spans.iter().find(|span| &*span.name == name).unwrap().end_ns;
+//! # assert!(end_ns("raft.read") >= end_ns("raft.read_index"));
 //! # Ok::<(), raft::Error>(())
 //! ```
 //!

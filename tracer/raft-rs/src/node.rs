@@ -338,13 +338,32 @@ impl<T: Storage> TracedNode<T> {
     }
 
     /// Returns a span `raft.persist` for writing and syncing the entries and hard state of `ready`.
-    /// It is disabled if there is nothing to sync.
+    /// It is disabled unless [`Ready::must_sync`]; a store that syncs more uses
+    /// [`fsync_span`](Self::fsync_span).
     pub fn persist_span(&self, ready: &Ready) -> Span {
         if !ready.must_sync() {
             return Span::none();
         }
-        let entries = attribute(ready.entries().len());
-        info_span!(parent: None, "raft.persist", raft.store_id = self.store_id(), raft.region_id = self.group_id, entries)
+        self.new_persist_span(Some(attribute(ready.entries().len())))
+    }
+
+    /// Returns a span `raft.persist` for any one fsync on the Raft loop.
+    ///
+    /// Raft needs no fsync for a new commit index, but many stores sync every hard state, also that of
+    /// a [`LightReady`]. Such a store puts this span around each write to its log storage, instead of
+    /// using [`persist_span`](Self::persist_span).
+    pub fn fsync_span(&self) -> Span {
+        self.new_persist_span(None)
+    }
+
+    fn new_persist_span(&self, entries: Option<i64>) -> Span {
+        info_span!(
+            parent: None,
+            "raft.persist",
+            raft.store_id = self.store_id(),
+            raft.region_id = self.group_id,
+            entries,
+        )
     }
 
     /// Returns the wrapped node.

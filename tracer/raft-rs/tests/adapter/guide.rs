@@ -3,7 +3,11 @@
 
 use std::error::Error;
 
+use raftlens_record::TraceContext;
 use raftlens_record::recorder::{DumpTo, FlightRecorder};
+use tracing::level_filters::LevelFilter;
+use tracing::subscriber::with_default;
+use tracing_subscriber::layer::SubscriberExt as _;
 
 /// The compiled files, relative to this package.
 const SOURCES: [&str; 7] = [
@@ -31,6 +35,43 @@ fn record(id: u64, serve: impl FnOnce()) -> Result<(), Box<dyn Error>> {
 fn get(map: &std::collections::HashMap<String, String>, key: &str) -> bool {
     let value = tracing::info_span!("raft.storage_read").in_scope(|| map.get(key).cloned());
     value.is_some()
+}
+
+fn call_leader(forward: impl FnOnce(Option<String>) -> Result<(), ()>) {
+    let write = tracing::info_span!("raft.write", "error.type" = tracing::field::Empty);
+    let header = TraceContext::of(&write).map(|context| context.to_string());
+    if write.in_scope(|| forward(header)).is_err() {
+        write.record("error.type", "unavailable");
+    }
+}
+
+fn serve_as_leader(header: Option<String>, propose: impl FnOnce()) {
+    let write = tracing::info_span!(parent: None, "raft.write");
+    if let Some(caller) = header.and_then(|header| header.parse().ok()) {
+        TraceContext::continue_from(&write, caller);
+    }
+    write.in_scope(propose);
+}
+
+#[test]
+fn a_forwarded_write_is_one_trace_that_fails_on_its_caller() {
+    let [follower, leader] = [(); 2].map(|()| FlightRecorder::builder().poll_every(None).build());
+    leader.keep_all_for(std::time::Duration::from_secs(600));
+
+    // The loggers have disabled these spans.
+    let beside_logger = |recorder: &FlightRecorder| {
+        recorder.beside(tracing_subscriber::registry().with(LevelFilter::WARN))
+    };
+    with_default(beside_logger(&follower), || {
+        call_leader(|header| {
+            with_default(beside_logger(&leader), || serve_as_leader(header, || {}));
+            Err(())
+        });
+    });
+
+    let (outer, inner) = (&follower.kept().spans[0], &leader.kept().spans[0]);
+    assert_eq!((inner.trace_id, inner.parent_span_id), (outer.trace_id, Some(outer.span_id)));
+    assert_eq!(outer.text("error.type"), Some("unavailable"));
 }
 
 /// Returns the code of a line, without its indentation and comment.

@@ -78,3 +78,17 @@ fn a_large_append_is_kept_without_a_traced_write() {
     let sizes: Vec<_> = steps.iter().map(|step| step.attribute("message.size_bytes")).collect();
     assert_eq!(sizes, [Some(&Value::Int(2 << 20)); 2]);
 }
+
+#[test]
+fn an_fsync_that_raft_does_not_require_has_a_span() {
+    let (stores, mut group) = recording();
+    let node = &mut group.nodes[0].0;
+    tracing::subscriber::with_default(stores.recorders[0].clone(), || {
+        let ready = node.ready();
+        assert!(node.persist_span(&ready).is_disabled());
+        drop(node.fsync_span());
+    });
+
+    let [persist] = &spans(&stores, "raft.persist")[..] else { panic!("not one fsync") };
+    assert_eq!(persist.attribute("raft.store_id"), Some(&Value::Int(1)));
+}
