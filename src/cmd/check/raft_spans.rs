@@ -4,6 +4,7 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_tracer::analysis::GapKind;
 use raftlens_tracer::analysis::inputs::defects::{self, Defect};
 use raftlens_tracer::analysis::inputs::{Capability, Coverage};
 use raftlens_tracer::assemble::Assembly;
@@ -63,12 +64,20 @@ fn print_text(
     (input, spans): (&str, usize),
     repairs: &RepairLog,
 ) {
+    // Wrong latencies are a defect. The other gaps only limit which causes can be named.
+    let (wrong, gaps): (Vec<_>, Vec<_>) =
+        coverage.gaps.iter().cloned().partition(|gap| gap.kind == GapKind::ShortRequests);
+
     report.summary([
         figures::count(coverage.reads, "Raft read"),
         figures::count(spans, "span"),
-        figures::count(defects.len(), "instrumentation defect"),
+        figures::count(defects.len() + wrong.len(), "instrumentation defect"),
     ]);
     repairs.render(&mut report);
+    for gap in &wrong {
+        report.finding("short request span", &gap.description);
+        report.detail(format!("fix: {}", gap.help));
+    }
     for defect in defects {
         report.finding(defect.kind.label(), &defect.description);
         report.detail(format!(
@@ -98,7 +107,7 @@ fn print_text(
         report
             .note("apply waits, follower reads, elections and stalls appear only when they occur");
     }
-    caveats::gaps(&mut report, &coverage.gaps);
+    caveats::gaps(&mut report, &gaps);
     if coverage.reads == 0 {
         report .help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
     }

@@ -38,6 +38,8 @@ pub enum GapKind {
     NotFetched,
     /// Data that an export embedded in its attributes is truncated or missing.
     Damaged,
+    /// The `raft.read` or `raft.write` spans of a store end as soon as they start to wait for a quorum.
+    ShortRequests,
     /// Only some of the spans outside of requests are in the input.
     #[serde(other)]
     Sampled,
@@ -55,6 +57,9 @@ impl GapKind {
             GapKind::NoStalls => "record raft.stall, for example with the adapter's watch_runtime",
             GapKind::ShortFsyncs => {
                 "unless the log is in memory, end raft.persist in the flush callback, and not when the writer thread has the entries"
+            }
+            GapKind::ShortRequests => {
+                "a span ends at its last exit: enter raft.read and raft.write again where the request is answered"
             }
             GapKind::NotFetched => "retry, or narrow the period with --since and --until",
             GapKind::Damaged => {
@@ -92,6 +97,9 @@ impl Gap {
             GapKind::NoStalls => format!("stalls of {names} would not be in the input"),
             GapKind::ShortFsyncs => {
                 format!("the raft.persist spans of {names} are too short for a flush")
+            }
+            GapKind::ShortRequests => {
+                format!("the request spans of {names} end before their quorum waits")
             }
             GapKind::NotFetched => "the report is partial".to_owned(),
             GapKind::Damaged => "the export is damaged".to_owned(),

@@ -24,6 +24,11 @@ const SILENCE_NS: u64 = 1_000_000_000;
 const MIN_FLUSH_NS: u64 = 50_000;
 /// Minimum number of `raft.persist` spans that have such a tenth.
 const MIN_FLUSHES: u64 = 10;
+/// A request that ends sooner after it began to wait has not timed out, in nanoseconds: the resolution
+/// of Tokio's timer.
+const MIN_TIMEOUT_NS: u64 = 1_000_000;
+/// Clients cancel a request now and then. From one in this many, it is the instrumentation.
+const DETACHED_DIVISOR: u64 = 10;
 /// This many writes without an fsync can lie at the edges of a file or a window.
 const EDGE_WRITES: u64 = 2;
 
@@ -57,6 +62,9 @@ pub(super) struct Seen {
     /// Whether a request does not say when the Raft thread took it, and whether one does.
     has_untimed_request: bool,
     has_timed_request: bool,
+    /// The quorum waits within a request, and those of them for which it did not wait.
+    attempts: u64,
+    detached_attempts: u64,
     markers: u64,
     writes: u64,
     writes_with_fsync: u64,
@@ -98,6 +106,19 @@ impl Seen {
             }
             _ => {}
         }
+    }
+
+    /// Adds a `raft.read_index` or `raft.commit`, and notes whether its `request` only started it.
+    pub(super) fn add_attempt<'a>(
+        &mut self,
+        attempt: impl SpanView<'a>,
+        request: impl SpanView<'a>,
+    ) {
+        let awaited_ns = request.end_ns().saturating_sub(attempt.start_ns());
+        let is_detached = awaited_ns < MIN_TIMEOUT_NS.min(attempt.duration_ns() / 2);
+
+        self.attempts += 1;
+        self.detached_attempts += u64::from(is_detached && !request.has(Key::ErrorType));
     }
 
     /// Looks for an fsync during each new write. Its own may follow the commit, if an earlier one is slow.
@@ -269,7 +290,11 @@ impl Timelines {
             gaps.entry(GapKind::NoSpans).or_default().push(*sender);
         }
 
-        for Timeline { store, fsync_lengths, .. } in self.stores() {
+        for Timeline { store, fsync_lengths, seen, .. } in self.stores() {
+            if seen.detached_attempts > seen.attempts / DETACHED_DIVISOR {
+                gaps.entry(GapKind::ShortRequests).or_default().push(*store);
+            }
+
             let is_short = fsync_lengths.quantile_ns(0.9).is_some_and(|ns| ns < MIN_FLUSH_NS);
             if is_short && fsync_lengths.count() >= MIN_FLUSHES {
                 gaps.entry(GapKind::ShortFsyncs).or_default().push(*store);

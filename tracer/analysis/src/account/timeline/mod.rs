@@ -32,13 +32,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{SpanKind, TraceId};
+use raftlens_model::{SpanKind, TraceId, WaitState};
 
 use self::links::Links;
 use self::load::Load;
 use self::outages::VanishedLeader;
 use self::store::Timeline;
-use crate::account::raft::attribution::Attribution;
+use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::sampling::ancestors;
 use crate::prepare::processes::Processes;
 use crate::prepare::roles::{MessageKind, Role};
 
@@ -99,6 +100,9 @@ impl Timelines {
                 let Some(store) = store else { continue };
 
                 self.add_span(span, role, store);
+                if matches!(role, Role::ReadIndex | Role::Commit) {
+                    self.add_attempt(assembly, at, store);
+                }
                 if role == Role::Step {
                     self.add_step(assembly, at, store);
                     steps.extend((!span.has(Key::Poller)).then_some((store, span)));
@@ -158,6 +162,20 @@ impl Timelines {
         }
     }
 
+    /// Compares a `raft.read_index` or `raft.commit` with the request that it belongs to.
+    fn add_attempt<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, at: usize, store: i64) {
+        let spans = assembly.traces();
+        let request = ancestors(assembly, at)
+            .filter_map(|at| spans.view(at))
+            .find(|span| matches!(Role::from_span(*span), Some(Role::Read | Role::Write)));
+
+        if let (Some(timeline), Some(attempt), Some(request)) =
+            (self.stores.get_mut(&store), spans.view(at), request)
+        {
+            timeline.seen.add_attempt(attempt, request);
+        }
+    }
+
     /// Adds what a handled message says about its sender and its link.
     fn add_step<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, at: usize, store: i64) {
         let Some(step) = assembly.traces().view(at) else { return };
@@ -200,7 +218,12 @@ impl Timelines {
         self.load.add(request.start_ns);
         self.links.add_request(request, self.is_self_accounting);
         if let (Some(store), Some("leader")) = (facts.store, facts.role.as_deref()) {
-            self.add_leader(facts.region, request.start_ns, store);
+            // The role is that of the last attempt. An earlier one may have waited for another leader.
+            let is_retry =
+                |share: &&Share| matches!(share.state, WaitState::NoAnswer | WaitState::Backoff);
+            let retried_ns = request.shares.iter().rfind(is_retry).map(|share| share.to_ns);
+            let attempt_ns = retried_ns.filter(|ns| *ns < request.end_ns());
+            self.add_leader(facts.region, attempt_ns.unwrap_or(request.start_ns), store);
         }
     }
 

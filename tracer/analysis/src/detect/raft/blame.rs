@@ -1,8 +1,9 @@
 //! The result of a rule: a cause, the place at fault, and the sentence that says so.
 
 use super::evidence::on_store;
-use crate::account::raft::facts::Facts;
-use crate::account::timeline::store::Activity;
+use crate::account::raft::attribution::Attribution;
+use crate::account::timeline::Timelines;
+use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::requests::explanation::{Subject, confidence};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -49,10 +50,17 @@ impl Blame {
         Blame::new(Cause::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
     }
 
-    pub(super) fn apply_lag(facts: &Facts) -> Blame {
-        let is_replica = facts.asked_leader()
-            || facts.role.is_none()
-                && facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica"));
+    /// Blames the applies of the store that served a request.
+    pub(super) fn apply_lag(request: &Attribution, timelines: &Timelines) -> Blame {
+        let facts = &request.facts;
+        let is_replica = match facts.role {
+            Some(_) => facts.asked_leader(),
+            // A write that the store's own RPC forwards has no role.
+            None if facts.is_traced_write() && facts.store.is_some() => {
+                timelines.leader_of(request) != facts.store
+            }
+            None => facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica")),
+        };
         let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
         Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
     }
@@ -62,6 +70,11 @@ impl Blame {
     pub(super) fn is_scheduling(&self) -> bool {
         matches!(self.cause, Cause::RuntimeStall | Cause::PollerBusy | Cause::QuorumVoter)
             && self.evidence.is_empty()
+    }
+
+    /// Whether a recorded stall held up the request.
+    pub(super) fn is_stall(&self) -> bool {
+        self.blocker.as_ref().is_some_and(|activity| activity.kind == ActivityKind::Stall)
     }
 
     /// Whether both have one cause, place and subject.

@@ -3,8 +3,10 @@
 use std::cmp::Reverse;
 
 use raftlens_model::WaitState;
+use raftlens_model::duration::write_duration;
 
 use super::blame::Blame;
+use crate::account::timeline::store::Activity;
 
 /// A part of a request's time above what is normal, and its cause.
 #[derive(Clone)]
@@ -12,6 +14,17 @@ pub(super) struct Charge {
     pub(super) blame: Blame,
     pub(super) state: WaitState,
     pub(super) ns: u64,
+}
+
+impl Charge {
+    /// Returns the blame. If the stall that it cites is only a part of the time, it also cites the sum.
+    pub(super) fn into_blame(self) -> Blame {
+        let cited_ns = self.blame.blocker.as_ref().map_or(0, Activity::length_ns);
+        if !self.blame.is_stall() || cited_ns >= self.ns / 2 {
+            return self.blame;
+        }
+        self.blame.citing(format!("stalls add up to {} of its waits", write_duration(self.ns)))
+    }
 }
 
 /// The charges of a request, or of one of its waits.

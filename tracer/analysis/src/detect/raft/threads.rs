@@ -99,7 +99,9 @@ fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
         )),
         ActivityKind::Apply => {
             let cause = if facts.store == Some(store) {
-                Blame::apply_lag(facts).cause
+                Blame::apply_lag(wait.request, wait.timelines).cause
+            } else if wait.timelines.leader_of(wait.request) == Some(store) {
+                Cause::ApplyLagLeader
             } else {
                 Cause::QuorumVoter
             };

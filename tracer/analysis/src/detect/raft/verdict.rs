@@ -150,7 +150,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     }
 
     // Measured work on a store says more than a timeout, and an error more than a wait.
-    let blame = main.map_or_else(unknown, |charge| charge.blame);
+    let blame = main.map_or_else(unknown, Charge::into_blame);
     let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
     let mut blame = match (error, state, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
@@ -236,7 +236,7 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         .store
         .filter(|_| !matches!(state, EngineRead | EngineSnapshot | Backoff | Applying))
     else {
-        return state_cause(read, state);
+        return state_cause(read, state, context);
     };
 
     let (mut ledger, mut rest_ns) = (Ledger::default(), length(&period));
@@ -258,7 +258,7 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         Some(Charge { blame, .. }) if state != WaitState::ApplyLag && blame.blocker.is_some() => {
             blame
         }
-        _ => state_cause(read, state),
+        _ => state_cause(read, state, context),
     }
 }
 
@@ -280,7 +280,7 @@ fn unknown() -> Blame {
     Blame::new(Cause::Unknown, "no recorded span accounts for the time")
 }
 
-fn state_cause(read: &Attribution, state: WaitState) -> Blame {
+fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     let on = on_store(facts.store);
     match state {
@@ -308,7 +308,9 @@ fn state_cause(read: &Attribution, state: WaitState) -> Blame {
         {
             mailbox_cause(facts.hop_stays.last())
         }
-        WaitState::ApplyLag | WaitState::Applying => Blame::apply_lag(facts),
+        WaitState::ApplyLag | WaitState::Applying => {
+            Blame::apply_lag(read, &context.around.spans.timelines)
+        }
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
             Blame::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))

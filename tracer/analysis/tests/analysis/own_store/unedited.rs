@@ -275,3 +275,94 @@ fn a_persist_span_that_cannot_include_a_flush_is_a_gap() {
     };
     assert!(gaps(8_000) && !gaps(400_000));
 }
+
+#[test]
+fn a_request_span_that_only_starts_its_wait_is_a_gap_and_a_timeout_is_not() {
+    let gaps = |request_ns| {
+        let mut cluster = Cluster::empty();
+        for at in (0..10 * T).step_by(1_000) {
+            let root = cluster.served(READ, (1, 1), at..at + 700);
+            cluster.spans[root].end_ns = at * MS + request_ns;
+        }
+        let coverage = Coverage::new(&Assembly::new(&cluster.traces()));
+        coverage.gaps.iter().any(|gap| gap.kind == GapKind::ShortRequests)
+    };
+    assert_eq!([77_000, 100 * MS, 700 * MS].map(gaps), [true, false, false]);
+}
+
+#[test]
+fn a_vanished_leader_is_named_although_a_read_is_retried_on_its_successor() {
+    let mut cluster = with_new_leader();
+    cluster.background("raft.read", 2, T..4 * T + 2);
+    let read = cluster.spans.last().unwrap().span_id;
+    for (ms, role) in [(T..4 * T - 100, "follower"), (4 * T..4 * T + 2, "leader")] {
+        cluster.span("raft.read_index", 2, Some(read), ms);
+        cluster.set("raft.role", Value::Str(role.into()));
+        cluster.set("raft.region_id", Value::Int(1));
+        if role == "follower" {
+            cluster.set("error.type", Value::Str("leader_changed".into()));
+        }
+    }
+
+    let analysis = cluster.analysis();
+    let first = analysis.report().first_finding().unwrap();
+    assert!(first.headline.starts_with("the leader, store 1, vanished"), "{analysis}");
+}
+
+impl Cluster {
+    /// Adds a read of store 2 whose request and response take these milliseconds.
+    fn follower_read(&mut self, at: u64, request_ms: u64, response_ms: u64) {
+        let (asked, end) = (at + request_ms, at + request_ms + 2 + response_ms);
+        self.background("raft.read", 2, at..end);
+        let read = self.spans.last().unwrap().span_id;
+        let mut cause = self.span("raft.read_index", 2, Some(read), at..end);
+        self.set("raft.role", Value::Str("follower".into()));
+        self.set("wait.mailbox_ns", Value::Int(0));
+
+        for (kind, from, to, ms) in [
+            ("read_index", 2, 1, asked),
+            ("heartbeat", 1, 3, asked + 1),
+            ("heartbeat_response", 3, 1, asked + 2),
+            ("read_index_response", 1, 2, end),
+        ] {
+            cause = self.span("raft.step", to, Some(cause), ms..ms);
+            self.set("message.type", Value::Str(kind.into()));
+            self.set("message.from_store", Value::Int(from));
+        }
+    }
+}
+
+fn with_follower_reads() -> Cluster {
+    let mut cluster = Cluster::new();
+    (0..20).for_each(|number| cluster.follower_read(300 + number * 10, 1, 1));
+    cluster
+}
+
+#[test]
+fn a_blocking_apply_is_named_by_the_role_of_its_store() {
+    let mut leader = with_follower_reads();
+    leader.follower_read(T, 300, 1);
+    leader.background("raft.apply", 1, T..T + 300);
+    leader.assert_verdict(Cause::ApplyLagLeader, "slow apply blocked the Raft thread on store 1");
+
+    // The store's own RPC has forwarded this write, so it has no role.
+    let mut follower = with_follower_reads();
+    (0..20).for_each(|number| follower.background("raft.write", 2, number * 10..number * 10 + 4));
+    follower.background("raft.write", 2, T..T + 302);
+    follower.background("raft.apply", 2, T + 1..T + 301);
+    assert_eq!(findings(&follower, None), ["apply_lag_replica"]);
+}
+
+#[test]
+fn many_short_stalls_are_cited_with_their_sum() {
+    let mut cluster = with_follower_reads();
+    cluster.follower_read(T, 1, 300);
+    for start in (0..10).map(|number| T + 10 + number * 25) {
+        cluster.stall(2, start..start + 21);
+    }
+
+    let analysis = cluster.analysis();
+    let finding = analysis.report().first_finding().unwrap();
+    assert_eq!(finding.label, "runtime_stall");
+    assert!(format!("{finding:?}").contains("stalls add up to 210 ms"), "{finding:?}");
+}
