@@ -23,7 +23,7 @@ use openraft_0_10::alias::{SnapshotOf, VoteOf};
 use openraft_0_10::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError};
 use openraft_0_10::network::RPCOption;
 use openraft_0_10::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse,
 };
 use openraft_0_10::{
     BasicNode, Config, RaftNetworkFactory, RaftNetworkV2, ReadPolicy, SnapshotPolicy,
@@ -101,7 +101,7 @@ impl RaftNetworkV2<Types> for Link {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let nodes = self.nodes.get().unwrap();
         let (raft, tracer) = &nodes[self.to];
         let send = |request, header: String| async move {

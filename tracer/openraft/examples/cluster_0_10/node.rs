@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Result;
-use openraft_0_10::alias::{SnapshotOf, VoteOf};
+use openraft_0_10::alias::{LogIdOf, SnapshotOf, VoteOf};
 use openraft_0_10::async_runtime::WatchReceiver as _;
 use openraft_0_10::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError};
 use openraft_0_10::network::RPCOption;
-use openraft_0_10::raft::linearizable_read::{Linearizer, ReadLogId};
+use openraft_0_10::raft::linearizable_read::Linearizer;
 use openraft_0_10::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, StreamAppendResult, VoteRequest,
+    VoteResponse,
 };
 use openraft_0_10::{
     BasicNode, Config, RaftNetworkFactory, RaftNetworkV2, ReadPolicy, SnapshotPolicy,
@@ -33,9 +34,9 @@ pub(crate) enum Body {
     Append(AppendEntriesRequest<Types>, String),
     Vote(VoteRequest<Types>),
     ReadIndex(String),
-    Appended(AppendEntriesResponse<Types>),
+    Appended(StreamAppendResult<Types>),
     Voted(VoteResponse<Types>),
-    Index(Option<ReadLogId<Types>>),
+    Index(Option<LogIdOf<Types>>),
 }
 
 impl Rpc {
@@ -43,14 +44,14 @@ impl Rpc {
         let (peer, call, body) = serde_json::from_slice(&datagram)?;
         let response = match body {
             Body::Append(request, header) => {
-                Body::Appended(
-                    self.tracer.append_entries(raft.append_entries(request), &header).await?,
-                ) // raftlens
+                let tracer = &self.tracer;
+                let result = tracer.append_entries(raft.append_entries(request), &header).await?; // raftlens
+                Body::Appended(result.map_err(Into::into))
             }
             Body::Vote(request) => Body::Voted(raft.vote(request).await?),
             Body::ReadIndex(header) => {
                 let read = self.tracer.get_read_linearizer(&raft, ReadPolicy::ReadIndex, &header); // raftlens
-                Body::Index(read.await.ok().map(|read| *read.read_log_id()))
+                Body::Index(read.await.ok().map(|read| *read.read_log_id().log_id()))
             }
             response => {
                 self.complete(call, response);
@@ -83,11 +84,11 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RpcError> {
+    ) -> Result<AppendResult<Types>, RpcError> {
         let Peer(rpc, peer) = &*self;
         let send = |request, header| async move {
             match rpc.call(*peer, Body::Append(request, header)).await {
-                Some(Body::Appended(response)) => Ok(response),
+                Some(Body::Appended(response)) => Ok(response.map_err(Into::into)),
                 _ => Err(network_error("no response").into()),
             }
         };
@@ -131,7 +132,7 @@ async fn read(raft: Raft, rpc: Rpc) -> Option<()> {
             };
             let index = rpc.tracer.read_index_rpc(&raft, leader, ask).await; // raftlens
             if let Ok(index) = index {
-                let linearizer = Linearizer::new(leader, index, None);
+                let linearizer = Linearizer::new(leader, index, None, None);
                 return rpc.tracer.await_ready(&raft, linearizer).await.ok().map(drop); // raftlens
             }
         } else {

@@ -8,9 +8,6 @@ use std::time::Duration;
 use openraft_0_10::alias::{SnapshotOf, VoteOf};
 use openraft_0_10::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft_0_10::network::RPCOption;
-use openraft_0_10::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
-};
 use openraft_0_10::{BasicNode, Config, RaftNetworkFactory, RaftNetworkV2, ReadPolicy};
 use tracing::Span;
 
@@ -61,6 +58,8 @@ impl harness::Cluster for Cluster {
             election_timeout_min: ELECTION_MS,
             election_timeout_max: ELECTION_MS + 1,
             enable_tick: false,
+            // From 0.10.2, the election timer does not depend on ticks.
+            enable_elect: false,
             ..Config::default()
         });
 
@@ -139,32 +138,40 @@ impl RaftNetworkFactory<Types> for Link {
     }
 }
 
-impl RaftNetworkV2<Types> for Link {
-    type SnapshotData = ();
+/// The response in alpha.37. Below, the type of this name in 0.10.2 shadows it.
+#[allow(dead_code, deprecated, reason = "only alpha.37 uses it")]
+type AppendResult<C> = openraft_0_10::raft::AppendEntriesResponse<C>;
 
-    async fn append_entries(
-        &mut self,
-        request: AppendEntriesRequest<Types>,
-        _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RpcError> {
-        Ok(self.receiver().await?.append_entries(request).await.unwrap())
-    }
+const _: () = {
+    use openraft_0_10::raft::*;
 
-    async fn vote(
-        &mut self,
-        request: VoteRequest<Types>,
-        _: RPCOption,
-    ) -> Result<VoteResponse<Types>, RpcError> {
-        Ok(self.receiver().await?.vote(request).await.unwrap())
-    }
+    impl RaftNetworkV2<Types> for Link {
+        type SnapshotData = ();
 
-    async fn full_snapshot(
-        &mut self,
-        _: VoteOf<Types>,
-        _: SnapshotOf<Types, ()>,
-        _: impl Future<Output = ReplicationClosed> + Send + 'static,
-        _: RPCOption,
-    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
-        Err(unreachable().into())
+        async fn append_entries(
+            &mut self,
+            request: AppendEntriesRequest<Types>,
+            _: RPCOption,
+        ) -> Result<AppendResult<Types>, RpcError> {
+            Ok(self.receiver().await?.append_entries(request).await.unwrap())
+        }
+
+        async fn vote(
+            &mut self,
+            request: VoteRequest<Types>,
+            _: RPCOption,
+        ) -> Result<VoteResponse<Types>, RpcError> {
+            Ok(self.receiver().await?.vote(request).await.unwrap())
+        }
+
+        async fn full_snapshot(
+            &mut self,
+            _: VoteOf<Types>,
+            _: SnapshotOf<Types, ()>,
+            _: impl Future<Output = ReplicationClosed> + Send + 'static,
+            _: RPCOption,
+        ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+            Err(unreachable().into())
+        }
     }
-}
+};
