@@ -8,8 +8,15 @@ pub(crate) fn print(measured: &Measured, as_json: bool) {
         for peer in [Variant::OpenTelemetry, Variant::Fastrace, Variant::Floor] {
             row(measured, Variant::Recorder, peer, setting, as_json);
         }
-        let others =
-            [Variant::Tracing, Variant::Tee, Variant::Layer, Variant::Calls, Variant::Marks];
+        let others = [
+            Variant::Tracing,
+            Variant::BesideInfo,
+            Variant::BesideWarn,
+            Variant::Tee,
+            Variant::Layer,
+            Variant::Calls,
+            Variant::Marks,
+        ];
         for ours in others {
             row(measured, ours, Variant::OpenTelemetry, setting, as_json);
         }

@@ -35,9 +35,13 @@ pub(crate) enum Variant {
     Tracing,
     /// The flight recorder as the subscriber.
     Recorder,
-    /// The same beside another subscriber that wants warnings.
+    /// The recommended set-up, beside a logger that enables the spans. It includes the logger's registry.
+    BesideInfo,
+    /// The same beside a logger that wants only warnings; the spans are requested, as Raft's are.
+    BesideWarn,
+    /// `tee`, beside that logger.
     Tee,
-    /// The same as a layer on a registry.
+    /// The recorder as a layer on a registry.
     Layer,
     /// The recorder's own calls, without `tracing`.
     Calls,
@@ -46,13 +50,15 @@ pub(crate) enum Variant {
 }
 
 impl Variant {
-    pub(crate) const ALL: [Variant; 10] = [
+    pub(crate) const ALL: [Variant; 12] = [
         Variant::Nothing,
         Variant::Floor,
         Variant::OpenTelemetry,
         Variant::Fastrace,
         Variant::Tracing,
         Variant::Recorder,
+        Variant::BesideInfo,
+        Variant::BesideWarn,
         Variant::Tee,
         Variant::Layer,
         Variant::Calls,
@@ -67,6 +73,8 @@ impl Variant {
             Variant::Fastrace => "fastrace",
             Variant::Tracing => "tracing",
             Variant::Recorder => "recorder",
+            Variant::BesideInfo => "recorder-beside-info",
+            Variant::BesideWarn => "recorder-beside-warn",
             Variant::Tee => "recorder-tee",
             Variant::Layer => "recorder-layer",
             Variant::Calls => "recorder-calls",
@@ -80,15 +88,19 @@ impl Variant {
 
     /// Sets the recording up for the whole program.
     pub(crate) fn install(self) -> Recording {
-        let recorder = FlightRecorder::builder().service_name("bench").build();
+        let builder = FlightRecorder::builder().service_name("bench");
+        let recorder = builder.also_record(|metadata| metadata.is_span()).build();
+        let logger = |level: LevelFilter| tracing_subscriber::registry().with(level);
         let global = tracing::subscriber::set_global_default::<FlightRecorder>;
         let mut provider = None;
         match self {
             Variant::Tracing => tracing::subscriber::set_global_default(Listener).unwrap(),
             Variant::Recorder => global(recorder.clone()).unwrap(),
+            Variant::BesideInfo => recorder.install(logger(LevelFilter::INFO)).unwrap(),
+            Variant::BesideWarn => recorder.install(logger(LevelFilter::WARN)).unwrap(),
             Variant::Tee => {
-                let other = tracing_subscriber::registry().with(LevelFilter::WARN);
-                tracing::subscriber::set_global_default(recorder.tee(other)).unwrap();
+                let tee = recorder.tee(logger(LevelFilter::WARN));
+                tracing::subscriber::set_global_default(tee).unwrap();
             }
             Variant::Layer => {
                 let subscriber = tracing_subscriber::registry().with(recorder.layer());
