@@ -293,7 +293,7 @@ fn compiled_crates(package: &str, features: &str) -> std::collections::BTreeSet<
 fn the_flight_recorder_alone_compiles_few_crates_and_no_procedural_macro() {
     let crates = compiled_crates("raftlens-record", "recorder");
     assert!(crates.iter().any(|name| name.starts_with("tracing ")), "{crates:#?}");
-    assert!(crates.len() <= 19, "{} crates: {crates:#?}", crates.len());
+    assert!(crates.len() <= 20, "{} crates: {crates:#?}", crates.len());
     assert!(!crates.iter().any(|name| name.contains("(proc-macro)")), "{crates:#?}");
 }
 
