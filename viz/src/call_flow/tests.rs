@@ -371,6 +371,22 @@ fn a_single_call_has_no_percentiles() {
 }
 
 #[test]
+fn spans_beyond_the_limits_of_the_tree_are_no_operation() {
+    let name = |number: u64| -> String {
+        (0..4).map(|place| char::from(b'g' + (number / 20u64.pow(place) % 20) as u8)).collect()
+    };
+    let mut spans = vec![span(0, (1, 0), "build", (0, 1_000))];
+    spans.extend((0..30_000).map(|step| span(0, (2 + step, 1), &name(step), (0, 1_000))));
+    spans.push(span(1, (1, 0), "test", (0, 90_000)));
+
+    let traces = TraceSet { resources: vec![service("ci")], spans };
+    let svg = svg(&CallFlow::new(&traces, &[], &CallFlowOptions::default()).unwrap().graph);
+    assert!(svg.contains("build: 1 request of 1.00 ms"), "{svg}");
+    assert!(svg.contains("not drawn: at least 1 other root operation"), "{svg}");
+    assert!(!svg.contains("largest share"), "{svg}");
+}
+
+#[test]
 fn a_difference_has_the_finding_and_a_histogram_of_each_run() {
     let runs = [shop(2, false), shop(2, true)];
     let [before, after] =

@@ -105,7 +105,7 @@ impl<'a> Builder<'a> {
                 context.caller.inspect(|caller| is_drawn[*caller] = true);
                 operations.insert(context.operation);
             }
-            if context.own_ns > 0 {
+            if context.own_ns > 0 && !tree.operation(id).is_rest {
                 *operation_ns.entry(report_name(tree, id)).or_default() += context.own_ns;
             }
         }
@@ -130,7 +130,8 @@ impl<'a> Builder<'a> {
             operation_ns,
             numbers: HashMap::new(),
             has_services: services.any(|name| Some(name) != first_service),
-            is_single: matches!(growth.roots[..], [root] if tree.contexts[root].requests == 1),
+            is_single: matches!(growth.roots[..], [root] if tree.contexts[root].requests == 1)
+                && !tree.has_further_roots(),
             has_chains,
             legend: BTreeSet::new(),
         }
@@ -514,10 +515,12 @@ impl<'a> Builder<'a> {
         let legend = &mut self.graph.annotations.legend;
         legend.extend(self.legend.iter().map(|entry| (*entry).to_owned()));
 
-        let others = self.growth.roots.len() - roots.len();
+        let has_rest = self.tree.has_further_roots();
+        let others = self.growth.roots.len() - roots.len() + usize::from(has_rest);
         if others > 0 {
             legend.push(format!(
-                "not drawn: {}",
+                "not drawn: {}{}",
+                if has_rest { "at least " } else { "" },
                 units::pluralize(others, "other root operation", "other root operations")
             ));
         }
@@ -566,6 +569,11 @@ impl<'a> Builder<'a> {
         let (name, ns) =
             self.operation_ns.iter().max_by_key(|(name, ns)| (**ns, Reverse(**name)))?;
         let id = self.nodes.keys().filter(|id| report_name(self.tree, **id) == *name).min()?;
+
+        // Beyond the limits of the tree, the total of an operation may lack some of its spans.
+        if self.tree.operations().iter().any(|one| one.is_rest) {
+            return None;
+        }
 
         let percent = self.share(*ns) * 100.0;
         if name.1 == RUN {

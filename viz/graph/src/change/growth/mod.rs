@@ -74,13 +74,18 @@ pub(crate) struct Growth<'a> {
 impl<'a> Growth<'a> {
     pub(crate) fn new(tree: &'a ContextTree, limits: &Limits) -> Result<Growth<'a>, ExpandError> {
         let count = tree.contexts.len();
+        // The roots beyond the limits of the tree are many operations, which only the legend counts.
+        let is_root = |id: &ContextId| {
+            tree.is_root(*id) && (!tree.operation(*id).is_rest || limits.pinned.contains(id))
+        };
+
         let mut growth = Growth {
             tree,
             callees: tree.ordered_callees(),
             time_ns: Vec::new(),
             weights: Vec::new(),
             is_pinned: vec![false; count],
-            roots: (0..count).filter(|id| tree.contexts[*id].caller.is_none()).collect(),
+            roots: (0..count).filter(is_root).collect(),
             order: Vec::new(),
             is_ordered: vec![false; count],
             expanded: expanded(tree, &limits.expand)?,

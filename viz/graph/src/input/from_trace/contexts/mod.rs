@@ -26,8 +26,9 @@ use order::CallOrder;
 /// The index of a context. A context comes after its caller.
 pub type ContextId = usize;
 
-/// From this number of contexts, small spans get no new one. With two sketches each, they take 30 MB.
-const MANY_CONTEXTS: usize = 50_000;
+/// From this number of contexts, small spans get no new one, and from twice as many no span does. With
+/// their sketches, those take about 20 MB, a tenth of the memory of the analysis.
+const MANY_CONTEXTS: usize = 15_000;
 /// Maximum depth of a context. No chart is legible at a tenth of it.
 const MAX_DEPTH: usize = 500;
 
@@ -143,6 +144,11 @@ impl ContextTree {
     /// Whether a context has no caller.
     pub fn is_root(&self, id: ContextId) -> bool {
         self.contexts[id].caller.is_none()
+    }
+
+    /// Whether a root operation came after the tree was full.
+    pub(crate) fn has_further_roots(&self) -> bool {
+        (0..self.contexts.len()).any(|id| self.is_root(id) && self.operation(id).is_rest)
     }
 
     /// Whether the spans of a context are several polls, as are those of its callers. In one run, they then
