@@ -183,6 +183,21 @@ impl<S: Subscriber> Tee<S> {
         }
     }
 
+    /// Registers a callsite that the tee adds, and returns whether it has. While one thread registers a
+    /// callsite, `tracing` lets the others ask about it, possibly before it has a route.
+    fn register_early(&self, metadata: &Metadata<'_>) -> bool {
+        // A `log` record has metadata of its own, and is never registered.
+        let registered = metadata.callsite().0.metadata();
+        if !std::ptr::eq(registered, metadata)
+            || self.policy.route_flags(metadata, &Interest::sometimes()) & Route::ADDED == 0
+        {
+            return false;
+        }
+
+        self.register_callsite(registered);
+        self.logger.route(metadata).has(Route::ADDED)
+    }
+
     /// Records an event, or only keeps its trace if it is an error that the recorder does not record.
     fn event_in_recorder(&self, event: &Event<'_>, is_recorded: bool) {
         let recording = self.recording();
@@ -222,8 +237,9 @@ impl<S: Subscriber> Subscriber for Tee<S> {
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        // `tracing` asks about an added callsite only if another subscriber disagrees.
-        if self.logger.route(metadata).has(Route::ADDED) {
+        // `tracing` asks about an added callsite only if another subscriber disagrees, or if another
+        // thread is registering it.
+        if self.logger.route(metadata).has(Route::ADDED) || self.register_early(metadata) {
             return true;
         }
 
@@ -457,6 +473,24 @@ mod tests {
     use tracing::info_span;
 
     use super::*;
+
+    #[test]
+    fn a_raft_span_is_enabled_while_another_thread_registers_its_callsite() {
+        use tracing_core::callsite::DefaultCallsite;
+
+        static CALLSITE: DefaultCallsite = DefaultCallsite::new(&READ);
+        static READ: Metadata<'static> = tracing_core::metadata! {
+            name: "raft.read",
+            target: "store",
+            level: Level::INFO,
+            fields: &[],
+            callsite: &CALLSITE,
+            kind: tracing_core::metadata::Kind::SPAN,
+        };
+
+        let recorder = FlightRecorder::builder().memory_bytes(1 << 18).poll_every(None).build();
+        assert!(recorder.beside(tracing::subscriber::NoSubscriber::new()).enabled(&READ));
+    }
 
     #[test]
     fn the_table_forgets_a_parent_that_its_child_outlives() {
