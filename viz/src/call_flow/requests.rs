@@ -19,6 +19,9 @@ use raftlens_tracer::view::SpanView as _;
 use super::read_stages::is_stage;
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
 
+/// A further node of a finding's operation is marked from 1/N of the time of the first: an order of magnitude.
+const MARKED_DIVISOR: u128 = 10;
+
 /// Builds the call flow from chunks of complete traces.
 pub(super) struct RequestFlow<'a> {
     finding: Option<&'a Finding>,
@@ -130,6 +133,12 @@ impl<'a> RequestFlow<'a> {
             Vec::from_iter(if is_about_failures { named.failed } else { named.contexts });
         marked.order_by_key(|id| Reverse(self.tree.total_time_ns(*id)));
         marked.truncate(finding::MAX_MARKED);
+
+        // The same operation may also be fast below another caller.
+        if let Some(first) = marked.first().filter(|_| !is_about_failures) {
+            let least_ns = self.tree.total_time_ns(*first) / MARKED_DIVISOR;
+            marked.retain(|id| self.tree.total_time_ns(*id) >= least_ns);
+        }
 
         let limits = Limits {
             max_nodes: options.max_nodes,

@@ -196,6 +196,83 @@ fn the_largest_step_of_one_request_is_no_finding() {
 }
 
 #[test]
+fn a_pattern_in_one_request_is_marked() {
+    let mut spans = vec![span(0, (1, 0), "order", (0, 90_000))];
+    spans.extend((0..8).map(|at| Span {
+        kind: SpanKind::Client,
+        ..span(0, (2 + at, 1), "price", (at * 11_000, at * 11_000 + 10_000))
+    }));
+    let traces = TraceSet { resources: vec![service("shop")], spans };
+    let analysis = Analysis::from_traces(traces, &Default::default());
+
+    let graph = CallFlow::from_analysis(&analysis, &CallFlowOptions::default()).unwrap().graph;
+    let marked = texts(&svg(&graph), "finding");
+    assert!(matches!(&marked[..], [one] if one.contains("N+1")), "{marked:?}");
+}
+
+#[test]
+fn a_step_that_outlives_its_parent_by_less_than_a_quarter_is_a_call() {
+    for (end, kind) in [(120_000, EdgeKind::Call), (140_000, EdgeKind::Data)] {
+        let spans = vec![span(0, (1, 0), "job", (0, 100_000)), span(0, (2, 1), "step", (0, end))];
+        let graph = flow(&TraceSet { resources: vec![service("ci")], spans }, None);
+        assert_eq!(Vec::from_iter(graph.edges().map(|(.., edge)| edge.kind)), [kind]);
+    }
+}
+
+/// A job that runs for 10 ms each second, as the child of its last run.
+fn rescheduled() -> TraceSet {
+    let mut spans = vec![span(0, (1, 0), "start", (0, 1_000))];
+    for run in 1..=6 {
+        let from = run * 1_000_000;
+        spans.push(span(0, (run + 1, run), "sweep", (from, from + 10_000)));
+    }
+    TraceSet { resources: vec![service("cron")], spans }
+}
+
+#[test]
+fn a_job_that_schedules_itself_has_the_time_of_all_its_runs() {
+    let graph = flow(&rescheduled(), None);
+    let sweeps = graph.nodes().filter(|(_, node)| node.title == "sweep");
+    assert_eq!(sweeps.map(|(_, node)| node.latency.sum_ns()).sum::<u128>(), 60_000_000);
+    assert!(graph.edges().all(|(.., edge)| edge.kind == EdgeKind::Data));
+
+    let svg = svg(&graph);
+    assert!(svg.contains("largest share of the time: the wait before sweep"), "{svg}");
+}
+
+#[test]
+fn a_small_chart_has_its_short_roots_and_the_name_of_the_largest() {
+    let spans = vec![
+        span(0, (1, 0), "scan", (0, 5_000)),
+        span(0, (2, 1), "stat", (10, 900)),
+        span(1, (1, 0), "filter", (0, 30)),
+        span(2, (1, 0), "run", (0, 150_000)),
+    ];
+    let graph = flow(&TraceSet { resources: vec![service("hook")], spans }, None);
+
+    assert_eq!(titles(&graph), ["scan", "stat", "filter", "run"]);
+    assert_eq!(graph.title, "run and 2 other root operations: 3 requests");
+}
+
+#[test]
+fn a_call_from_a_span_without_a_service_name_is_no_hand_off() {
+    let query = Span { resource: 1, ..span(0, (2, 1), "query", (10, 900)) };
+    let spans = vec![span(0, (1, 0), "handle", (0, 1_000)), query];
+    let graph =
+        flow(&TraceSet { resources: vec![Resource::default(), service("api")], spans }, None);
+    assert_eq!(Vec::from_iter(graph.edges().map(|(.., edge)| edge.kind)), [EdgeKind::Call]);
+}
+
+#[test]
+fn a_finding_marks_no_node_in_which_its_operation_is_fast() {
+    let mut traces = shop(0, true);
+    let checks =
+        (0..200).map(|request| Span { resource: 1, ..span(request, (9, 2), "charge", (2, 3)) });
+    traces.spans.extend(checks);
+    assert_eq!(texts(&svg(&flow(&traces, None)), "finding").len(), 1);
+}
+
+#[test]
 fn a_spawned_task_is_a_hand_off_without_a_share() {
     let spans = vec![
         span(0, (1, 0), "order", (0, 100_000)),

@@ -86,6 +86,7 @@ impl ContextTree {
         };
         let most = match limits.max_nodes {
             Some(max) => max,
+            None if growth.len() <= MAX_WITH_MINOR => growth.len(),
             None if growth.connected <= MAX_WHOLE => growth.connected,
             // Pass-throughs may share their nodes.
             None => growth.major.clamp(MAX_WITH_MINOR, 2 * DEFAULT_MAX_NODES),

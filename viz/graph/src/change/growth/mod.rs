@@ -5,10 +5,10 @@
 //! limit only adds nodes:
 //!
 //! 1. the paths to the finding, and to the step with the largest share;
-//! 2. the steps with 1% of the time of their root operation, and those that failed, by their time;
+//! 2. the steps with 1% of the time of their root operation without its queue waits, and those that failed, by their time;
 //! 3. the steps that most requests take, nearest to the root first.
 //!
-//! `chart.rs` turns the first contexts of that order into a graph, and `names.rs` names its nodes.
+//! `chart` turns the first contexts of that order into a graph, and `names` names its nodes.
 
 mod chart;
 mod names;
@@ -219,6 +219,14 @@ impl<'a> Growth<'a> {
     fn add_major(&mut self, is_near: &dyn Fn(&ContextId) -> bool) {
         let all_ns: u128 = self.roots.iter().map(|root| self.weights[*root]).sum();
 
+        // A long wait in a queue must not make every step look minor.
+        let mut queued_ns: Vec<u128> = self.tree.contexts.iter().map(|one| one.queued_ns).collect();
+        for (id, context) in self.tree.contexts.iter().enumerate().rev() {
+            if let Some(caller) = context.caller {
+                queued_ns[caller] += queued_ns[id];
+            }
+        }
+
         // Each entry has its priority, its context, and the least weight of a major step of its root.
         let mut open = BinaryHeap::new();
         for root in self.roots.iter().copied() {
@@ -228,7 +236,8 @@ impl<'a> Growth<'a> {
 
             let priority = if self.is_ordered[root] { u128::MAX } else { weight / ROOT_DIVISOR };
             if self.is_ordered[root] || has_failed || weight * divisor >= all_ns {
-                open.push((priority, Reverse(root), (weight / MAJOR_DIVISOR).max(1)));
+                let least = weight.saturating_sub(queued_ns[root]) / MAJOR_DIVISOR;
+                open.push((priority, Reverse(root), least.max(1)));
             }
         }
 

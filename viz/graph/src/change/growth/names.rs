@@ -79,7 +79,11 @@ pub(super) fn titles(operations: &[&Operation]) -> Vec<String> {
         // The end of a path or a qualified name says the most.
         let by_end = shortened(name, 0);
         let is_path = !name.contains(' ') && ends[&by_end] == 1;
-        let mut title = if is_path { by_end } else { shortened(name, shared.max().unwrap_or(0)) };
+        let mut title = match without_directory(name) {
+            Some(title) => title,
+            None if is_path => by_end,
+            None => shortened(name, shared.max().unwrap_or(0)),
+        };
         if !taken.insert(title.clone()) {
             title = format!("{title} #{}", at + 1);
         }
@@ -122,6 +126,16 @@ fn qualified(operations: &[&Operation]) -> Vec<String> {
         }
     }
     names
+}
+
+/// Shortens a long name that ends in its source location, as `load (/usr/lib/json/io.py:7)` does.
+fn without_directory(name: &str) -> Option<String> {
+    let (function, path) =
+        name.strip_suffix(')').filter(|_| name.len() > MAX_TITLE)?.rsplit_once(" (")?;
+    let (_, file) = path.rsplit_once(['/', '\\'])?;
+    file.rsplit_once(':')?.1.parse::<u32>().ok()?;
+
+    Some(format!("{function} ({file})")).filter(|title| title.chars().count() <= MAX_TITLE)
 }
 
 /// Shortens a long name whose first `shared` characters another name has too. It keeps its start, and the
@@ -190,6 +204,12 @@ mod tests {
             titles[1].contains("…users") && titles[1].chars().count() <= MAX_TITLE,
             "{titles:?}"
         );
+    }
+
+    #[test]
+    fn a_long_name_gives_up_its_directory_before_its_function() {
+        let name = "Template.render_block (/home/app/.venv/lib/site-packages/pages/template.py:88)";
+        assert_eq!(titles_of(&[("", name)]), ["Template.render_block (template.py:88)"]);
     }
 
     #[test]

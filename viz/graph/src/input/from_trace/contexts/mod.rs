@@ -39,10 +39,12 @@ pub(crate) struct Context {
     pub(crate) operation: usize,
     pub(crate) depth: usize,
     pub(crate) calls: u64,
+    /// The number of those calls that came from its own spans or their descendants.
+    pub(crate) recursive_calls: u64,
     pub(crate) failures: u64,
     /// The number of requests that have such a span.
     pub(crate) requests: u64,
-    /// The durations of its spans. A recursive call is part of the outer one.
+    /// The durations of its spans. A recursive call that starts within the outer one is part of that.
     pub(crate) latency: Latency,
     pub(crate) self_times: Latency,
     /// From the first start of its spans to their last end, in nanoseconds since the Unix epoch.
@@ -64,8 +66,9 @@ pub(crate) struct Context {
     pub(crate) follows: Option<usize>,
     /// The least depth from which a span came here without recursion.
     pub(crate) direct_from: usize,
-    /// The number of its spans around the current one, and the last request that had one.
-    open: u32,
+    /// The last end of its spans above the current one, in nanoseconds since the Unix epoch; else zero.
+    open_until_ns: u64,
+    /// The last request that had such a span.
     last_request: u64,
 }
 

@@ -3,7 +3,7 @@
 use raftlens_model::assemble::{Assembly, HandOver, Place};
 use raftlens_model::conventions::{FROM, PORT};
 use raftlens_model::view::SpanView as _;
-use raftlens_model::{Link, Span, SpanKind, profile};
+use raftlens_model::{Link, Resource, Span, SpanKind, profile};
 
 use super::operations::Namer;
 use super::{Call, ContextId, ContextTree, SpanContexts};
@@ -18,11 +18,9 @@ const SYNCHRONOUS_PERCENT: u8 = 99;
 /// An entry of the depth-first search. Recursion would overflow the stack on deeply nested spans.
 enum Visit {
     /// A span, with the depth from which the path to it is free of recursion.
-    Enter {
-        span: usize,
-        direct_from: usize,
-    },
-    Leave(ContextId),
+    Enter { span: usize, direct_from: usize },
+    /// A context, with the value of `open_until_ns` before its span.
+    Leave(ContextId, u64),
 }
 
 struct Walk<'a, 'b> {
@@ -100,7 +98,7 @@ impl<'a, 'b> Walk<'a, 'b> {
         while let Some(visit) = self.stack.pop() {
             match visit {
                 Visit::Enter { span, direct_from } => self.enter(span, direct_from, &mut callees),
-                Visit::Leave(id) => self.tree.contexts[id].open -= 1,
+                Visit::Leave(id, until_ns) => self.tree.contexts[id].open_until_ns = until_ns,
             }
         }
         self.tree.order.end_request(&self.tree.contexts);
@@ -110,13 +108,16 @@ impl<'a, 'b> Walk<'a, 'b> {
     fn enter(&mut self, at: usize, direct_from: usize, callees: &mut Vec<usize>) {
         let (span, id) = (self.span(at), self.contexts.0[at] as ContextId);
 
-        self.count(id, Some(span.duration_ns()), direct_from);
+        // A job that schedules its own successor is the parent of that, but has ended before it.
+        let until_ns = self.tree.contexts[id].open_until_ns;
+        self.count(id, (span.start_ns >= until_ns).then(|| span.duration_ns()), direct_from);
+
         let context = &mut self.tree.contexts[id];
         context.failures += u64::from(span.has_failed());
         context.self_times.record(self.assembly.self_ns(at));
-        context.open += 1;
+        context.open_until_ns = until_ns.max(span.end_ns);
         context.extend_to(span);
-        self.stack.push(Visit::Leave(id));
+        self.stack.push(Visit::Leave(id, until_ns));
 
         let is_unknown = |link: &&Link| self.assembly.find(link.trace_id, link.span_id).is_none();
         self.tree.left_out.unknown_links += span.links.iter().filter(is_unknown).count() as u64;
@@ -141,7 +142,7 @@ impl<'a, 'b> Walk<'a, 'b> {
         context.requests +=
             u64::from(std::mem::replace(&mut context.last_request, request) != request);
         context.direct_from = context.direct_from.min(direct_from);
-        if let Some(duration_ns) = duration_ns.filter(|_| context.open == 0) {
+        if let Some(duration_ns) = duration_ns {
             context.latency.record(duration_ns);
         }
     }
@@ -187,6 +188,7 @@ impl<'a, 'b> Walk<'a, 'b> {
 
         if id <= caller {
             direct_from = self.tree.contexts[id].depth;
+            self.tree.contexts[id].recursive_calls += 1;
             self.tree.contexts[caller].recursion.get_or_insert(id);
             self.stack.push(Visit::Enter { span: callee, direct_from });
             return;
@@ -228,8 +230,12 @@ impl<'a, 'b> Walk<'a, 'b> {
             return false;
         }
 
-        let is_remote = parent.resource != span.resource
-            && resources.get(parent.resource as usize) != resources.get(span.resource as usize);
+        // A span that lacks the service name of its neighbour may well be of the same process.
+        let is_remote = parent.resource != span.resource && {
+            let [one, other] = [parent, span].map(|span| resources.get(span.resource as usize));
+            let has_name = |resource: Option<&Resource>| resource?.service_name().map(|_| ());
+            one != other && has_name(one) == has_name(other)
+        };
         let is_received = span.kind == SpanKind::Consumer && parent.kind != SpanKind::Consumer
             || (parent.kind, span.kind) == (SpanKind::Client, SpanKind::Server);
         if is_remote || is_received || self.assembly.is_spawned(child) {
