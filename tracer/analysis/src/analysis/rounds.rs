@@ -222,17 +222,15 @@ impl Rounds {
             self.add_logged(record);
         }
 
-        // Parts of requests count only where the logs have no whole one.
+        // Parts of requests count only at times for which the logs have no whole one.
         let (has_reads, has_writes) = (self.reads.totals.logged > 0, self.writes.totals.logged > 0);
         for (part, span) in mem::take(&mut self.partial_requests) {
-            match is_write(&part) {
-                true if !has_writes => {
-                    self.writes.add(Pending::new(part, span, None), &mut self.spans)
-                }
-                false if !has_reads => {
-                    self.reads.add(Pending::new(part, span, None), &mut self.spans)
-                }
-                _ => {}
+            let (judge, has_whole) = match is_write(&part) {
+                true => (&mut self.writes, has_writes),
+                false => (&mut self.reads, has_reads),
+            };
+            if !has_whole || !judge.logs().requests.may_have_whole(&part) {
+                judge.add(Pending::new(part, span, None), &mut self.spans);
             }
         }
 

@@ -51,7 +51,7 @@ pub struct Logs {
     /// The details of the requests that are not judged yet.
     pub(crate) details: Details,
     /// The slow requests of all kinds, before they are judged, and their times.
-    pub(super) requests: SlowRequests,
+    pub(crate) requests: SlowRequests,
     pub(super) slow_times: SlowTimes,
     pub(super) durations: Durations,
     /// The requests that were judged.

@@ -4,15 +4,15 @@
 //! |---|---|
 //! | order | it began before most of the request's wait |
 //! | size | its kind covers a third of the request; a line without a duration cannot show that |
-//! | place | its node served the request, or was the leader |
+//! | place | its node served the request or was the leader; or no quorum was without a slow fsync |
 //! | contrast | events of its kind and length mostly come with slow requests |
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::EventKind;
-use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
+use raftlens_model::{ArcStr, Happening};
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
@@ -141,13 +141,13 @@ pub(super) struct Claim<'a> {
     pub(super) outcomes: Outcomes,
 }
 
-impl Trial<'_> {
+impl<'a> Trial<'a> {
     /// Tests the events of one kind on `node` during the request; `None` if it has none.
-    pub(super) fn test<'a>(
+    pub(super) fn test<'b>(
         &self,
-        node: &'a NodeLog,
+        node: &'b NodeLog,
         kind: EventKind,
-    ) -> Option<Result<Claim<'a>, Rejected>> {
+    ) -> Option<Result<Claim<'b>, Rejected>> {
         let (event, total_ns) = node.longest(kind, self.node, self.window)?;
         let first_ns =
             node.during(kind, self.node, self.window).map(|event| event.start_ns).min()?;
@@ -168,7 +168,7 @@ impl Trial<'_> {
         let outcomes = Outcomes {
             order,
             size,
-            place: self.place(node),
+            place: self.place(node, kind == EventKind::Standard(Happening::SlowSync)),
             contrast: self.logs.contrast(node, kind, event),
         };
 
@@ -189,23 +189,50 @@ impl Trial<'_> {
         let outcomes = Outcomes {
             order: Outcome::Unchecked,
             size: Outcome::Unchecked,
-            place: self.place(node),
+            place: self.place(node, false),
             contrast: Outcome::Unchecked,
         };
         (size == Outcome::Passed && outcomes.failure().is_none()).then_some(outcomes)
     }
 
-    fn place(&self, node: &NodeLog) -> Outcome {
-        /// Logs do not say how large their cluster is. In the smallest usual one, no follower is needed.
-        const MEMBERS: usize = 3;
+    /// Returns the members whose slow fsyncs cover enough of the request to be its cause.
+    pub(super) fn with_slow_fsyncs(&self) -> impl Iterator<Item = &'a NodeLog> + use<'a> {
+        let Trial { logs, node: clock, window, .. } = *self;
+        let duration_ns = window.to_ns.saturating_sub(window.from_ns).max(1);
+
+        logs.with(Happening::SlowSync).filter(move |node| {
+            let total_ns = node.longest(Happening::SlowSync, clock, window).map_or(0, |(_, ns)| ns);
+            causality::size_by_time(total_ns as f64 / duration_ns as f64) == Outcome::Passed
+        })
+    }
+
+    /// A follower sends no ack during an fsync, so those of several followers can block every quorum.
+    fn place(&self, node: &NodeLog, is_fsync: bool) -> Outcome {
+        /// Logs do not say how large their cluster is. This is the smallest usual one.
+        const MIN_MEMBERS: usize = 3;
+
+        let mut claimed = BTreeSet::from([&*node.name.name]);
+        let mut members = MIN_MEMBERS;
+        if is_fsync && self.with_slow_fsyncs().any(|slow| slow.name == node.name) {
+            claimed.extend(self.with_slow_fsyncs().map(|slow| &*slow.name.name));
+
+            // An event of one node does not inherit the role of another.
+            claimed.retain(|name| {
+                *name == &*node.name.name
+                    || *name != &*self.node.name.name && Some(*name) != self.leader
+            });
+        }
+        if claimed.len() > 1 {
+            members = members.max(self.logs.all().filter(|node| node.runs_etcd()).count());
+        }
 
         let serving = Some(&*self.node.name.name).filter(|name| !name.is_empty());
         let roles = Roles {
-            members: MEMBERS,
+            members,
             affected: serving.into_iter().collect(),
             leaders: self.leader.map(|leader| [leader].into()),
         };
-        causality::place(&[&*node.name.name].into(), &roles)
+        causality::place(&claimed, &roles)
     }
 }
 

@@ -1,9 +1,9 @@
 //! Explains a request by the events of the members that it needed: the one that served it, and the
 //! leader.
 //!
-//! Every rule looks for evidence of one cause, which must pass the tests of `trial.rs`, and [`weigh`] picks the best supported
-//! candidate. Only if there is none do the fallbacks argue from what was not logged, and those are
-//! never more than possible.
+//! A rule looks for evidence of one cause, and [`weigh`] picks the best supported candidate. Rules that call
+//! `claim` run the tests of `trial.rs`. Only without a candidate do the fallbacks argue from what was not
+//! logged, and those are never more than possible.
 
 mod disk;
 mod leaders;
@@ -248,11 +248,14 @@ impl Case<'_> {
         node.longest(kind, self.node, window).map(|(event, _)| event)
     }
 
+    fn trial(&self) -> Trial<'_> {
+        let leader = self.leader.map(|leader| &*leader.name.name).or(self.leader_id);
+        Trial { logs: self.logs, node: self.node, window: self.window, leader }
+    }
+
     /// Returns the longest event of a kind during the request, if it fails no test of a cause.
     fn claim<'a>(&self, node: &'a NodeLog, kind: impl Into<EventKind>) -> Option<Claim<'a>> {
-        let leader = self.leader.map(|leader| &*leader.name.name).or(self.leader_id);
-        let trial = Trial { logs: self.logs, node: self.node, window: self.window, leader };
-        let rejected = match trial.test(node, kind.into())? {
+        let rejected = match self.trial().test(node, kind.into())? {
             Ok(claim) => return Some(claim),
             Err(rejected) => rejected,
         };

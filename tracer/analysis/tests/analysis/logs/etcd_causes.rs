@@ -4,11 +4,13 @@
 //! recorded from the clusters of `make test-etcd`.
 
 use std::fs;
+use std::ops::Range;
 use std::path::Path;
 
 use raftlens_analysis::explain::{Explained, Explainer, Settings};
 use raftlens_formats::format;
 use raftlens_formats::logs::name_file;
+use serde_json::{Value, json};
 
 const CAUSES: &[(&str, Option<&str>)] = &[
     ("alarm.jsonl", Some("out_of_space")),
@@ -158,4 +160,94 @@ fn a_kubernetes_request_gets_the_concurrent_etcd_cause() {
     let writes = explained.writes.groups();
     let [("disk_sync", group)] = writes[..] else { panic!("{writes:?}") };
     assert_eq!(group.slowest[0].read.duration_ns, 3_204_000_000);
+}
+
+/// Returns a line of etcd at some second.
+fn line(at_s: f64, message: &str, mut fields: Value) -> String {
+    fields["ts"] = json!(time(at_s));
+    (fields["level"], fields["caller"]) = (json!("warn"), json!("etcdserver/server.go:1"));
+    fields["msg"] = json!(message);
+    format!("{fields}\n")
+}
+
+fn time(at_s: f64) -> String {
+    format!("2026-03-02T11:{:02}:{:06.3}Z", at_s as u64 / 60, at_s % 60.0)
+}
+
+/// Returns the trace of a request with one step.
+fn request(period_s: Range<f64>, operation: &str, step: &str, detail: &str) -> String {
+    let (id, took) =
+        ((period_s.end * 1e3) as u64, format!("{:.3}s", period_s.end - period_s.start));
+    let fields = json!({
+        "detail": detail, "duration": took, "start": time(period_s.start), "end": time(period_s.end),
+        "steps": [format!("trace[{id}] '{step}'  (duration: {took})")], "step_count": 1,
+    });
+    line(period_s.end, &format!("trace[{id}] {operation}"), fields)
+}
+
+fn write(period_s: Range<f64>) -> String {
+    let detail = format!("{{key:a; req_size:9; response_revision:{}; }}", period_s.end as u64);
+    request(period_s, "put", "process raft request", &detail)
+}
+
+fn explain_texts(files: &[(String, String)]) -> Explained {
+    let mut explainer = Explainer::new(Settings::default());
+    for (name, text) in files {
+        let mut traces = format::read(text.as_bytes()).unwrap().traces;
+        name_file(&mut traces, name);
+        explainer.add(traces);
+    }
+    explainer.finish()
+}
+
+#[test]
+fn slow_fsyncs_of_followers_are_the_cause_only_if_no_quorum_is_without_one() {
+    let with_slow = |slow_followers: usize| {
+        let log = |member: usize| {
+            let id = format!("b00000000000000{member}");
+            let mut text = line(1.0, "starting local member", json!({"local-member-id": id}));
+            let elected = format!("raft.node: {id} elected leader b000000000000000 at term 4");
+            text += &line(2.0, &elected, json!({}));
+            for at_s in [60.0, 70.0, 80.0, 90.0] {
+                if member == 0 {
+                    text += &write(at_s..at_s + 1.5);
+                } else if member <= slow_followers {
+                    text += &line(at_s + 1.49, "slow fdatasync", json!({"took": "1.48s"}));
+                }
+            }
+            text += &line(300.0, "finished scheduled compaction", json!({"took": "1ms"}));
+            (format!("m{member}.log"), text)
+        };
+        explain_texts(&[0, 1, 2].map(log))
+    };
+
+    assert_eq!(cause(&with_slow(2)), Some("disk_sync"));
+    assert_ne!(cause(&with_slow(1)), Some("disk_sync"));
+}
+
+#[test]
+fn a_defragmentation_explains_no_request_that_is_much_longer() {
+    for (took, is_cause) in [("2.9s", true), ("30ms", false)] {
+        let read = request(50.0..53.0, "range", "range keys from bolt db", "{response_count:1; }");
+        let event = line(52.95, "finished defragmenting directory", json!({"took": took}));
+
+        let explained = explain_texts(&[("m.log".to_owned(), event + &read)]);
+        assert_eq!(cause(&explained) == Some("defragmentation"), is_cause, "{took}");
+    }
+}
+
+#[test]
+fn a_write_hides_only_the_slow_applies_of_its_time() {
+    for (write_s, expected) in [(100.0, 1), (2_000.0, 11)] {
+        let apply = |number: u32| {
+            let request = format!(r#"header:<ID:{number} > put:<key:"k{number}" value_size:3 >"#);
+            let fields =
+                json!({"took": "300ms", "prefix": "", "request": request, "response": "size:4"});
+            line(80.0 + f64::from(number), "apply request took too long", fields)
+        };
+        let text = String::from_iter((0..10).map(apply)) + &write(write_s..write_s + 0.2);
+
+        let explained = explain_texts(&[("m.log".to_owned(), text)]);
+        assert_eq!(explained.writes.count(), expected, "{write_s}");
+    }
 }

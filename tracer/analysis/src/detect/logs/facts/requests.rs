@@ -131,16 +131,36 @@ impl SlowRequests {
         kinds.into_iter().map(row).collect()
     }
 
-    /// Returns whether these operations are parts of others that the program logs too.
-    fn has_whole_of(&self, program: &ArcStr, name: &str) -> bool {
-        let whole = PARTS.iter().find(|(part, _)| *part == name);
-        whole.is_some_and(|(_, whole)| self.kinds.contains_key(&(program.clone(), whole)))
+    /// Returns the programs and kinds of the requests in an interval and the two next to it.
+    fn kinds_near(&self, interval: u64) -> impl Iterator<Item = (&ArcStr, &'static str)> {
+        let from = (interval.saturating_sub(1), ArcStr::default(), "");
+        let near = self.intervals.range(from..).take_while(move |(key, _)| key.0 <= interval + 1);
+        near.map(|((_, program, name), _)| (program, *name))
+    }
+
+    /// Returns whether these operations are parts of others that the program logs at about that time.
+    fn has_whole_of(&self, interval: u64, program: &ArcStr, name: &str) -> bool {
+        let Some((_, whole)) = PARTS.iter().find(|(part, _)| *part == name) else { return false };
+
+        // A statement may run for hours, so its start says nothing about its parts.
+        if *whole == "statements" {
+            return self.kinds.contains_key(&(program.clone(), whole));
+        }
+        self.kinds_near(interval).any(|kind| kind == (program, whole))
+    }
+
+    /// Returns whether a part may belong to a whole slow request of any program, judging by their times.
+    pub(crate) fn may_have_whole(&self, part: &Attribution) -> bool {
+        let is_part = |name: &str| PARTS.iter().any(|(part, _)| *part == name);
+
+        part.facts.mode.as_deref() == Some(STORE_REQUEST)
+            || self.kinds_near(part.start_ns / BURST_GAP_NS).any(|(_, name)| !is_part(name))
     }
 
     /// Returns the bursts in time order, each with the total duration of its requests in nanoseconds.
     pub(super) fn bursts(&self) -> Vec<(Burst, u64)> {
         let mut intervals: Vec<_> = self.intervals.iter().collect();
-        intervals.retain(|((_, program, name), _)| !self.has_whole_of(program, name));
+        intervals.retain(|((at, program, name), _)| !self.has_whole_of(*at, program, name));
         intervals.order_by_key(|(_, interval)| interval.period_ns.start);
 
         let mut bursts: Vec<(Burst, u64)> = Vec::new();

@@ -55,11 +55,22 @@ impl Case<'_> {
         let mut around = node.during(Happening::SlowSync, self.node, self.minute_around());
         let is_repeated = around.nth(REPEATED_FSYNCS - 1).is_some();
         let confidence = if is_repeated { Confidence::Confirmed } else { Confidence::Likely };
-        Some(
-            self.slow_disk_on(node, confidence)
-                .cite([self.cite(node, event, "slow fsync")])
-                .tested(outcomes),
-        )
+        let mut diagnosis = self
+            .slow_disk_on(node, confidence)
+            .cite([self.cite(node, event, "slow fsync")])
+            .tested(outcomes);
+        if self.is_leader(node) || node.name == self.node.name {
+            return Some(diagnosis);
+        }
+
+        // One follower alone delays no quorum.
+        let others = self.trial().with_slow_fsyncs().filter(|other| other.name != node.name);
+        for other in others {
+            diagnosis.summary += &format!(", {}", self.name(other));
+            let line = self.cite_longest(other, Happening::SlowSync, self.window, "slow fsync");
+            diagnosis = diagnosis.on(&other.name.name).cite(line);
+        }
+        Some(diagnosis)
     }
 
     /// A needed member logged a slow fsync shortly before or after the request.

@@ -168,10 +168,13 @@ impl Case<'_> {
         {
             return Some(self.unlogged_cause());
         }
-        Some(
-            network_delay(&between)
-                .note("no slow fsync, late heartbeat or election was logged at that time"),
-        )
+
+        let mut diagnosis = network_delay(&between);
+        if self.rejected.borrow().is_empty() {
+            diagnosis =
+                diagnosis.note("no slow fsync, late heartbeat or election was logged at that time");
+        }
+        Some(diagnosis)
     }
 
     /// Most reads waited equally long, which is typical of network latency.

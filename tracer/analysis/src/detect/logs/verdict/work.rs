@@ -107,17 +107,26 @@ impl Case<'_> {
         })
     }
 
+    /// A defragmentation ran during much of the request.
     fn defragmentation(&self) -> Option<Diagnosis> {
+        let blocked = |event| {
+            let summary =
+                format!("defragmentation blocked all requests on {}", self.name(self.node));
+            let line = self.cite(self.node, event, "defragmentation");
+            Diagnosis::confirmed(Cause::Defragmentation, summary).cite([line])
+        };
+
         let ended =
             self.longest(self.node, Happening::Defragmentation, self.window.wider(0, MOMENT_NS));
+        if ended.is_some_and(|event| event.took_ns.is_some()) {
+            let Claim { event, outcomes } = self.claim(self.node, Happening::Defragmentation)?;
+            return Some(blocked(event).tested(outcomes));
+        }
+
+        // Without its duration, nothing shows how much of the request it covers.
         let event = ended
             .or_else(|| self.longest(self.node, Happening::DefragmentationBegan, self.window))?;
-        let summary = format!("defragmentation blocked all requests on {}", self.name(self.node));
-        Some(Diagnosis::confirmed(Cause::Defragmentation, summary).cite([self.cite(
-            self.node,
-            event,
-            "defragmentation",
-        )]))
+        Some(blocked(event).at_most(Confidence::Likely))
     }
 
     /// A compaction ran during much of the request.
