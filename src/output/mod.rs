@@ -1,5 +1,6 @@
 //! Atomic file writes, and printing to stdout and stderr.
 
+pub(crate) mod columns;
 pub(crate) mod input_names;
 pub(crate) mod picture;
 pub(crate) mod progress;

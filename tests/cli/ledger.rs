@@ -202,3 +202,43 @@ fn a_trace_within_one_service_is_a_waterfall_unless_a_sequence_is_asked_for() {
     assert!(picture(&spans, "-f svg").contains("raftlens-sequence"));
     assert!(picture(&spans, "-f svg --picture waterfall").contains("raftlens-waterfall"));
 }
+
+#[test]
+fn a_failed_request_begins_with_its_message_as_it_was_written() {
+    let mut spans = [span(7, (1, 0), "book", (0, 40_000)), span(7, (2, 1), "seat", (100, 9_000))];
+    spans[0]["tags"] = json!({"error": "true"});
+    spans[1]["tags"] = json!({"error": "no row 31"});
+
+    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    let (head, _) = text.split_once("time share").unwrap();
+    assert!(head.contains("failed after 40.0 ms"), "{text}");
+    assert!(head.contains("app seat failed: no row 31"), "{text}");
+}
+
+#[test]
+fn the_only_service_gives_way_to_the_words_that_tell_rows_apart() {
+    let flags = "--archive --compress --partial --delete-after /var/lib/photos backup:/photos";
+    let mut spans = [
+        span(7, (1, 0), "nightly", (0, 90_000)),
+        span(7, (2, 1), &format!("copy {flags}"), (0, 50_000)),
+        span(7, (3, 1), &format!("verify {flags}"), (50_000, 39_000)),
+    ];
+    for span in &mut spans {
+        span["localEndpoint"]["serviceName"] = json!("photo-library-maintenance-worker-eu-west");
+    }
+
+    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    assert!(text.contains("56% 1 copy ") && text.contains("43% 1 verify "), "{text}");
+}
+
+#[test]
+fn the_steps_of_an_open_job_do_not_displace_a_slower_whole_request() {
+    let mut spans = vec![span(1, (1, 0), "upload", (0, 2_000_000))];
+    for step in 0..60 {
+        let length = if step % 3 == 0 { 400_000 + step * 900 } else { 20_000 + step * 50 };
+        spans.push(span(2, (10 + step, 999), "scrub", (step * 500_000, length)));
+    }
+
+    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    assert!(text.contains("app upload 2.00 s") && !text.contains("60 root spans"), "{text}");
+}

@@ -370,7 +370,7 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
                 (1, 0, "shop", "GET /cart", (0, 900), ""),
                 (2, 1, "shop", "SELECT cart", (870, 20), client),
             ]),
-            "connection-pool wait",
+            "880 ms of self time",
         ),
         (
             jaeger(&[

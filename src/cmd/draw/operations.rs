@@ -13,14 +13,15 @@ use raftlens_viz::{
 
 use super::{DrawArgs, note_collapsed};
 use crate::cmd::Usage;
+use crate::output::columns::truncate;
 use crate::output::input_names::source_name;
 use crate::output::picture::file_name;
 use crate::output::{error_chain, note};
 
 /// Maximum number of operations listed.
 const MAX_LISTED: usize = 5;
-/// Maximum length of a listed name, in characters.
-const MAX_NAME_CHARS: usize = 60;
+/// Maximum length of a listed name, in columns.
+const MAX_NAME_WIDTH: usize = 60;
 /// Maximum number of charts written to a directory; operations with the most total time come first.
 const MAX_CHARTS: usize = 100;
 
@@ -85,12 +86,9 @@ fn shown_findings(analysis: &Analysis, trace: Option<TraceId>) -> Vec<Finding> {
     }
 }
 
-/// Lists the first names, truncated.
+/// Lists the first names. A long one keeps its end, where routes and qualified names differ.
 fn list(operations: &[RootOperation]) -> String {
-    let name = |operation: &RootOperation| match operation.name.char_indices().nth(MAX_NAME_CHARS) {
-        Some((at, _)) => format!("{}...", &operation.name[..at]),
-        None => operation.name.clone(),
-    };
+    let name = |operation: &RootOperation| truncate(&operation.name, MAX_NAME_WIDTH);
     let more = (operations.len() > MAX_LISTED).then(|| "...".to_owned());
     operations.iter().take(MAX_LISTED).map(name).chain(more).collect::<Vec<_>>().join(", ")
 }

@@ -25,6 +25,11 @@ pub(super) fn render(
     let mut advice: Vec<String> =
         findings.clone().flat_map(|finding| finding.help.iter().cloned()).collect();
 
+    // Why a request failed matters more than where its time went.
+    if let Some(failure) = reasons.failure.as_ref().filter(|_| !has_verdict) {
+        report.finding("error", failure);
+    }
+
     // The facts come before any verdict.
     report.blank().table(rows::table(&reasons.leading_time().rows, is_verbose));
     if let Some(spread) = &reasons.leading_time().spread {
@@ -44,10 +49,6 @@ pub(super) fn render(
         let time = duration(reasons.time.path.duration_ns());
         report.heading(format!("without async work, the {time} until the response:"));
         report.table(rows::table(&reasons.time.rows, is_verbose));
-    }
-
-    if let Some(failure) = reasons.failure.as_ref().filter(|_| !has_verdict) {
-        report.finding("error", failure);
     }
 
     // One fact is one finding: a pattern that the request shows by itself has its own figures.

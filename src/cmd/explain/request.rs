@@ -14,9 +14,11 @@ use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::Span;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::text::caveats;
+use raftlens_tracer::view::SpanView as _;
 use serde_json::{Value, json};
 
 use super::{rows, tree};
+use crate::output::columns::truncate;
 use crate::output::repairs::RepairLog;
 
 /// Maximum number of critical path steps shown; the shortest are omitted.
@@ -113,16 +115,12 @@ impl<'a> Requests<'a> {
         for TimeTable { path, rows, .. } in listed.iter().map(|other| &other.time) {
             let root = &spans[path.root];
             let largest = rows.first().filter(|row| row.span != path.root).map(|row| {
-                format!(
-                    "{} in {}",
-                    duration(row.ns),
-                    tree::truncate(&row.operation, ROOT_WIDTH / 2)
-                )
+                format!("{} in {}", duration(row.ns), truncate(&row.operation, ROOT_WIDTH / 2))
             });
             table.row([
                 duration(root.start_ns - start_ns),
                 duration(path.duration_ns()),
-                tree::truncate(&tree::label(self.assembly, root), ROOT_WIDTH),
+                truncate(&tree::label(self.assembly, root), ROOT_WIDTH),
                 largest.unwrap_or_default(),
             ]);
         }
@@ -187,10 +185,11 @@ impl<'a> Requests<'a> {
             .request(span)
             .and_then(|request| request.p50_ns)
             .map(|ns| format!(" (p50 {})", duration(ns)));
+        let failed = if span.has_failed() { "failed after " } else { "" };
         report.summary([
             format!("trace {}", short_id(span.trace_id)),
             operation,
-            duration(path.duration_ns()) + &p50.unwrap_or_default(),
+            format!("{failed}{}{}", duration(path.duration_ns()), p50.unwrap_or_default()),
             time_range(span.start_ns, span.start_ns),
         ]);
 

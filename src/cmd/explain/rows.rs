@@ -6,7 +6,7 @@ use raftlens_tracer::document::Table;
 use raftlens_tracer::document::figures::{count, duration, percent};
 use unicode_width::UnicodeWidthStr as _;
 
-use super::tree::truncate;
+use crate::output::columns::truncate;
 
 /// Maximum number of rows, without and with `--verbose`.
 const MAX_ROWS: [usize; 2] = [5, 100];
@@ -49,9 +49,14 @@ pub(super) fn table(rows: &[TimeRow], is_verbose: bool) -> Table {
     columns.extend((remark_width > 0).then_some(("remark", Left)));
     let mut table = Table::new(columns);
 
+    // The service of all rows is in the summary line, so it gives way to what tells them apart.
+    let omits_service = widest(TimeRow::label) > limit(name_width)
+        && rows.iter().all(|row| row.service == rows[0].service && !row.operation.is_empty());
+
     for row in rows {
+        let name = if omits_service { row.operation.clone() } else { row.label() };
         let mut cells = vec![duration(row.ns), percent(row.share), row.calls.to_string()];
-        cells.push(truncate(&row.label(), limit(name_width)));
+        cells.push(truncate(&name, limit(name_width)));
         if target_width > 0 {
             cells.push(truncate(row.distinct_target().unwrap_or_default(), limit(target_width)));
         }

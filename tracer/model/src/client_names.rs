@@ -23,6 +23,8 @@ pub const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 const SQL_VERBS: [&str; 7] = ["SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "WITH"];
 /// SQL keywords that precede a table name.
 const BEFORE_TABLE: [&str; 4] = ["FROM", "INTO", "UPDATE", "JOIN"];
+/// SQL's functions that have the keyword `FROM` among their arguments.
+const FUNCTIONS_WITH_FROM: [&str; 4] = ["EXTRACT", "OVERLAY", "SUBSTRING", "TRIM"];
 /// Maximum length of a URL or table name, in bytes. Anything longer is treated as payload.
 const MAX_NAME_BYTES: usize = 100;
 /// Maximum number of words searched for a table name.
@@ -101,15 +103,51 @@ fn host_and_path(url: &str) -> Option<String> {
     (host.len() + path.len() <= MAX_NAME_BYTES).then(|| format!("{host}{path}"))
 }
 
-/// The first table of a statement.
+/// Returns the first table of an SQL statement.
 pub(crate) fn first_table(statement: &str) -> Option<&str> {
-    let is_part =
-        |character: char| character.is_alphanumeric() || matches!(character, '_' | '.' | '$');
-    let words = statement.split(|character| !is_part(character)).filter(|word| !word.is_empty());
-    let mut words = words.peekable();
-    words.peek().filter(|word| contains_ignore_case(&SQL_VERBS, word))?;
-    words.by_ref().take(MAX_WORDS).find(|word| contains_ignore_case(&BEFORE_TABLE, word))?;
-    words.next().filter(|table| table.len() <= MAX_NAME_BYTES)
+    next_word(statement).filter(|(verb, _)| contains_ignore_case(&SQL_VERBS, verb))?;
+
+    let mut rest = statement;
+    for _ in 0..MAX_WORDS {
+        let (word, after) = next_word(rest)?;
+        rest = after.trim_start();
+
+        // A parenthesis after `FROM` opens a subquery, whose table comes later.
+        if rest.starts_with('(') {
+            if contains_ignore_case(&FUNCTIONS_WITH_FROM, word) {
+                rest = rest.split_once(')')?.1;
+            }
+        } else if contains_ignore_case(&BEFORE_TABLE, word) {
+            return table_name(rest).filter(|name| (1..=MAX_NAME_BYTES).contains(&name.len()));
+        }
+    }
+    None
+}
+
+fn is_in_word(character: char) -> bool {
+    character.is_alphanumeric() || matches!(character, '_' | '.' | '$')
+}
+
+/// Returns the next word of an SQL statement, and the text after it.
+fn next_word(text: &str) -> Option<(&str, &str)> {
+    let text = &text[text.find(is_in_word)?..];
+    Some(text.split_at(text.find(|character| !is_in_word(character)).unwrap_or(text.len())))
+}
+
+/// Returns the table at the start of a text. Of a quoted name such as `"public"."Loan"`, that is the last part.
+fn table_name(mut text: &str) -> Option<&str> {
+    loop {
+        let (name, rest) = match text.strip_prefix(['"', '`', '[']) {
+            Some(quoted) => quoted.split_once(['"', '`', ']'])?,
+            None => next_word(text)?,
+        };
+
+        text = match rest.strip_prefix('.') {
+            Some(next) => next,
+            None if name.ends_with('.') => rest,
+            None => return Some(name),
+        };
+    }
 }
 
 #[cfg(test)]
@@ -143,6 +181,23 @@ mod tests {
             assert_eq!(client_span_name(&span).as_deref(), expected, "{name} {value}");
             span.kind = SpanKind::Server;
             assert_eq!(client_span_name(&span), None);
+        }
+    }
+
+    #[test]
+    fn the_table_is_no_schema_subquery_or_column() {
+        for (statement, table) in [
+            (r#"SELECT "s"."Hive"."id" FROM "s"."Hive" WHERE 1"#, Some("Hive")),
+            (r#"UPDATE s."Bee Line" SET a = 1"#, Some("Bee Line")),
+            ("SELECT [q].[Id] FROM [dbo].[Queens] AS [q]", Some("Queens")),
+            ("INSERT INTO `farm`.`combs` (a) VALUES (1)", Some("combs")),
+            ("SELECT a FROM farm.combs", Some("farm.combs")),
+            ("SELECT extract (DAY FROM laid), trim(a) FROM eggs", Some("eggs")),
+            ("SELECT max(a) FROM (SELECT a FROM drones) d", Some("drones")),
+            ("SELECT a FROM \"open", None),
+            ("SELECT a FROM farm.", None),
+        ] {
+            assert_eq!(first_table(statement), table, "{statement}");
         }
     }
 

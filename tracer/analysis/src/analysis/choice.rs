@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::TraceId;
 use raftlens_model::duration::write_duration;
+use raftlens_model::{Span, SpanKind, TraceId};
 use serde::Serialize;
 
 use crate::analysis::Analysis;
@@ -81,9 +81,25 @@ impl Analysis {
             return Some(ChosenTrace { id: slowest, why: WhyChosen::Slowest });
         };
 
+        if self.is_fragments(example) && !self.is_fragments(slowest) {
+            return Some(ChosenTrace { id: slowest, why: WhyChosen::Slowest });
+        }
+
         let outlier =
             self.outlier(finding).filter(|chosen| chosen.id != example && is_listed(&chosen.id));
         outlier.or(Some(ChosenTrace { id: example, why: WhyChosen::Example }))
+    }
+
+    /// Whether a trace is only several steps of a job whose root span is missing, as while it still runs.
+    fn is_fragments(&self, id: TraceId) -> bool {
+        let Some(traces) = self.traces() else { return false };
+        let is_request = |span: &Span| {
+            span.parent_span_id.is_none()
+                || matches!(span.kind, SpanKind::Server | SpanKind::Consumer)
+        };
+
+        self.requests_in(id).len() > 1
+            && !traces.spans.iter().any(|span| span.trace_id == id && is_request(span))
     }
 
     /// Returns the request that lost the most time, if that is more than all requests of a finding lost.

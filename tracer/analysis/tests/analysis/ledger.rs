@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use raftlens_analysis::analysis::spans::{RequestReasons, StepKind, TimeRow, assemble};
 use raftlens_analysis::analysis::{Analysis, Options, Part};
 use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
-use raftlens_model::{Attribute, Span, TraceSet, Value};
+use raftlens_model::{Attribute, Span, Status, TraceSet, Value};
 use raftlens_test_support::untidy;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -264,13 +264,116 @@ fn a_loop_is_an_n_plus_one_only_if_it_calls_another_process() {
     assert_eq!(largest(&with_statements, 1), ["a item (redis) 8000 N+1"]);
 }
 
+/// Returns all that is said about the largest row.
+fn first_reason(traces: &TraceSet) -> String {
+    explained(traces, |reasons| {
+        let first = &reasons.own[0];
+        format!("{}\n{}\n{:?}", first.sentence, first.evidence.join("\n"), first.help())
+    })
+}
+
 #[test]
-fn only_a_call_may_have_waited_for_a_retransmitted_syn() {
-    for (kind, has_hint) in [(Client, true), (Internal, false)] {
-        let traces = trace(&[("GET", Server, 0, 0, 0, 1_020), ("open", kind, 0, 1, 5, 1_008)]);
-        let evidence = explained(&traces, |reasons| reasons.own[0].evidence.join("\n"));
-        assert_eq!(evidence.contains("SYN"), has_hint, "{evidence}");
+fn a_round_duration_is_no_timeout_and_a_late_query_is_no_pool_wait() {
+    let round = trace(&[("GET", Server, 0, 0, 0, 1_020), ("open", Client, 0, 1, 5, 1_008)]);
+    let text = first_reason(&round);
+    assert!(!text.contains("timeout") && !text.contains("SYN"), "{text}");
+
+    let late = trace(&[("GET", Server, 0, 0, 0, 400), ("SELECT", Client, 0, 1, 390, 399)]);
+    let text = first_reason(&late);
+    assert!(text.contains("390 ms uninstrumented gap before SELECT"), "{text}");
+    assert!(!text.contains("pool"), "{text}");
+}
+
+#[test]
+fn a_delay_that_the_proxy_says_it_injected_is_named() {
+    for (flags, is_injected) in [("UF,DI", true), ("DC", false)] {
+        let mut traces =
+            trace(&[("out", Client, 0, 0, 0, 7_004), ("in", Server, 1, 1, 7_001, 7_003)]);
+        set(&mut traces.spans[0], "response_flags", flags);
+        let text = first_reason(&traces);
+        assert_eq!(text.contains("fault injection"), is_injected, "{text}");
     }
+}
+
+#[test]
+fn calls_with_other_calls_between_them_are_no_n_plus_one() {
+    let alternating_with = |kind| {
+        let mut specs: Vec<Spec> = vec![("plan", Internal, 0, 0, 0, 9_000)];
+        for (from, to) in [(0, 700), (800, 2_000), (2_100, 2_500), (2_600, 5_000), (5_100, 8_800)] {
+            specs.extend([("ask", Client, 0, 1, from, to), ("act", kind, 0, 1, to, to + 50)]);
+        }
+        trace(&specs)
+    };
+    assert_eq!(largest(&alternating_with(Client), 1), ["a ask 8400"]);
+    assert_eq!(largest(&alternating_with(Internal), 1), ["a ask 8400 N+1"]);
+}
+
+#[test]
+fn a_long_first_step_is_a_cold_start_only_if_it_calls_another_process() {
+    for (kind, expected) in [(Client, "a check 940 cold start"), (Internal, "a check 940")] {
+        let mut specs: Vec<Spec> =
+            vec![("all", Internal, 0, 0, 0, 950), ("check", kind, 0, 1, 0, 900)];
+        specs.extend((0..4).map(|at| ("check", kind, 0, 1, 900 + at * 11, 910 + at * 11)));
+        assert_eq!(largest(&trace(&specs), 1), [expected]);
+    }
+}
+
+#[test]
+fn a_retry_has_the_target_of_the_failed_call() {
+    for (second, remark) in
+        [("north", "a fetch (north) 990 retries"), ("south", "a fetch (north) 600")]
+    {
+        let mut traces = trace(&[
+            ("GET", Server, 0, 0, 0, 1_000),
+            ("fetch", Client, 0, 1, 0, 600),
+            ("fetch", Client, 0, 1, 610, 1_000),
+        ]);
+        traces.spans[1].status = Status::Error("refused".into());
+        set(&mut traces.spans[1], "server.address", "north");
+        set(&mut traces.spans[2], "server.address", second);
+        assert_eq!(largest(&traces, 1), [remark]);
+    }
+}
+
+#[test]
+fn the_recorded_reading_stands_beside_an_inference_that_changes_the_largest_row() {
+    let enclosing = trace(&[
+        ("GET", Server, 0, 0, 0, 900),
+        ("encode", Internal, 0, 1, 2, 882),
+        ("notify", Client, 0, 1, 50, 650),
+    ]);
+    let text = first_reason(&enclosing);
+    assert!(text.contains("as recorded, 880 ms is self time of a encode"), "{text}");
+
+    let mut specs: Vec<Spec> =
+        vec![("job", Server, 0, 0, 0, 2_050), ("sort", Internal, 0, 1, 9, 1_999)];
+    specs.extend((0..8).map(|at| ("tick", Internal, 0, 1, 4 + at * 252, 254 + at * 252)));
+    let text = first_reason(&trace(&specs));
+    assert!(text.contains("a sort runs in parallel, with 1.99 s of self time"), "{text}");
+}
+
+#[test]
+fn a_span_that_starts_and_ends_with_its_calls_encloses_them() {
+    let traces = trace(&[
+        ("step", Internal, 0, 0, 0, 2_004),
+        ("wrapper", Internal, 0, 1, 1, 2_003),
+        ("complete", Client, 0, 1, 2, 1_200),
+        ("complete", Client, 0, 1, 1_201, 2_002),
+    ]);
+    assert_eq!(largest(&traces, 1), ["a complete 1999 inferred"]);
+}
+
+#[test]
+fn background_work_that_ends_near_a_wait_by_chance_does_not_get_it() {
+    let traces = trace(&[
+        ("fetch", Server, 0, 0, 0, 1_000),
+        ("connect", Internal, 0, 1, 0, 1),
+        ("ping", Internal, 0, 2, 20, 997),
+        ("index", Internal, 0, 1, 2, 400),
+        ("send", Internal, 0, 1, 400, 401),
+        ("reply", Internal, 0, 5, 401, 994),
+    ]);
+    assert_eq!(largest(&traces, 1), ["a reply 593 inferred"]);
 }
 
 #[test]

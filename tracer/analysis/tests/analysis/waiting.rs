@@ -47,7 +47,7 @@ fn a_span_that_ends_with_concurrent_work_hands_its_time_over() {
         ("pull", Internal, 0, 3, 9, 8_000),
     ];
     assert_eq!(longest(&watcher), ("pull", 9_010));
-    assert!(report(trace(&watcher)).contains("inferred: a status waits 9.00 s for a rollout"));
+    assert!(report(trace(&watcher)).contains("inferred: a rollout runs within a status"));
     assert_eq!(critical_path(&Assembly::new(&trace(&watcher)), 0).by_span()[0].0, 1);
 
     let enclosed = [
@@ -209,4 +209,16 @@ fn overlapping_requests_without_fields_keep_their_children() {
             assembly.children(root).iter().map(|child| traces.spans[*child].duration_ns()).sum();
         assert_eq!(children_ns + 5_000, traces.spans[root].duration_ns());
     }
+}
+
+#[test]
+fn a_request_of_a_rare_operation_can_be_slow() {
+    let requests = |last_ms| {
+        let names = ["ash", "elm", "fir", "oak", "yew"].into_iter().cycle();
+        let lengths_ms = [20, 45, 30, 90, 25, 35, 60, 28, 33, last_ms];
+        let times = (0..).step_by(10_000).zip(lengths_ms);
+        traces(names.zip(times).map(|(name, (at, ms))| vec![(name, Server, 0, 0, at, at + ms)]))
+    };
+    assert!(report(requests(6_000)).contains(" 1 slow"), "{}", report(requests(6_000)));
+    assert!(report(requests(120)).contains(" 0 slow"), "{}", report(requests(120)));
 }

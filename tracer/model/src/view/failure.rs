@@ -67,7 +67,16 @@ const MIN_EPHEMERAL_PORT: u16 = 32_768;
 /// IP addresses become `*`. The HTTP or gRPC status follows.
 #[doc(hidden)]
 pub fn failure_of(span: &Span) -> Option<ArcStr> {
-    match (status_code(span), message(span)) {
+    with_status(span, message(span).map(|message| mask_numbers(&message)))
+}
+
+/// Returns the same with its numbers, for a report on one request.
+pub(super) fn exact_failure_of(span: &Span) -> Option<ArcStr> {
+    with_status(span, message(span))
+}
+
+fn with_status(span: &Span, message: Option<String>) -> Option<ArcStr> {
+    match (status_code(span), message) {
         (Some(code), Some(message)) if !is_generic(&message) => {
             Some(format!("{message} ({code})").into())
         }
@@ -103,7 +112,7 @@ fn message(span: &Span) -> Option<String> {
     let line = raw.trim().lines().next().unwrap_or_default();
     let cause = root_cause(span, &raw).filter(|cause| !line.contains(cause));
     let text = cause.map_or_else(|| line.to_owned(), |cause| format!("{line}; caused by {cause}"));
-    Some(mask_numbers(&shorten(&text)))
+    Some(shorten(&text))
 }
 
 fn is_generic(text: &str) -> bool {

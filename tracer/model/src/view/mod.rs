@@ -131,6 +131,18 @@ pub trait SpanView<'a>: Copy {
         None
     }
 
+    /// The same with its numbers, if the set keeps them.
+    #[doc(hidden)]
+    fn exact_failure(self) -> Option<ArcStr> {
+        self.failure()
+    }
+
+    /// Whether a proxy says that it delayed this call on purpose.
+    #[doc(hidden)]
+    fn has_injected_delay(self) -> bool {
+        false
+    }
+
     /// Whether the span is a long watch or another call that stays open by design.
     #[doc(hidden)]
     fn is_stream(self) -> bool {
@@ -259,6 +271,16 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn failure(self) -> Option<ArcStr> {
         SpanView::has_failed(self).then(|| failure_of(self)).flatten()
+    }
+
+    fn exact_failure(self) -> Option<ArcStr> {
+        SpanView::has_failed(self).then(|| failure::exact_failure_of(self)).flatten()
+    }
+
+    fn has_injected_delay(self) -> bool {
+        // Envoy's response flags are separated by commas.
+        let flags = self.attribute("response_flags").and_then(Value::as_str);
+        flags.is_some_and(|flags| flags.split(',').any(|flag| flag == "DI"))
     }
 
     fn is_stream(self) -> bool {

@@ -15,16 +15,19 @@ const AI_KEYS: [&str; 5] = [
     "llm.model_name",
 ];
 const TABLE_KEYS: [&str; 3] = ["db.collection.name", "db.sql.table", "db.mongodb.collection"];
-/// A database without a known table, a queue, or a named service.
-const SYSTEM_KEYS: [&str; 6] = [
+/// A database without a known table, a queue, or a named service. A template stands for many queues.
+const SYSTEM_KEYS: [&str; 7] = [
     "db.system.name",
     "db.system",
+    "messaging.destination.template",
     "messaging.destination.name",
     "messaging.destination",
     "service.peer.name",
     "peer.service",
 ];
 const HOST_KEYS: [&str; 3] = ["server.address", "net.peer.name", "http.host"];
+/// All spans of an agent may have its name, so any other target says more.
+const AGENT_KEY: &str = "gen_ai.agent.name";
 const URL_KEYS: [&str; 2] = ["url.full", "http.url"];
 
 /// The longest target in bytes. Anything longer is payload.
@@ -33,7 +36,7 @@ const MAX_BYTES: usize = 100;
 /// What a span works on or calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target<'a> {
-    /// A model, tool, table, queue or callee.
+    /// A model, tool, agent, table, queue or callee.
     Named(&'a str),
     /// The host of a request that the span received. It is the service itself, unless that is a proxy.
     RequestedHost(&'a str),
@@ -51,6 +54,7 @@ pub fn is_peer_key(key: &str) -> bool {
             | "http.method"
             | "url.full"
             | "http.url"
+            | "rpc.system.name"
             | "rpc.system"
             | "messaging.system"
             | "service.peer.name"
@@ -74,9 +78,10 @@ pub(super) fn target(span: &Span) -> Option<Target<'_>> {
         return Some(Target::Named(name));
     }
 
+    let Some(host) = host(span) else { return first_text(span, &[AGENT_KEY]).map(Target::Named) };
+
     // Envoy marks its spans with this OpenTracing tag.
     let is_caller = span.kind == SpanKind::Client || span.text("component") == Some("proxy");
-    let host = host(span)?;
     Some(if is_caller { Target::Named(host) } else { Target::RequestedHost(host) })
 }
 
@@ -107,12 +112,24 @@ mod tests {
     use crate::{Attribute, Value};
 
     #[test]
+    fn both_names_of_the_rpc_system_mark_a_call() {
+        assert!(is_peer_key("rpc.system") && is_peer_key("rpc.system.name"));
+    }
+
+    #[test]
     fn the_most_specific_attribute_is_the_target() {
         use SpanKind::{Client, Internal, Server};
         let url = ("url.full", "https://me:secret@api.example.com/v1?q=1");
+        let queue = [
+            ("messaging.destination.name", "hives/17"),
+            ("messaging.destination.template", "hives/{id}"),
+        ];
         let table = [
             (Client, vec![url, ("gen_ai.request.model", "small-1")], Some(Named("small-1"))),
             (Client, vec![url], Some(Named("api.example.com"))),
+            (Client, vec![url, (AGENT_KEY, "scout")], Some(Named("api.example.com"))),
+            (Internal, vec![(AGENT_KEY, "scout")], Some(Named("scout"))),
+            (Client, queue.to_vec(), Some(Named("hives/{id}"))),
             (Server, vec![url], Some(RequestedHost("api.example.com"))),
             (Server, vec![url, ("component", "proxy")], Some(Named("api.example.com"))),
             (Server, vec![("peer.service", "caller")], None),

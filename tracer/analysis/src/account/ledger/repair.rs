@@ -105,7 +105,8 @@ fn nest_enclosed<S: SpanSet>(
 }
 
 /// Whether a span shows no work of its own, and later calls or subtrees fill half of it. With less, it
-/// would remain the larger row anyway.
+/// would remain the larger row anyway. Those that start with it may be parallel tasks, unless they also
+/// leave nothing of it uncovered.
 fn only_encloses<'a, S: SpanSet>(
     assembly: &Assembly<'a, S>,
     outer: S::View<'a>,
@@ -116,13 +117,18 @@ fn only_encloses<'a, S: SpanSet>(
         return false;
     }
 
-    let spawned_ns =
-        outer.start_ns().saturating_add(SPAWN_NS.max(outer.duration_ns() / SPAWN_DIVISOR));
     let work = enclosed.iter().filter(|(at, span)| {
         let is_call = matches!(span.kind(), SpanKind::Client | SpanKind::Server) || span.has_peer();
-        span.start_ns() > spawned_ns && (is_call || !assembly.children(*at).is_empty())
+        is_call || !assembly.children(*at).is_empty()
     });
-    covered_ns(outer.time_ns(), work.map(|(_, span)| span.time_ns())) > outer.duration_ns() / 2
+    let times = work.map(|(_, span)| span.time_ns());
+
+    let slack_ns = SPAWN_NS.max(outer.duration_ns() / SPAWN_DIVISOR);
+    let later = times.clone().filter(|time| time.start > outer.start_ns().saturating_add(slack_ns));
+    let uncovered_ns = outer.duration_ns().saturating_sub(covered_ns(outer.time_ns(), times));
+
+    covered_ns(outer.time_ns(), later) > outer.duration_ns() / 2
+        || uncovered_ns < outer.duration_ns() / SPAWN_DIVISOR
 }
 
 /// Orphans with one missing parent, which are siblings.

@@ -146,7 +146,7 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
         self.assembly.traces().view(at)
     }
 
-    /// Returns the wait that covers most of a step.
+    /// Returns the wait whose work fits a step best.
     fn wait_in(&self, step: &Step) -> Option<InferredWait> {
         if let StepKind::HandedOver { from } = step.doing {
             return self.work_in_pause(step, from);
@@ -167,8 +167,15 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
             return served;
         }
 
+        // Background work that was running long before the step ends near it by chance.
+        let earlier_ns = |wait: &InferredWait| {
+            self.view(wait.work).map_or(0, |work| step.from_ns.saturating_sub(work.start_ns()))
+        };
         let waits = self.spans.iter().filter_map(|work| self.wait_for(step, work.span));
-        waits.max_by_key(|wait| (wait.duration_ns(), wait.time_ns.end))
+        waits.max_by_key(|wait| {
+            let fit_ns = wait.duration_ns().saturating_sub(earlier_ns(wait));
+            (fit_ns, wait.duration_ns(), wait.time_ns.end)
+        })
     }
 
     /// Returns the wait of a local span without children for its next sibling, if that has children. Two

@@ -128,7 +128,7 @@ fn is_sequential(pair: &[Child<'_>]) -> bool {
 }
 
 fn is_retry(pair: &[Child<'_>]) -> bool {
-    pair[0].1.has_failed && is_sequential(pair)
+    pair[0].1.has_failed && pair[0].1.target == pair[1].1.target && is_sequential(pair)
 }
 
 fn median_ns<'a>(calls: impl Iterator<Item = &'a Child<'a>>) -> u64 {

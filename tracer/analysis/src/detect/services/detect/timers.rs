@@ -11,7 +11,7 @@ const STEPS_NS: [(u64, u64); 2] = [(10_000 * MS, 5_000 * MS), (0, 500 * MS)];
 
 /// Returns the timeout that would end a wait of `ns` nanoseconds. A timer fires late by a scheduling
 /// delay plus 1% of slack, and the baseline that was subtracted from the wait varies a little.
-pub(crate) fn timeout_of(ns: u64) -> Option<u64> {
+fn timeout_of(ns: u64) -> Option<u64> {
     let latest_ns = ns.saturating_add(TUNING.timer_early_ns);
     let (_, step_ns) = STEPS_NS.iter().find(|(from_ns, _)| latest_ns >= *from_ns)?;
     let timeout_ns = latest_ns / step_ns * step_ns;

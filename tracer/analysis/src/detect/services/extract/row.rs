@@ -31,6 +31,8 @@ pub(crate) type ResourceIds = [(Vec<u32>, u64)];
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     pub(crate) operation: u32,
+    /// The id of what it calls or works on, in the report on one request; otherwise [`NONE`].
+    pub(crate) target: u32,
     pub(crate) part: Part,
     pub(crate) kind: SpanKind,
     pub(crate) has_failed: bool,
@@ -213,6 +215,7 @@ impl Row {
             let callee = request.callee(spans, at);
             let call = Call {
                 operation: node.operation,
+                target: NONE,
                 part: if callee.is_some() { Part::Transit } else { Part::SelfTime },
                 kind: span.kind(),
                 has_failed: span.has_failed(),

@@ -31,3 +31,7 @@ pub(crate) fn for_label(label: FindingLabel) -> Option<&'static str> {
         _ => None,
     }
 }
+
+/// For a call that Envoy's fault filter delayed.
+pub(crate) const INJECTED_DELAY: &str =
+    "remove the fault injection; in Istio, that is `fault.delay` of a VirtualService";

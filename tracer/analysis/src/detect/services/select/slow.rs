@@ -4,6 +4,9 @@
 //! unaffected requests; of the baseline's, or of the flight recorder's random sample, if there is one.
 //! If the first finding slows requests by less, the threshold is halfway between the affected and
 //! the unaffected ones. A request that the flight recorder kept for its latency is slow in any case.
+//!
+//! Operations with too few requests for a median share one. They may differ by as much as a slow request
+//! does from a normal one, so the factor applies twice.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -68,6 +71,8 @@ impl Slow {
         for (at, row) in data.rows.iter().enumerate() {
             strata.entry(row.root).or_default().push(at);
         }
+        let rare_ns = rare_threshold_ns(data, &strata);
+
         let is_slow = vec![false; data.current().len()];
         let mut slow = Slow { is_slow, count: 0.0, limits: Vec::new(), excess_ns: 0.0 };
         for (root, rows) in strata {
@@ -93,7 +98,8 @@ impl Slow {
             let kept_ns = if kept.len() > 0 { kept.quantile(0.0) as u64 } else { u64::MAX };
             let given_ns = given.get(data, root);
             let limit_ns = given_ns.unwrap_or_else(|| match automatic_ns(&all, normal, &first) {
-                u64::MAX => kept_ns,
+                u64::MAX if kept.len() > 0 => kept_ns,
+                u64::MAX => rare_ns,
                 limit_ns => limit_ns,
             });
             let mut count = 0.0;
@@ -121,6 +127,17 @@ impl Slow {
         slow.limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
         slow
     }
+}
+
+/// Returns the threshold of the operations that have no median of their own, in nanoseconds.
+fn rare_threshold_ns(data: &Dataset, strata: &BTreeMap<u32, Vec<usize>>) -> u64 {
+    let rare = strata.values().filter(|rows| rows.len() < TUNING.min_median_requests).flatten();
+    let durations: Distribution =
+        rare.map(|at| &data.rows[*at]).map(|row| (row.duration_ns as f64, row.weight)).collect();
+    if durations.len() < TUNING.min_median_requests {
+        return u64::MAX;
+    }
+    (durations.median() * TUNING.slow_ratio * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64
 }
 
 fn automatic_ns(all: &Distribution, normal: &Distribution, first: &Distribution) -> u64 {

@@ -30,7 +30,9 @@ pub(crate) fn failure(assembly: &Assembly<'_>, root: usize) -> Option<String> {
         .into_iter()
         .filter(|at| spans[*at].has_failed() && !chain.contains(at));
     let origin = below.max_by_key(rank);
-    let mut messages =
-        origin.iter().chain(chain.iter().rev()).filter_map(|at| Some((*at, spans[*at].failure()?)));
+    let mut messages = origin
+        .iter()
+        .chain(chain.iter().rev())
+        .filter_map(|at| Some((*at, spans[*at].exact_failure()?)));
     messages.next().map(|(at, message)| format!("{} failed: {message}", label_of(assembly, at)))
 }

@@ -6,6 +6,7 @@
 
 mod failure;
 mod findings;
+mod inferences;
 mod patterns;
 mod rows;
 
@@ -100,15 +101,14 @@ fn explain_ledger<S: SpanSet>(
     mut ledger: Ledger,
 ) -> (TimeTable, Vec<TimeReason>) {
     let mut rows = ledger_rows(assembly, &ledger);
-    let found = patterns::find(assembly, &mut ledger, &mut rows);
+    let mut reasons = patterns::find(assembly, &mut ledger, &mut rows);
 
-    let mut reasons = found.reasons;
     for (rank, row) in rows.iter().enumerate().filter(|(rank, row)| *rank == 0 || is_large(row)) {
         // A pattern of the same calls with the same figure says all that the row does, and more.
         let same = reasons.iter().position(|pattern| restates(pattern, row));
         let reason = match same {
             Some(at) => reasons.remove(at),
-            None => rows::reason(assembly, &ledger, row, &found.before_query),
+            None => rows::reason(assembly, &ledger, row),
         };
         reasons.insert(if rank == 0 { 0 } else { reasons.len() }, reason);
     }
@@ -119,8 +119,11 @@ fn explain_ledger<S: SpanSet>(
     reasons.truncate(REASONS_MAX);
     let mut stated = HashSet::new();
     for reason in &mut reasons {
-        reason.inferred = inference(assembly, &ledger, reason.span);
+        reason.inferred = inferences::describe(assembly, &ledger, reason.span);
         reason.evidence.extend(reason.inferred.clone().filter(|line| stated.insert(line.clone())));
+    }
+    if let Some(first) = reasons.first_mut() {
+        first.evidence.extend(inferences::other_reading(assembly, &ledger, &rows));
     }
     (TimeTable::new(assembly.traces(), ledger.path, rows), reasons)
 }
@@ -138,24 +141,4 @@ fn restates(pattern: &TimeReason, row: &TimeRow) -> bool {
         && !row.is_wait()
         && row.spans.binary_search(&pattern.span).is_ok()
         && write_duration(pattern.ns) == write_duration(row.ns)
-}
-
-/// Describes the inferred wait or parent through which the critical path reaches a span.
-fn inference<S: SpanSet>(
-    assembly: &Assembly<'_, S>,
-    ledger: &Ledger,
-    span: usize,
-) -> Option<String> {
-    for at in std::iter::successors(Some(span), |at| assembly.parent(*at)) {
-        if let Some(wait) = ledger.waits.iter().find(|wait| wait.work == at) {
-            return Some(wait.describe(assembly));
-        }
-        if assembly.has_inferred_parent(at) {
-            let [child, parent] = [at, assembly.parent(at)?].map(|at| label_of(assembly, at));
-            return Some(format!(
-                "inferred: {child} runs within {parent}, and counts as its child"
-            ));
-        }
-    }
-    None
 }

@@ -6,12 +6,14 @@ use foldhash::fast::RandomState;
 use raftlens_model::ArcStr;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::shape;
+use raftlens_model::view::targets::Target;
 use raftlens_model::view::{SpanSet, SpanView};
 
 use crate::account::ledger::Ledger;
 use crate::detect::services::detect;
-use crate::detect::services::extract::row::{Detail, Label, Row};
+use crate::detect::services::extract::row::{Call, Detail, Label, Row};
 use crate::detect::services::render::patterns::{Callee, pattern_help, pattern_sentence};
+use crate::prepare::attributes::NONE;
 use crate::prepare::names::{component_of, label_of, operation_of, service_of};
 use crate::results::finding::{Part, Pattern, ReasonKind};
 use crate::results::one_request::{TimeReason, TimeRow};
@@ -21,23 +23,15 @@ use crate::tuning::TUNING;
 /// request confirms it.
 pub(super) const MIN_SHARE: f64 = 2.0 * TUNING.label_share;
 
-/// The patterns of a request.
-#[derive(Default)]
-pub(super) struct Found {
-    pub(super) reasons: Vec<TimeReason>,
-    /// The spans that spend most of their time before their first query. One request cannot show whether
-    /// that was work or a wait, so it is no reason of its own.
-    pub(super) before_query: Vec<usize>,
-}
-
 /// Runs the detectors that need one request only, and adds their labels to `rows`.
 pub(super) fn find<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     ledger: &mut Ledger,
     rows: &mut [TimeRow],
-) -> Found {
+) -> Vec<TimeReason> {
     number_operations(assembly, ledger);
     let mut calls = Row::new(assembly, ledger, &[]);
+    number_targets(assembly, ledger, &mut calls);
     detect::label(&mut calls, &detect::PER_REQUEST);
 
     // Work after the response is not the time of this request.
@@ -45,7 +39,7 @@ pub(super) fn find<S: SpanSet>(
     let labels =
         calls.labels.iter().filter(|label| (least_ns..=ledger.duration_ns).contains(&label.ns));
 
-    let mut found = Found::default();
+    let mut found = Vec::new();
     for label in labels {
         let Some(call) = calls.call(label.call) else { continue };
         let at = if call.part == Part::Queue { call.callee } else { label.call };
@@ -58,13 +52,15 @@ pub(super) fn find<S: SpanSet>(
             // These are rows, except for a message that waits beside the critical path.
             Pattern::OnTheWay => {}
             Pattern::Queue if rows.iter().any(has_row) => {}
-            Pattern::BeforeFirstCall => {
-                found.before_query.extend((label.ns > node.own_ns / 2).then_some(node.span));
-            }
+            // One request cannot show whether the time before a query is work or a wait.
+            Pattern::BeforeFirstCall => {}
+            // Only a call opens a connection. The first of some local steps may just have the largest input.
+            Pattern::FirstCall if !call.leaves_process => {}
+            Pattern::RepeatedCalls if !is_unbroken(&calls, call) => {}
             _ => {
                 let mut reason = reason(assembly, ledger, label, node.span);
                 reason.explains_largest_row = annotate(rows, ledger, &calls, label);
-                found.reasons.push(reason);
+                found.push(reason);
             }
         }
     }
@@ -82,6 +78,39 @@ fn number_operations<S: SpanSet>(assembly: &Assembly<'_, S>, ledger: &mut Ledger
         node.operation =
             *ids.entry((service, shape(&name).map_or(name, Into::into))).or_insert(next);
     }
+}
+
+/// Gives the calls with one target, without its IDs, the same target id.
+fn number_targets<S: SpanSet>(assembly: &Assembly<'_, S>, ledger: &Ledger, calls: &mut Row) {
+    let mut ids: HashMap<String, u32, RandomState> = HashMap::default();
+
+    for (node, call) in ledger.spans.iter().zip(&mut calls.calls) {
+        let target = assembly.traces().view(node.span).and_then(SpanView::target);
+        if let Some(Target::Named(name)) = target {
+            let next = ids.len() as u32;
+            call.target =
+                *ids.entry(shape(name).unwrap_or_else(|| name.to_owned())).or_insert(next);
+        }
+    }
+}
+
+/// Whether most calls of the operation of `repeated` follow a like call. A call that follows another kind
+/// may need its result, as a model needs that of a tool, and then no batch could replace them.
+fn is_unbroken(calls: &Row, repeated: &Call) -> bool {
+    let siblings = calls.call(repeated.parent).map_or(&[][..], |parent| calls.children(parent));
+    let is_repeated = |call: &Call| call.operation == repeated.operation;
+
+    // Local work between two calls, such as decoding a row, is part of the loop.
+    let remote: Vec<&Call> = siblings
+        .iter()
+        .filter(|call| is_repeated(call) || call.leaves_process || call.target != NONE)
+        .collect();
+    let like = remote.windows(2).filter(|pair| {
+        is_repeated(pair[0]) && is_repeated(pair[1]) && pair[0].target == pair[1].target
+    });
+
+    let count = remote.iter().filter(|call| is_repeated(call)).count();
+    (1 + like.count()) as f64 >= count as f64 * TUNING.agreement
 }
 
 /// Notes a pattern on each row of which it covers more than half. Returns whether the largest is one.

@@ -7,22 +7,20 @@ use raftlens_model::view::{SpanSet, SpanView};
 
 use crate::account::critical_path::{CriticalPath, StepKind};
 use crate::account::ledger::Ledger;
-use crate::detect::services::detect::timers::timeout_of;
 use crate::detect::services::extract::busy_time::SelfTime;
 use crate::detect::services::render::advice;
-use crate::detect::services::render::patterns::{Callee, pattern_help, timeout_help};
+use crate::detect::services::render::patterns::{Callee, pattern_help};
 use crate::prepare::names::{label_of, operation_of};
 use crate::results::figures::{count, percent};
 use crate::results::finding::{Part, Pattern, ReasonKind};
 use crate::results::label::FindingLabel;
 use crate::results::one_request::{TimeReason, TimeRow};
 
-/// Returns a row as a reason. `before_query` has the spans that spend their time before a first query.
+/// Returns a row as a reason.
 pub(super) fn reason<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     ledger: &Ledger,
     row: &TimeRow,
-    before_query: &[usize],
 ) -> TimeReason {
     let mut reason = TimeReason {
         kind: ReasonKind::SlowOperation,
@@ -44,7 +42,13 @@ pub(super) fn reason<S: SpanSet>(
         Part::Transit => transit(assembly, ledger, row, &mut reason),
         Part::Queue => queue_wait(row, &mut reason),
         Part::Pause => pause(row, &mut reason),
-        _ => own_time(assembly, ledger, row, before_query.contains(&row.span), &mut reason),
+        _ => own_time(assembly, ledger, row, &mut reason),
+    }
+
+    if !row.is_wait() && assembly.traces().view(row.span).is_some_and(SpanView::has_injected_delay)
+    {
+        reason.evidence.push("Envoy injected a delay (response_flags=DI)".to_owned());
+        reason.help = Some(advice::INJECTED_DELAY);
     }
     reason
 }
@@ -80,7 +84,6 @@ fn transit<S: SpanSet>(
         in_calls(row),
         write_duration(reason.peers_ns)
     );
-    reason.evidence.extend(timeout_hint(row.longest_ns));
 }
 
 fn queue_wait(row: &TimeRow, reason: &mut TimeReason) {
@@ -111,7 +114,6 @@ fn own_time<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     ledger: &Ledger,
     row: &TimeRow,
-    is_before_query: bool,
     reason: &mut TimeReason,
 ) {
     let Some(span) = assembly.traces().view(row.span) else { return };
@@ -131,7 +133,7 @@ fn own_time<S: SpanSet>(
 
     // The remaining facts are about the longest call.
     let busy = SelfTime::new(assembly, row.span, assembly.self_ns(row.span));
-    let clauses = clauses(assembly, ledger, span, (busy, is_before_query));
+    let clauses = clauses(assembly, ledger, span, busy);
     if row.longest_ns > row.ns / 10 * 9 {
         reason.sentence += &clauses;
     } else {
@@ -149,11 +151,6 @@ fn own_time<S: SpanSet>(
         [] => reason.evidence.push("no child spans".to_owned()),
         _ => reason.evidence.extend(longest_gap(assembly, &ledger.path, row.span)),
     }
-
-    // The known timeouts are those of networks and clients. Local work has a round length by chance.
-    if (is_call || span.has_peer()) && !span.has_failed() && busy != Some(SelfTime::Busy) {
-        reason.evidence.extend(timeout_hint(row.longest_ns));
-    }
 }
 
 /// Returns what else a span says about its time, as clauses that each begin with a comma.
@@ -161,26 +158,20 @@ fn clauses<'a, S: SpanSet>(
     assembly: &Assembly<'a, S>,
     ledger: &Ledger,
     span: S::View<'a>,
-    (busy, is_before_query): (Option<SelfTime>, bool),
+    busy: Option<SelfTime>,
 ) -> String {
     let root = assembly.traces().view(ledger.path.root);
     let cause = if span.is_cold_start() || root.is_some_and(SpanView::is_cold_start) {
         ", in a cold start"
-    } else if is_before_query {
-        ", mostly before its first query (possibly a connection-pool wait)"
     } else {
         busy.map_or("", SelfTime::clause)
     };
 
-    match span.failure() {
+    match span.exact_failure() {
         Some(message) => format!("{cause}, and failed: {message}"),
         None if span.has_failed() => format!("{cause}, and failed"),
         None => cause.to_owned(),
     }
-}
-
-fn timeout_hint(ns: u64) -> Option<String> {
-    timeout_help(timeout_of(ns)?, true).map(|help| format!("possibly a timeout: {help}"))
 }
 
 /// Describes the longest uninstrumented gap of a span by the child spans around it.

@@ -1,0 +1,99 @@
+//! Says which figures of one request rest on an inference, and what the spans recorded instead.
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::coverage::covered_ns;
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::{SpanSet, SpanView};
+
+use crate::account::ledger::Ledger;
+use crate::prepare::names::label_of;
+use crate::results::one_request::TimeRow;
+use crate::tuning::TUNING;
+
+/// Describes the inferred wait or parent through which the critical path reaches a span.
+pub(super) fn describe<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    ledger: &Ledger,
+    span: usize,
+) -> Option<String> {
+    for at in std::iter::successors(Some(span), |at| assembly.parent(*at)) {
+        if let Some(wait) = ledger.waits.iter().find(|wait| wait.work == at) {
+            return Some(wait.describe(assembly));
+        }
+        if assembly.has_inferred_parent(at) {
+            let [child, parent] = [at, assembly.parent(at)?].map(|at| label_of(assembly, at));
+            return Some(format!(
+                "inferred: {child} runs within {parent}, and counts as its child"
+            ));
+        }
+    }
+    None
+}
+
+/// Names the spans that may have the time of the largest row instead. Times alone cannot show which of
+/// two overlapping spans waits for the other.
+pub(super) fn other_reading<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    ledger: &Ledger,
+    rows: &[TimeRow],
+) -> Option<String> {
+    let (largest, others) = rows.split_first()?;
+
+    let waiters = waiters(assembly, ledger, largest.span).into_iter();
+    let recorded = waiters.max_by_key(|(_, ns)| *ns).filter(|(_, ns)| *ns >= largest.ns);
+    if let Some((span, ns)) = recorded {
+        let (time, name) = (write_duration(ns), label_of(assembly, span));
+        return Some(format!("as recorded, {time} is self time of {name}"));
+    }
+
+    // The walk itself chooses among overlapping siblings. The self time of several calls may add up
+    // to more than the request, and is no rival.
+    let least_ns = largest.ns.max(ledger.duration_ns / 2) as f64 * TUNING.agreement;
+    let is_rival =
+        |row: &&TimeRow| row.calls == 1 && row.self_ns.saturating_sub(row.ns) as f64 >= least_ns;
+    let rival = others.iter().filter(is_rival).max_by_key(|row| row.self_ns)?;
+    let time = write_duration(rival.self_ns);
+    Some(format!("{} runs in parallel, with {time} of self time", rival.name()))
+}
+
+/// Returns the spans whose time an inference has passed on to `span`, each with its recorded self time in
+/// nanoseconds.
+fn waiters<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    ledger: &Ledger,
+    span: usize,
+) -> Vec<(usize, u64)> {
+    let name = |at: usize| assembly.traces().view(at).map(SpanView::name);
+    let own = |at: usize| (at, recorded_self_ns(assembly, at));
+
+    let mut found = Vec::new();
+    for at in std::iter::successors(Some(span), |at| assembly.parent(*at)) {
+        if assembly.has_inferred_parent(at) {
+            found.extend(assembly.parent(at).map(own));
+        }
+
+        for wait in ledger.waits.iter().filter(|wait| wait.work == at) {
+            let Some(parent) = assembly.parent(wait.waiter).filter(|_| wait.polls > 0) else {
+                found.push(own(wait.waiter));
+                continue;
+            };
+
+            // The time of a poll lies in its calls, or in the sleeps between them.
+            let polls =
+                assembly.children(parent).iter().filter(|at| name(**at) == name(wait.waiter));
+            let polls_ns = polls.map(|at| own(*at).1).fold(0, u64::saturating_add);
+            found.extend([(wait.waiter, polls_ns), own(parent)]);
+        }
+    }
+    found
+}
+
+/// Returns the self time of a span without its inferred children, in nanoseconds.
+fn recorded_self_ns<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> u64 {
+    let spans = assembly.traces();
+    let Some(span) = spans.view(at) else { return 0 };
+
+    let children = assembly.children(at).iter().filter(|at| !assembly.has_inferred_parent(**at));
+    let times = children.filter_map(|at| spans.view(*at)).map(SpanView::time_ns);
+    span.duration_ns().saturating_sub(covered_ns(span.time_ns(), times))
+}
