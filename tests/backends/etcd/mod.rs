@@ -83,7 +83,7 @@ struct Verdict {
 
 impl Verdict {
     fn names(&self, cause: Option<&str>) -> bool {
-        let mut stated = [&self.cause].into_iter().chain(self.alternatives.iter().take(2));
+        let mut stated = [&self.cause].into_iter().chain(self.alternatives.iter().take(3));
         stated.any(|stated| Some(&**stated) == cause)
     }
 

@@ -23,7 +23,6 @@ use super::tables;
 use super::throttling::Durations;
 use super::trial::SlowTimes;
 use super::verdict::only_heartbeat_sender;
-use super::waits_of_node::WaitsOfNodes;
 use crate::account::logs::details::{Detail, Details};
 use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, runs_etcd};
 use crate::account::raft::attribution::Attribution;
@@ -46,8 +45,6 @@ pub struct Logs {
     pub(super) scraped: Vec<Scraped>,
     pub(super) clusters: Vec<Cluster>,
     pub(super) measured: Memo<Vec<MeasuredCluster>>,
-    /// The distribution of each node's quorum waits.
-    pub(crate) waits: WaitsOfNodes,
     /// The details of the requests that are not judged yet.
     pub(crate) details: Details,
     /// The slow requests of all kinds, before they are judged, and their times.

@@ -76,6 +76,15 @@ impl Diagnosis {
         Diagnosis::new(cause, Confidence::Possible, summary)
     }
 
+    /// No cause: `wait` is where the request waited, or [`Cause::Unknown`], and `fact` says that in words.
+    /// The log cannot tell the `candidates` apart.
+    pub(super) fn not_shown(wait: Cause, fact: &str, candidates: &[Cause]) -> Self {
+        let alternatives =
+            candidates.iter().map(|cause| Alternative { cause: *cause, check: None }).collect();
+        let diagnosis = Diagnosis::possible(wait, format!("{fact}, and the log does not show why"));
+        Diagnosis { alternatives, ..diagnosis.with_topic(UNDECIDED) }
+    }
+
     /// No cause: the request is part of the latency tail of a healthy cluster.
     pub(super) fn ordinary(reason: &str) -> Self {
         Diagnosis::possible(Cause::Unknown, reason).with_topic(ORDINARY)
@@ -162,15 +171,20 @@ impl Diagnosis {
         self.help.splice(..0, missing.map(|missing| missing.help.clone()));
     }
 
-    /// Returns whether it is a guess between a slow disk, a lack of CPU and a slow network.
+    /// Returns whether its log cannot tell a slow disk, a lack of CPU and a slow network apart.
     pub(crate) fn is_undecided(&self) -> bool {
-        self.confidence == Confidence::Possible
-            && self.incident.is_none()
+        let is_guess = self.confidence == Confidence::Possible
             && self.topic.is_none()
             && matches!(
                 self.cause,
                 Cause::DiskSync | Cause::QuorumSlow | Cause::QuorumNetwork | Cause::RuntimeStall
-            )
+            );
+        self.incident.is_none() && (is_guess || self.is_not_shown())
+    }
+
+    /// Returns whether it names only a wait, and candidates for its cause.
+    pub(crate) fn is_not_shown(&self) -> bool {
+        self.topic == Some(UNDECIDED)
     }
 
     fn advice(&self, store: &str, version: &str) -> Vec<String> {

@@ -42,7 +42,6 @@ pub(crate) mod tables;
 mod throttling;
 mod trial;
 pub(crate) mod verdict;
-pub(crate) mod waits_of_node;
 
 use crate::account::logs::is_api_server;
 use crate::account::logs::{ETCD, HASHICORP, Logged};

@@ -9,7 +9,7 @@ use super::events::{Event, Window};
 use super::incidents::shutdown_before;
 use super::node_log::NodeLog;
 use super::tables::Meaning;
-use crate::account::logs::{PD, TIKV};
+use crate::account::logs::{PD, TIKV, is_api_server};
 use crate::results::cause::Cause;
 use crate::results::figures::{count, time_of_day};
 
@@ -24,7 +24,7 @@ const REGION_CACHE_NS: u64 = 600_000_000_000;
 /// Bounds the search for a region's transfer, so that CPU time stays linear.
 const TRANSFERS_MAX: usize = 1_000;
 
-/// Returns whether an election, a lost peer or a refusal in TiKV or PD is a part of routine work.
+/// Returns whether an election, a lost peer or a refusal in TiKV, PD or the API server is routine work.
 pub(super) fn is_routine(
     logs: &Logs,
     node: &NodeLog,
@@ -35,6 +35,9 @@ pub(super) fn is_routine(
         meaning.cause(),
         Some(Cause::LeaderChange | Cause::NoLeader | Cause::StoreUnreachable)
     );
+    if is_about_peers && is_api_server(&node.store) {
+        return shutdown_before(logs, node, event.end_ns).is_some();
+    }
     if !is_about_peers || ![TIKV, PD].contains(&&*node.store) {
         return false;
     }

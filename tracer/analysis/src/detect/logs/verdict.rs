@@ -2,17 +2,16 @@
 //! leader.
 //!
 //! A rule looks for evidence of one cause, and [`weigh`] picks the best supported candidate. Rules that call
-//! `claim` run the tests of `trial.rs`. Only without a candidate do the fallbacks argue from what was not
-//! logged, and those are never more than possible.
+//! `claim` run the tests of `trial.rs`. Without a candidate, `not_shown.rs` names no cause.
 
 mod disk;
 mod leaders;
 mod network;
-mod sparse_logs;
+mod not_shown;
 mod stalled;
 mod work;
 
-pub(super) use crate::detect::logs::verdict::sparse_logs::waited_for_quorum;
+pub(super) use crate::detect::logs::verdict::not_shown::waited_for_quorum;
 
 use std::cell::RefCell;
 
@@ -40,9 +39,6 @@ const LATE_TIMER_NS: u64 = 200_000_000;
 const NEAR_NS: u64 = 5_000_000_000;
 /// Events within one heartbeat interval count as simultaneous.
 const MOMENT_NS: u64 = 100_000_000;
-/// A request that failed after this many nanoseconds did not wait for a disk: the leader would have
-/// been replaced by then.
-const NO_DISK_NS: u64 = 5_000_000_000;
 
 /// The causes that lie with the member that served the request.
 const LOCAL_CAUSES: [Cause; 10] = [
@@ -57,8 +53,6 @@ const LOCAL_CAUSES: [Cause; 10] = [
     Cause::DamagedData,
     Cause::LargeRange,
 ];
-
-const UNLOGGED_FSYNCS: &str = "etcd logs an fsync only above 1 s";
 
 /// The input of the rules.
 struct Case<'a> {
@@ -158,18 +152,13 @@ impl Case<'_> {
                 Self::late_heartbeat,
                 Self::large_response,
                 Self::lost_peer,
-                Self::slow_apply,
                 Self::reconnected,
-                Self::fsync_nearby,
-                Self::only_member,
                 Self::silent_node,
                 Self::full_buffer,
             ],
         };
         weigh(rules.iter().filter_map(|rule| rule(self)).collect())
-            .or_else(|| self.by_elimination())
-            .or_else(|| self.late_heartbeat_nearby())
-            .unwrap_or_else(|| self.unexplained())
+            .unwrap_or_else(|| self.not_shown())
     }
 
     /// Returns whether over half of the duration was in these states.
@@ -271,66 +260,5 @@ impl Case<'_> {
     fn entries_behind(&self) -> i64 {
         let facts = &self.request.facts;
         facts.read_index.unwrap_or(0).saturating_sub(facts.applied_index.unwrap_or(0))
-    }
-
-    /// The diagnosis where no member logged anything relevant.
-    fn unexplained(&self) -> Diagnosis {
-        if self.has_sparse_log() {
-            return self.unexplained_in_sparse_log();
-        }
-        let late = self.candidates(Happening::LateHeartbeat).find_map(|node| {
-            self.cite_longest(node, Happening::LateHeartbeat, self.near(), "late heartbeat nearby")
-        });
-        let note = match (self.leader, self.leader_id) {
-            (Some(leader), _) if !leader.covers(self.node, self.window) => format!(
-                "the log of the leader, {}, does not cover this time (idle, cut short, or in another time zone), so its silence proves nothing",
-                self.name(leader)
-            ),
-            (Some(_), _) => {
-                "no member logged a slow fsync or an election during the request".to_owned()
-            }
-            (None, Some(id)) => format!(
-                "pass the log of the leader, member {id}: it would show a slow disk or a stall"
-            ),
-            (None, None) => "the logs do not show which member was the leader".to_owned(),
-        };
-        self.by_wait().cite(late).note(note)
-    }
-
-    /// Says that the request waited for a quorum, for a cause that etcd does not log.
-    fn unlogged_cause(&self) -> Diagnosis {
-        let node = self.name(self.node);
-        let summary = format!("{node} waited for a quorum: disk, CPU or network");
-        Diagnosis::possible(Cause::QuorumSlow, summary).note(UNLOGGED_FSYNCS).or([
-            Cause::DiskSync,
-            Cause::QuorumNetwork,
-            Cause::RuntimeStall,
-        ])
-    }
-
-    /// Says where the request waited, and which causes remain.
-    fn by_wait(&self) -> Diagnosis {
-        let node = self.name(self.node);
-        let has_fast_disk = self.logs.has_fast_disk(self.node);
-        let others = [Cause::QuorumNetwork, Cause::RuntimeStall];
-        if self.request.facts.error.is_some() && self.request.duration_ns >= NO_DISK_NS {
-            let summary = format!("{node} got no response from the leader or a quorum");
-            Diagnosis::possible(Cause::QuorumSlow, summary).or(others)
-        } else if let Some(diagnosis) = self.uniform_waits(&format!("{node} and its peers")) {
-            diagnosis
-        } else if self.waits_for_quorum() && has_fast_disk {
-            Diagnosis::possible(
-                Cause::QuorumSlow,
-                format!("{node} waited for the leader and a quorum"),
-            )
-            .note(format!("the metrics of {node} show a fast disk"))
-            .or(others)
-        } else if self.waits_for_quorum()
-            || self.is_mostly(&[WaitState::Unattributed]) && !has_fast_disk
-        {
-            self.unlogged_cause()
-        } else {
-            Diagnosis::possible(Cause::Unknown, "the log does not show where the time went")
-        }
     }
 }

@@ -18,7 +18,6 @@ use crate::account::timeline::Timelines;
 use crate::account::timeline::history::History;
 use crate::account::timeline::write::split_write;
 use crate::detect::logs::cluster::Logs;
-use crate::detect::logs::waits_of_node::WaitsOfNodes;
 use crate::detect::raft::quorum::{ack_window, completing_ack};
 use crate::prepare::roles::Role;
 use crate::requests::request::Leaders;
@@ -51,8 +50,6 @@ pub struct Surroundings {
     pub(crate) spans: SpanContext,
     /// The events in the nodes' logs.
     pub(crate) logs: Logs,
-    /// The waits of reads from logs.
-    waits: WaitsOfNodes,
 }
 
 /// The context from spans outside the reads.
@@ -150,11 +147,9 @@ impl Surroundings {
     /// Takes the events of the nodes' logs.
     pub(crate) fn take_logs(&mut self, logs: Logs) {
         self.logs = logs;
-        self.logs.waits = std::mem::take(&mut self.waits);
     }
 
     pub(crate) fn add(&mut self, read: &Attribution) {
-        self.waits.add(read);
         let facts = &read.facts;
         self.has_steps |= !facts.acks.is_empty() || !facts.questions_ns.is_empty();
         if let Some(region) = facts.region {

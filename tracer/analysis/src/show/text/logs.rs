@@ -428,7 +428,9 @@ fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: 
         let causes: Vec<&str> =
             diagnosis.alternatives.iter().map(|other| other.cause.as_str()).collect();
         if !causes.is_empty() {
-            document.note(format!("also possible: {}", causes.join(", ")));
+            let is_named = !diagnosis.is_not_shown();
+            let heading = if is_named { "also possible" } else { "candidates" };
+            document.note(format!("{heading}: {}", causes.join(", ")));
         }
         return;
     }

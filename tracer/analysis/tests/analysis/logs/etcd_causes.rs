@@ -1,4 +1,5 @@
-//! Short etcd logs with one fault each, in the forms that users save and paste. That fault must rank first.
+//! Short etcd logs with one fault each, in the forms that users save and paste. That fault must rank first
+//! if a line shows it, and otherwise the place where requests waited.
 //!
 //! The logs in `tests/etcd_causes/` were written for this test after the messages in etcd's source, or
 //! recorded from the clusters of `make test-etcd`.
@@ -7,7 +8,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
-use raftlens_analysis::explain::{Explained, Explainer, Settings};
+use raftlens_analysis::explain::{Cause, Explained, Explainer, Settings};
 use raftlens_formats::format;
 use raftlens_formats::logs::name_file;
 use serde_json::{Value, json};
@@ -36,23 +37,23 @@ const CAUSES: &[(&str, Option<&str>)] = &[
     ("elastic.json", Some("disk_sync")),
     ("foreign-member.log", Some("foreign_member")),
     ("grafana.json", Some("disk_sync")),
-    ("health-deadline.log", Some("quorum_slow")),
-    ("heartbeats-only.log", Some("disk_sync")),
+    ("health-deadline.log", Some("unknown")),
+    ("heartbeats-only.log", Some("quorum_slow")),
     ("inside-pd.log", Some("compaction")),
-    ("journal-no-prefix.txt", Some("disk_sync")),
+    ("journal-no-prefix.txt", Some("engine")),
     ("kibana.csv", Some("disk_sync")),
     ("large-range.log", Some("large_range")),
-    ("late-before-no-answer.log", Some("disk_sync")),
+    ("late-before-no-answer.log", Some("quorum_slow")),
     ("leases-time-out.log", Some("no_leader")),
     ("loki.json", Some("disk_sync")),
     ("new-voter-3.4.log", Some("new_voter")),
-    ("one-entry-behind.log", Some("disk_sync")),
+    ("one-entry-behind.log", Some("apply_lag_replica")),
     ("otlp.jsonl", Some("disk_sync")),
     ("passwords.log", Some("authentication")),
     ("returned-member.log", Some("leader_change")),
-    ("single-member.log", Some("disk_sync")),
+    ("single-member.log", Some("quorum_slow")),
     ("snapshot.log", Some("snapshot_install")),
-    ("text-3.3-heartbeats.log", Some("disk_sync")),
+    ("text-3.3-heartbeats.log", Some("quorum_slow")),
     ("text-3.3-index-timeouts.log", Some("quorum_slow")),
     ("text-3.4-txn.log", Some("disk_sync")),
     ("trace-3.7.log", Some("large_range")),
@@ -249,5 +250,52 @@ fn a_write_hides_only_the_slow_applies_of_its_time() {
 
         let explained = explain_texts(&[("m.log".to_owned(), text)]);
         assert_eq!(explained.writes.count(), expected, "{write_s}");
+    }
+}
+
+/// Returns the start of the only member of a cluster, which adds itself and elects itself.
+fn start_alone(at_s: f64) -> String {
+    let id = "c00000000000000a";
+    line(at_s, "starting etcd server", json!({"local-member-id": id}))
+        + &line(at_s + 0.1, "added member", json!({"local-member-id": id, "added-peer-id": id}))
+        + &line(at_s + 1.0, &format!("raft.node: {id} elected leader {id} at term 3"), json!({}))
+}
+
+#[test]
+fn a_restarted_single_member_has_no_new_voter_and_no_network() {
+    let explained = explain_texts(&[("m.log".to_owned(), start_alone(5.0) + &write(70.0..70.6))]);
+    assert_eq!(cause(&explained), Some("quorum_slow"));
+
+    let diagnosis = explained.writes.logs().diagnosis(Cause::QuorumSlow).unwrap();
+    let candidates = Vec::from_iter(diagnosis.alternatives.iter().map(|other| other.cause));
+    assert_eq!(candidates, [Cause::DiskSync, Cause::RuntimeStall]);
+    assert!(diagnosis.summary.ends_with("the log does not show why"), "{}", diagnosis.summary);
+}
+
+#[test]
+fn a_slow_fsync_explains_no_read_of_another_time() {
+    let read = |at_s: f64| request(at_s..at_s + 0.3, "range", "range keys from bolt db", "{}");
+    let text = line(20.0, "slow fdatasync", json!({"took": "1.2s"})) + &read(19.5) + &read(900.0);
+
+    let explained = explain_texts(&[("m.log".to_owned(), text)]);
+    let mut counts =
+        Vec::from_iter(explained.reads.groups().iter().map(|(name, group)| (*name, group.count)));
+    counts.sort_unstable();
+    assert_eq!(counts, [("disk_sync", 1), ("engine", 1)]);
+}
+
+#[test]
+fn an_api_server_that_is_refused_during_a_shutdown_is_no_finding() {
+    let stop = line(60.0, "received signal; shutting down", json!({"signal": "terminated"}));
+    for (time, expected) in [("11:01:02", None), ("11:09:00", Some("store_unreachable"))] {
+        let refused = format!(
+            "2026-03-02T{time}.000Z stderr F W0302 {time}.000000 1 logging.go:59] [core] grpc: \
+             addrConn.createTransport failed to connect to {{Addr: \"127.0.0.1:2379\"}}. Err: connection \
+             error: desc = \"transport: Error while dialing: dial tcp 127.0.0.1:2379: connect: \
+             connection refused\"\n"
+        );
+        let files = [("etcd.log", start_alone(5.0) + &stop), ("kube-apiserver.log", refused)];
+        let explained = explain_texts(&files.map(|(name, text)| (name.to_owned(), text)));
+        assert_eq!(cause(&explained), expected, "{time}");
     }
 }

@@ -277,26 +277,20 @@ fn etcd_verdicts_are_calibrated() {
     );
     let (no_quorum, end) =
         ("a stepped down to follower since quorum is not active", (59.0, "the end"));
+    let blocked = "possible quorum_slow or disk_sync or runtime_stall";
+    let not_shown = "possible unknown or disk_sync or quorum_network or runtime_stall";
     type Lines<'a> = &'a [(f64, &'a str)];
     let cases: [(Lines<'_>, Lines<'_>, &str); 9] = [
-        // Pauses with time in between, and a disk that is slow at every write.
-        (
-            &[(28.0, late), (29.0, late), (30.0, late), (31.0, late), (32.0, late)],
-            &[read],
-            "possible runtime_stall or disk_sync",
-        ),
-        (&[(29.0, late), (29.5, late), (30.0, late)], &[read], "likely disk_sync or runtime_stall"),
+        // Late heartbeats do not show a pause or a disk, however they are spaced.
+        (&[(28.0, late), (29.0, late), (30.0, late), (31.0, late), (32.0, late)], &[read], blocked),
+        (&[(29.0, late), (29.5, late), (30.0, late)], &[read], blocked),
         (&[(30.0, fsync)], &[read], "likely disk_sync or runtime_stall"),
         (&[(26.0, fsync), (28.0, fsync), (30.0, fsync)], &[read], "confirmed disk_sync"),
-        // Only a log that covers the time is evidence by its silence.
-        (&[end], &[read], "possible quorum_network or disk_sync or runtime_stall"),
-        (&[], &[read], "possible quorum_slow or disk_sync or quorum_network"),
+        // Silence is no evidence, whether or not the log covers the time.
+        (&[end], &[read], not_shown),
+        (&[], &[read], not_shown),
         // Start-up and shutdown.
-        (
-            &[(1.0, lost_peer), end],
-            &[early_read],
-            "possible quorum_network or disk_sync or runtime_stall",
-        ),
+        (&[(1.0, lost_peer), end], &[early_read], not_shown),
         (&[(41.0, no_quorum)], &[(40.0, signal)], "none"),
         (&[(41.0, no_quorum)], &[], "likely no_leader"),
     ];

@@ -13,14 +13,14 @@ use raftlens_formats::logs::name_file;
 /// The display name of the input kind.
 const LOG: &str = "the log of a store";
 
-/// The expected cause, by directory.
+/// The expected cause, by directory. Where no line shows it, that is only where the reads waited.
 const INJECTED_FAULTS: &[(&str, Option<&str>)] = &[
     ("3.4-text-slow-disk", Some("disk_sync")),
-    ("3.4-text-leader-stops", Some("runtime_stall")),
+    ("3.4-text-leader-stops", Some("quorum_slow")),
     ("3.4-text-reader-stops", Some("runtime_stall")),
     ("3.4-text-leader-dies", Some("leader_change")),
-    ("3.4-json-network", Some("quorum_network")),
-    ("3.4-json-commit", Some("disk_sync")),
+    ("3.4-json-network", Some("quorum_slow")),
+    ("3.4-json-commit", Some("engine")),
     ("3.5-disk-until-election", Some("disk_sync")),
     ("3.5-nothing", None),
     ("3.5-leader-dies", Some("leader_change")),
@@ -74,6 +74,23 @@ fn the_injected_fault_is_found() {
                 reported.verdict.evidence
             );
         }
+    }
+}
+
+#[test]
+fn an_injected_fault_that_no_line_shows_is_a_candidate() {
+    for (directory, injected) in [
+        ("3.4-text-leader-stops", "runtime_stall"),
+        ("3.4-json-network", "quorum_network"),
+        ("3.4-json-commit", "disk_sync"),
+    ] {
+        let explained = explain(each(&logs(directory)));
+        let verdict = &explained.reads.groups()[0].1.slowest[0].verdict;
+        assert!(verdict.sentence.ends_with("the log does not show why"), "{}", verdict.sentence);
+        assert!(
+            verdict.evidence.join("\n").contains(&format!("possible: {injected}")),
+            "{directory}"
+        );
     }
 }
 
@@ -187,7 +204,7 @@ fn clock_skew_is_corrected() {
     // Moves the log of one node by an hour.
     let mut found = 0;
     for (directory, expected) in
-        INJECTED_FAULTS.iter().filter(|(_, cause)| *cause == Some("disk_sync"))
+        INJECTED_FAULTS.iter().filter(|(_, cause)| matches!(cause, Some("disk_sync" | "engine")))
     {
         let mut logs = logs(directory);
         for (_, text) in logs.iter_mut().take(1) {

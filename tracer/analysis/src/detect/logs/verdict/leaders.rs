@@ -6,7 +6,6 @@ use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
 use raftlens_model::duration::write_duration;
 
-use super::disk::is_back_to_back;
 use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::incidents::shutdown_before;
@@ -53,7 +52,9 @@ impl Case<'_> {
 
     /// Returns whether a member joined a running cluster and had not connected when the request arrived.
     fn is_new_voter(&self, node: &NodeLog, added: &Event) -> bool {
-        if added.peer.as_deref().is_none_or(|peer| peer == node.member()) {
+        // A member logs its own addition again at each start, and the leader is running.
+        let is_running = |peer: &str| peer == node.member() || Some(peer) == self.leader_id;
+        if added.peer.as_deref().is_none_or(is_running) {
             return false;
         }
         // The initial members are added all at once.
@@ -278,12 +279,6 @@ impl Case<'_> {
                     .cite([line])
                     .or([Cause::RuntimeStall]),
             );
-        }
-        if is_back_to_back(&self.heartbeat_gaps(leader))
-            && let Some(late) =
-                self.longest(leader, Happening::LateHeartbeat, self.window.wider(NEAR_NS, 0))
-        {
-            return Some(self.disk_or_stall(leader, late));
         }
         // A member that is running and connected learns of a new term at once.
         let elected =

@@ -1,23 +1,16 @@
-//! Rules for the network between members: lost connections, dropped messages and high latency.
+//! Rules for the network between members: lost connections and dropped messages.
 
-use raftlens_model::duration::write_duration;
-use raftlens_model::{Happening, WaitState};
+use raftlens_model::Happening;
 
 use super::{Case, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
 use crate::detect::logs::trial::Claim;
-use crate::detect::logs::waits_of_node::Waits;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
-/// An fsync below 200 ms makes no heartbeat late, and a request waits for up to two. A longer wait
-/// than this many nanoseconds was therefore not for a disk that left no trace.
-const SILENT_DISK_NS: u64 = 350_000_000;
-/// A request just above etcd's logging threshold of 100 ms may be the tail of normal ones.
-const CLEARLY_SLOW_NS: u64 = 150_000_000;
 /// A node that notices a lost connection this many nanoseconds after its peers was stalled.
 const NOTICED_LATE_NS: u64 = 1_000_000_000;
 
@@ -141,56 +134,4 @@ impl Case<'_> {
             &format!("dropped messages to {peer}"),
         )]))
     }
-
-    /// The logs of the serving node and the leader cover the request and show nothing, which leaves
-    /// the network, or a disk that is too fast to make heartbeats late.
-    pub(super) fn by_elimination(&self) -> Option<Diagnosis> {
-        let is_known =
-            !self.node.name.name.is_empty() && self.request.duration_ns >= CLEARLY_SLOW_NS;
-        let leader =
-            self.leader.filter(|leader| is_known && leader.covers(self.node, self.window))?;
-        let has_others = self.logs.others(&leader.name).next().is_some();
-        let is_local_write = self.logged.is_write && !self.is_mostly(&[WaitState::Agreement]);
-        if self.has_sparse_log() || !has_others || is_local_write {
-            return None;
-        }
-        let (node, name) = (self.name(self.node), self.name(leader));
-        let between = match self.is_leader(self.node) {
-            true => format!("the leader, {name}, and its followers"),
-            false => format!("{node} and the leader, {name}"),
-        };
-        if let Some(diagnosis) = self.uniform_waits(&between) {
-            return Some(diagnosis);
-        }
-        let is_variable = self.logs.waits.classify(&self.node.name) == Waits::Variable;
-        if (self.request.duration_ns < SILENT_DISK_NS || is_variable)
-            && !self.logs.has_fast_disk(leader)
-        {
-            return Some(self.unlogged_cause());
-        }
-
-        let mut diagnosis = network_delay(&between);
-        if self.rejected.borrow().is_empty() {
-            diagnosis =
-                diagnosis.note("no slow fsync, late heartbeat or election was logged at that time");
-        }
-        Some(diagnosis)
-    }
-
-    /// Most reads waited equally long, which is typical of network latency.
-    pub(super) fn uniform_waits(&self, between: &str) -> Option<Diagnosis> {
-        let Waits::Uniform(p10_ns, p75_ns) = self.logs.waits.classify(&self.node.name) else {
-            return None;
-        };
-        let (p10, p75) = (write_duration(p10_ns), write_duration(p75_ns));
-        let note = format!(
-            "most reads waited {p10} to {p75}; network latency is steady, disk latency usually is not"
-        );
-        Some(network_delay(between).note(note))
-    }
-}
-
-fn network_delay(between: &str) -> Diagnosis {
-    Diagnosis::possible(Cause::QuorumNetwork, format!("network delay between {between}"))
-        .or([Cause::DiskSync, Cause::RuntimeStall])
 }

@@ -3,7 +3,7 @@
 use raftlens_formats::logs::EventKind;
 use raftlens_model::{Happening, WaitState};
 
-use super::{Case, MOMENT_NS, UNLOGGED_FSYNCS};
+use super::{Case, MOMENT_NS};
 use crate::detect::logs::events::Window;
 use crate::detect::logs::incidents::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
 use crate::detect::logs::trial::Claim;
@@ -75,23 +75,7 @@ impl Case<'_> {
         if found.is_some() || self.entries_behind() >= BACKLOG_ENTRIES {
             return found;
         }
-        self.resumed().or_else(|| self.slow_list()).or_else(|| {
-            let work = if self.logged.is_write { "apply" } else { "a small read" };
-            let summary = format!(
-                "{work} on {} was probably blocked by a backend commit",
-                self.name(self.node)
-            );
-            let diagnosis = match self.cite_longest(
-                self.node,
-                Happening::SlowSync,
-                self.near(),
-                "slow fsync",
-            ) {
-                Some(line) => Diagnosis::likely(Cause::DiskSync, summary).cite([line]),
-                None => Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS),
-            };
-            Some(diagnosis.on(&self.node.name.name).or([Cause::RuntimeStall]))
-        })
+        Some(self.resumed().or_else(|| self.slow_list()).unwrap_or_else(|| self.not_shown()))
     }
 
     /// A list spent its time reading keys. Below the size of a large range, that takes many at once.
@@ -245,11 +229,8 @@ impl Case<'_> {
         if !self.is_mostly(&[WaitState::ApplyLag]) && behind < BACKLOG_ENTRIES {
             return None;
         }
-        let cause = self
-            .slow_fsync()
-            .or_else(|| self.fsyncs_around())
-            .or_else(|| self.snapshot(self.near()));
-        cause.or_else(|| self.few_entries_behind()).or_else(|| {
+        let disk = self.slow_fsync().or_else(|| self.backlog_behind_fsyncs());
+        disk.or_else(|| self.snapshot(self.near())).or_else(|| {
             let cause = if self.is_leader(self.node) {
                 Cause::ApplyLagLeader
             } else {

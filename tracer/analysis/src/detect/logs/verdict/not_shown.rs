@@ -1,0 +1,141 @@
+//! Says where a request waited if no rule shows why, and which causes its deployment can have.
+
+use raftlens_model::{Happening, WaitState};
+
+use super::Case;
+use crate::account::logs::{is_api_server, runs_etcd};
+use crate::detect::logs::node_log::NodeLog;
+use crate::results::cause::Cause;
+use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
+
+/// A request that failed after this many nanoseconds did not wait for a disk: the leader would have
+/// been replaced by then.
+const NO_DISK_NS: u64 = 5_000_000_000;
+
+const UNLOGGED_FSYNCS: &str = "etcd logs an fsync only above 1 s";
+
+/// Events that a reader wants to know of, although they were not during the request or failed a test.
+const NEARBY: [(Happening, &str); 3] = [
+    (Happening::SlowSync, "slow fsync nearby"),
+    (Happening::LateHeartbeat, "late heartbeat nearby"),
+    (Happening::SlowApply, "slow apply nearby"),
+];
+
+impl Case<'_> {
+    /// The diagnosis where no event explains the request.
+    pub(super) fn not_shown(&self) -> Diagnosis {
+        if self.has_sparse_log() {
+            return self.not_shown_in_sparse_log();
+        }
+        if self.is_mostly(&[WaitState::EngineRead]) {
+            let work = if self.logged.is_write { "an apply" } else { "a small read" };
+            let fact = format!("{work} was slow on {}", self.name(self.node));
+            return self.not_shown_on(self.node, Cause::Engine, &fact);
+        }
+
+        let has_timed_out =
+            self.request.facts.error.is_some() && self.request.duration_ns >= NO_DISK_NS;
+        let (wait, what) = if has_timed_out {
+            (Cause::QuorumSlow, "got no response from the leader or a quorum")
+        } else if self.waits_for_quorum() {
+            (Cause::QuorumSlow, "waited for Raft consensus")
+        } else {
+            (Cause::Unknown, "was slow")
+        };
+
+        let has_fast_disk = self.logs.has_fast_disk(self.node);
+        let mut candidates = vec![Cause::DiskSync, Cause::QuorumNetwork, Cause::RuntimeStall];
+        candidates.retain(|cause| match cause {
+            Cause::DiskSync => !has_fast_disk && !has_timed_out,
+            Cause::QuorumNetwork => !self.is_only_member(),
+            _ => true,
+        });
+
+        let fact = format!("{} {what}", self.name(self.node));
+        let mut diagnosis = Diagnosis::not_shown(wait, &fact, &candidates).cite(self.nearby());
+        if has_fast_disk {
+            diagnosis
+                .notes
+                .push(format!("the metrics of {} show a fast disk", self.name(self.node)));
+        } else if !has_timed_out {
+            diagnosis.notes.push(UNLOGGED_FSYNCS.to_owned());
+        }
+        diagnosis.notes.extend(self.about_leader());
+        diagnosis
+    }
+
+    /// The same where one member was blocked, which a slow disk and a pause of its process both do.
+    pub(super) fn not_shown_on(&self, node: &NodeLog, wait: Cause, fact: &str) -> Diagnosis {
+        let diagnosis = match self.logs.has_fast_own_disk(node) {
+            true => Diagnosis::not_shown(wait, fact, &[Cause::RuntimeStall])
+                .note(format!("the metrics of {} show a fast disk", self.name(node))),
+            false => Diagnosis::not_shown(wait, fact, &[Cause::DiskSync, Cause::RuntimeStall])
+                .note(UNLOGGED_FSYNCS),
+        };
+
+        let (kind, text) = NEARBY[0];
+        diagnosis.on(&node.name.name).cite(self.cite_longest(node, kind, self.near(), text))
+    }
+
+    /// Cites the longest event of each kind that the leader or the serving node logged near the request.
+    fn nearby(&self) -> impl Iterator<Item = Evidence> {
+        NEARBY.into_iter().filter_map(|(kind, text)| {
+            self.needed().find_map(|node| self.cite_longest(node, kind, self.near(), text))
+        })
+    }
+
+    /// Whether the serving node leads, has never named a peer, and is the only member with a log.
+    fn is_only_member(&self) -> bool {
+        self.leader_id.is_some_and(|id| *id == *self.node.member())
+            && !self.node.has_peers()
+            && !self.logs.others(&self.node.name).any(NodeLog::runs_etcd)
+    }
+
+    /// Says why the leader's log could show no more.
+    fn about_leader(&self) -> Option<String> {
+        Some(match (self.leader, self.leader_id) {
+            _ if self.is_only_member() => {
+                "it is the only member, so there is no network wait".to_owned()
+            }
+            (Some(leader), _) if !leader.covers(self.node, self.window) => format!(
+                "the log of the leader, {}, does not cover this time (idle, cut short, or in another time zone), so its silence proves nothing",
+                self.name(leader)
+            ),
+            (Some(_), _) => return None,
+            (None, Some(id)) => {
+                format!(
+                    "pass the log of the leader, member {id}: it would show a slow disk or a stall"
+                )
+            }
+            (None, None) => "the logs do not show which member was the leader".to_owned(),
+        })
+    }
+
+    /// Whether the store logs neither the steps of requests nor slow disks, as hashicorp/raft and NATS do.
+    fn has_sparse_log(&self) -> bool {
+        let store = &self.logged.store;
+        !store.is_empty() && !runs_etcd(store) && !is_api_server(store)
+    }
+
+    fn not_shown_in_sparse_log(&self) -> Diagnosis {
+        let (node, store) = (self.name(self.node), &self.logged.store);
+        if &**store != "NATS" {
+            return waited_for_quorum(node, store);
+        }
+
+        // NATS logs only the time of its own thread.
+        let summary = format!("{node} was slow to process it locally, most often for lack of CPU");
+        Diagnosis::possible(Cause::RuntimeStall, summary)
+            .on(&self.logged.node.name)
+            .or([Cause::LargeRange, Cause::DiskSync])
+    }
+}
+
+/// The diagnosis of a request near which a store with a sparse log has nothing.
+pub(in crate::detect::logs) fn waited_for_quorum(node: &str, store: &str) -> Diagnosis {
+    let fact = format!("{node} waited for the leader and a quorum");
+    Diagnosis::not_shown(Cause::QuorumSlow, &fact, &[Cause::DiskSync, Cause::QuorumNetwork]).note(
+        format!("no election or lost connection was logged, and {store} does not log slow disks"),
+    )
+}
