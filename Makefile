@@ -32,7 +32,7 @@ SWEEPS := all_outputs_agree_on_raft_reads all_outputs_print_the_figure the_rules
 	a_truncated_file_yields_its_complete_spans every_pair_of_formats_round_trips
 # Name filters of the tests that only `test-full` runs. Each takes about 5 s or more.
 # Searches and accuracy rates, which need all their seeds:
-LONG_TESTS := mutants:: in_five_hundred_runs random_search_finds_nothing_in_strict_consistency \
+LONG_TESTS := in_five_hundred_runs random_search_finds_nothing_in_strict_consistency \
 	a_lease_longer_than_an_election_is_found clocks_beyond_the_allowed_drift_are_found \
 	learners_and_more_voters_are_as_safe every_mode_and_every_fault_takes_part \
 	production::confidence_and_estimates_are_calibrated production::more_evidence_keeps_a_right_answer \
@@ -65,7 +65,7 @@ demo: setup
 
 ## Run the tests of the workspace, with the first cases of each sweep and without the long tests.
 test: setup
-	export RAFTLENS_QUICK=1; $(TEST) -- $(addprefix --skip ,$(LONG_TESTS))
+	export RAFTLENS_QUICK=1; $(TEST) -- $(addprefix --skip ,mutants:: $(LONG_TESTS))
 
 ## Compare our DOT reader and writer with Graphviz. Installs it with apt-get where possible, and
 ## otherwise prints SKIPPED.
@@ -83,11 +83,12 @@ test-prometheus: setup
 
 ## Run `test`, the long tests, and the tests of the packages outside the workspace.
 test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-go test-openraft test-prost
-	$(TEST) --tests -- --include-ignored $(SWEEPS) $(LONG_TESTS)
+	$(TEST) --tests -- --include-ignored --skip mutants:: $(SWEEPS) $(LONG_TESTS)
 
-## Disable each safety rule in turn, and check that the simulator notices.
+## Disable each safety rule in turn, and check that the simulator's random search notices. `test` has a
+## scripted scenario for each rule.
 mutants: setup
-	$(TEST) --test sim mutants::
+	$(TEST) --test sim mutants:: -- --include-ignored
 
 ## Test the flight recorder beside a logger, in axum and on many threads, under AddressSanitizer.
 test-hosts: setup
