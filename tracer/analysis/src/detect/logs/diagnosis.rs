@@ -21,7 +21,7 @@ use crate::results::place::Place;
 const ALTERNATIVES_MAX: usize = 2;
 /// The topic of a diagnosis that is no finding.
 const ORDINARY: &str = "ordinary";
-/// The topic of the advice for a [guess](Diagnosis::is_undecided).
+/// The topic of the advice where the log [does not decide](Diagnosis::is_undecided) between causes.
 const UNDECIDED: &str = "undecided";
 /// The words for members whose names the logs do not give. They are no places.
 pub(super) const UNNAMED_MEMBER: &str = "the serving member";

@@ -3,7 +3,7 @@
 //! A log has little on each request but much on the nodes, so a verdict correlates a request with the
 //! events of all nodes at that time ([`Logs`]), and cites each by file and line. [`LogReport`] has
 //! the causes in a whole input with their details, and `findings.rs` puts them into the report.
-//! An event is a cause only if it passes the tests of `trial.rs`. `facts/` counts without judging.
+//! `trial.rs` has the four tests of an event, which not every rule runs. `facts/` counts without judging.
 //!
 //! | input | rules |
 //! |---|---|
