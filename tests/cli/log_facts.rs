@@ -192,7 +192,7 @@ fn a_guess_gets_one_metric_and_no_advice_to_buy_a_disk() {
         .collect();
     let text = words(&[file("n1.log", log)], &[]);
     assert_eq!(text.matches("etcd_disk_wal_fsync_duration_seconds").count(), 1, "{text}");
-    assert!(text.contains("(possible)") && !text.contains("SSD"), "{text}");
+    assert!(text.contains("cause: not shown") && !text.contains("SSD"), "{text}");
 }
 
 #[test]
@@ -207,17 +207,7 @@ fn a_log_is_asked_for_only_if_the_input_lacks_it() {
 }
 
 #[test]
-fn multiples_of_the_cfs_period_suggest_throttling() {
-    let headline = |offset_s: f64| {
-        let reads = (2..12).map(|n| read(f64::from(n) * 3.0, f64::from(n) * (0.1 + offset_s)));
-        words(&[file("n1.log", reads.collect::<String>())], &[])
-    };
-    assert!(headline(0.0002).contains("CPU throttling of n1"));
-    assert!(!headline(0.017).contains("CPU throttling"));
-}
-
-#[test]
-fn a_slow_lease_revocation_is_a_cause_unless_other_writes_are_slow_too() {
+fn a_slow_lease_revocation_is_a_candidate_and_no_cause() {
     let apply = |end_s, request| {
         etcd(
             end_s,
@@ -226,10 +216,9 @@ fn a_slow_lease_revocation_is_a_cause_unless_other_writes_are_slow_too() {
         )
     };
     let log = apply(30.0, "header:<ID:1 > lease_revoke:<id:77>") + &read(30.001, 3.5);
-    assert_eq!(causes(&report(&[file("n1.log", &*log)])), ["possible large_write"]);
-
-    let log = apply(20.0, "header:<ID:2 > put:<key:\"/fern\">") + &log;
-    assert!(!causes(&report(&[file("n1.log", log)])).concat().contains("large_write"));
+    let text = words(&[file("n1.log", log)], &[]);
+    assert!(text.contains("cause: not shown"), "{text}");
+    assert!(text.contains("candidates: disk_sync, runtime_stall, large_write"), "{text}");
 }
 
 #[test]
@@ -455,5 +444,163 @@ fn the_same_leader_in_the_same_term_is_no_election() {
     };
     let log = [raft(10.0, "lost leader"), raft(11.5, "elected leader"), read(11.6, 2.0)];
     let text = words(&[file("n1.log", log.concat())], &[]);
-    assert!(text.contains("no election followed"), "{text}");
+    assert!(text.contains("for 1.50 s without an election"), "{text}");
+}
+
+/// Returns a line about something that took a tenth of a 5 s read or less.
+fn short_event(random: &mut SmallRng, at_s: f64) -> String {
+    let took = format!("{}ms", random.random_range(1..500));
+    let apply = |request| {
+        let fields = json!({"took": took, "prefix": "", "request": request});
+        etcd(at_s, "apply request took too long", &fields)
+    };
+
+    match random.random_range(0..6) {
+        0 => etcd(at_s, "slow fdatasync", &json!({"took": took})),
+        1 => etcd(at_s, "finished scheduled compaction", &json!({"took": took})),
+        2 => etcd(at_s, "finished defragmenting directory", &json!({"took": took})),
+        3 => etcd(
+            at_s,
+            "leader failed to send out heartbeat on time",
+            &json!({"exceeded-duration": took}),
+        ),
+        4 => apply("header:<ID:1 > authenticate:<name:\"root\" >"),
+        _ => apply("header:<ID:1 > lease_revoke:<id:77>"),
+    }
+}
+
+#[test]
+fn short_events_remove_no_finding_and_explain_no_long_request() {
+    let times_s = |first_s: f64| (0..4).map(move |n| first_s + f64::from(n) * 6.0);
+    let defragmentation =
+        |at_s| etcd(at_s, "finished defragmenting directory", &json!({"took": "3s"}));
+    let mut incidents: Vec<(f64, String)> = Vec::new();
+    incidents.extend(times_s(1_000.0).map(|at_s| (at_s, fsync(at_s, 1.9) + &read(at_s, 1.73))));
+    incidents.extend(times_s(1_500.0).map(|at_s| (at_s, defragmentation(at_s) + &read(at_s, 2.8))));
+    incidents.extend(times_s(2_000.0).map(|at_s| (at_s, read(at_s, 5.0))));
+
+    // The label of each finding whose slowest request is one of those reads.
+    let labels = |mut lines: Vec<(f64, String)>| {
+        lines.sort_by(|one, other| one.0.total_cmp(&other.0));
+        let log: String = lines.into_iter().map(|(_, line)| line).collect();
+        let text = words(&[file("n1.log", log)], &["-v", "--top", "20"]);
+
+        ["1.73 s", "2.80 s", "5.00 s"].map(|took| {
+            let block =
+                text.split("cause[").skip(1).find(|block| block.contains(&format!("took {took}")));
+            block.map(|block| block.split(']').next().unwrap().to_owned())
+        })
+    };
+    let alone = labels(incidents.clone());
+    assert_eq!(
+        alone,
+        ["disk_sync", "defragmentation", "unknown"].map(|label| Some(label.to_owned()))
+    );
+
+    for seed in 0..12 {
+        let mut random = SmallRng::seed_from_u64(seed);
+        let mut lines = [incidents.clone(), noise(&mut random)].concat();
+
+        // Two during each long read, and some at any other time.
+        let mut at_s: Vec<f64> = times_s(2_000.0).chain(times_s(2_000.0)).collect();
+        at_s.extend(times_s(random.random_range(10.0..900.0)));
+        for end_s in at_s {
+            let at_s = end_s - random.random_range(0.0..4.0);
+            lines.push((at_s, short_event(&mut random, at_s)));
+        }
+        assert_eq!(labels(lines), alone, "seed {seed}");
+    }
+}
+
+fn raft(at_s: f64, message: &str) -> String {
+    etcd(at_s, message, &json!({}))
+}
+
+fn campaigns(id: &str, first_s: f64) -> String {
+    let line = |n| {
+        raft(first_s + f64::from(n) * 2.0, &format!("{id} is starting a new election at term 4"))
+    };
+    (0..40).map(line).collect()
+}
+
+#[test]
+fn elections_without_a_winner_are_a_finding_without_a_slow_request() {
+    let found = report(&[file("n1.log", campaigns("aa11", 100.0))]);
+    assert_eq!(causes(&found), ["likely no_leader"]);
+}
+
+#[test]
+fn a_follower_that_is_cut_off_is_no_cluster_without_a_leader() {
+    let elected = |id| raft(1.0, &format!("raft.node: {id} elected leader bb22 at term 4"));
+    let lost = |id| raft(100.0, &format!("raft.node: {id} lost leader bb22 at term 4"));
+    let inactive = etcd(103.0, "peer became inactive", &json!({"peer-id": "bb22"}));
+    let follower =
+        [elected("aa11"), lost("aa11"), inactive, campaigns("aa11", 104.0), read(190.0, 5.0)];
+    let cluster = |third: &str| {
+        causes(&report(&[
+            file("n1.log", follower.concat()),
+            file("n2.log", elected("bb22") + &compaction(900.0)),
+            file("n3.log", elected("cc33") + third + &compaction(900.0)),
+        ]))
+    };
+
+    assert_eq!(cluster(""), ["likely quorum_network"]);
+    assert_eq!(cluster(&lost("cc33")), ["likely no_leader"]);
+}
+
+#[test]
+fn a_member_that_joins_has_no_clock_skew() {
+    let elected = |at_s, id| raft(at_s, &format!("raft.node: {id} elected leader bb22 at term 4"));
+    let old = file("n1.log", elected(10.0, "aa11") + &read(700.0, 0.3));
+    let joined = raft(598.9, "starting etcd server") + &elected(599.0, "dd44");
+
+    assert!(!words(&[old.clone(), file("n4.log", joined)], &[]).contains("clock skew"));
+    assert!(words(&[old, file("n4.log", elected(599.0, "dd44"))], &[]).contains("clock skew"));
+}
+
+#[test]
+fn a_trace_that_a_stall_delayed_is_the_same_read() {
+    let step = "trace[7] 'range keys from bolt db'  (duration: 290ms)";
+    let fields = json!({"detail": "{range_begin:/fern; range_end:; }", "duration": "1.6s", "end": stamp(11.1), "steps": [step]});
+    let log = read(10.0, 0.3) + &etcd(11.2, "trace[7] range", &fields);
+    assert_eq!(operations(&report(&[file("n1.log", log)])), ["etcd reads: 1, 0 failed"]);
+}
+
+#[test]
+fn the_response_count_is_the_number_of_keys_unless_the_read_had_a_limit() {
+    for (request, size) in
+        [("key:\"/a\" ", ": 2500 keys, 3.0 MB"), ("key:\"/a\" limit:500 ", ": 3.0 MB")]
+    {
+        let fields = json!({"time spent": "400ms", "response type": "/etcdserverpb.KV/Range",
+            "response count": 2500, "response size": 3_000_000, "request content": request});
+        let text = words(&[file("n1.log", etcd(5.0, "request stats", &fields))], &[]);
+        assert!(text.contains(&format!("large range read{size}")), "{text}");
+    }
+}
+
+#[test]
+fn each_operation_belongs_to_the_program_that_logged_it() {
+    let sql = "time=\"2025-08-19T06:00:09Z\" level=info msg=\"Slow SQL: DELETE FROM kine\" duration=4.1s started=\"x\"\n";
+    assert!(words(&[file("k3s.log", sql)], &[]).contains("1 slow write"));
+
+    let pd = "2025/08/19 06:00:03.120 log.go:82: [warning] etcdserver: [apply entries took too long [400ms for 1 entries]]\n\
+              2025/08/19 06:03:00.000 etcd_kv.go:119: [warning] kv gets too slow: key /pd/1/config cost 1.5s err <nil>\n";
+    let found = operations(&report(&[file("pd.log", pd)]));
+    assert_eq!(found, ["PD applies: 1, 0 failed", "PD calls to its etcd: 1, 0 failed"]);
+
+    // k3s runs a kubelet and etcd in one process.
+    let list = "I0819 06:00:23.000000 1 trace.go:205] Trace[9]: \"Reflector ListAndWatch\" name:factory.go:134 \
+                (19-Aug-2025 06:00:13.000) (total time: 10000ms):\nTrace[9]: [10s] [10s] END\n";
+    let found = operations(&report(&[file("k3s.log", read(5.0, 0.3) + list)]));
+    assert_eq!(
+        found,
+        ["etcd reads: 1, 0 failed", "Kubernetes client other traced operations: 1, 0 failed"]
+    );
+}
+
+#[test]
+fn a_peer_with_a_newer_term_is_a_leader_change() {
+    let log = "2025-08-19T06:00:03.000Z [ERROR] storage.raft: failed to heartbeat to: peer=c:8201 error=\"connection refused\"\n\
+               2025-08-19T06:00:28.000Z [ERROR] storage.raft: peer has newer term, stopping replication: peer=\"{Voter c c:8201}\"\n";
+    assert_eq!(causes(&report(&[file("a.log", log)])), ["likely leader_change"]);
 }

@@ -185,17 +185,10 @@ fn one_slow_fsync_is_no_p99() {
 }
 
 #[test]
-fn a_slow_list_of_all_namespaces_is_large_only_if_etcd_is_fast() {
-    for (seconds, is_large) in [(0.5, true), (40.0, false)] {
-        let name = "etcd_request_duration_seconds";
-        let metrics = format!(
-            "{name}_sum{{operation=\"get\"}} {seconds}\n{name}_count{{operation=\"get\"}} 100\n"
-        );
-        let event = audit_event("list", 900, &json!({}));
-        let text =
-            sandbox(&[("audit.log", &event), ("apiserver.txt", &metrics)]).stdout(&["slow", "."]);
-        assert_eq!(text.contains("large LIST of pods by exporter"), is_large, "{text}");
-    }
+fn a_slow_list_without_a_size_is_only_a_candidate_for_a_large_one() {
+    let event = audit_event("list", 900, &json!({}));
+    let text = sandbox(&[("audit.log", &event)]).stdout(&["slow", "."]);
+    assert!(text.contains("candidates: quorum_slow, large_range"), "{text}");
 }
 
 #[test]

@@ -5,14 +5,14 @@ use serde_json::json;
 use crate::invariants::command::Sandbox;
 
 #[test]
-fn failed_log_writes_and_replication_errors_have_a_cause() {
+fn failed_log_writes_and_replication_errors_are_findings() {
     let hashicorp = "[ERROR] agent.server.raft: failed to";
     let openraft = " WARN openraft::replication: ReplicationCore";
     for (prefix, message, cause) in [
         (hashicorp, "append to logs: error=\"no space left on device\"", "out_of_space"),
         (hashicorp, "commit logs: error=\"write: no space left on device\"", "out_of_space"),
         (hashicorp, "commit logs: error=\"input/output error\"", "disk_sync"),
-        (openraft, "recv RPCError: Unreachable node: connection refused", "quorum_network"),
+        (openraft, "recv RPCError: Unreachable node: connection refused", "unknown"),
     ] {
         let sandbox = Sandbox::new();
         let line = |second| format!("2026-03-04T10:00:{second}.000Z {prefix} {message}\n");

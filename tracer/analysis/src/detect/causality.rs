@@ -5,7 +5,7 @@
 //!
 //! | confidence | needs |
 //! |---|---|
-//! | `confirmed` | all four tests passed |
+//! | `confirmed` | each test passed, or was not needed |
 //! | `likely` | none failed, and one could not be checked |
 //! | `possible` | none failed, and two or more could not be checked |
 
@@ -107,6 +107,12 @@ pub(crate) fn contrast_by_share(harmless: u64, harmful: u64) -> Outcome {
     ))
 }
 
+impl Outcome {
+    fn is_met(&self) -> bool {
+        matches!(self, Outcome::Passed | Outcome::NotNeeded)
+    }
+}
+
 impl Outcomes {
     /// Returns the first test that failed, with the reason.
     pub(crate) fn failure(&self) -> Option<(CauseTest, &str)> {
@@ -124,14 +130,14 @@ impl Outcomes {
             CauseTest::Place => &mut self.place,
             CauseTest::Contrast => &mut self.contrast,
         };
-        if *outcome == Outcome::Passed {
+        if outcome.is_met() {
             *outcome = Outcome::Unchecked;
         }
     }
 
     /// Returns the confidence of a claim that failed no test.
     pub(crate) fn confidence(&self) -> Confidence {
-        match self.each().iter().filter(|(_, outcome)| **outcome != Outcome::Passed).count() {
+        match self.each().iter().filter(|(_, outcome)| !outcome.is_met()).count() {
             0 => Confidence::Confirmed,
             1 => Confidence::Likely,
             _ => Confidence::Possible,

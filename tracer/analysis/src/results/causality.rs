@@ -22,6 +22,8 @@ pub(crate) enum CauseTest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Passed,
+    /// The claim is of a kind that cannot fail it, so it was not run.
+    NotNeeded,
     /// The input cannot show it.
     Unchecked,
     /// With the facts that contradict the claim.
@@ -73,6 +75,7 @@ impl fmt::Display for Outcomes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let parts = self.each().map(|(test, outcome)| match outcome {
             Outcome::Passed => format!("{test} passed"),
+            Outcome::NotNeeded => format!("{test} not needed"),
             Outcome::Unchecked => format!("{test} not checked"),
             Outcome::Failed(_) => format!("{test} failed"),
         });

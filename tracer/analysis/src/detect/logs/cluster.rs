@@ -20,11 +20,10 @@ use super::node_log::NodeLog;
 use super::nodes::Nodes;
 use super::summary::Summary;
 use super::tables;
-use super::throttling::Durations;
 use super::trial::SlowTimes;
 use super::verdict::only_heartbeat_sender;
 use crate::account::logs::details::{Detail, Details};
-use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, runs_etcd};
+use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES};
 use crate::account::raft::attribution::Attribution;
 use crate::detect::metrics::join::Scraped;
 use crate::detect::metrics::member::Cluster;
@@ -36,6 +35,7 @@ use crate::results::measured::MeasuredCluster;
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
 const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
+
 /// The logs and metrics of all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logs {
@@ -50,7 +50,8 @@ pub struct Logs {
     /// The slow requests of all kinds, before they are judged, and their times.
     pub(crate) requests: SlowRequests,
     pub(super) slow_times: SlowTimes,
-    pub(super) durations: Durations,
+    /// The number of etcd members that have a log, or that one names.
+    pub(super) etcd_members: usize,
     /// The requests that were judged.
     pub(super) summary: Summary,
     /// The time to report on, if it is restricted. Events outside of it remain evidence.
@@ -161,9 +162,6 @@ impl Logs {
 
         self.requests.add_request(request, logged);
         self.slow_times.add(&logged.node.name, request.start_ns..request.end_ns());
-        if request.facts.error.is_none() && runs_etcd(&logged.store) {
-            self.durations.add(&logged.node.name, request.duration_ns);
-        }
     }
 
     /// Returns whether the log of any etcd member covers a part of this time.
@@ -275,6 +273,7 @@ impl Logs {
         self.measured = Memo::default();
         self.problems = Memo::default();
         self.estimate_clock_offsets();
+        self.etcd_members = count_members(self.all().filter(|node| node.runs_etcd()));
 
         let nodes = &self.nodes;
         self.slow_times.settle(|name| nodes.named(name).map_or(0, |node| node.ahead_ns));
@@ -283,7 +282,7 @@ impl Logs {
     fn estimate_clock_offsets(&mut self) {
         let Some((first, others)) = self.nodes.all_mut().split_first_mut() else { return };
         for node in others {
-            let ahead_ns = node.ahead_of(first).unwrap_or(0);
+            let ahead_ns = node.ahead_of(first, MIN_CLOCK_OFFSET_NS).unwrap_or(0);
             node.ahead_ns =
                 if ahead_ns.unsigned_abs() >= MIN_CLOCK_OFFSET_NS { ahead_ns } else { 0 };
         }
@@ -313,11 +312,7 @@ impl Logs {
             return true;
         }
 
-        // A log without an ID may be that of a peer which another names.
-        let named = nodes().filter(|node| node.has_peers()).flat_map(NodeLog::peers);
-        let members: BTreeSet<&str> =
-            named.map(|id| &**id).chain(nodes().map(NodeLog::member)).collect();
-        members.iter().filter(|id| !id.is_empty()).count() > nodes().count()
+        count_members(nodes()) > nodes().count()
     }
 
     /// Returns the logs of all nodes but one.
@@ -373,6 +368,15 @@ impl Logs {
         };
         self.all().filter(|node| node.ahead_ns != 0).map(line).collect()
     }
+}
+
+/// Counts the members that have one of these logs, or that one names.
+fn count_members<'a>(nodes: impl Iterator<Item = &'a NodeLog> + Clone) -> usize {
+    // A log without an ID may be that of a peer which another names.
+    let named = nodes.clone().filter(|node| node.has_peers()).flat_map(NodeLog::peers);
+    let ids: BTreeSet<&str> =
+        named.map(|id| &**id).chain(nodes.clone().map(NodeLog::member)).collect();
+    ids.iter().filter(|id| !id.is_empty()).count().max(nodes.count())
 }
 
 /// Looks up an event by the value of `log.event`.

@@ -3,25 +3,27 @@
 use raftlens_formats::logs::details::UNIDENTIFIED_MEMBER;
 
 use std::fmt;
+use std::sync::Arc;
 
 use raftlens_formats::logs::details::AUTHORIZATION;
 
 use super::cluster::Logs;
+use super::ground::Ground;
 use super::tables;
 use crate::account::raft::facts::Facts;
 use crate::requests::explanation::Explanation;
-use crate::results::causality::Outcomes;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::{Alternative, Diagnosis};
+use crate::results::measured::MeasuredIncident;
 use crate::results::place::Place;
 
 /// Maximum number of alternatives; a longer list would say nothing.
 const ALTERNATIVES_MAX: usize = 2;
 /// The topic of a diagnosis that is no finding.
 const ORDINARY: &str = "ordinary";
-/// The topic of the advice where the log [does not decide](Diagnosis::is_undecided) between causes.
+/// The topic of the advice where the log [does not show](Diagnosis::is_not_shown) whether it was the disk.
 const UNDECIDED: &str = "undecided";
 /// The words for members whose names the logs do not give. They are no places.
 pub(super) const UNNAMED_MEMBER: &str = "the serving member";
@@ -35,7 +37,7 @@ impl fmt::Display for Alternative {
 }
 
 impl Diagnosis {
-    pub(super) fn new(cause: Cause, confidence: Confidence, summary: impl Into<String>) -> Self {
+    fn bare(cause: Cause, confidence: Confidence, summary: impl Into<String>) -> Self {
         Diagnosis {
             cause,
             confidence,
@@ -55,39 +57,59 @@ impl Diagnosis {
         }
     }
 
+    /// A cause. It is `confirmed`, unless one of its tests could not be checked.
+    pub(super) fn new(ground: Ground, cause: Cause, summary: impl Into<String>) -> Self {
+        let diagnosis = Diagnosis::bare(cause, Confidence::Confirmed, summary);
+        match ground {
+            Ground::Step(_) => diagnosis,
+            Ground::Stated(line) => diagnosis.cite([line]),
+            Ground::Tested(passed) => {
+                let outcomes = Box::new(passed.into_outcomes());
+                Diagnosis {
+                    confidence: outcomes.confidence(),
+                    outcomes: Some(outcomes),
+                    ..diagnosis
+                }
+            }
+        }
+    }
+
+    /// A cause whose ground is indirect, as when a line only coincides with the request.
+    pub(super) fn likely(ground: Ground, cause: Cause, summary: impl Into<String>) -> Self {
+        Diagnosis::new(ground, cause, summary).at_most_likely()
+    }
+
     /// A read that was slow because of its size, such as `9,000 keys`.
-    pub(super) fn large(confidence: Confidence, what: &str, size: String) -> Self {
-        let plain = Diagnosis::new(Cause::LargeRange, confidence, format!("{what}: {size}"));
+    pub(super) fn large(ground: Ground, what: &str, size: String) -> Self {
+        let plain = Diagnosis::new(ground, Cause::LargeRange, format!("{what}: {size}"));
         Diagnosis { size: Some(size), ..plain }
     }
 
-    /// A cause that the input measures or names.
-    pub(super) fn confirmed(cause: Cause, summary: impl Into<String>) -> Self {
-        Diagnosis::new(cause, Confidence::Confirmed, summary)
-    }
-
-    /// A cause that indirect evidence favours.
-    pub(super) fn likely(cause: Cause, summary: impl Into<String>) -> Self {
-        Diagnosis::new(cause, Confidence::Likely, summary)
-    }
-
-    /// A cause that the input cannot tell from others.
-    pub(super) fn possible(cause: Cause, summary: impl Into<String>) -> Self {
-        Diagnosis::new(cause, Confidence::Possible, summary)
+    /// An incident as the verdict on a request. The metrics detector has tested its cause.
+    pub(crate) fn of_incident(incident: &Arc<MeasuredIncident>) -> Diagnosis {
+        Diagnosis {
+            evidence: incident.evidence.clone(),
+            notes: incident.notes.clone(),
+            alternatives: incident.alternatives.clone(),
+            help: incident.help.clone(),
+            members: incident.members.clone(),
+            incident: Some(Arc::clone(incident)),
+            ..Diagnosis::bare(incident.cause, incident.confidence, incident.headline.clone())
+        }
     }
 
     /// No cause: `wait` is where the request waited, or [`Cause::Unknown`], and `fact` says that in words.
     /// The log cannot tell the `candidates` apart.
     pub(super) fn not_shown(wait: Cause, fact: &str, candidates: &[Cause]) -> Self {
+        let summary = format!("{fact}, and the log does not show why");
         let alternatives =
             candidates.iter().map(|cause| Alternative { cause: *cause, check: None }).collect();
-        let diagnosis = Diagnosis::possible(wait, format!("{fact}, and the log does not show why"));
-        Diagnosis { alternatives, ..diagnosis.with_topic(UNDECIDED) }
+        Diagnosis { alternatives, ..Diagnosis::bare(wait, Confidence::Possible, summary) }
     }
 
     /// No cause: the request is part of the latency tail of a healthy cluster.
     pub(super) fn ordinary(reason: &str) -> Self {
-        Diagnosis::possible(Cause::Unknown, reason).with_topic(ORDINARY)
+        Diagnosis::bare(Cause::Unknown, Confidence::Possible, reason).with_topic(ORDINARY)
     }
 
     /// Returns the term in reports. `Cause` is exhaustive, and has one variant for both access checks.
@@ -126,6 +148,12 @@ impl Diagnosis {
         self
     }
 
+    /// Cites some lines before all others.
+    pub(super) fn cite_first(mut self, lines: impl IntoIterator<Item = Evidence>) -> Self {
+        let others = std::mem::take(&mut self.evidence);
+        self.cite(lines).cite(others)
+    }
+
     pub(super) fn note(mut self, note: impl Into<String>) -> Self {
         self.notes.push(note.into());
         self
@@ -147,9 +175,8 @@ impl Diagnosis {
         Diagnosis { topic: Some(topic), ..self }
     }
 
-    /// Lowers the confidence to at most `limit`.
-    pub(super) fn at_most(self, limit: Confidence) -> Self {
-        Diagnosis { confidence: self.confidence.min(limit), ..self }
+    pub(super) fn at_most_likely(self) -> Self {
+        Diagnosis { confidence: self.confidence.min(Confidence::Likely), ..self }
     }
 
     /// Adds the store's advice, and its checks for the alternatives.
@@ -171,42 +198,35 @@ impl Diagnosis {
         self.help.splice(..0, missing.map(|missing| missing.help.clone()));
     }
 
-    /// Returns whether its log cannot tell a slow disk, a lack of CPU and a slow network apart.
-    pub(crate) fn is_undecided(&self) -> bool {
-        let is_guess = self.confidence == Confidence::Possible
-            && self.topic.is_none()
-            && matches!(
-                self.cause,
-                Cause::DiskSync | Cause::QuorumSlow | Cause::QuorumNetwork | Cause::RuntimeStall
-            );
-        self.incident.is_none() && (is_guess || self.is_not_shown())
-    }
-
-    /// Returns whether it names only a wait, and candidates for its cause.
+    /// Returns whether it names only a wait, and candidates for its cause. No ground of a logged cause
+    /// is as weak as `possible`.
     pub(crate) fn is_not_shown(&self) -> bool {
-        self.topic == Some(UNDECIDED)
+        self.incident.is_none() && self.confidence == Confidence::Possible
     }
 
     fn advice(&self, store: &str, version: &str) -> Vec<String> {
         let help = |name| Some(tables::help(store, version, name)?.lines.clone());
-
-        // A guess gets the measurement that decides it, and no advice to buy a disk.
-        let decisive = || {
-            let check =
-                tables::check(store, Cause::DiskSync).filter(|_| self.cause == Cause::DiskSync);
-            help(UNDECIDED).or_else(|| {
-                Some(vec![format!("the log does not prove a slow disk; check {}", check?)])
-            })
-        };
-        let own = if self.is_undecided() { decisive() } else { self.topic.and_then(help) };
+        let own = self.topic.and_then(help).or_else(|| self.deciding_measurement(store));
         own.or_else(|| help(self.cause.as_str()))
             .unwrap_or_else(|| vec![self.cause.next_step().to_owned()])
     }
 
-    /// Lowers the confidence to what the tests of its claim allow, and keeps their outcomes.
-    pub(super) fn tested(self, outcomes: Outcomes) -> Self {
-        let diagnosis = self.at_most(outcomes.confidence());
-        Diagnosis { outcomes: Some(Box::new(outcomes)), ..diagnosis }
+    /// Returns the one measurement that tells the candidates apart, if the log does not.
+    fn deciding_measurement(&self, store: &str) -> Option<Vec<String>> {
+        if !self.is_not_shown() {
+            return None;
+        }
+
+        let mut candidates = self.alternatives.iter().map(|other| other.cause);
+        if candidates.clone().any(|cause| cause == Cause::DiskSync)
+            && let Some(help) = tables::help(store, "", UNDECIDED)
+        {
+            return Some(help.lines.clone());
+        }
+        candidates.find_map(|cause| {
+            let check = tables::check(store, cause)?;
+            Some(vec![format!("to confirm or rule out {}, check {check}", cause.as_str())])
+        })
     }
 
     /// Says how its cause fared in the tests, and why other candidates were rejected.
@@ -274,25 +294,30 @@ pub(super) fn weigh(mut candidates: Vec<Diagnosis>) -> Option<Diagnosis> {
     let equals = candidates.iter().filter(|other| other.confidence == confidence);
     let rivals: Vec<Cause> =
         equals.map(|other| other.cause).filter(|cause| *cause != best.cause).collect();
-    Some(if rivals.is_empty() { best } else { best.at_most(Confidence::Likely).or(rivals) })
+    Some(if rivals.is_empty() { best } else { best.at_most_likely().or(rivals) })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::results::evidence::NodeName;
+
+    fn stated(cause: Cause) -> Diagnosis {
+        let node = NodeName { name: "n1".into(), file: "n1.log".into() };
+        let line = Evidence { node, line: 1, time_ns: 0, text: String::new(), quote: None };
+        Diagnosis::new(Ground::Stated(line), cause, "")
+    }
 
     #[test]
-    fn direct_evidence_outweighs_an_earlier_guess() {
-        let guess = Diagnosis::possible(Cause::DiskSync, "");
-        let found = weigh(vec![guess, Diagnosis::likely(Cause::RuntimeStall, "")]).unwrap();
+    fn a_cause_outweighs_an_earlier_wait() {
+        let wait = Diagnosis::not_shown(Cause::QuorumSlow, "", &[Cause::DiskSync]);
+        let found = weigh(vec![wait, stated(Cause::RuntimeStall).at_most_likely()]).unwrap();
         assert_eq!((found.cause, found.alternatives.len()), (Cause::RuntimeStall, 0));
     }
 
     #[test]
     fn of_two_confirmed_causes_neither_is_confirmed() {
-        let both =
-            [Cause::Defragmentation, Cause::DiskSync].map(|cause| Diagnosis::confirmed(cause, ""));
-        let found = weigh(both.to_vec()).unwrap();
+        let found = weigh([Cause::Defragmentation, Cause::DiskSync].map(stated).to_vec()).unwrap();
         assert_eq!((found.cause, found.confidence), (Cause::Defragmentation, Confidence::Likely));
         assert_eq!(found.alternatives[0].cause, Cause::DiskSync);
     }

@@ -8,6 +8,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
+use super::ground::Ground;
 use super::node_log::NodeLog;
 use super::routine::is_routine;
 use super::tables::{self, Effect, Meaning, Role};
@@ -16,7 +17,6 @@ use super::{hashicorp, incidents};
 use crate::account::logs::{EVENT, KUBERNETES, Logged, PD, runs_etcd};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::figures::count;
 use crate::results::logs::{Diagnosis, LogFinding};
@@ -29,6 +29,8 @@ const SYMPTOM_NS: u64 = 60_000_000_000;
 const FAILURE_NS: u64 = 7_000_000_000;
 /// Maximum number of further events that are cited, and of peers that are named.
 const CITED_MAX: usize = 4;
+/// The start of an election, which is a finding where many have no winner.
+const CAMPAIGN: EventKind = EventKind::Named("campaign");
 /// The stores whose requests are explained here.
 const STORES: [&str; 3] = ["kine", "CockroachDB", "YugabyteDB or Kudu"];
 /// Events of Kubernetes components, which may share a file with etcd.
@@ -71,9 +73,17 @@ fn reasons() -> impl Iterator<Item = (EventKind, &'static Meaning)> {
 fn store_of<'a>(node: &'a NodeLog, kind: EventKind, meaning: &Meaning) -> Option<&'a str> {
     match kind {
         _ if !node.runs_etcd() || meaning.effect == Some(Effect::Failed) => Some(&node.store),
+        CAMPAIGN => Some(&node.store),
         EventKind::Named(_) => Some(PD),
         EventKind::Standard(kind) => OF_KUBERNETES.contains(&kind).then_some(KUBERNETES),
     }
+}
+
+/// Returns whether an election is that of a member which was cut off from a working cluster.
+fn is_cut_off(logs: &Logs, node: &NodeLog, kind: EventKind, event: &Event) -> bool {
+    // The first election is logged just before the loss of the leader.
+    let cut_off = || logs.cut_off(node, event.end_ns.saturating_add(NEAR_NS));
+    kind == CAMPAIGN && cut_off().is_some_and(|found| found.period.to_ns >= event.start_ns)
 }
 
 /// The events of one kind on a node, with the store whose advice applies.
@@ -96,6 +106,7 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
             logs.is_selected(event.window(), event.took_ns)
                 && !is_cancelled(event)
                 && !is_routine(logs, node, meaning, event)
+                && !is_cut_off(logs, node, kind, event)
                 && !hashicorp::has_judged(logs, node, kind, event)
         };
         let events: Vec<&Event> = node.all(kind).iter().filter(is_notable).collect();
@@ -225,15 +236,20 @@ impl<'a> Occurred<'a> {
         )
     }
 
+    /// Returns the diagnosis that its own line states.
+    fn stated(&self, others: &[Occurred<'_>], logs: &Logs) -> Diagnosis {
+        self.diagnosis(Ground::Stated(self.cite()), others, logs)
+    }
+
     /// Returns the diagnosis, which cites those of `others` that are symptoms of the same cause.
-    fn diagnosis(&self, others: &[Occurred<'_>], logs: &Logs) -> Diagnosis {
+    fn diagnosis(&self, ground: Ground, others: &[Occurred<'_>], logs: &Logs) -> Diagnosis {
         let is_related = |other: &&Occurred<'_>| {
             let are_reasons = [self, other].iter().all(|one| one.meaning.role == Role::Reason);
             other.meaning.cause() == self.meaning.cause()
-                || are_reasons && self.meaning.effect.is_none() && self.is_near(other)
+                || (are_reasons && self.meaning.effect.is_none() && self.is_near(other))
         };
         let diagnosis =
-            self.meaning.diagnosis(self.fill(&self.meaning.summary)).cite([self.cite()]);
+            self.meaning.diagnosis(ground, self.fill(&self.meaning.summary)).cite([self.cite()]);
         let members =
             if self.meaning.blames_peer { &self.peers[..] } else { &[&*self.node.name.name][..] };
         let diagnosis = members.iter().fold(diagnosis, |diagnosis, member| diagnosis.on(member));
@@ -313,7 +329,10 @@ pub(super) fn findings(logs: &Logs, has_requests: bool) -> (Vec<LogFinding>, Vec
     let mut needs_reason = !has_requests;
     for (index, (found, (store, count, cost_ns))) in occurred.iter().zip(totals).enumerate() {
         let Meaning { role, effect, .. } = *found.meaning;
-        let is_first_reason = role == Role::Reason && std::mem::take(&mut needs_reason);
+        // These two also explain the events below them.
+        let kind = found.meaning.kind();
+        let is_reason = role == Role::Reason || kind == CAMPAIGN || kind == Happening::SlowSync;
+        let is_first_reason = is_reason && std::mem::take(&mut needs_reason);
         let is_request = matches!(effect, Some(Effect::Slow | Effect::Failed));
         if role != Role::Standalone && !is_first_reason && !is_request {
             continue;
@@ -324,7 +343,7 @@ pub(super) fn findings(logs: &Logs, has_requests: bool) -> (Vec<LogFinding>, Vec
         }
 
         let mut diagnosis =
-            found.diagnosis(&occurred[index + 1..], logs).with_advice(store, found.node.version());
+            found.stated(&occurred[index + 1..], logs).with_advice(store, found.node.version());
         diagnosis.ask_for_missing_log(store, logs);
         let finding = LogFinding::new(diagnosis, count, cost_ns);
         findings.push(finding.during(found.events.iter().map(|event| event.window())));
@@ -352,14 +371,18 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     if request.facts.mode.as_deref() == Some(EVENT) {
         // An event is judged by the whole log, so one pass serves all events of a node.
         let find = || match occurred(own, logs, Window::ALL, |_, _| true).split_first() {
-            Some((first, others)) => first.diagnosis(others, logs),
+            Some((first, others)) => first.stated(others, logs),
             None => unexplained(logged),
         };
         return own.event_diagnosis.get(find).clone();
     }
 
-    let mut diagnosis =
-        by_tested_events(request, own, logs, |_| true).unwrap_or_else(|| unexplained(logged));
+    let mut diagnosis = by_tested_events(request, own, logs, |_| true).unwrap_or_else(|| {
+        // A reader wants to know of a slow fsync nearby, although it failed a test.
+        let near = Window::new(request.start_ns, request.duration_ns).wider(NEAR_NS, NEAR_NS);
+        let blocking = occurred(own, logs, near, |_, found| found.meaning.blocks);
+        unexplained(logged).cite(blocking.iter().map(Occurred::cite))
+    });
     let took = format!("took {}", write_duration(request.duration_ns));
     diagnosis.evidence.insert(0, logged.cite(request, took));
     diagnosis
@@ -379,18 +402,19 @@ pub(super) fn by_tested_events(
         // A line without a duration is written when a timeout ends, which may be beside the request.
         let window = if found.longest.took_ns.is_some() { window } else { near };
         let trial = Trial { logs, node: own, window, leader: None };
-        let during = trial.test(found.node, kind).and_then(Result::ok).map(|claim| claim.outcomes);
-        during.or_else(|| {
-            trial.test_beside(found.node, found.longest).filter(|_| found.meaning.blocks)
-        })
+        let claim = trial.test(found.node, kind)?.ok()?;
+        match claim.event.took_ns {
+            Some(_) => claim.ground,
+            None => Some(Ground::Stated(found.cite())),
+        }
     };
     let is_candidate = |kind, found: &Occurred<'_>| is_wanted(kind) && test(kind, found).is_some();
     let occurred = occurred(own, logs, near, is_candidate);
     let (first, others) = occurred.split_first()?;
 
     // The event only coincides with the request.
-    let outcomes = test(first.meaning.kind(), first)?;
-    Some(first.diagnosis(others, logs).tested(outcomes).at_most(Confidence::Likely))
+    let ground = test(first.meaning.kind(), first)?;
+    Some(first.diagnosis(ground, others, logs).at_most_likely())
 }
 
 /// Returns the first kinds of event in a window that `is_candidate` accepts, preferring those of `own`.
@@ -414,16 +438,20 @@ fn occurred<'a>(
 
 /// The diagnosis of a request near which nothing was logged.
 fn unexplained(logged: &Logged) -> Diagnosis {
+    use Cause::{DiskSync, LargeRange, LockWait, ManyRevisions, QuorumNetwork, RuntimeStall};
+
     let node = if logged.node.name.is_empty() { "a node" } else { &logged.node.name };
-    match (&*logged.store, logged.is_write) {
-        ("kine", _) => Diagnosis::possible(Cause::Engine, "slow query in the database under kine")
-            .note("some MySQL versions choose a bad plan for kine's list query")
-            .or([Cause::DiskSync, Cause::ManyRevisions]),
-        (_, true) => {
-            Diagnosis::possible(Cause::QuorumSlow, format!("{node} waited for a write to commit"))
-                .or([Cause::DiskSync, Cause::RuntimeStall])
+    let (wait, what, candidates) = match (&*logged.store, logged.is_write) {
+        ("kine", true) => {
+            (Cause::Engine, "a write to its SQL database", [DiskSync, LockWait, RuntimeStall])
         }
-        (_, false) => Diagnosis::possible(Cause::Engine, format!("slow read on {node}"))
-            .or([Cause::LargeRange, Cause::DiskSync]),
-    }
+        ("kine", false) => {
+            (Cause::Engine, "a query of its SQL database", [DiskSync, ManyRevisions, RuntimeStall])
+        }
+        (_, true) => {
+            (Cause::QuorumSlow, "a write to commit", [DiskSync, QuorumNetwork, RuntimeStall])
+        }
+        (_, false) => (Cause::Engine, "a read", [LargeRange, DiskSync, RuntimeStall]),
+    };
+    Diagnosis::not_shown(wait, &format!("{node} waited for {what}"), &candidates)
 }

@@ -9,7 +9,7 @@ use raftlens_model::{Happening, TraceId, WaitState};
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
-use super::node_log::NodeLog;
+use super::node_log::{NodeLog, ROUNDING_NS};
 use super::{event_findings, hashicorp, tables};
 use crate::account::logs::{EVENT, HASHICORP, Logged};
 use crate::account::raft::attribution::{Attribution, Share};
@@ -28,8 +28,6 @@ pub(super) const DAMAGED: &str = "damaged data";
 const REQUEST_TIMEOUT_NS: u64 = 7_000_000_000;
 /// The time that a cluster may take to settle after SIGTERM, in nanoseconds: Kubernetes' grace period.
 const SHUTDOWN_NS: u64 = 30_000_000_000;
-/// Text logs round the time of Raft's messages down to the second.
-const ROUNDING_NS: u64 = 1_000_000_000;
 /// The events of etcd that are incidents, and whether an orderly shutdown causes them too.
 const INCIDENTS: [(Happening, bool); 15] = [
     (Happening::DamagedData, false),

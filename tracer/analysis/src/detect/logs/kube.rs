@@ -7,12 +7,12 @@ use raftlens_model::{Happening, WaitState};
 
 use super::cluster::Logs;
 use super::events::Window;
+use super::ground::Ground;
 use super::{event_findings, verdict};
 use crate::account::logs::details::Detail;
 use crate::account::logs::{KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
@@ -23,10 +23,6 @@ const LARGE_BYTES: i64 = 10 << 20;
 const LOG_DELAY_NS: u64 = 100_000_000;
 /// The causes of a wait in the API server itself, and not in etcd.
 const OWN_LAYERS: [Cause; 3] = [Cause::StoreQueue, Cause::Admission, Cause::Authentication];
-/// etcd is fast with a mean below this many nanoseconds, which is several times a healthy request.
-const FAST_STORAGE_NS: u64 = 50_000_000;
-/// A request takes at most this multiple of a mean, which includes calm periods.
-const MAX_MEAN_RATIO: u64 = 20;
 
 pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
     if event_findings::has_event_near(request, logs) {
@@ -52,8 +48,7 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
         diagnosis.summary = format!("large LIST of {resource} by {client}{size}");
     }
 
-    diagnosis.evidence.insert(0, logged.cite(request, text));
-    Diagnosis { longest_wait: longest, ..diagnosis }
+    Diagnosis { longest_wait: longest, ..diagnosis }.cite_first([logged.cite(request, text)])
 }
 
 fn find_cause(
@@ -62,54 +57,8 @@ fn find_cause(
     logs: &Logs,
     state: Option<WaitState>,
 ) -> Diagnosis {
-    let failure = failed_webhook(request, logs);
-    if state == Some(WaitState::Admission) || failure.is_some() {
-        let called =
-            logs.details.get(request.trace_id).and_then(|detail| detail.webhook.as_deref());
-        let diagnosis = match called.or(failure.as_ref().and_then(|(webhook, _)| *webhook)) {
-            Some(name) => {
-                Diagnosis::confirmed(Cause::Admission, format!("slow admission webhook {name}"))
-            }
-            None => measured(request, logs, &[Cause::Admission]).unwrap_or_else(|| {
-                Diagnosis::likely(Cause::Admission, "slow admission, usually a webhook")
-            }),
-        };
-        let limit = if called.is_some() { Confidence::Confirmed } else { Confidence::Likely };
-        return diagnosis.at_most(limit).cite(failure.map(|(_, line)| line));
-    }
-    let objects =
-        logged.keys.filter(|keys| *keys >= LARGE_OBJECTS).map(|keys| format!("{keys} objects"));
-    if state == Some(WaitState::Client) {
-        let bytes = logged.bytes.filter(|bytes| *bytes >= LARGE_BYTES);
-        return match objects.or(bytes.map(|bytes| format!("{:.0} MB", bytes as f64 / 1e6))) {
-            Some(size) => Diagnosis::large(
-                Confidence::Likely,
-                "large response",
-                format!("{size} to serialize and send"),
-            ),
-            None => Diagnosis::possible(Cause::SlowClient, "the client read the response slowly")
-                .or([Cause::LargeRange]),
-        };
-    }
-    if state == Some(WaitState::Queue) {
-        let unnamed =
-            || Diagnosis::confirmed(Cause::StoreQueue, "queued by API Priority and Fairness");
-        return Diagnosis {
-            confidence: Confidence::Confirmed,
-            ..measured(request, logs, &[Cause::StoreQueue]).unwrap_or_else(unnamed)
-        };
-    }
-    let tag = logs.details.get(request.trace_id).and_then(|detail| detail.tag.as_deref());
-    if tag == Some(AUTHENTICATION) {
-        let summary = "slow authentication, usually a token webhook or an OIDC provider";
-        return Diagnosis::confirmed(Cause::Authentication, summary).with_topic("token_review");
-    }
-    if tag == Some(AUTHORIZATION) {
-        let unnamed = || {
-            Diagnosis::confirmed(Cause::Authentication, "slow authorization, usually a webhook")
-                .with_topic(AUTHORIZATION)
-        };
-        return measured(request, logs, &[Cause::Authentication]).unwrap_or_else(unnamed);
+    if let Some(diagnosis) = in_own_layer(request, logged, logs) {
+        return diagnosis;
     }
     if state.is_none_or(|state| state == WaitState::Unattributed)
         && let Some(diagnosis) = measured(request, logs, &OWN_LAYERS)
@@ -117,36 +66,105 @@ fn find_cause(
         return diagnosis;
     }
 
-    let (is_storage, has_steps) = (state == Some(WaitState::Agreement), request.shares.len() > 1);
-    let end_ns = request.start_ns.saturating_add(request.duration_ns);
-    if logs.covers_etcd(request.start_ns, end_ns) && (is_storage || !has_steps) {
+    let storage = Ground::mostly_in(request, &[WaitState::Agreement]);
+    let has_steps = request.shares.len() > 1;
+    if logs.covers_etcd(request.start_ns, request.end_ns()) && (storage.is_some() || !has_steps) {
         // Without an event that explains it, it waited for what etcd's own requests did.
         let own = verdict::find_cause(request, logged, logs);
-        let of_store =
-            logs.summary.of_store(request).filter(|_| own.confidence == Confidence::Possible);
+        let of_store = logs.summary.of_store(request).filter(|_| own.is_not_shown());
         let found = of_store.map_or(own, |found| Diagnosis { help: Vec::new(), ..found.clone() });
-        let is_guess = found.confidence == Confidence::Possible;
-        return is_guess
-            .then(|| without_connection(request, logged, logs))
-            .flatten()
-            .unwrap_or(found);
+        if !found.is_not_shown() {
+            return found;
+        }
+        return without_connection(request, logged, logs).unwrap_or(found);
     }
+
     if let Some(diagnosis) = without_connection(request, logged, logs) {
-        diagnosis
-    } else if let Some(objects) = objects {
-        Diagnosis::large(Confidence::Likely, "large list", objects)
-    } else if let Some(diagnosis) = cluster_wide_list(request, logs) {
-        diagnosis
-    } else if is_storage {
-        // A write's storage step may include admission.
-        Diagnosis::likely(Cause::QuorumSlow, "the API server waited for etcd")
-            .or(logged.is_write.then_some(Cause::Admission))
-    } else if has_steps {
-        Diagnosis::possible(Cause::Unknown, "most of the time was spent in the API server itself")
-    } else {
-        Diagnosis::possible(Cause::Unknown, "the API server logged no steps")
-            .or([Cause::QuorumSlow])
+        return diagnosis;
     }
+    if let Some(objects) = many_objects(logged) {
+        return Diagnosis::large(own_line(request, logged), "large list", objects).at_most_likely();
+    }
+    if let Some(step) = storage {
+        // A write's storage step may include admission.
+        return Diagnosis::likely(step, Cause::QuorumSlow, "the API server waited for etcd")
+            .or(logged.is_write.then_some(Cause::Admission));
+    }
+
+    let own_work = if logged.is_write { Cause::Admission } else { Cause::LargeRange };
+    if has_steps {
+        let fact = "most of the time was spent in the API server itself";
+        return Diagnosis::not_shown(Cause::Unknown, fact, &[own_work, Cause::RuntimeStall]);
+    }
+    Diagnosis::not_shown(Cause::Unknown, "the API server was slow", &[Cause::QuorumSlow, own_work])
+}
+
+/// Explains a request whose longest step was a layer of the API server itself.
+fn in_own_layer(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<Diagnosis> {
+    if let Some(diagnosis) = in_admission(request, logged, logs) {
+        return Some(diagnosis);
+    }
+
+    if let Some(step) = Ground::mostly_in(request, &[WaitState::Client]) {
+        let bytes = logged.bytes.filter(|bytes| *bytes >= LARGE_BYTES);
+        let size =
+            many_objects(logged).or(bytes.map(|bytes| format!("{:.0} MB", bytes as f64 / 1e6)));
+        let Some(size) = size else {
+            let candidates = [Cause::SlowClient, Cause::LargeRange, Cause::RuntimeStall];
+            return Some(Diagnosis::not_shown(
+                Cause::Unknown,
+                "writing the response was slow",
+                &candidates,
+            ));
+        };
+        let size = format!("{size} to serialize and send");
+        return Some(Diagnosis::large(step, "large response", size).at_most_likely());
+    }
+
+    // The metrics add the priority level or the webhook.
+    if let Some(step) = Ground::mostly_in(request, &[WaitState::Queue]) {
+        let own = Diagnosis::new(step, Cause::StoreQueue, "queued by API Priority and Fairness");
+        let named = measured(request, logs, &[Cause::StoreQueue]);
+        return Some(
+            named.map_or(own.clone(), |named| Diagnosis { confidence: own.confidence, ..named }),
+        );
+    }
+
+    let slow = |summary| Diagnosis::new(own_line(request, logged), Cause::Authentication, summary);
+    match logs.details.get(request.trace_id)?.tag.as_deref()? {
+        AUTHENTICATION => Some(slow("slow authentication").with_topic("token_review")),
+        AUTHORIZATION => measured(request, logs, &[Cause::Authentication])
+            .or_else(|| Some(slow("slow authorization").with_topic(AUTHORIZATION))),
+        _ => None,
+    }
+}
+
+/// Explains a request that was mostly in admission, or a write during which a webhook failed.
+fn in_admission(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<Diagnosis> {
+    let failure = failed_webhook(request, logs).filter(|_| logged.is_write);
+    let (failed, line) = failure.unzip();
+    let step = Ground::mostly_in(request, &[WaitState::Admission]);
+    let ground = step.or_else(|| line.clone().map(Ground::Stated))?;
+
+    let slow_webhook = |name| format!("slow admission webhook {name}");
+    let called = logs.details.get(request.trace_id).and_then(|detail| detail.webhook.as_deref());
+    let diagnosis = match (called, failed.flatten()) {
+        (Some(name), _) => Diagnosis::new(ground, Cause::Admission, slow_webhook(name)),
+        (None, Some(name)) => Diagnosis::likely(ground, Cause::Admission, slow_webhook(name)),
+        (None, None) => measured(request, logs, &[Cause::Admission])
+            .unwrap_or_else(|| Diagnosis::new(ground, Cause::Admission, "slow admission"))
+            .at_most_likely(),
+    };
+    Some(diagnosis.cite(line))
+}
+
+/// Returns the request's own line, as the ground of a cause that it states.
+fn own_line(request: &Attribution, logged: &Logged) -> Ground {
+    Ground::Stated(logged.cite(request, format!("took {}", write_duration(request.duration_ns))))
+}
+
+fn many_objects(logged: &Logged) -> Option<String> {
+    logged.keys.filter(|keys| *keys >= LARGE_OBJECTS).map(|keys| format!("{keys} objects"))
 }
 
 /// Blames the connection to etcd, if the API server could not open one during the request.
@@ -162,27 +180,6 @@ fn measured(request: &Attribution, logs: &Logs, layers: &[Cause]) -> Option<Diag
     let incident =
         incidents.find(|own| *own.store == *KUBERNETES && layers.contains(&own.cause))?;
     Some(Diagnosis::of_incident(incident))
-}
-
-/// Blames a LIST of all namespaces for its own time, if the metrics show that etcd was fast for others.
-fn cluster_wide_list(request: &Attribution, logs: &Logs) -> Option<Diagnosis> {
-    let detail = logs.details.get(request.trace_id).filter(|detail| listed(detail).is_some())?;
-    let text = detail.request.as_deref()?;
-    if ["/namespaces/", "scope:namespace", "limit="].iter().any(|part| text.contains(part)) {
-        return None;
-    }
-
-    let mut dumps = logs.dumps().iter();
-    let line = dumps.find_map(|dump| {
-        let mean_ns = logs.mean_ns(dump, "storage")?;
-        let is_fast = mean_ns < FAST_STORAGE_NS.min(request.duration_ns / MAX_MEAN_RATIO);
-        is_fast
-            .then(|| dump.cite(format!("etcd request latency, mean {}", write_duration(mean_ns))))
-    })?;
-    Some(
-        Diagnosis::large(Confidence::Likely, "large list", "all namespaces".to_owned())
-            .cite([line]),
-    )
 }
 
 /// Returns the resource and the client of a LIST, from its audit event or its `Trace[]` line.

@@ -13,21 +13,6 @@ use crate::results::logs::Diagnosis;
 use crate::results::measured::{MeasuredCluster, MeasuredIncident};
 use crate::stats::periods::{length, overlap};
 
-impl Diagnosis {
-    /// Returns an incident as the verdict on a request.
-    pub(crate) fn of_incident(incident: &Arc<MeasuredIncident>) -> Diagnosis {
-        Diagnosis {
-            evidence: incident.evidence.clone(),
-            notes: incident.notes.clone(),
-            alternatives: incident.alternatives.clone(),
-            help: incident.help.clone(),
-            members: incident.members.clone(),
-            incident: Some(Arc::clone(incident)),
-            ..Diagnosis::new(incident.cause, incident.confidence, incident.headline.clone())
-        }
-    }
-}
-
 impl Logs {
     /// Returns the incidents that were going on during a request, and are large enough for it.
     pub(super) fn incidents_during<'a>(
@@ -128,7 +113,7 @@ fn replaces(incident: &MeasuredIncident, own: &Diagnosis, logged: &Logged) -> bo
     }
     let is_own_store =
         incident.store == logged.store || runs_etcd(&incident.store) && *logged.store == *PD;
-    let is_weak = own.cause.is_coarse() || own.confidence == Confidence::Possible;
+    let is_weak = own.cause.is_coarse() || own.is_not_shown();
 
     // Time series tie a request to their incident by its time, whatever the store.
     if incident.period_ns.is_some() {
@@ -140,7 +125,7 @@ fn replaces(incident: &MeasuredIncident, own: &Diagnosis, logged: &Logged) -> bo
         };
     }
 
-    // Without a time, a change outweighs a guess, and a guideline only fills a blank.
+    // Without a time, a change outweighs any wait, and a guideline only one without a name.
     let is_needed = is_own_store || is_api_server(&logged.store) && *incident.store == *ETCD;
     match incident.is_root_cause() {
         true => is_needed && (is_weak || own.cause == incident.cause),

@@ -3,7 +3,7 @@
 //! A log has little on each request but much on the nodes, so a verdict correlates a request with the
 //! events of all nodes at that time ([`Logs`]), and cites each by file and line. [`LogReport`] has
 //! the causes in a whole input with their details, and `findings.rs` puts them into the report.
-//! `trial.rs` has the four tests of an event, which not every rule runs. `facts/` counts without judging.
+//! Every cause needs one of the grounds in `ground.rs`. `facts/` counts without judging.
 //!
 //! | input | rules |
 //! |---|---|
@@ -23,6 +23,7 @@ pub(crate) mod event_findings;
 pub(crate) mod events;
 mod facts;
 pub(crate) mod findings;
+mod ground;
 pub(crate) mod hashicorp;
 mod history;
 pub(crate) mod incidents;
@@ -33,13 +34,13 @@ pub(crate) mod memo;
 pub(crate) mod node_log;
 pub(crate) mod nodes;
 pub(crate) mod occurrences;
+mod partitions;
 pub(crate) mod report;
 mod routine;
 mod series;
 pub(crate) mod steps;
 pub(crate) mod summary;
 pub(crate) mod tables;
-mod throttling;
 mod trial;
 pub(crate) mod verdict;
 

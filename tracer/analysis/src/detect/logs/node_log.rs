@@ -16,6 +16,8 @@ const KEPT_MAX: usize = 500_000;
 /// The time in nanoseconds that a starting node may take to find its leader and peers: ten default
 /// election timeouts of etcd.
 const STARTUP_NS: u64 = 10_000_000_000;
+/// Text logs round the time of Raft's messages down to the second.
+pub(super) const ROUNDING_NS: u64 = 1_000_000_000;
 /// The Raft term of a new cluster's first election.
 const BOOTSTRAP_TERM: u64 = 2;
 
@@ -148,8 +150,7 @@ impl NodeLog {
     fn startups(&self) -> Vec<Window> {
         let leaders = self.events(Happening::NewLeader);
         let logged = self.all(EventKind::STARTUP).iter().filter_map(|start| {
-            // Text logs round the time of an election down to the second.
-            let from_ns = start.start_ns.saturating_sub(STARTUP_NS / 10);
+            let from_ns = start.start_ns.saturating_sub(ROUNDING_NS);
             let led_ns = leaders.first_ending_from(from_ns)?.end_ns;
             let connected_ns =
                 self.events(Happening::PeerActive).overlapping(Window::new(from_ns, STARTUP_NS));
@@ -272,15 +273,45 @@ impl NodeLog {
         at_ns.saturating_add_signed(clock.ahead_ns - self.ahead_ns)
     }
 
-    /// Estimates its clock offset from `other` by when both logged the same elections.
-    pub(super) fn ahead_of(&self, other: &NodeLog) -> Option<i64> {
+    /// Estimates its clock offset from `other` by when both logged the same elections, which may
+    /// disagree by `tolerance_ns`.
+    pub(super) fn ahead_of(&self, other: &NodeLog, tolerance_ns: u64) -> Option<i64> {
         let elections = self.all(Happening::NewLeader).iter().filter(|event| event.term.is_some());
         let offsets = elections.filter_map(|own| {
             let mut same_term = other.events(Happening::NewLeader).with_term(own.term.as_ref());
             let theirs = same_term.find(|event| event.peer == own.peer)?;
-            Some((own.end_ns as i64).wrapping_sub(theirs.end_ns as i64))
+            let is_witnessed = (self.was_running(own) || other.has_met(self, theirs))
+                && (other.was_running(theirs) || self.has_met(other, own));
+            Some(((own.end_ns as i64).wrapping_sub(theirs.end_ns as i64), is_witnessed))
         });
+        let offsets: Vec<(i64, bool)> = offsets.collect();
+
         // A stalled node logs an election late, so the smallest difference is the best estimate.
-        offsets.min_by_key(|offset| offset.unsigned_abs())
+        let least_ns = offsets.iter().map(|(ns, _)| *ns).min_by_key(|ns| ns.unsigned_abs())?;
+
+        // A member that joins or restarts logs the last election however long ago that was.
+        let is_proven = offsets
+            .iter()
+            .any(|(ns, is_witnessed)| *is_witnessed && ns.abs_diff(least_ns) <= tolerance_ns);
+        is_proven.then_some(least_ns)
+    }
+
+    /// Returns whether the node connected to `peer` just before an election, as all do at a common start.
+    fn has_met(&self, peer: &NodeLog, election: &Event) -> bool {
+        let before = election.window().wider(STARTUP_NS, ROUNDING_NS);
+        let mut connections = self.events(Happening::PeerActive).overlapping(before);
+        connections.any(|event| event.peer.as_ref() == Some(&peer.member))
+    }
+
+    /// Returns whether the node knew an earlier leader since its start, or its log has no start.
+    fn was_running(&self, election: &Event) -> bool {
+        let start = self
+            .events(EventKind::STARTUP)
+            .last_ending_by(election.end_ns.saturating_add(ROUNDING_NS));
+        let first = start.and_then(|start| {
+            self.events(Happening::NewLeader)
+                .first_ending_from(start.end_ns.saturating_sub(ROUNDING_NS))
+        });
+        first != Some(election)
     }
 }

@@ -91,9 +91,7 @@ impl LogReport {
     fn add_requests<'a>(&mut self, logs: &Logs, causes: impl Iterator<Item = &'a CauseTotals>) {
         let mut findings: BTreeMap<CauseKey, LogFinding> = BTreeMap::new();
         let mut digests: BTreeMap<&ArcStr, Vec<&DigestTotals>> = BTreeMap::new();
-        let mut surest = Vec::new();
         for totals in causes.filter(|totals| !totals.is_stand_in) {
-            surest.push(&totals.surest);
             let finding = findings
                 .entry(key_of(&totals.diagnosis))
                 .or_insert_with(|| LogFinding::new(totals.diagnosis.clone(), 0, 0));
@@ -121,19 +119,6 @@ impl LogReport {
                 .digests
                 .iter()
                 .for_each(|(key, digest)| digests.entry(key).or_default().push(digest));
-        }
-
-        // A guess about the slowest request also cites the events that were logged during another one.
-        for other in surest {
-            let Some(LogFinding { diagnosis, .. }) = findings.get_mut(&key_of(other)) else {
-                continue;
-            };
-            if diagnosis.confidence == Confidence::Possible
-                && other.confidence > Confidence::Possible
-            {
-                let events = other.evidence.iter().skip(1);
-                *diagnosis = diagnosis.clone().cite(events.cloned());
-            }
         }
 
         self.findings.extend(findings.into_values());
@@ -180,7 +165,7 @@ impl LogReport {
         // Otherwise the order is that of the events, in which causes come before their symptoms.
         if has_requests || has_problems {
             self.findings.order_by_key(|finding| {
-                // However sure it is where requests waited, that ranks like a guess at why.
+                // However sure it is where requests waited, that does not say why.
                 let Diagnosis { cause, confidence, .. } = finding.diagnosis;
                 let confidence = if cause.is_coarse() { Confidence::Possible } else { confidence };
                 Reverse(confidence.discount(finding.time_ns))

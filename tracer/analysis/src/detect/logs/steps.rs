@@ -10,13 +10,13 @@ use raftlens_model::{Happening, StoreStep, WaitState};
 
 use super::cluster::Logs;
 use super::event_findings::region_name;
+use super::ground::Ground;
 use super::tables;
 use crate::account::logs::Logged;
 use crate::account::logs::details::Detail;
 use crate::account::logs::waits::{LoggedWait, LoggedWaits};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
@@ -52,20 +52,11 @@ pub(super) fn find_cause(
     logs: &Logs,
 ) -> Diagnosis {
     let Some(wait) = waits.longest.first() else {
-        return Diagnosis::possible(Cause::Unknown, "the request has no duration");
+        return Diagnosis::not_shown(Cause::Unknown, "the request has no duration", &[]);
     };
     let case =
         Case { request, logged, waits, logs, detail: logs.details.get(request.trace_id), wait };
-    let mut diagnosis = case.diagnose();
-    // A commit without details probably waited for the same as the prewrite that has them.
-    if diagnosis.cause == Cause::SlowWrite
-        && let Some(wait) =
-            waits.longest.get(1).filter(|next| next.ns >= request.duration_ns / CITED_RATIO)
-        && !wait.store.is_empty()
-    {
-        let note = "the longest phase has no details; the cause is that of the phase that has them";
-        diagnosis = Case { wait, ..case }.diagnose().at_most(Confidence::Likely).note(note);
-    }
+    let diagnosis = case.diagnose();
     let place = if diagnosis.members.is_empty() { wait.place(&logged.store) } else { &wait.store };
     let diagnosis = case.with_statistics(diagnosis).on(place);
     Diagnosis { longest_wait: Some((wait.state, wait.ns)), ..diagnosis }
@@ -130,83 +121,82 @@ impl Case<'_> {
         self.write_stall().unwrap_or_else(|| self.by_step())
     }
 
+    /// A cause that the step itself is.
+    fn measured(&self, cause: Cause, summary: impl Into<String>) -> Diagnosis {
+        Diagnosis::new(Ground::logged_wait(self.wait), cause, summary)
+    }
+
+    /// A cause that is most of what the step, or one of its counters, measures.
+    fn likely(&self, cause: Cause, summary: impl Into<String>) -> Diagnosis {
+        self.measured(cause, summary).at_most_likely()
+    }
+
     /// A write stall shows in several steps of a write.
     fn write_stall(&self) -> Option<Diagnosis> {
         use StoreStep::{Apply, ApplyQueue, Commit, FlowControl, Prewrite, RaftLog};
         let step = StoreStep::of(&self.wait.step)?;
-        let is_write =
-            matches!(step, Apply | ApplyQueue | FlowControl | RaftLog | Prewrite | Commit);
-        if is_write
-            && self.wait.store.is_empty()
-            && let Some((node, event)) =
-                self.find(Happening::WriteStall, self.window().wider(nearby::NEAR_NS, 0), |_, _| {
-                    true
-                })
-        {
-            let name = &node.name.name;
-            return Some(
-                Diagnosis::likely(Cause::WriteStall, format!("RocksDB write stall on {name}"))
-                    .on(name)
-                    .cite([node.cite(event, "write stall")]),
-            );
+        if !matches!(step, Apply | ApplyQueue | FlowControl | RaftLog | Prewrite | Commit) {
+            return None;
         }
 
-        let line = self.cite_near(Happening::WriteStall, "write stall").filter(|_| is_write)?;
-        Some(
-            Diagnosis::likely(
-                Cause::WriteStall,
-                format!("RocksDB write stall on {}", self.store()),
-            )
-            .cite([line]),
-        )
+        // Without the address of its store, the write may have gone to any.
+        let window = self.window().wider(nearby::NEAR_NS, 0);
+        let anywhere = self.find(Happening::WriteStall, window, |_, _| self.wait.store.is_empty());
+        let (line, name) = match anywhere {
+            Some((node, event)) => (node.cite(event, "write stall"), node.name.name.to_string()),
+            None => (self.cite_near(Happening::WriteStall, "write stall")?, self.store()),
+        };
+        let summary = format!("RocksDB write stall on {name}");
+        let diagnosis = Diagnosis::likely(Ground::Stated(line), Cause::WriteStall, summary);
+        Some(diagnosis.on(anywhere.map_or("", |(node, _)| &node.name.name)))
     }
 
     fn by_step(&self) -> Diagnosis {
         let (step, reason) = self.wait.step.split_once(": ").unwrap_or((&self.wait.step, ""));
         let Some(step) = StoreStep::of(step) else { return self.unattributed() };
         let store = self.store();
-        let on_store =
-            |cause, what: &str| Diagnosis::confirmed(cause, format!("{what} on {store}"));
+        let on_store = |cause, what: &str| self.measured(cause, format!("{what} on {store}"));
         match step {
             StoreStep::Parse | StoreStep::Plan | StoreStep::Subqueries => {
-                Diagnosis::confirmed(Cause::Planning, "slow query planning")
+                self.measured(Cause::Planning, "slow query planning")
             }
             StoreStep::Statistics => {
-                Diagnosis::confirmed(Cause::Planning, "the optimizer waited for table statistics to load")
+                self.measured(Cause::Planning, "the optimizer waited for table statistics to load")
             }
             StoreStep::Timestamp | StoreStep::CommitTimestamp => {
-                Diagnosis::likely(Cause::TimestampOracle, "slow TSO from PD").or([Cause::RuntimeStall, Cause::Network])
+                self.likely(Cause::TimestampOracle, "slow TSO from PD").or([Cause::RuntimeStall, Cause::Network])
             }
             StoreStep::Limited => {
-                Diagnosis::confirmed(Cause::ResourceLimit, "throttled: its resource group had used up its request units")
+                self.measured(Cause::ResourceLimit, "throttled: its resource group had used up its request units")
             }
-            StoreStep::Memory => Diagnosis::confirmed(Cause::ResourceLimit, "waited for memory"),
-            StoreStep::LockKeys => Diagnosis::likely(Cause::LockWait, "slow pessimistic locking, usually a lock conflict")
+            StoreStep::Memory => self.measured(Cause::ResourceLimit, "waited for memory"),
+            StoreStep::LockKeys => self.likely(Cause::LockWait, "slow pessimistic locking")
                 .note("LockKeys_time covers the whole request, including its snapshot and Raft write")
                 .or([Cause::DiskSync, Cause::AsyncSnapshot]),
             StoreStep::ResolveLocks | StoreStep::LockWait => {
-                Diagnosis::confirmed(Cause::LockWait, "waited for a lock of another transaction")
+                self.measured(Cause::LockWait, "waited for a lock of another transaction")
             }
             StoreStep::CachedTable => {
-                Diagnosis::likely(Cause::LockWait, "a write to a cached table waited for its read lease to expire")
+                self.likely(Cause::LockWait, "a write to a cached table waited for its read lease to expire")
                     .note("the lease lasts tidb_table_cache_lease seconds").with_topic("cached_table")
             }
             StoreStep::Latch => on_store(Cause::LockWait, "latch wait behind writes of the same keys"),
             StoreStep::CoprocessorQueue | StoreStep::Suspended => self.queue_wait(step, &store),
             StoreStep::GrpcQueue => on_store(Cause::StoreQueue, "gRPC queue wait").with_topic("grpc_queue"),
             StoreStep::RegionCache => {
-                Diagnosis::likely(Cause::EpochChange, "loading regions from PD into TiDB's region cache was slow")
+                self.likely(Cause::EpochChange, "loading regions from PD into TiDB's region cache was slow")
             }
             StoreStep::Snapshot => self.snapshot_wait(&store),
             StoreStep::Blocks => on_store(Cause::EngineBlocks, "block cache misses read from disk"),
             StoreStep::Process => self.scan(&store),
             StoreStep::Coprocessor | StoreStep::Requests => {
-                Diagnosis::possible(Cause::Unknown, format!("waited for requests to {store}, without further details"))
+                let candidates = [Cause::StoreQueue, Cause::AsyncSnapshot, Cause::Network];
+                Diagnosis::not_shown(Cause::Unknown, &format!("requests to {store} were slow"), &candidates)
             }
             StoreStep::ReadIndex => self.read_index_wait(),
             StoreStep::WaitIndex => self.apply_wait(),
             StoreStep::LearnerRead => {
-                Diagnosis::likely(Cause::ApplyLagReplica, "slow learner read: TiFlash waited to catch up with its leader")
+                self.likely(Cause::ApplyLagReplica, "slow learner read: TiFlash waited to catch up with its leader")
                     .or([Cause::ReadIndexLate])
             }
             StoreStep::FlowControl => on_store(Cause::StoreBusy, "flow control throttled writes"),
@@ -214,18 +204,18 @@ impl Case<'_> {
                 .cite(self.cite_near(Happening::SlowRaftThread, "slow raft loop")),
             StoreStep::RaftLog => on_store(Cause::DiskSync, "slow Raft log write"),
             StoreStep::Replicate => {
-                Diagnosis::confirmed(Cause::QuorumSlow, format!("the followers of {store} acknowledged a write late"))
+                self.measured(Cause::QuorumSlow, format!("the followers of {store} acknowledged a write late"))
                     .note("the cause is a follower's disk, its raft threads, or the network between the stores")
             }
             StoreStep::ApplyQueue | StoreStep::Apply => on_store(Cause::ApplyLagLeader, "slow apply"),
             StoreStep::OnTheWay => self.outside_store(&store),
             StoreStep::Prewrite | StoreStep::Commit => self.undivided_write(),
             StoreStep::Backoff => self.backoff(reason),
-            StoreStep::Retry => Diagnosis::confirmed(Cause::WriteConflict, "retried after a write conflict"),
-            StoreStep::Operator => Diagnosis::confirmed(Cause::Computing, format!("slow plan operator {reason}")),
-            StoreStep::Binlog => Diagnosis::confirmed(Cause::SlowWrite, "waited for the binlog write"),
+            StoreStep::Retry => self.measured(Cause::WriteConflict, "retried after a write conflict"),
+            StoreStep::Operator => self.measured(Cause::Computing, format!("slow plan operator {reason}")),
+            StoreStep::Binlog => self.measured(Cause::SlowWrite, "waited for the binlog write"),
             StoreStep::Answer => {
-                Diagnosis::likely(Cause::SlowClient, "the client read the result slowly").or([Cause::LargeRange])
+                self.likely(Cause::SlowClient, "the client read the result slowly").or([Cause::LargeRange])
             }
         }
     }
@@ -238,14 +228,9 @@ impl Case<'_> {
         else {
             return diagnosis;
         };
-        let summary = format!(
-            "bad row estimate for {table}, probably stale statistics: {}",
-            diagnosis.summary
-        );
+        let summary = format!("bad row estimate for {table}: {}", diagnosis.summary);
         let help = vec![format!("refresh the statistics: ANALYZE TABLE {table}")];
-        Diagnosis { summary, help, ..diagnosis }
-            .at_most(Confidence::Likely)
-            .with_topic("statistics")
+        Diagnosis { summary, help, ..diagnosis }.at_most_likely().with_topic("statistics")
     }
 
     fn queue_wait(&self, step: StoreStep, store: &str) -> Diagnosis {
@@ -254,7 +239,7 @@ impl Case<'_> {
         } else {
             "coprocessor queue wait"
         };
-        let mut diagnosis = Diagnosis::confirmed(Cause::StoreQueue, format!("{what} on {store}"));
+        let mut diagnosis = self.measured(Cause::StoreQueue, format!("{what} on {store}"));
         let worked_ns = self.request.in_state_ns(WaitState::EngineRead);
         if worked_ns.saturating_mul(10) < self.wait.ns {
             diagnosis = diagnosis.note("not the cause: processing took under a tenth of its wait, so other requests filled the pool");
@@ -263,21 +248,20 @@ impl Case<'_> {
         if step == StoreStep::Suspended || tag != Some(UNDIVIDED_WAIT) {
             return diagnosis;
         }
-        diagnosis
-            .at_most(Confidence::Possible)
+        let fact = format!("the request waited on {store} before it was processed");
+        Diagnosis::not_shown(Cause::StoreQueue, &fact, &[Cause::StoreQueue, Cause::AsyncSnapshot])
             .note("this log does not separate queue wait from snapshot wait (lease or ReadIndex)")
-            .or([Cause::AsyncSnapshot])
     }
 
     fn outside_store(&self, store: &str) -> Diagnosis {
         let summary = format!("time outside the store: in transit to or from {store}");
         if !self.wait.store.is_empty() {
-            return Diagnosis::likely(Cause::Network, summary).or([Cause::RuntimeStall]);
+            return self.likely(Cause::Network, summary).or([Cause::RuntimeStall]);
         }
         // This is the remainder of `Cop_time`.
-        Diagnosis::possible(Cause::Network, summary)
+        let fact = format!("requests to {store} took longer than the store measured");
+        Diagnosis::not_shown(Cause::Unknown, &fact, &[Cause::Network, Cause::StoreQueue, Cause::RuntimeStall])
             .note("TiKV 7.0 to 8.5.4 report time suspended in the read pool only in the plan (total_suspend_time)")
-            .or([Cause::StoreQueue, Cause::RuntimeStall])
     }
 
     /// Explains processing time by the numbers of keys, versions and tombstones.
@@ -285,44 +269,47 @@ impl Case<'_> {
         let LoggedWaits { keys, versions, tombstones, .. } = *self.waits;
         let dominates = |count: i64| count >= MANY_VERSIONS && count / VERSIONS_PER_KEY >= keys;
         if dominates(tombstones) {
-            Diagnosis::likely(
+            self.likely(
                 Cause::EngineTombstones,
                 format!("the scan on {store} skipped many tombstones"),
             )
             .note(format!("{tombstones} tombstones skipped for {keys} keys"))
         } else if dominates(versions) {
-            Diagnosis::likely(
+            self.likely(
                 Cause::ManyRevisions,
                 format!("the scan on {store} read many old MVCC versions"),
             )
             .note(format!("{versions} versions scanned for {keys} keys"))
         } else if keys.max(versions) >= MANY_KEYS {
-            large_scan(keys.max(versions))
+            self.large_scan(keys.max(versions))
         } else {
-            Diagnosis::possible(Cause::Engine, format!("{store} was slow to read few keys"))
-                .or([Cause::RuntimeStall, Cause::EngineBlocks])
+            let fact = format!("{store} was slow to read few keys");
+            Diagnosis::not_shown(Cause::Engine, &fact, &[Cause::RuntimeStall, Cause::EngineBlocks])
         }
     }
 
     fn undivided_write(&self) -> Diagnosis {
         let keys = self.waits.written_keys;
         if keys >= MANY_WRITES {
-            return Diagnosis::likely(Cause::LargeWrite, "large transaction")
+            return self
+                .likely(Cause::LargeWrite, "large transaction")
                 .note(format!("{keys} keys written"));
         }
-        Diagnosis::possible(Cause::SlowWrite, "slow write in TiKV, without further details")
-            .or([Cause::DiskSync, Cause::QuorumSlow])
+        let candidates = [Cause::DiskSync, Cause::QuorumSlow, Cause::ApplyLagLeader];
+        Diagnosis::not_shown(Cause::SlowWrite, "a write was slow in TiKV", &candidates)
     }
 
     /// Explains a backoff by its first kind; `reason` lists them, the longest first.
     fn backoff(&self, reason: &str) -> Diagnosis {
         let kind = reason.split([' ', ',']).next().unwrap_or_default();
         let Some(meaning) = tables::backoff(kind) else {
-            let kind = if kind.is_empty() { "an unlogged reason" } else { kind };
-            return Diagnosis::possible(Cause::Unknown, format!("backoff for {kind}"));
+            let fact = format!("the request waited in backoff {kind}");
+            return Diagnosis::not_shown(Cause::Unknown, fact.trim_end(), &[]);
         };
-        let diagnosis =
-            meaning.diagnosis(meaning.summary.replace("{region}", &region_name(self.wait.region)));
+        let diagnosis = meaning.diagnosis(
+            Ground::logged_wait(self.wait),
+            meaning.summary.replace("{region}", &region_name(self.wait.region)),
+        );
         let change =
             (diagnosis.cause == Cause::LeaderChange).then(|| self.leader_change()).flatten();
         diagnosis.cite(change)
@@ -334,15 +321,14 @@ impl Case<'_> {
         let keys = self.waits.keys.max(self.waits.versions);
         let keys_ns = u64::try_from(keys).unwrap_or(0).saturating_mul(KEY_NS);
         if keys >= MANY_KEYS && keys_ns >= self.wait.ns {
-            return large_scan(keys);
+            return self.large_scan(keys);
         }
-        let summary =
-            format!("time in {} itself, such as joins, sorts or aggregation", self.logged.store);
-        Diagnosis::possible(Cause::Computing, summary).or([Cause::RuntimeStall])
+        let fact = format!("the time was spent in {} itself", self.logged.store);
+        Diagnosis::not_shown(Cause::Computing, &fact, &[Cause::Computing, Cause::RuntimeStall])
     }
-}
 
-fn large_scan(keys: i64) -> Diagnosis {
-    Diagnosis::likely(Cause::LargeRange, "large scan")
-        .note(format!("{keys} keys scanned; an index may be missing or unused"))
+    fn large_scan(&self, keys: i64) -> Diagnosis {
+        self.likely(Cause::LargeRange, "large scan")
+            .note(format!("{keys} keys scanned; an index may be missing or unused"))
+    }
 }

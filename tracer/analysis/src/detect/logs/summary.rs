@@ -25,8 +25,6 @@ const WAITS_MAX: usize = 64;
 pub(super) struct CauseTotals {
     /// The diagnosis of the slowest.
     pub(super) diagnosis: Diagnosis,
-    /// The best supported diagnosis of any, whose lines may show the cause where the slowest has none.
-    pub(super) surest: Diagnosis,
     pub(super) example: Example,
     /// The store that served the slowest.
     pub(super) store: ArcStr,
@@ -130,12 +128,6 @@ impl Summary {
         let (cause, wait_ns) = (key_of(&diagnosis), diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
         let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
         let Detail { operation, request: text, digest, .. } = detail;
-        if let Some(totals) =
-            self.causes.get_mut(&cause).filter(|totals| totals.is_surer(&diagnosis))
-        {
-            totals.surest.clone_from(&diagnosis);
-        }
-
         if self.is_slowest(request, &diagnosis) {
             let trace_id = request.trace_id;
             let example =
@@ -144,11 +136,9 @@ impl Summary {
             let totals = match self.causes.remove(&cause) {
                 Some(totals) => CauseTotals { diagnosis, example, store, is_stand_in, ..totals },
                 None => {
-                    let (surest, (durations, digests, waits, bursts)) =
-                        (diagnosis.clone(), Default::default());
+                    let (durations, digests, waits, bursts) = Default::default();
                     CauseTotals {
                         diagnosis,
-                        surest,
                         example,
                         store,
                         durations,
@@ -176,14 +166,6 @@ impl Summary {
 }
 
 impl CauseTotals {
-    /// Of equally sure diagnoses the earlier one wins, in whatever order they are read.
-    fn is_surer(&self, diagnosis: &Diagnosis) -> bool {
-        let key = |diagnosis: &Diagnosis| {
-            (diagnosis.confidence, Reverse(diagnosis.evidence.first().map(|line| line.time_ns)))
-        };
-        key(diagnosis) > key(&self.surest)
-    }
-
     /// Returns the totals of a statement's digest.
     fn digest(&mut self, digest: Option<ArcStr>, sql: &str) -> &mut DigestTotals {
         let normalized = || {

@@ -7,11 +7,11 @@ use raftlens_formats::logs::EventKind;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
+use super::ground::Ground;
 use crate::account::logs::Logged;
 use crate::account::raft::facts::Facts;
 use crate::requests::explanation::CANCELLED_ADVICE;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
 
 /// The advice files. Where several list a store, the first one with an entry wins.
@@ -72,8 +72,10 @@ pub(super) struct Meaning {
     kinds: Vec<String>,
     pub(super) role: Role,
     cause: Option<CauseName>,
-    confidence: String,
+    is_confirmed: bool,
     or: Vec<CauseName>,
+    /// The causes between which the line does not decide. With any, `cause` is only the wait.
+    candidates: Vec<CauseName>,
     pub(super) summary: String,
     label: Option<String>,
     /// The label of the event's peer in evidence.
@@ -114,18 +116,21 @@ impl Meaning {
 
     /// Returns whether its message says that something failed or was slow, and is no mere hint at that.
     pub(super) fn states_fault(&self) -> bool {
-        self.confidence == "confirmed" || self.operations.is_some()
+        self.is_confirmed || self.operations.is_some()
     }
 
     /// Returns a diagnosis with this meaning, given the summary with its placeholders filled.
-    pub(super) fn diagnosis(&'static self, summary: String) -> Diagnosis {
-        let confidence = match &*self.confidence {
-            "confirmed" => Confidence::Confirmed,
-            "possible" => Confidence::Possible,
-            _ => Confidence::Likely,
+    pub(super) fn diagnosis(&'static self, ground: Ground, summary: String) -> Diagnosis {
+        let cause = self.cause().unwrap_or(Cause::Unknown);
+        let candidates: Vec<Cause> = self.candidates.iter().map(|name| name.0).collect();
+        let mut diagnosis = if !candidates.is_empty() {
+            Diagnosis::not_shown(cause, &summary, &candidates)
+        } else if self.is_confirmed {
+            Diagnosis::new(ground, cause, summary)
+        } else {
+            Diagnosis::likely(ground, cause, summary)
         };
-        let mut diagnosis =
-            Diagnosis::new(self.cause().unwrap_or(Cause::Unknown), confidence, summary);
+
         diagnosis.topic = self.topic.as_deref();
         diagnosis.notes.extend(self.note.clone());
         diagnosis.or(self.or.iter().map(|name| name.0))
@@ -294,7 +299,11 @@ mod tests {
         let files = ADVICE.map(|text| toml::from_str::<Advice>(text).unwrap());
         let Meanings { events, backoffs } = toml::from_str(EVENTS).unwrap();
         for row in events.iter().chain(&backoffs) {
-            assert!(["", "confirmed", "possible"].contains(&&*row.confidence), "{}", row.event);
+            assert!(
+                row.candidates.is_empty() || (!row.is_confirmed && row.or.is_empty()),
+                "{}",
+                row.event
+            );
             assert_eq!(row.cause.is_none(), row.role == Role::Context, "{}", row.event);
             let has_advice = |topic| files.iter().any(|file| file.advice.contains_key(topic));
             assert!(row.topic.as_ref().is_none_or(has_advice), "{}", row.event);

@@ -3,9 +3,11 @@
 //! | test | an event passes if |
 //! |---|---|
 //! | order | it began before most of the request's wait |
-//! | size | its kind covers a third of the request; a line without a duration cannot show that |
+//! | size | its kind covers a third of the request |
 //! | place | its node served the request or was the leader; or no quorum was without a slow fsync |
 //! | contrast | events of its kind and length mostly come with slow requests |
+//!
+//! A line without a duration shows neither order nor size, so it is a cause only if it states one.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +18,7 @@ use raftlens_model::{ArcStr, Happening};
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
+use super::ground::Ground;
 use super::node_log::NodeLog;
 use super::tables;
 use crate::detect::causality::{self, Roles};
@@ -138,7 +141,8 @@ pub(super) struct Trial<'a> {
 /// An event that failed no test.
 pub(super) struct Claim<'a> {
     pub(super) event: &'a Event,
-    pub(super) outcomes: Outcomes,
+    /// `None` if too few tests could be checked.
+    pub(super) ground: Option<Ground>,
 }
 
 impl<'a> Trial<'a> {
@@ -151,19 +155,11 @@ impl<'a> Trial<'a> {
         let (event, total_ns) = node.longest(kind, self.node, self.window)?;
         let first_ns =
             node.during(kind, self.node, self.window).map(|event| event.start_ns).min()?;
-        let duration_ns = self.window.to_ns.saturating_sub(self.window.from_ns);
 
         // A line without a duration is written when the fault is noticed, which may be at its end.
         let (order, size) = match event.took_ns {
-            Some(_) => (
-                causality::order(
-                    node.on_clock_of(first_ns, self.node),
-                    self.window.from_ns,
-                    RESOLUTION_NS.max(duration_ns / 2),
-                ),
-                causality::size_by_time(total_ns as f64 / duration_ns.max(1) as f64),
-            ),
-            None => (Outcome::Passed, Outcome::Unchecked),
+            Some(_) => self.order_and_size(node.on_clock_of(first_ns, self.node), total_ns),
+            None => (Outcome::Unchecked, Outcome::Unchecked),
         };
         let outcomes = Outcomes {
             order,
@@ -173,7 +169,7 @@ impl<'a> Trial<'a> {
         };
 
         Some(match outcomes.failure() {
-            None => Ok(Claim { event, outcomes }),
+            None => Ok(Claim { event, ground: Ground::tested(outcomes) }),
             Some((test, reason)) => {
                 let label = tables::meaning(kind).map_or(kind.as_str(), |meaning| meaning.label());
                 Err(Rejected { label, test, reason: reason.to_owned() })
@@ -181,18 +177,26 @@ impl<'a> Trial<'a> {
         })
     }
 
-    /// Tests an event just before or after the request. It can only hint that others like it were too
-    /// short to be logged, so order and size are never passed.
-    pub(super) fn test_beside(&self, node: &NodeLog, event: &Event) -> Option<Outcomes> {
+    /// Tests a state of `node` that two lines delimit, such as a stall. `period` is on its clock.
+    pub(super) fn test_period(&self, node: &NodeLog, period: Window) -> Option<Ground> {
+        let Window { from_ns, to_ns } = period.moved(self.node.ahead_ns - node.ahead_ns);
+        let covered_ns =
+            periods::overlap(&(from_ns..to_ns), &(self.window.from_ns..self.window.to_ns));
+        let (order, size) = self.order_and_size(from_ns, covered_ns);
+
+        // Such a state is looked for only around a slow request, so its harmless occurrences are unknown.
+        let place = self.place(node, false);
+        Ground::tested(Outcomes { order, size, place, contrast: Outcome::Unchecked })
+    }
+
+    /// Tests events that begin at `first_ns`, and cover `covered_ns` of the request.
+    fn order_and_size(&self, first_ns: u64, covered_ns: u64) -> (Outcome, Outcome) {
         let duration_ns = self.window.to_ns.saturating_sub(self.window.from_ns);
-        let size = causality::size_by_time(event.took_ns? as f64 / duration_ns.max(1) as f64);
-        let outcomes = Outcomes {
-            order: Outcome::Unchecked,
-            size: Outcome::Unchecked,
-            place: self.place(node, false),
-            contrast: Outcome::Unchecked,
-        };
-        (size == Outcome::Passed && outcomes.failure().is_none()).then_some(outcomes)
+        let resolution_ns = RESOLUTION_NS.max(duration_ns / 2);
+        (
+            causality::order(first_ns, self.window.from_ns, resolution_ns),
+            causality::size_by_time(covered_ns as f64 / duration_ns.max(1) as f64),
+        )
     }
 
     /// Returns the members whose slow fsyncs cover enough of the request to be its cause.
@@ -223,7 +227,7 @@ impl<'a> Trial<'a> {
             });
         }
         if claimed.len() > 1 {
-            members = members.max(self.logs.all().filter(|node| node.runs_etcd()).count());
+            members = members.max(self.logs.etcd_members);
         }
 
         let serving = Some(&*self.node.name.name).filter(|name| !name.is_empty());
@@ -239,10 +243,12 @@ impl<'a> Trial<'a> {
 impl Logs {
     /// Tests whether an event, or one like it, is as common without slow requests.
     pub(super) fn contrast(&self, node: &NodeLog, kind: EventKind, event: &Event) -> Outcome {
-        // Without requests there is nothing to compare, and a blocked node may only have been idle.
-        if self.slow_times.is_empty() || tables::meaning(kind).is_some_and(|meaning| meaning.blocks)
-        {
-            return Outcome::Passed;
+        // A blocked node may only have been idle.
+        if tables::meaning(kind).is_some_and(|meaning| meaning.blocks) {
+            return Outcome::NotNeeded;
+        }
+        if self.slow_times.is_empty() {
+            return Outcome::Unchecked;
         }
         node.events(kind).harm.get(|| Harm::new(self, node, kind)).contrast(event)
     }

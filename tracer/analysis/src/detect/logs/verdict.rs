@@ -1,12 +1,11 @@
 //! Explains a request by the events of the members that it needed: the one that served it, and the
 //! leader.
 //!
-//! A rule looks for evidence of one cause, and [`weigh`] picks the best supported candidate. Rules that call
-//! `claim` run the tests of `trial.rs`. Without a candidate, `not_shown.rs` names no cause.
+//! A rule looks for evidence of one cause, and [`weigh`] picks the best supported candidate. Without a
+//! candidate, `not_shown.rs` names no cause.
 
 mod disk;
 mod leaders;
-mod network;
 mod not_shown;
 mod stalled;
 mod work;
@@ -22,6 +21,7 @@ use raftlens_model::{Happening, WaitState};
 use super::cluster::Logs;
 use super::diagnosis::{UNNAMED_MEMBER, UNNAMED_PEER, weigh};
 use super::events::{Event, Window};
+use super::ground::Ground;
 use super::incidents;
 use super::node_log::NodeLog;
 use super::trial::{Claim, Trial};
@@ -29,7 +29,6 @@ use crate::account::logs::{EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::causality::Rejected;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
@@ -41,8 +40,7 @@ const NEAR_NS: u64 = 5_000_000_000;
 const MOMENT_NS: u64 = 100_000_000;
 
 /// The causes that lie with the member that served the request.
-const LOCAL_CAUSES: [Cause; 10] = [
-    Cause::LargeWrite,
+const LOCAL_CAUSES: [Cause; 9] = [
     Cause::ApplyLagLeader,
     Cause::ApplyLagReplica,
     Cause::SnapshotInstall,
@@ -91,17 +89,16 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     let node = logs.node(&logged.node).filter(|_| request.facts.mode.as_deref() == Some(EVENT));
     let event = node.and_then(|node| incidents::cite_event(request, logged, node));
     let mut diagnosis = find_cause(request, logged, logs);
-    // etcd logs what is slow inside of it, so a guess about a span that it did not log has no support.
+    // etcd logs what is slow inside of it, so a span that it did not log was slow elsewhere.
     let is_unlogged =
         !logged.has_line() && request.facts.error.is_none() && logs.node(&logged.node).is_some();
-    if is_unlogged && diagnosis.confidence == Confidence::Possible && logs.threshold_ns.is_none() {
+    if is_unlogged && diagnosis.is_not_shown() && logs.threshold_ns.is_none() {
         diagnosis = Diagnosis::ordinary("the member logged nothing about it");
     }
     if diagnosis.members.is_empty() && LOCAL_CAUSES.contains(&diagnosis.cause) {
         diagnosis = diagnosis.on(&logged.node.name);
     }
-    let others = std::mem::replace(&mut diagnosis.evidence, vec![event.unwrap_or(own)]);
-    Diagnosis { longest_wait, ..diagnosis }.cite(others)
+    Diagnosis { longest_wait, ..diagnosis }.cite_first([event.unwrap_or(own)])
 }
 
 /// Finds the cause, without citing the request's own line.
@@ -139,9 +136,8 @@ impl Case<'_> {
         }
         // Time in the storage engine has nothing to do with the other members.
         let rules: &[fn(&Self) -> Option<Diagnosis>] = match self.own_work() {
-            Some(_) => &[Self::throttled, Self::own_work, Self::own_slow_fsync],
+            Some(_) => &[Self::own_work, Self::own_slow_fsync],
             None => &[
-                Self::throttled,
                 Self::new_voter,
                 Self::own_timer,
                 Self::apply_blocked,
@@ -151,10 +147,7 @@ impl Case<'_> {
                 Self::leader_change,
                 Self::late_heartbeat,
                 Self::large_response,
-                Self::lost_peer,
-                Self::reconnected,
-                Self::silent_node,
-                Self::full_buffer,
+                Self::dropped_messages,
             ],
         };
         weigh(rules.iter().filter_map(|rule| rule(self)).collect())
@@ -163,8 +156,7 @@ impl Case<'_> {
 
     /// Returns whether over half of the duration was in these states.
     fn is_mostly(&self, states: &[WaitState]) -> bool {
-        let ns: u64 = states.iter().map(|state| self.request.in_state_ns(*state)).sum();
-        ns > self.request.duration_ns / 2
+        Ground::mostly_in(self.request, states).is_some()
     }
 
     fn waits_for_quorum(&self) -> bool {
@@ -208,6 +200,12 @@ impl Case<'_> {
         self.window.wider(NEAR_NS, NEAR_NS)
     }
 
+    /// Returns the request's own line, as the ground of a cause that it states.
+    fn own_line(&self) -> Ground {
+        let took = write_duration(self.request.duration_ns);
+        Ground::Stated(self.logged.cite(self.request, format!("took {took}")))
+    }
+
     /// Cites an event with its duration.
     fn cite(&self, node: &NodeLog, event: &Event, text: &str) -> Evidence {
         let took = event.took_ns.map(|ns| format!(", {}", write_duration(ns))).unwrap_or_default();
@@ -242,8 +240,18 @@ impl Case<'_> {
         Trial { logs: self.logs, node: self.node, window: self.window, leader }
     }
 
-    /// Returns the longest event of a kind during the request, if it fails no test of a cause.
-    fn claim<'a>(&self, node: &'a NodeLog, kind: impl Into<EventKind>) -> Option<Claim<'a>> {
+    /// Returns the longest event of a kind during the request, if it passes the tests of a cause.
+    fn claim<'a>(
+        &self,
+        node: &'a NodeLog,
+        kind: impl Into<EventKind>,
+    ) -> Option<(&'a Event, Ground)> {
+        let claim = self.unrefuted(node, kind)?;
+        Some((claim.event, claim.ground?))
+    }
+
+    /// Returns the longest event of a kind during the request, if it fails no test.
+    fn unrefuted<'a>(&self, node: &'a NodeLog, kind: impl Into<EventKind>) -> Option<Claim<'a>> {
         let rejected = match self.trial().test(node, kind.into())? {
             Ok(claim) => return Some(claim),
             Err(rejected) => rejected,

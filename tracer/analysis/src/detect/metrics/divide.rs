@@ -118,7 +118,7 @@ fn first_cause<'a>(whole: &Comparison<'a>, rejected: &mut Vec<Rejected>) -> Opti
 
         // Its failures are an incident of their own, whenever they began.
         if rule.is_rejection {
-            trial.outcomes.order = Outcome::Passed;
+            trial.outcomes.order = Outcome::NotNeeded;
         }
         let Some((test, reason)) = trial.outcomes.failure() else {
             return Some(Accepted { trial, part: None });

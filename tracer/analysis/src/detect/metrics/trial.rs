@@ -47,13 +47,16 @@ impl<'a> Trial<'a> {
 
         // A member that is down is the incident, and can only have come in the middle of another.
         if rule.needs_no_test() {
-            let order =
-                if outcomes.order == Outcome::Unchecked { Outcome::Passed } else { outcomes.order };
+            let order = if outcomes.order == Outcome::Unchecked {
+                Outcome::NotNeeded
+            } else {
+                outcomes.order
+            };
             outcomes = Outcomes {
                 order,
-                size: Outcome::Passed,
-                place: Outcome::Passed,
-                contrast: Outcome::Passed,
+                size: Outcome::NotNeeded,
+                place: Outcome::NotNeeded,
+                contrast: Outcome::NotNeeded,
             };
         }
         rule.unchecked.iter().for_each(|test| outcomes.leave_unchecked(*test));

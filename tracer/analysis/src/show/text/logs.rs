@@ -121,15 +121,19 @@ pub(super) fn render(
     }
 }
 
-/// Returns the findings that get a block. A guess between disk, CPU and network gets one only as the
-/// first finding, since all such guesses have the same evidence and the same next step.
+/// Returns the findings that get a block. Requests of a store whose cause is not shown get one only as
+/// the first finding, since all of them have the same evidence and the same next step.
 fn told_in_full<'a>(
     findings: &[Detailed<'a>],
     limit: usize,
     is_verbose: bool,
 ) -> Vec<Detailed<'a>> {
     let is_told = |(index, (_, details)): &(usize, &Detailed<'a>)| {
-        *index == 0 || is_verbose || !details.diagnosis.is_undecided()
+        *index == 0
+            || is_verbose
+            || !details.diagnosis.is_not_shown()
+            || details.example.is_none()
+            || !details.digests.is_empty()
     };
     findings.iter().enumerate().filter(is_told).map(|(_, finding)| *finding).take(limit).collect()
 }
@@ -213,6 +217,7 @@ fn summary(found: &LogReport) -> Vec<String> {
 
     fields.extend(slow_requests(found));
     fields.push(match found.findings.first().map(|finding| &finding.diagnosis) {
+        Some(first) if first.is_not_shown() => "cause: not shown".to_owned(),
         Some(first) => format!("cause: {} ({})", first.label(), first.confidence),
         None => no_findings(has_failed).to_owned(),
     });
@@ -261,12 +266,12 @@ fn cause_table(findings: &[Detailed<'_>], top: usize) -> Table {
         ("confidence", Left),
         ("what happened", Left),
     ]);
-    for (finding, LogFinding { count, time_ns, .. }) in findings.iter().take(top) {
+    for (finding, LogFinding { count, time_ns, diagnosis, .. }) in findings.iter().take(top) {
         table.row([
             finding.label.to_owned(),
             if *count > 0 { count.to_string() } else { "-".to_owned() },
             if *time_ns > 0 { duration(*time_ns) } else { "-".to_owned() },
-            finding.confidence.to_string(),
+            if diagnosis.is_not_shown() { "-".to_owned() } else { finding.confidence.to_string() },
             finding.headline.clone(),
         ]);
     }
@@ -365,7 +370,11 @@ fn add_finding(
 ) {
     let diagnosis = &details.diagnosis;
     let label = format!("cause[{}]", finding.label);
-    document.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
+    let headline = match diagnosis.is_not_shown() {
+        true => finding.headline.clone(),
+        false => format!("{} ({})", finding.headline, finding.confidence),
+    };
+    document.finding(label, headline).blank();
     if !finding.changes.is_empty() {
         changes::add_table(document, &finding.changes);
         document.blank();
@@ -423,14 +432,12 @@ fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: 
         document.note(text);
     }
 
-    // The advice of a guess has the one metric that decides between its alternatives.
-    if diagnosis.is_undecided() && !document.is_verbose() {
+    // The advice has the one metric that decides between the candidates.
+    if diagnosis.is_not_shown() && !document.is_verbose() {
         let causes: Vec<&str> =
             diagnosis.alternatives.iter().map(|other| other.cause.as_str()).collect();
         if !causes.is_empty() {
-            let is_named = !diagnosis.is_not_shown();
-            let heading = if is_named { "also possible" } else { "candidates" };
-            document.note(format!("{heading}: {}", causes.join(", ")));
+            document.note(format!("candidates: {}", causes.join(", ")));
         }
         return;
     }

@@ -148,7 +148,7 @@ fn a_lost_leader_is_dead_paused_or_partitioned_by_its_own_log() {
 }
 
 #[test]
-fn a_silent_follower_is_down_unless_replication_resumes() {
+fn the_silence_of_a_follower_does_not_show_why() {
     let timeout = r#"failed to heartbeat to: peer=10.0.0.2:8201 error="context deadline exceeded""#;
     let lines = [
         (102.5, "failed to contact: server-id=id-b time=2.5s"),
@@ -157,11 +157,9 @@ fn a_silent_follower_is_down_unless_replication_resumes() {
         (122.0, timeout),
         (123.0, r#"pipelining replication: peer="{Voter id-b 10.0.0.2:8201}""#),
     ];
-    for (leader, expected) in
-        [(&lines[..4], "quorum_voter: b went down or"), (&lines, "runtime_stall: b stalled")]
-    {
+    for leader in [&lines[..4], &lines] {
         let found = headlines(&report(&cluster([leader, &[], &[]])));
-        assert!(found.len() == 1 && found[0].starts_with(expected), "{found:?}");
+        assert_eq!(found, ["unknown: b did not respond for 22.0 s, and the log does not show why"]);
     }
 }
 
@@ -344,7 +342,9 @@ fn the_logs_of_the_rust_libraries_are_read() {
         (
             timeouts.concat(),
             "openraft",
-            Some("quorum_network: node 2 did not respond to AppendEntries within 50.0 ms, 3 times"),
+            Some(
+                "quorum_slow: node 2 did not respond to AppendEntries within 50.0 ms, 3 times, and the log does not show why",
+            ),
         ),
         (timeouts[0].clone(), "openraft", None),
     ] {

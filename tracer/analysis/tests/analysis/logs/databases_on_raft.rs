@@ -11,8 +11,8 @@ const CASES: &[(&str, &str, &[&str])] = &[
         r#"Apr 02 08:00:05 edge k3s[21]: time="2024-04-02T08:00:05Z" level=info msg="Slow SQL (started: 2024-04-02 08:00:02.1 +0000 UTC m=+7.1) (total time: 2.9s): INSERT INTO kine(name, created) values(?, ?) : [[/registry/leases/a 0]]"
 Apr 02 08:00:09 edge k3s[21]: time="2024-04-02T08:00:09Z" level=info msg="Slow SQL (started: 2024-04-02 08:00:05.0 +0000 UTC m=+9.9) (total time: 4.0s):  SELECT * FROM ( SELECT MAX(rkv.id) AS id FROM kine AS rkv) : [[/registry/pods/% false]]"
 "#,
-        "disk_sync",
-        &["slow disk on edge", "iostat"],
+        "engine",
+        &["edge waited for a query", "also possible: disk_sync", "iostat"],
     ),
     (
         r#"time="2024-04-02T08:00:01Z" level=error msg="Compact failed: failed to record compact revision: sql: transaction has already been committed or rolled back"
@@ -31,7 +31,8 @@ time="2024-04-02T08:00:09Z" level=info msg="Slow SQL: SELECT current_rev, id, na
         "W240402 08:00:01.000000 291 3@pebble/event.go:798 ⋮ [n1,s1,pebble] 12  disk slowness detected: sync on file 000412.log has been ongoing for 5.2s
 W240402 08:00:06.000000 77 kv/kvserver/liveness/liveness.go:753 ⋮ [n1,liveness-hb] 13  slow heartbeat took 6.5s; err=context deadline exceeded
 ",
-        "disk_sync",
+        // The fsync covers only 1.5 s of the heartbeat.
+        "quorum_slow",
         &["line 1: slow fsync, 5.20 s", "storage.wal.fsync.latency"],
     ),
     (
@@ -53,7 +54,7 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Write took a long tim
 W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time: 4.498s
 ",
         "engine",
-        &["slow read", "EXPLAIN"],
+        &["waited for a read", "EXPLAIN"],
     ),
     (
         "2024-04-02T08:00:00.100Z [WARN]  nomad.raft: failed to contact: server-id=n2 time=512ms
@@ -90,8 +91,9 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time
         "W240402 08:00:05.100000 769 kv/kvserver/liveness/liveness.go:752 ⋮ [T1,n24,liveness-hb] 19  slow heartbeat took 3.0s; err=disk write failed while updating node liveness: context deadline exceeded
 W240402 08:00:09.100000 6899601491 kv/kvserver/liveness/liveness.go:752 ⋮ [T1,n24,liveness-hb] 20  slow heartbeat took 2.6s; err=heartbeat failed on epoch increment
 ",
-        "disk_sync",
-        &["slow disk on", "line 1: slow fsync, 3.00 s"],
+        // The second heartbeat began after that write.
+        "quorum_slow",
+        &["also possible: disk_sync", "line 1: slow fsync, 3.00 s"],
     ),
     (
         "I240402 08:00:05.100000 51 util/admission/io_load_listener.go:597 ⋮ [T1,n4,s4] 38  IO overload: compaction score 1.550 (1365 ssts, 31 sub-levels), L0 growth 207 MiB; write stalls 4
@@ -116,8 +118,8 @@ storage/node_liveness.go:501
     (
         "[7] 2025/06/24 08:00:57.837519 [WRN] Internal subscription on \"$JS.API.STREAM.INFO.tills\" took too long: 7.67s
 ",
-        "runtime_stall",
-        &["slow to process it locally", "4 CPUs"],
+        "unknown",
+        &["slow to process it", "also possible: runtime_stall", "CPU usage"],
     ),
     (
         "[1] 2021/08/24 08:00:01.607999 [WRN] JetStream cluster stream 'A > tills' has NO quorum, stalled.
@@ -135,8 +137,8 @@ storage/node_liveness.go:501
     (
         "    2017/10/08 08:00:00 [ERR] consul.kvs: Apply failed: timed out enqueuing operation
 ",
-        "disk_sync",
-        &["timed out enqueuing writes", "raft.leader.dispatchLog"],
+        "quorum_slow",
+        &["also possible: disk_sync", "timed out enqueuing writes", "raft.leader.dispatchLog"],
     ),
     (
         "I240402 08:00:01.000000 434 kv/kvserver/replica_circuit_breaker.go:149 ⋮ [n3,s3,r2/2:‹/System›] 76  breaker: now tripped with error: replica unavailable: (n3,s3):2 unable to serve request to r2:‹/System› [(n1,s1):1, (n3,s3):2, (n2,s2):3]: lost quorum (down: (n1,s1):1,(n2,s2):3); closed timestamp: 1712044801.0,0
@@ -165,8 +167,8 @@ storage/node_liveness.go:501
     (
         "2024/04/02 08:00:01 [WARN] memberlist: Was able to connect to till-2 but other probes failed, network may be misconfigured
 ",
-        "quorum_network",
-        &["got no response from till-2"],
+        "unknown",
+        &["got no response from till-2", "also possible: quorum_network"],
     ),
 ];
 

@@ -110,8 +110,8 @@ E0402 08:00:09.897957       1 wrap.go:54] timeout or abort while handling: metho
 Apr 02 08:00:06 edge k3s[17]: Trace[41]: [5.0s] [5.0s] END
 Apr 02 08:00:06 edge k3s[17]: E0402 08:00:06.000900      17 status.go:71] apiserver received an error that is not an metav1.Status: sqlite3.Error{Code:5, ExtendedCode:5, err:"database is locked"}
 "#,
-        "disk_sync",
-        &["slow disk on edge", "/var/lib/rancher/k3s/server/db"],
+        "lock_wait",
+        &["blocked by a lock", "/var/lib/rancher/k3s/server/db"],
     ),
     (
         "I0402 08:00:47.163545       1 leaderelection.go:287] failed to renew lease kube-system/kube-scheduler: failed to tryAcquireOrRenew context deadline exceeded

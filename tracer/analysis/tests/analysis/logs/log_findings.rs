@@ -20,7 +20,8 @@ fn report(files: &[(&str, &str)]) -> LogReport {
     LogReport::new(explained.reads.logs(), explained.writes.logs())
 }
 
-/// Returns the first finding as `CONFIDENCE CAUSE or ALTERNATIVE`, or `none`.
+/// Returns the first finding as `CONFIDENCE CAUSE or ALTERNATIVE`, or `none`. A `possible` one has
+/// only its wait, and then the candidates.
 fn first(files: &[(&str, &str)]) -> String {
     let report = report(files);
     let Some(finding) = report.findings.first() else { return "none".to_owned() };
@@ -77,7 +78,7 @@ fn events_without_a_request_are_findings() {
         ),
         (
             r#"[region_request.go:9] ["throwing pseudo region error due to no replica available"] [region="{ region id: 55, ver: 2 }"]"#,
-            "possible store_unreachable or no_leader or store_busy",
+            "possible unknown or store_unreachable or no_leader or store_busy",
             "region 55",
         ),
         (
@@ -87,7 +88,7 @@ fn events_without_a_request_are_findings() {
         ),
         (
             r#"[tso.go:9] ["clock offset"] [jet-lag=1.5s]"#,
-            "possible disk_sync or runtime_stall",
+            "possible unknown or disk_sync or runtime_stall",
             "1.50 s",
         ),
     ] {
@@ -132,7 +133,10 @@ fn each_logged_wait_has_its_cause() {
             prewrite("rocksdb: {delete_skipped_count: 700000}, scheduler: {process: 2.9s}"),
             "likely engine_tombstones",
         ),
-        (statement("Cop_time: 3 Wait_time: 2.9"), "possible store_queue or async_snapshot"),
+        (
+            statement("Cop_time: 3 Wait_time: 2.9"),
+            "possible store_queue or store_queue or async_snapshot",
+        ),
         (statement("Cop_time: 3 Wait_time: 2.9 Get_snapshot_time: 0.001"), "confirmed store_queue"),
         (
             statement(
@@ -148,7 +152,7 @@ fn each_logged_wait_has_its_cause() {
             bracketed(
                 r#"[coprocessor.go:9] ["[TIME_COP_WAIT] resp_time:3s store_addr:a:1 kv_wait_ms:2900"]"#,
             ),
-            "possible store_queue or async_snapshot",
+            "possible store_queue or store_queue or async_snapshot",
         ),
         (
             bracketed(

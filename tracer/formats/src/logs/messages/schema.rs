@@ -52,6 +52,8 @@ pub(crate) enum Field {
     Alias,
     /// The address of the client.
     Client,
+    /// The number of keys in the range of a read.
+    Keys,
     /// The member that wrote the log, as the leader.
     Leader,
 }

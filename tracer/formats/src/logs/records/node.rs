@@ -158,6 +158,8 @@ pub(crate) struct Node {
     timers: BTreeMap<&'static str, u64>,
     /// Whether it logged any read.
     has_reads: bool,
+    /// Whether it logged the steps of any request.
+    logs_steps: bool,
     /// The time and the number of the first line that was read, and the time of the last one.
     first: Option<(u64, u64)>,
     last_ns: u64,
@@ -326,6 +328,7 @@ impl Node {
     /// Adds a request, merging it if another line describes the same one.
     fn request(&mut self, request: Request) {
         self.has_reads |= request.kind == Kind::Read;
+        self.logs_steps |= request.steps.is_some();
 
         // Of several concurrent requests that fit, it is the one that began with it.
         let gap_ns = |earlier: &Request| earlier.start_ns.abs_diff(request.start_ns);
@@ -401,10 +404,16 @@ impl Node {
         spans::event(&mut self.identity, &earlier, traces);
     }
 
+    /// Returns when a request is complete. A member may stall between the warning of a read and its trace.
+    fn settled_ns(&self, request: &Request) -> u64 {
+        let awaits_steps = self.logs_steps && request.lacks_steps();
+        request.end_ns.saturating_add(if awaits_steps { KEPT_NS / 2 } else { 0 })
+    }
+
     /// Emits the requests that ended by `until_ns`.
     fn emit_until(&mut self, until_ns: u64, traces: &mut TraceSet) {
         while let Some(first) = self.requests.front()
-            && (first.end_ns <= until_ns || self.requests.len() > KEPT_MAX)
+            && (self.settled_ns(first) <= until_ns || self.requests.len() > KEPT_MAX)
         {
             let Some(request) = self.requests.pop_front() else { break };
             spans::request(&mut self.identity, &request, &self.rounds, traces);

@@ -16,8 +16,6 @@ use raftlens_model::{Attribute, StoreStep};
 const SAME_NS: u64 = 5_000_000;
 /// Extra nanoseconds that the RPC handler may measure for a request, until the response is sent.
 const RPC_OVERHEAD_NS: u64 = 50_000_000;
-/// The most nanoseconds between two lines of one request: `node.rs` waits no longer for the second.
-const STALL_NS: u64 = 1_000_000_000;
 /// Maximum length of the request text that is kept, in bytes.
 const TEXT_BYTES_MAX: usize = 400;
 
@@ -143,6 +141,12 @@ impl Request {
         // Every response has a header, so an empty one is a failure. -1 means that it was not measured.
         let has_failed = bytes == 0;
         let bytes = u64::try_from(bytes).ok().filter(|bytes| *bytes > 0);
+
+        // The count is that of the whole range, even if fewer keys were asked for.
+        let is_partial = |text: &String| text.contains("limit:") || text.contains("count_only:");
+        let keys = values.get(Field::Keys).and_then(|number| number.parse::<u64>().ok());
+        let keys = keys.filter(|keys| *keys > 0 && !request.as_ref().is_some_and(is_partial));
+        let numbers = [("response.bytes", bytes), ("engine.keys", keys)].into_iter();
         Some(Request {
             kind: known.map_or(Kind::Write, |known| known.kind),
             operation: name.rsplit('/').next().map(str::to_owned),
@@ -151,9 +155,8 @@ impl Request {
             lines: vec![entry.line],
             request,
             error: has_failed.then(|| "no response".to_owned()),
-            numbers: bytes
-                .map(|bytes| super::attributes::number("response.bytes", bytes))
-                .into_iter()
+            numbers: numbers
+                .filter_map(|(key, value)| Some(super::attributes::number(key, value?)))
                 .collect(),
             steps: None,
             applied: None,
@@ -284,8 +287,8 @@ impl Request {
         let start_gap_ns = self.start_ns.abs_diff(other.start_ns);
         let end_gap_ns = self.end_ns.abs_diff(other.end_ns);
         let is_as_long = self.took_ns().abs_diff(other.took_ns()) <= SAME_NS;
-        if is_same_key == Some(true) && start_gap_ns <= about {
-            return end_gap_ns <= about.saturating_add(STALL_NS);
+        if is_same_key == Some(true) && (start_gap_ns <= about || other.is_late_trace_of(self)) {
+            return true;
         }
 
         let has_rpc_stats = (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;
@@ -293,6 +296,22 @@ impl Request {
             || has_rpc_stats
                 && start_gap_ns <= about
                 && end_gap_ns <= about.saturating_add(RPC_OVERHEAD_NS)
+    }
+
+    /// Returns whether this trace was written long after the `warning` of the same read. A stall also
+    /// delays the warning, which then seems to start late, but its duration still covers the steps.
+    fn is_late_trace_of(&self, warning: &Request) -> bool {
+        let Some(steps) = &self.steps else { return false };
+        let steps_ns = steps.iter().map(|(_, ns)| *ns).fold(0, u64::saturating_add);
+
+        warning.line_kinds == LineKind::Warning as u8
+            && (self.start_ns..self.end_ns).contains(&warning.end_ns)
+            && (steps_ns..self.took_ns()).contains(&warning.took_ns())
+    }
+
+    /// Returns whether it is a read of etcd whose trace has not been read yet.
+    pub(crate) fn lacks_steps(&self) -> bool {
+        self.kind == Kind::Read && self.steps.is_none() && self.key().is_some()
     }
 
     fn took_ns(&self) -> u64 {

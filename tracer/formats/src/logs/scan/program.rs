@@ -109,7 +109,12 @@ impl Program {
 
     /// Returns the service name for a message of `store`'s table.
     pub(crate) fn service_for(&self, store: &'static Store, is_of_client: bool) -> &'static str {
-        if store.name == KUBERNETES { self.kubernetes_service(is_of_client) } else { &store.name }
+        match (&*store.name, self.service) {
+            (KUBERNETES, _) => self.kubernetes_service(is_of_client),
+            // PD embeds etcd.
+            (ETCD, Some(PD)) => PD,
+            (name, _) => name,
+        }
     }
 
     /// Returns the service name for a line in the format of TiDB, which has a message of `store`'s table.

@@ -9,11 +9,14 @@ pub(crate) mod requests;
 use std::cmp::Reverse;
 
 use raftlens_formats::logs::details::IMPLIED;
+use raftlens_formats::logs::{EventKind, KUBERNETES_CLIENT, rank};
+use raftlens_model::Happening;
 use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::node_log::NodeLog;
 use super::tables::{self, Effect};
+use crate::account::logs::KUBERNETES;
 use crate::results::log_facts::{Burst, LogFacts};
 use requests::{Operation, SlowRequests};
 
@@ -45,6 +48,15 @@ impl Logs {
             let Some(name) = &meaning.operations else { continue };
             let is_error = matches!(meaning.effect, Some(Effect::Failed | Effect::Retried));
 
+            // A kubelet may share its host's name with an etcd member, and k3s its process.
+            let is_of_client =
+                *kind == Happening::HeldBack || *kind == EventKind::Named("slow operation");
+            let program = if is_of_client && rank(&node.store) > rank(KUBERNETES) {
+                KUBERNETES_CLIENT.into()
+            } else {
+                node.store.clone()
+            };
+
             // The line of an implied event is already counted, as a request.
             let events = node.all(*kind).iter().filter(|event| {
                 (is_error || event.took_ns.is_some())
@@ -53,7 +65,7 @@ impl Logs {
             });
             for event in events {
                 all.add(&Operation {
-                    program: &node.store,
+                    program: &program,
                     name,
                     period_ns: event.start_ns..event.end_ns,
                     count: event.count,

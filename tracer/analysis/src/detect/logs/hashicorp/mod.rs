@@ -2,7 +2,7 @@
 //!
 //! These log neither the steps of a request nor a slow disk, so the rules start from the cluster:
 //! `outages.rs` finds the times at which a member did not respond. A slow request gets the cause of the
-//! [`Problem`] that it overlaps.
+//! [`Problem`] that covers a third of it.
 
 mod outages;
 mod startup;
@@ -20,10 +20,12 @@ use super::node_log::NodeLog;
 use super::verdict;
 use crate::account::logs::{EVENT, HASHICORP, Logged};
 use crate::account::raft::attribution::Attribution;
+use crate::detect::causality::size_by_time;
+use crate::results::causality::Outcome;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
+use crate::stats::periods::overlap;
 
 /// A request without any evidence is part of the latency tail below this many nanoseconds, and below
 /// twice that if the metrics are normal. Fault-free clusters on an overloaded machine reached 502 ms.
@@ -31,7 +33,8 @@ const TAIL_NS: u64 = 500_000_000;
 /// A problem explains an overlapping request unless this many later ones began before it ended.
 const OVERLAPS_MAX: usize = 16;
 /// The events that an outage explains.
-const SYMPTOMS: [Happening; 5] = [
+const SYMPTOMS: [Happening; 6] = [
+    Happening::HigherTerm,
     Happening::LostPeer,
     Happening::LostLeader,
     Happening::LostQuorum,
@@ -109,7 +112,14 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> O
     let window = Window::new(request.start_ns, request.duration_ns);
     let is_starting =
         logs.node(&logged.node).is_some_and(|node| startup::includes(logs, node, window));
-    let mut diagnosis = match outage_during(logs, window) {
+    let explains = |problem: &&Problem| {
+        let covered_ns = overlap(
+            &(problem.window.from_ns..problem.window.to_ns),
+            &(window.from_ns..window.to_ns),
+        );
+        size_by_time(covered_ns as f64 / request.duration_ns.max(1) as f64) == Outcome::Passed
+    };
+    let mut diagnosis = match outage_during(logs, window).filter(explains) {
         Some(problem) => problem.diagnosis.clone(),
         None if is_starting => Diagnosis::ordinary("the server was starting"),
         None => return Some(without_problem(request, logged, logs)),
@@ -129,7 +139,7 @@ fn without_problem(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagn
         line.time_ns.saturating_add(outages::ELECTION_NS) >= request.start_ns
             && outage_during(logs, Window::new(line.time_ns, 0)).is_none()
     };
-    if diagnosis.confidence > Confidence::Possible && diagnosis.evidence.iter().all(is_current) {
+    if !diagnosis.is_not_shown() && diagnosis.evidence.iter().all(is_current) {
         return diagnosis;
     }
     let is_measured = logs.dumps().iter().any(|dump| logs.mean_ns(dump, "dispatch").is_some())
@@ -139,10 +149,9 @@ fn without_problem(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagn
     let found = if is_tail && request.facts.error.is_none() && logs.threshold_ns.is_none() {
         Diagnosis::ordinary("no event or metric shows a cause")
     } else if is_measured {
-        let summary = format!(
-            "requests on {node} were slow, although disks and heartbeats were fast on average"
-        );
-        Diagnosis::possible(Cause::RuntimeStall, summary).or([Cause::DiskSync])
+        let candidates = [Cause::RuntimeStall, Cause::DiskSync];
+        Diagnosis::not_shown(Cause::Unknown, &format!("requests on {node} were slow"), &candidates)
+            .note("disks and heartbeats were fast on average")
     } else {
         verdict::waited_for_quorum(node, HASHICORP)
     };

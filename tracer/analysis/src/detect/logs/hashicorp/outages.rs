@@ -15,6 +15,7 @@ use raftlens_model::sorting::Order as _;
 use super::{Problem, nodes};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::events::{Event, Window};
+use crate::detect::logs::ground::Ground::Stated;
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
@@ -107,14 +108,14 @@ fn leader_outage(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Probl
     let successor = elected.and_then(|(_, event)| event.peer.as_deref());
     let outcome =
         successor.map(|successor| format!(", and {successor} was elected")).unwrap_or_default();
+    let timed_out = follower.cite(timeout, format!("heartbeat timeout: no contact with {name}"));
     let (diagnosis, until_ns) = match logs.member(name) {
-        Some(leader) => by_own_log(leader, lost_ns, is_agreed, &outcome)?,
+        Some(leader) => by_own_log(leader, &timed_out, lost_ns, is_agreed, &outcome)?,
         None => {
-            let diagnosis = Diagnosis::likely(
-                Cause::LeaderChange,
-                format!("the leader, {name}, was lost{outcome}"),
-            );
             elected?;
+            let summary = format!("the leader, {name}, was lost{outcome}");
+            let diagnosis =
+                Diagnosis::likely(Stated(timed_out.clone()), Cause::LeaderChange, summary);
             (
                 diagnosis.note(format!(
                     "pass the log of {name}: it shows whether it died, stalled or was partitioned"
@@ -128,10 +129,9 @@ fn leader_outage(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Probl
     let before = Window::new(lost_ns, 0).wider(TIMEOUT_NS, 0);
     let failures = nodes(logs).filter_map(|node| first(node, EventKind::FAILED_REQUEST, before));
     let began_ns = failures.map(|event| event.start_ns.max(before.from_ns)).fold(lost_ns, u64::min);
-    let lines = [follower.cite(timeout, format!("heartbeat timeout: no contact with {name}"))];
     Some(Problem {
         diagnosis: diagnosis
-            .cite(lines)
+            .cite([timed_out])
             .cite(elected.map(|(node, event)| node.cite(event, "new leader")))
             .on(name),
         window: Window { from_ns: lost_ns, to_ns: until_ns }.wider(TIMEOUT_NS, 2 * SECOND_NS),
@@ -143,6 +143,7 @@ fn leader_outage(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Probl
 /// `is_agreed` says that more than one follower lost it.
 fn by_own_log(
     leader: &NodeLog,
+    timed_out: &Evidence,
     lost_ns: u64,
     is_agreed: bool,
     outcome: &str,
@@ -168,18 +169,20 @@ fn by_own_log(
         restart.filter(|start| stepped_down.is_none_or(|event| start.end_ns <= event.end_ns))
     {
         let diagnosis = Diagnosis::likely(
+            Stated(leader.cite(start, "process start")),
             Cause::LeaderChange,
             format!("the leader, {name}, restarted{outcome}"),
         );
-        return Some((diagnosis.cite([leader.cite(start, "process start")]), lost_ns));
+        return Some((diagnosis, lost_ns));
     }
     if let Some(event) = lost_quorum.filter(|event| event.end_ns <= in_time_ns) {
         let summary = format!("the leader, {name}, was partitioned from its followers{outcome}");
-        let lines = failure
-            .map(|event| cite_failure((leader, event)))
-            .into_iter()
-            .chain([leader.cite(event, "lost its quorum")]);
-        return Some((Diagnosis::likely(Cause::QuorumNetwork, summary).cite(lines), lost_ns));
+        let ground = Stated(leader.cite(event, "lost its quorum"));
+        let diagnosis = Diagnosis::likely(ground, Cause::QuorumNetwork, summary);
+        return Some((
+            diagnosis.cite_first(failure.map(|event| cite_failure((leader, event)))),
+            lost_ns,
+        ));
     }
     if failure.is_some() && !is_agreed {
         return None;
@@ -195,13 +198,15 @@ fn by_own_log(
                 write_duration(event.end_ns - lost_ns)
             );
             let diagnosis = Diagnosis::likely(
+                Stated(leader.cite(event, text)),
                 Cause::RuntimeStall,
                 format!("the leader, {name}, stalled{outcome}"),
             );
-            Some((diagnosis.cite([leader.cite(event, text)]), event.end_ns))
+            Some((diagnosis, event.end_ns))
         }
         None if ends_by(leader, in_time_ns) => {
             let diagnosis = Diagnosis::likely(
+                Stated(timed_out.clone()),
                 Cause::LeaderChange,
                 format!("the leader, {name}, went down{outcome}"),
             );
@@ -227,10 +232,10 @@ fn late_lease_outage(leader: &NodeLog, stepped_down: &Event) -> Option<Problem> 
     }
     let name = &leader.name.name;
     let diagnosis = Diagnosis::likely(
+        Stated(leader.cite(stepped_down, "found its lease expired")),
         Cause::RuntimeStall,
         format!("the leader, {name}, stalled and stepped down"),
     )
-    .cite([leader.cite(stepped_down, "found its lease expired")])
     .note("a leader that keeps running first warns `failed to contact` for each follower");
     Some(Problem {
         diagnosis: diagnosis.on(name),
@@ -271,48 +276,36 @@ fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Pro
     ];
     let running = signs.into_iter().find_map(|kind: EventKind| first(node, kind, meanwhile));
     let has_log_ended = ends_by(node, from_ns.saturating_add(SECOND_NS));
-    // After so long a pause, the member logs its timeout or the leader logs that replication resumed.
-    let is_still_silent =
-        time_ns >= TIMEOUT_NS && ends_by(first_failure.0, to_ns.saturating_add(MOMENT_NS));
+    let timed_out_late = first(node, LostLeader, window.wider(0, TIMEOUT_NS));
+
     let diagnosis = if let Some(start) =
         first(node, EventKind::STARTUP, window.wider(0, TIMEOUT_NS))
     {
-        Diagnosis::likely(Cause::QuorumVoter, format!("{name} was down for {took} and restarted"))
-            .cite([node.cite(start, "process start")])
+        let summary = format!("{name} was down for {took} and restarted");
+        Diagnosis::likely(Stated(node.cite(start, "process start")), Cause::QuorumVoter, summary)
     } else if let Some(event) = running {
-        Diagnosis::likely(
-            Cause::QuorumNetwork,
-            format!("{name} was partitioned from the leader for {took}"),
-        )
-        .cite([node.cite(event, "kept running meanwhile")])
-    } else if closed.is_some() && has_log_ended {
-        Diagnosis::likely(
-            Cause::QuorumVoter,
-            format!("{name} went down: its connections were closed, and its log ends"),
-        )
-        .or([Cause::QuorumNetwork])
-    } else if has_log_ended && is_still_silent {
-        // Requests to a dead peer may only time out, with no closed connection in the log.
-        Diagnosis::possible(
-            Cause::QuorumVoter,
-            format!(
-                "{name} went down or is still paused: no response for {took}, and its log ends"
-            ),
-        )
-        .or([Cause::RuntimeStall])
-    } else if closed.is_some() {
-        Diagnosis::likely(
-            Cause::QuorumNetwork,
-            format!("the connections to {name} failed for {took}"),
-        )
-    } else {
+        let summary = format!("{name} was partitioned from the leader for {took}");
+        let ground = Stated(node.cite(event, "kept running meanwhile"));
+        Diagnosis::likely(ground, Cause::QuorumNetwork, summary)
+    } else if let Some(line) = closed.filter(|_| has_log_ended) {
+        let summary = format!("{name} went down: its connections were closed, and its log ends");
+        Diagnosis::likely(Stated(cite_failure(*line)), Cause::QuorumVoter, summary)
+            .or([Cause::QuorumNetwork])
+    } else if let Some(line) = closed {
+        let summary = format!("the connections to {name} failed for {took}");
+        Diagnosis::likely(Stated(cite_failure(*line)), Cause::QuorumNetwork, summary)
+    } else if let Some(late) = timed_out_late {
         let summary =
             format!("{name} stalled: it neither responded nor timed out for at least {took}");
-        match first(node, LostLeader, window.wider(0, TIMEOUT_NS)) {
-            Some(late) => Diagnosis::likely(Cause::RuntimeStall, summary)
-                .cite([node.cite(late, "timed out only afterwards")]),
-            None => Diagnosis::possible(Cause::RuntimeStall, summary).or([Cause::QuorumNetwork]),
-        }
+        let ground = Stated(node.cite(late, "timed out only afterwards"));
+        Diagnosis::likely(ground, Cause::RuntimeStall, summary)
+    } else {
+        let candidates = [Cause::RuntimeStall, Cause::QuorumVoter, Cause::QuorumNetwork];
+        Diagnosis::not_shown(
+            Cause::Unknown,
+            &format!("{name} did not respond for {took}"),
+            &candidates,
+        )
     };
     let lines = [&first_failure].into_iter().chain(closed).map(|line| cite_failure(*line));
     Some(Problem {

@@ -8,6 +8,7 @@ use super::Case;
 use super::nearby::NEAR_NS;
 use crate::detect::logs::event_findings::region_name;
 use crate::detect::logs::events::{Event, Window};
+use crate::detect::logs::ground::Ground::Stated;
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
@@ -35,30 +36,29 @@ impl Case<'_> {
                 "the new leader of {region} dropped a ReadIndex before it had committed in its term"
             );
             let retry = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried");
-            return Diagnosis::likely(Cause::NewLeader, summary).cite([line]).cite(retry);
+            return Diagnosis::likely(Stated(line), Cause::NewLeader, summary).cite(retry);
         }
         let refused = ["read index refused by split", "read index refused by merge"];
         if let Some(line) = refused.into_iter().find_map(|name| near(name, "ReadIndex refused")) {
             let summary =
                 format!("the snapshot waited for a split or merge of {region} to be applied");
-            return Diagnosis::likely(Cause::SplitOrMerge, summary).cite([line]);
+            return Diagnosis::likely(Stated(line), Cause::SplitOrMerge, summary);
         }
         if let Some(line) = self.leader_change() {
             let summary = format!("the leader of {region} changed during the snapshot request");
-            return Diagnosis::likely(Cause::LeaderChange, summary).cite([line]);
+            return Diagnosis::likely(Stated(line), Cause::LeaderChange, summary);
         }
         if let Some(line) = self.cite_near(Happening::SlowRaftThread, "slow raft loop") {
             let summary = format!("the snapshot waited for a busy raft thread on {store}");
-            return Diagnosis::likely(Cause::PollerBusy, summary).cite([line]);
+            return Diagnosis::likely(Stated(line), Cause::PollerBusy, summary);
         }
         if let Some(line) = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried") {
             let summary = format!("a ReadIndex of {region} was lost and retried");
-            return Diagnosis::likely(Cause::ReadIndexLate, summary)
-                .cite([line])
+            return Diagnosis::likely(Stated(line), Cause::ReadIndexLate, summary)
                 .with_topic("async_snapshot");
         }
         self.follower_read().or_else(|| self.measured_snapshot_wait()).unwrap_or_else(|| {
-            Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow read snapshot of {region} on {store}"))
+            self.measured(Cause::AsyncSnapshot, format!("slow read snapshot of {region} on {store}"))
                 .note("the log does not show why. It may be a ReadIndex after the lease expired, a new leader, or a busy raft thread")
                 .cite(self.dump().and_then(|dump| {
                     let facts = self.logs.facts_of(dump);
@@ -88,28 +88,14 @@ impl Case<'_> {
             return None;
         }
         let line = node.cite(role, "the replica was a follower");
+        let fact = format!("a follower read of region {region} waited for its snapshot");
+        let candidates = [Cause::ApplyLagReplica, Cause::ReadIndexLate];
+        let diagnosis = Diagnosis::not_shown(Cause::AsyncSnapshot, &fact, &candidates).cite([line]);
         if self.wait.ns < UNRETRIED_NS {
-            let summary =
-                format!("a follower read of region {region} waited for its ReadIndex or for apply");
-            return Some(
-                Diagnosis::possible(Cause::ApplyLagReplica, summary)
-                    .or([Cause::ReadIndexLate])
-                    .cite([line]),
-            );
+            return Some(diagnosis);
         }
-        let summary = format!(
-            "a follower read of region {region} lost its ReadIndex, which was never retried"
-        );
-        let elected = self
-            .find(Happening::RoleChange, self.window(), |_, event| event.region == Some(region));
-        let elected = elected
-            .map(|(node, event)| node.cite(event, "role change, too short to explain the wait"));
-        Some(
-            Diagnosis::likely(Cause::ReadIndexLate, summary)
-                .with_topic("lost_read_index")
-                .cite([line])
-                .cite(elected),
-        )
+        let note = "a lost ReadIndex should have been retried by then, and no retry was logged";
+        Some(diagnosis.note(note).with_topic("lost_read_index"))
     }
 
     /// Explains a learner's wait for its applied index.
@@ -127,14 +113,13 @@ impl Case<'_> {
                     "a learner read on {node} waited for {}, just created by a split",
                     region_name(region)
                 );
-                Diagnosis::likely(Cause::SplitOrMerge, summary)
-                    .cite([own.cite(split, "split")])
+                Diagnosis::likely(Stated(own.cite(split, "split")), Cause::SplitOrMerge, summary)
                     .cite(waiting)
             }
             None => {
                 let summary =
                     format!("a learner read on {node} waited for apply to reach the read index");
-                Diagnosis::confirmed(Cause::ApplyLagReplica, summary).cite(waiting)
+                self.measured(Cause::ApplyLagReplica, summary).cite(waiting)
             }
         }
     }
@@ -146,7 +131,7 @@ impl Case<'_> {
         let gave_up =
             self.find(Happening::UnavailableRegion, after, |own, _| own.name.name == *node);
         let Some(region) = self.wait.region.or(gave_up.and_then(|(_, event)| event.region)) else {
-            return Diagnosis::confirmed(
+            return self.measured(
                 Cause::ReadIndexLate,
                 format!("a learner read on {node} waited for ReadIndex responses"),
             );
@@ -155,12 +140,16 @@ impl Case<'_> {
             .leader_change_in(window.wider(NEAR_NS, 0), |_, event| event.region == Some(region));
         let lost = format!("{node} got no ReadIndex response for region {region}");
         let diagnosis = match moved {
-            Some(_) => Diagnosis::likely(Cause::LeaderChange, lost + " during a leader transfer"),
-            None => Diagnosis::confirmed(Cause::ReadIndexLate, lost),
+            Some(line) => Diagnosis::likely(
+                Stated(line),
+                Cause::LeaderChange,
+                lost + " during a leader transfer",
+            ),
+            None => self.measured(Cause::ReadIndexLate, lost),
         };
         let gave_up = gave_up.map(|(own, event)| {
             own.cite(event, format!("fell back to a remote read of region {region}"))
         });
-        diagnosis.cite(gave_up).cite(moved)
+        diagnosis.cite_first(gave_up)
     }
 }

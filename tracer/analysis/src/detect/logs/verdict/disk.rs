@@ -6,20 +6,19 @@ use raftlens_model::Happening;
 
 use super::{Case, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::events::Window;
+use crate::detect::logs::ground::Ground;
 use crate::detect::logs::node_log::NodeLog;
 use crate::detect::logs::trial::Claim;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
 
 /// This many slow fsyncs within a minute are not pauses that happened to fall into an fsync.
 const REPEATED_FSYNCS: usize = 3;
 
 impl Case<'_> {
-    fn slow_disk_on(&self, node: &NodeLog, confidence: Confidence) -> Diagnosis {
+    fn slow_disk_on(&self, node: &NodeLog, ground: Ground) -> Diagnosis {
         let summary = format!("slow disk on {}", self.name_with_role(node));
-        let diagnosis = Diagnosis::new(Cause::DiskSync, confidence, summary).on(&node.name.name);
-        diagnosis.or((confidence < Confidence::Confirmed).then_some(Cause::RuntimeStall))
+        Diagnosis::new(ground, Cause::DiskSync, summary).on(&node.name.name)
     }
 
     fn minute_around(&self) -> Window {
@@ -37,14 +36,14 @@ impl Case<'_> {
     }
 
     fn slow_fsync_on(&self, node: &NodeLog) -> Option<Diagnosis> {
-        let Claim { event, outcomes } = self.claim(node, Happening::SlowSync)?;
+        let (event, ground) = self.claim(node, Happening::SlowSync)?;
+        let mut diagnosis =
+            self.slow_disk_on(node, ground).cite([self.cite(node, event, "slow fsync")]);
+
         let mut around = node.during(Happening::SlowSync, self.node, self.minute_around());
-        let is_repeated = around.nth(REPEATED_FSYNCS - 1).is_some();
-        let confidence = if is_repeated { Confidence::Confirmed } else { Confidence::Likely };
-        let mut diagnosis = self
-            .slow_disk_on(node, confidence)
-            .cite([self.cite(node, event, "slow fsync")])
-            .tested(outcomes);
+        if around.nth(REPEATED_FSYNCS - 1).is_none() {
+            diagnosis = diagnosis.at_most_likely().or([Cause::RuntimeStall]);
+        }
         if self.is_leader(node) || node.name == self.node.name {
             return Some(diagnosis);
         }
@@ -59,33 +58,46 @@ impl Case<'_> {
         Some(diagnosis)
     }
 
-    /// The serving member kept logging slow fsyncs around the request. A backlog of entries outlasts the
-    /// fsync that caused it, so these need not overlap the request.
+    /// The serving member logged slow fsyncs both before and after the request. A backlog of entries
+    /// outlasts the fsync that caused it, so what is tested is the period that they span.
     pub(super) fn backlog_behind_fsyncs(&self) -> Option<Diagnosis> {
         let around = self.minute_around();
-        self.node.during(Happening::SlowSync, self.node, around).nth(REPEATED_FSYNCS - 1)?;
+        let fsyncs = || self.node.during(Happening::SlowSync, self.node, around);
+        fsyncs().nth(REPEATED_FSYNCS - 1)?;
 
+        // No backlog takes longer to clear than the disk was blocked.
+        let (_, blocked_ns) = self.node.longest(Happening::SlowSync, self.node, around)?;
+        if blocked_ns < self.request.duration_ns {
+            return None;
+        }
+
+        let period = Window { from_ns: fsyncs().next()?.start_ns, to_ns: fsyncs().last()?.end_ns };
+        let ground = self.trial().test_period(self.node, period)?;
         let line = self.cite_longest(self.node, Happening::SlowSync, around, "slow fsync nearby");
-        Some(self.slow_disk_on(self.node, Confidence::Likely).cite(line))
+        Some(self.slow_disk_on(self.node, ground).cite(line).or([Cause::RuntimeStall]))
     }
 
     /// The leader sent no heartbeat during much of the request. Only its metrics can show that this was
     /// not for its disk.
     pub(super) fn late_heartbeat(&self) -> Option<Diagnosis> {
         let leader = self.leader?;
-        let Claim { event, outcomes } = self.claim(leader, Happening::LateHeartbeat)?;
+        let Claim { event, ground } = self.unrefuted(leader, Happening::LateHeartbeat)?;
         let (name, line) = (self.name(leader), [self.cite(leader, event, "late heartbeat")]);
 
         let gaps = self.heartbeat_gaps(leader);
-        if let Some(dump) = self.logs.dump_of(leader)
+        if let Some(ground) = ground
+            && let Some(dump) = self.logs.dump_of(leader)
             && let Some(fsyncs) = self.logs.fsyncs_over(dump, MOMENT_NS)
             && fsyncs.saturating_mul(2) < gaps
         {
             let text = format!("{fsyncs} fsyncs over 100 ms, too few for {gaps} late heartbeats");
-            let stall =
-                Diagnosis::likely(Cause::RuntimeStall, format!("the leader, {name}, stalled"));
+            let stall = Diagnosis::likely(
+                ground,
+                Cause::RuntimeStall,
+                format!("the leader, {name}, stalled"),
+            );
             let stall = stall.on(name).cite(line).cite([dump.cite(text)]);
-            return Some(stall.or([Cause::DiskSync]).tested(outcomes));
+            return Some(stall.or([Cause::DiskSync]));
         }
 
         let fact = format!("the leader, {name}, sent heartbeats late");

@@ -1,6 +1,4 @@
-//! Rules for leadership and membership: elections, restarts, isolated members and new voters.
-
-use std::collections::BTreeSet;
+//! Rules for leadership and membership: elections, restarts, members that are cut off, and new voters.
 
 use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
@@ -8,15 +6,18 @@ use raftlens_model::duration::write_duration;
 
 use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::events::{Event, Window};
+use crate::detect::logs::ground::Ground;
 use crate::detect::logs::incidents::shutdown_before;
 use crate::detect::logs::node_log::NodeLog;
+use crate::detect::logs::partitions::CutOff;
+use crate::detect::logs::trial::Trial;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
-use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
 /// A cluster without a leader for this many nanoseconds had time for several elections.
 const LEADERLESS_NS: u64 = 10_000_000_000;
+/// etcd's default election timeout in nanoseconds: a leader was silent this long before it was lost.
+const ELECTION_TIMEOUT_NS: u64 = 1_000_000_000;
 /// A member counts as new for this many nanoseconds after it was added.
 const NEW_MEMBER_NS: u64 = 600_000_000_000;
 
@@ -34,19 +35,17 @@ impl Case<'_> {
             let lost = node
                 .during(Happening::LostPeer, self.node, window)
                 .filter(|event| event.peer == added.peer);
-            let lost =
-                lost.last().map(|event| self.cite(node, event, "that member is unreachable"));
-            let confidence =
-                if lost.is_some() { Confidence::Confirmed } else { Confidence::Likely };
+            let ground = match lost.last() {
+                Some(event) => Ground::Stated(self.cite(node, event, "that member is unreachable")),
+                None => self
+                    .trial()
+                    .test_period(node, Window { from_ns: added.end_ns, ..Window::ALL })?,
+            };
             let summary = format!(
                 "voter {peer} was just added and is not running, but counts towards the quorum"
             );
-            Some(
-                Diagnosis::new(Cause::NewVoter, confidence, summary)
-                    .on(peer)
-                    .cite([self.cite(node, added, "member added")])
-                    .cite(lost),
-            )
+            let line = self.cite(node, added, "member added");
+            Some(Diagnosis::new(ground, Cause::NewVoter, summary).on(peer).cite_first([line]))
         })
     }
 
@@ -70,30 +69,54 @@ impl Case<'_> {
         together == 1 && !connected.any(|event| event.peer == added.peer)
     }
 
-    /// The serving node lost its peers and its leader, then found the same leader in the same term.
+    /// This is the stand-in of a line about dropped messages.
+    pub(super) fn dropped_messages(&self) -> Option<Diagnosis> {
+        let mut drops = self.node.during(Happening::FullBuffer, self.node, self.window);
+        let event = drops.find(|event| event.line == self.logged.line)?;
+        let (name, peer) = (self.name(self.node), self.peer_name(event));
+        if !event.has_tag("peer inactive") {
+            let candidates = [Cause::QuorumNetwork, Cause::RuntimeStall, Cause::DiskSync];
+            let fact = format!("{name} dropped messages to {peer}");
+            return Some(Diagnosis::not_shown(Cause::Unknown, &fact, &candidates).on(peer));
+        }
+
+        let line = self.cite(self.node, event, &format!("dropped messages to {peer}"));
+        let summary = format!("member {peer} is down or unreachable from {name}");
+        let diagnosis = Diagnosis::likely(Ground::Stated(line), Cause::QuorumNetwork, summary)
+            .note("remote-peer-active is false: there is no connection, so the network is not overloaded");
+        Some(diagnosis.on(peer).with_topic("dead_peer"))
+    }
+
+    /// The serving node lost its peers and its leader, while the others kept their quorum.
     pub(super) fn isolated(&self) -> Option<Diagnosis> {
-        let lost =
-            self.first(self.node, Happening::LostLeader, self.window.wider(MOMENT_NS, MOMENT_NS))?;
-        let again = self.node.find_same_event(lost)?;
-        let peer = self.first(
-            self.node,
-            Happening::LostPeer,
-            Window::new(lost.end_ns, 0).wider(2 * NEAR_NS, 0),
-        )?;
-        let took = write_duration(again.end_ns.saturating_sub(lost.end_ns));
-        let summary = format!(
-            "{} was partitioned from the others and had no leader for {took}",
-            self.name(self.node)
-        );
-        Some(Diagnosis::likely(Cause::QuorumNetwork, summary).on(&self.node.name.name).cite([
-            self.cite(self.node, peer, "lost a peer"),
-            self.cite(self.node, lost, "lost the leader"),
-            self.cite(self.node, again, "same leader in the same term"),
-        ]))
+        let (node, name) = (self.node, self.name(self.node));
+        let CutOff { lost, period } =
+            self.logs.cut_off(node, self.window.to_ns.saturating_add(MOMENT_NS))?;
+        let ground = self.trial().test_period(node, period.wider(ELECTION_TIMEOUT_NS, 0))?;
+        let peer = self.first(node, Happening::LostPeer, period.wider(2 * NEAR_NS, 0))?;
+
+        let took = write_duration(period.to_ns.saturating_sub(period.from_ns));
+        let summary =
+            format!("{name} was partitioned for {took}, while the others kept their leader");
+        let lines =
+            [self.cite(node, peer, "lost a peer"), self.cite(node, lost, "lost the leader")];
+        let again = node
+            .find_same_event(lost)
+            .map(|again| self.cite(node, again, "same leader in the same term"));
+        Some(
+            Diagnosis::likely(ground, Cause::QuorumNetwork, summary)
+                .on(&node.name.name)
+                .cite(lines)
+                .cite(again),
+        )
     }
 
     /// There was an election, or no leader.
     pub(super) fn leader_change(&self) -> Option<Diagnosis> {
+        if self.isolated().is_some() {
+            return None;
+        }
+
         let window = self.window.wider(MOMENT_NS, MOMENT_NS);
         let find = |kind| {
             self.candidates(kind).find_map(|node| Some((node, self.first(node, kind, window)?)))
@@ -108,61 +131,57 @@ impl Case<'_> {
             return self.leaderless().map(|diagnosis| self.planned_restart().unwrap_or(diagnosis));
         }
         let lines = [(lost, "lost the leader"), (elected, "learned of the new leader")];
-        let lines = lines
+        let lines: Vec<_> = lines
             .into_iter()
-            .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
-        let found = self.planned_restart().or_else(|| self.why_leader_failed());
+            .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)))
+            .collect();
+        let ground = lines.first().cloned().map_or_else(|| self.own_line(), Ground::Stated);
+
+        let noticed_ns =
+            lost.or(elected).map(|(node, event)| node.on_clock_of(event.end_ns, self.node));
+        let found = self.planned_restart().or_else(|| self.why_leader_failed(noticed_ns));
         let found = found.or_else(|| self.returned_member());
         let found = found.or_else(|| lost.and_then(|(node, event)| self.same_leader(node, event)));
-        let is_elected = elected.is_some() || lost.is_none() && error.contains("leader changed");
-        let mut diagnosis =
-            found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), is_elected));
-        let others = std::mem::replace(&mut diagnosis.evidence, lines.collect());
-        Some(diagnosis.cite(others))
+        let is_elected = elected.is_some() || (lost.is_none() && error.contains("leader changed"));
+        let diagnosis = found
+            .unwrap_or_else(|| self.election(ground, lost.map(|(_, event)| event), is_elected));
+        Some(diagnosis.cite_first(lines))
     }
 
     /// The node lost its leader and found it again in the same term, so nobody was elected.
     fn same_leader(&self, node: &NodeLog, lost: &Event) -> Option<Diagnosis> {
         let again = node.find_same_event(lost)?;
-        let summary = format!(
-            "{} missed its leader's heartbeats for {}, and no election followed",
-            self.name(node),
-            write_duration(again.end_ns.saturating_sub(lost.end_ns))
+        let took = write_duration(again.end_ns.saturating_sub(lost.end_ns));
+        let fact = format!(
+            "{} missed its leader's heartbeats for {took} without an election",
+            self.name(node)
         );
-        let diagnosis = Diagnosis::possible(Cause::QuorumNetwork, summary).on(&node.name.name);
-        Some(diagnosis.or([Cause::RuntimeStall, Cause::DiskSync]))
+
+        let candidates = [Cause::QuorumNetwork, Cause::RuntimeStall, Cause::DiskSync];
+        Some(Diagnosis::not_shown(Cause::QuorumSlow, &fact, &candidates).on(&node.name.name))
     }
 
     /// Describes an election whose reason the logs do not show.
-    fn election(&self, lost: Option<&Event>, is_elected: bool) -> Diagnosis {
+    fn election(&self, ground: Ground, lost: Option<&Event>, is_elected: bool) -> Diagnosis {
         let since_ns = lost.map_or(self.window.to_ns, |event| event.end_ns);
         let next = |node: &NodeLog| {
             Some(node.events(Happening::NewLeader).first_ending_from(since_ns)?.end_ns - since_ns)
         };
         let leaderless_ns = self.candidates(Happening::NewLeader).filter_map(next).min();
-        let lost_peers = self.lost_all_peers();
         if !is_elected && leaderless_ns.is_none_or(|ns| ns > LEADERLESS_NS) {
             let how_long = leaderless_ns.map_or("until the end of the logs".to_owned(), |ns| {
                 format!("for {}", write_duration(ns))
             });
-            return Diagnosis::likely(Cause::NoLeader, format!("no leader {how_long}"))
-                .cite(lost_peers);
+            let summary = format!("no leader {how_long}");
+            return Diagnosis::likely(ground, Cause::NoLeader, summary).cite(self.nearby());
         }
-        if let Some(line) = lost_peers {
-            let summary =
-                format!("{} lost all its peers at once, and with them the leader", line.node.name);
-            return Diagnosis::likely(Cause::QuorumNetwork, summary)
-                .on(&line.node.name)
-                .cite([line])
-                .or([Cause::RuntimeStall]);
-        }
+
         let name = self.leader.map(|leader| self.name(leader)).or(self.leader_id);
         let old = name.map_or(String::new(), |name| format!(", {name},"));
-        Diagnosis::likely(
-            Cause::LeaderChange,
-            format!("the leader{old} was lost and another was elected"),
-        )
-        .on(name.unwrap_or_default())
+        let summary = format!("the leader{old} was lost and another was elected");
+        Diagnosis::likely(ground, Cause::LeaderChange, summary)
+            .on(name.unwrap_or_default())
+            .cite(self.nearby())
     }
 
     /// A member was shut down, or the serving node was starting and had no leader yet.
@@ -180,15 +199,11 @@ impl Case<'_> {
                 is_first.then_some((self.node, start, "start-up"))
             })?;
         let diagnosis = Diagnosis::likely(
+            Ground::Stated(node.cite(event, what)),
             Cause::LeaderChange,
             format!("leader change during the {what} of {}", self.name(node)),
         );
-        Some(
-            diagnosis
-                .on(&node.name.name)
-                .cite([node.cite(event, what)])
-                .with_topic("planned_restart"),
-        )
+        Some(diagnosis.on(&node.name.name).with_topic("planned_restart"))
     }
 
     /// There was no leader when the request arrived, nor when it ended.
@@ -198,19 +213,25 @@ impl Case<'_> {
         let lost = lost.max_by_key(|event| event.end_ns);
         let lost = lost
             .filter(|lost| last(Happening::NewLeader).is_none_or(|new| new.end_ns <= lost.end_ns));
-        let line = match lost {
-            Some(event) => self.cite(self.node, event, "lost the leader"),
-            None => self.cite(
-                self.node,
-                self.longest(self.node, Happening::NoLeader, self.window)?,
-                "no leader",
-            ),
+
+        // An excerpt may begin after the leader was lost, and then has only the elections.
+        let campaign = || {
+            let event =
+                last(Happening::Election).filter(|event| event.end_ns >= self.near().from_ns)?;
+            last(Happening::NewLeader)
+                .is_none_or(|new| new.end_ns.saturating_add(LEADERLESS_NS) < event.end_ns)
+                .then_some(event)
         };
-        Some(
-            Diagnosis::likely(Cause::NoLeader, "the cluster had no leader")
-                .cite([line])
-                .cite(self.lost_all_peers()),
-        )
+        let (event, text) = lost
+            .map(|event| (event, "lost the leader"))
+            .or_else(|| {
+                Some((self.longest(self.node, Happening::NoLeader, self.window)?, "no leader"))
+            })
+            .or_else(|| Some((campaign()?, "election")))?;
+
+        let ground = Ground::Stated(self.cite(self.node, event, text));
+        let summary = format!("{} had no leader", self.name(self.node));
+        Some(Diagnosis::likely(ground, Cause::NoLeader, summary).cite(self.nearby()))
     }
 
     /// An isolated member kept campaigning and returned with a higher term, which deposed the leader.
@@ -244,42 +265,29 @@ impl Case<'_> {
         let summary = format!(
             "{peer} rejoined with a higher term and forced the leader, {name}, to step down"
         );
-        let mut diagnosis = Diagnosis::likely(Cause::LeaderChange, summary).on(peer);
+        let ground = Ground::Stated(self.cite(node, event, &format!("higher term from {peer}")));
+        let mut diagnosis = Diagnosis::likely(ground, Cause::LeaderChange, summary).on(peer);
         diagnosis.help.push("--pre-vote prevents this; it is the default from 3.5 on".to_owned());
-        Some(diagnosis.cite([self.cite(node, event, &format!("higher term from {peer}"))]))
+        Some(diagnosis)
     }
 
-    /// Cites a needed member that lost several peers at once.
-    fn lost_all_peers(&self) -> Option<Evidence> {
-        let window = self.window.wider(2 * NEAR_NS, 0);
-        self.needed().find_map(|node| {
-            let lost = node.during(Happening::LostPeer, self.node, window);
-            let count =
-                lost.filter_map(|event| event.peer.as_deref()).collect::<BTreeSet<_>>().len();
-            let event = self.first(node, Happening::LostPeer, window)?;
-            (count > 1).then(|| self.cite(node, event, &format!("lost {count} peers at once")))
-        })
-    }
-
-    pub(super) fn stalled_until_election(&self, leader: &NodeLog) -> Diagnosis {
-        let summary =
-            format!("the leader, {}, stalled until another was elected", self.name(leader));
-        Diagnosis::likely(Cause::RuntimeStall, summary).on(&leader.name.name)
-    }
-
-    /// Finds the reason for an election in the former leader's log: its disk, a restart, a partition or a stall.
-    fn why_leader_failed(&self) -> Option<Diagnosis> {
+    /// Finds the reason for an election in the former leader's log: its disk, a restart, a partition or a
+    /// stall. `noticed_ns` is when a member first logged the election.
+    fn why_leader_failed(&self, noticed_ns: Option<u64>) -> Option<Diagnosis> {
         let leader = self.leader?;
         let (window, name) = (self.window.wider(NEAR_NS / 2, NEAR_NS / 2), self.name(leader));
-        if let Some(line) = self.cite_longest(leader, Happening::SlowSync, window, "slow fsync") {
+
+        // What must be explained is the silence that made the followers time out.
+        let silence =
+            Window::new(noticed_ns.unwrap_or(self.window.to_ns), 0).wider(ELECTION_TIMEOUT_NS, 0);
+        let trial = Trial { window: silence, ..self.trial() };
+        if let Some(Ok(claim)) = trial.test(leader, Happening::SlowSync.into()) {
             let summary = format!("slow disk on the leader, {name}, which lost its leadership");
-            return Some(
-                Diagnosis::likely(Cause::DiskSync, summary)
-                    .on(name)
-                    .cite([line])
-                    .or([Cause::RuntimeStall]),
-            );
+            let diagnosis = Diagnosis::likely(claim.ground?, Cause::DiskSync, summary).on(name);
+            let line = self.cite(leader, claim.event, "slow fsync");
+            return Some(diagnosis.cite([line]).or([Cause::RuntimeStall]));
         }
+
         // A member that is running and connected learns of a new term at once.
         let elected =
             self.logs.others_with(Happening::NewLeader, &leader.name).filter_map(|node| {
@@ -294,30 +302,22 @@ impl Case<'_> {
         let between = Window { from_ns: elected_ns.saturating_sub(NEAR_NS), to_ns: noticed.end_ns };
         if let Some(start) = leader.events(EventKind::STARTUP).overlapping(between).next() {
             let summary = format!("the leader, {name}, restarted, and another was elected");
-            return Some(
-                Diagnosis::likely(Cause::LeaderChange, summary)
-                    .on(name)
-                    .cite([leader.cite(start, "start-up")]),
-            );
+            let ground = Ground::Stated(leader.cite(start, "start-up"));
+            return Some(Diagnosis::likely(ground, Cause::LeaderChange, summary).on(name));
         }
 
         let was_running = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|kind| {
             let mut events = leader.during(kind, self.node, window);
             events.any(|event| event.end_ns.saturating_add(MOMENT_NS) < noticed.end_ns)
         });
-        let diagnosis = match was_running {
-            true => Diagnosis::likely(
-                Cause::QuorumNetwork,
-                format!("the leader, {name}, was partitioned from its followers"),
-            )
-            .on(name),
-            false => self.stalled_until_election(leader).or([Cause::DiskSync]),
-        };
-        Some(diagnosis.cite(
-            [leader.cite(
-                noticed,
-                format!("learned of the election {} late", write_duration(late_ns)),
-            )],
-        ))
+        let late = format!("learned of the election {} late", write_duration(late_ns));
+        let ground = Ground::Stated(leader.cite(noticed, late));
+        if was_running {
+            let summary = format!("the leader, {name}, was partitioned from its followers");
+            return Some(Diagnosis::likely(ground, Cause::QuorumNetwork, summary).on(name));
+        }
+
+        let summary = format!("the leader, {name}, stalled until another was elected");
+        Some(Diagnosis::likely(ground, Cause::RuntimeStall, summary).on(name).or([Cause::DiskSync]))
     }
 }

@@ -1,5 +1,6 @@
 //! Says where a request waited if no rule shows why, and which causes its deployment can have.
 
+use raftlens_formats::logs::EventKind;
 use raftlens_model::{Happening, WaitState};
 
 use super::Case;
@@ -7,7 +8,7 @@ use crate::account::logs::{is_api_server, runs_etcd};
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
-use crate::results::logs::Diagnosis;
+use crate::results::logs::{Alternative, Diagnosis};
 
 /// A request that failed after this many nanoseconds did not wait for a disk: the leader would have
 /// been replaced by then.
@@ -16,20 +17,33 @@ const NO_DISK_NS: u64 = 5_000_000_000;
 const UNLOGGED_FSYNCS: &str = "etcd logs an fsync only above 1 s";
 
 /// Events that a reader wants to know of, although they were not during the request or failed a test.
-const NEARBY: [(Happening, &str); 3] = [
+const NEARBY: [(Happening, &str); 5] = [
     (Happening::SlowSync, "slow fsync nearby"),
     (Happening::LateHeartbeat, "late heartbeat nearby"),
     (Happening::SlowApply, "slow apply nearby"),
+    (Happening::LostPeer, "lost peer nearby"),
+    (Happening::FullBuffer, "dropped messages nearby"),
 ];
 
 impl Case<'_> {
     /// The diagnosis where no event explains the request.
     pub(super) fn not_shown(&self) -> Diagnosis {
+        let mut diagnosis = self.where_it_waited();
+
+        // Revoking a lease deletes all its keys at once, but behind a slow disk any write takes as long.
+        if let Some((event, _)) = self.claim(self.node, EventKind::Named("lease revocation")) {
+            diagnosis.alternatives.push(Alternative { cause: Cause::LargeWrite, check: None });
+            diagnosis = diagnosis.cite([self.cite(self.node, event, "lease revocation")]);
+        }
+        diagnosis
+    }
+
+    fn where_it_waited(&self) -> Diagnosis {
         if self.has_sparse_log() {
             return self.not_shown_in_sparse_log();
         }
         if self.is_mostly(&[WaitState::EngineRead]) {
-            let work = if self.logged.is_write { "an apply" } else { "a small read" };
+            let work = if self.logged.is_write { "an apply" } else { "reading keys" };
             let fact = format!("{work} was slow on {}", self.name(self.node));
             return self.not_shown_on(self.node, Cause::Engine, &fact);
         }
@@ -79,14 +93,14 @@ impl Case<'_> {
     }
 
     /// Cites the longest event of each kind that the leader or the serving node logged near the request.
-    fn nearby(&self) -> impl Iterator<Item = Evidence> {
+    pub(super) fn nearby(&self) -> impl Iterator<Item = Evidence> {
         NEARBY.into_iter().filter_map(|(kind, text)| {
             self.needed().find_map(|node| self.cite_longest(node, kind, self.near(), text))
         })
     }
 
     /// Whether the serving node leads, has never named a peer, and is the only member with a log.
-    fn is_only_member(&self) -> bool {
+    pub(super) fn is_only_member(&self) -> bool {
         self.leader_id.is_some_and(|id| *id == *self.node.member())
             && !self.node.has_peers()
             && !self.logs.others(&self.node.name).any(NodeLog::runs_etcd)
@@ -125,10 +139,9 @@ impl Case<'_> {
         }
 
         // NATS logs only the time of its own thread.
-        let summary = format!("{node} was slow to process it locally, most often for lack of CPU");
-        Diagnosis::possible(Cause::RuntimeStall, summary)
+        let candidates = [Cause::RuntimeStall, Cause::LargeRange, Cause::DiskSync];
+        Diagnosis::not_shown(Cause::Unknown, &format!("{node} was slow to process it"), &candidates)
             .on(&self.logged.node.name)
-            .or([Cause::LargeRange, Cause::DiskSync])
     }
 }
 

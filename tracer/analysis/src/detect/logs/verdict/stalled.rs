@@ -5,7 +5,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, LATE_TIMER_NS, MOMENT_NS};
-use crate::detect::logs::throttling::Periods;
+use crate::detect::logs::events::Window;
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
@@ -13,34 +13,13 @@ use crate::results::logs::Diagnosis;
 const RETRY_NS: u64 = 500_000_000;
 
 impl Case<'_> {
-    fn stalled(&self) -> Diagnosis {
-        Diagnosis::likely(
-            Cause::RuntimeStall,
-            format!("the process of {} stalled", self.name(self.node)),
-        )
-        .on(&self.node.name.name)
-    }
+    /// Tests the time from when the timer of a ReadIndex that was sent at `sent_ns` was due.
+    fn stalled(&self, sent_ns: u64, until_ns: u64) -> Option<Diagnosis> {
+        let overdue = Window { from_ns: sent_ns.saturating_add(RETRY_NS), to_ns: until_ns };
+        let ground = self.trial().test_period(self.node, overdue)?;
 
-    /// The node's requests take multiples of the CFS period, as in a container at its CPU limit.
-    pub(super) fn throttled(&self) -> Option<Diagnosis> {
-        let Periods { near, all } = self.logs.durations.periods(&self.node.name.name)?;
-        if !self.node.all(Happening::SlowSync).is_empty() {
-            return None;
-        }
-
-        let summary = format!(
-            "CPU throttling of {}, probably by the limit of its container",
-            self.name(self.node)
-        );
-        let note = format!(
-            "{near} of its {all} requests over 150 ms took within 12 ms of a multiple of 100 ms, the CFS period"
-        );
-        Some(
-            Diagnosis::possible(Cause::RuntimeStall, summary)
-                .on(&self.node.name.name)
-                .note(note)
-                .with_topic("cpu_limit"),
-        )
+        let summary = format!("the process of {} stalled", self.name(self.node));
+        Some(Diagnosis::likely(ground, Cause::RuntimeStall, summary).on(&self.node.name.name))
     }
 
     /// The serving node's retry timer fired late.
@@ -59,49 +38,25 @@ impl Case<'_> {
         let is_at_end = self.window.to_ns.saturating_sub(retry.end_ns) < MOMENT_NS;
         let is_certain = self.is_mostly(&[WaitState::Quorum]) || late_ns >= RETRY_NS || is_at_end;
         let is_disk = self.claim(self.node, Happening::SlowSync).is_some();
-        if late_ns < LATE_TIMER_NS.max(self.request.duration_ns / 4) || !is_certain || is_disk {
+        if late_ns < LATE_TIMER_NS || !is_certain || is_disk {
             return None;
         }
         let text = format!("the 500 ms retry timer fired {} late", write_duration(late_ns));
-        Some(self.stalled().cite([self.node.cite(retry, text)]))
+        Some(self.stalled(sent_ns, retry.end_ns)?.cite([self.node.cite(retry, text)]))
     }
 
     /// A round outlasted the timer without a retry: on resuming, the response came before the timer.
     fn missing_retry(&self) -> Option<Diagnosis> {
         let rounds = self.request.shares.iter().filter(|share| share.state == WaitState::Quorum);
-        let longest_ns = rounds.map(|share| share.to_ns.saturating_sub(share.from_ns)).max()?;
-        (longest_ns >= RETRY_NS + LATE_TIMER_NS && self.node.runs_etcd() && self.has_logged_retry())
-            .then(|| self.never_fired(longest_ns))
-    }
+        let longest = rounds.max_by_key(|share| share.to_ns.saturating_sub(share.from_ns))?;
+        let is_overdue = longest.to_ns.saturating_sub(longest.from_ns) >= RETRY_NS + LATE_TIMER_NS;
+        if !is_overdue || !self.node.runs_etcd() || !self.has_logged_retry() {
+            return None;
+        }
 
-    /// The same for a follower whose log has no rounds, and no sign of a slow disk.
-    pub(super) fn silent_node(&self) -> Option<Diagnosis> {
-        let has = |kind, window| self.first(self.node, kind, window).is_some();
-        let is_quiet = !has(Happening::SlowSync, self.near())
-            && !has(Happening::SlowApply, self.near())
-            && !has(Happening::ReadIndexRetried, self.window);
-        let is_read = !self.logged.is_write && self.request.facts.error.is_none();
-        let took_ns = self.request.duration_ns;
-        // The read may span two rounds.
-        let is_overdue = self.is_mostly(&[WaitState::Unattributed, WaitState::Agreement])
-            && took_ns >= 2 * RETRY_NS + LATE_TIMER_NS
-            && self.has_retry_timer();
-        // The timer is etcd's own: a client of etcd, such as an API server, has none.
-        let is_follower = self.node.runs_etcd()
-            && self.leader.is_some_and(|leader| leader.name != self.node.name);
-        (is_overdue && is_read && is_quiet && is_follower).then(|| self.never_fired(took_ns))
-    }
-
-    fn never_fired(&self, within_ns: u64) -> Diagnosis {
-        let within = write_duration(within_ns);
-        self.stalled().note(format!("the 500 ms ReadIndex retry timer did not fire in {within}"))
-    }
-
-    /// Returns whether the node retries a ReadIndex, as etcd does from 3.4.16 on.
-    fn has_retry_timer(&self) -> bool {
-        let mut parts = self.node.version().split('.').map(|part| part.parse::<u32>().unwrap_or(0));
-        let version = [(); 3].map(|()| parts.next().unwrap_or(0));
-        version >= [3, 4, 16] || self.has_logged_retry()
+        let within = write_duration(longest.to_ns - longest.from_ns);
+        let note = format!("the 500 ms ReadIndex retry timer did not fire in {within}");
+        Some(self.stalled(longest.from_ns, longest.to_ns)?.note(note))
     }
 
     fn has_logged_retry(&self) -> bool {
@@ -115,7 +70,9 @@ impl Case<'_> {
         let has_slow_disk = self.first(self.node, Happening::SlowSync, self.near()).is_some();
         let line =
             self.node.cite(retry, "the 500 ms retry timer fired only when the request ended");
-        (is_at_end && !has_slow_disk && self.request.duration_ns >= 2 * RETRY_NS)
-            .then(|| self.stalled().cite([line]))
+        if !is_at_end || has_slow_disk || self.request.duration_ns < 2 * RETRY_NS {
+            return None;
+        }
+        Some(self.stalled(self.request.start_ns, retry.start_ns)?.cite([line]))
     }
 }
