@@ -604,3 +604,11 @@ fn a_peer_with_a_newer_term_is_a_leader_change() {
                2025-08-19T06:00:28.000Z [ERROR] storage.raft: peer has newer term, stopping replication: peer=\"{Voter c c:8201}\"\n";
     assert_eq!(causes(&report(&[file("a.log", log)])), ["likely leader_change"]);
 }
+
+#[test]
+fn a_retry_is_not_late_just_because_its_read_began_in_an_earlier_round() {
+    let retry = raft(11.9, "waiting for ReadIndex response took too long, retrying");
+    let fields = json!({"took": "2s", "prefix": "read-only range ", "request": "key:\"/fern\" ", "error": "context deadline exceeded"});
+    let log = retry + &etcd(11.95, "apply request took too long", &fields);
+    assert_eq!(causes(&report(&[file("n1.log", log)])), ["possible unknown"]);
+}

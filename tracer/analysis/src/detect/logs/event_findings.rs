@@ -244,7 +244,7 @@ impl<'a> Occurred<'a> {
     /// Returns the diagnosis, which cites those of `others` that are symptoms of the same cause.
     fn diagnosis(&self, ground: Ground, others: &[Occurred<'_>], logs: &Logs) -> Diagnosis {
         let is_related = |other: &&Occurred<'_>| {
-            let are_reasons = [self, other].iter().all(|one| one.meaning.role == Role::Reason);
+            let are_reasons = [self, other].iter().all(|one| one.meaning.explains_others());
             other.meaning.cause() == self.meaning.cause()
                 || (are_reasons && self.meaning.effect.is_none() && self.is_near(other))
         };
@@ -254,7 +254,15 @@ impl<'a> Occurred<'a> {
             if self.meaning.blames_peer { &self.peers[..] } else { &[&*self.node.name.name][..] };
         let diagnosis = members.iter().fold(diagnosis, |diagnosis, member| diagnosis.on(member));
         let symptoms = others.iter().filter(is_related).take(CITED_MAX).map(Occurred::cite);
-        diagnosis.cite(symptoms).cite(self.context(logs))
+
+        // etcd's lost peers are no reasons of their own, but they say whose votes were missing.
+        let is_etcd_campaign = self.meaning.kind() == CAMPAIGN && self.node.runs_etcd();
+        let lost = tables::meaning(Happening::LostPeer.into())
+            .filter(|_| is_etcd_campaign)
+            .and_then(|meaning| {
+                Occurred::new(meaning, self.node, self.node.all(Happening::LostPeer).iter())
+            });
+        diagnosis.cite(symptoms).cite(lost.map(|lost| lost.cite())).cite(self.context(logs))
     }
 
     /// Cites the context events about the same region or transaction, and the symptoms of its cause.
@@ -329,12 +337,9 @@ pub(super) fn findings(logs: &Logs, has_requests: bool) -> (Vec<LogFinding>, Vec
     let mut needs_reason = !has_requests;
     for (index, (found, (store, count, cost_ns))) in occurred.iter().zip(totals).enumerate() {
         let Meaning { role, effect, .. } = *found.meaning;
-        // These two also explain the events below them.
-        let kind = found.meaning.kind();
-        let is_reason = role == Role::Reason || kind == CAMPAIGN || kind == Happening::SlowSync;
-        let is_first_reason = is_reason && std::mem::take(&mut needs_reason);
+        let is_first_reason = found.meaning.explains_others() && std::mem::take(&mut needs_reason);
         let is_request = matches!(effect, Some(Effect::Slow | Effect::Failed));
-        if role != Role::Standalone && !is_first_reason && !is_request {
+        if !matches!(role, Role::Standalone | Role::Root) && !is_first_reason && !is_request {
             continue;
         }
         if found.is_harmless(logs) {

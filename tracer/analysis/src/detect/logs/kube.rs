@@ -92,11 +92,11 @@ fn find_cause(
     }
 
     let own_work = if logged.is_write { Cause::Admission } else { Cause::LargeRange };
-    if has_steps {
-        let fact = "most of the time was spent in the API server itself";
-        return Diagnosis::not_shown(Cause::Unknown, fact, &[own_work, Cause::RuntimeStall]);
-    }
-    Diagnosis::not_shown(Cause::Unknown, "the API server was slow", &[Cause::QuorumSlow, own_work])
+    Diagnosis::not_shown(
+        Cause::Unknown,
+        "the API server was slow",
+        &[Cause::QuorumSlow, own_work, Cause::RuntimeStall],
+    )
 }
 
 /// Explains a request whose longest step was a layer of the API server itself.

@@ -63,7 +63,7 @@ pub(super) struct Summary {
 impl Summary {
     /// Notes the diagnosis of a request in the store's own log.
     pub(super) fn add_of_store(&mut self, request: &Attribution, diagnosis: &Diagnosis) {
-        if diagnosis.is_ordinary() || diagnosis.cause.is_coarse() {
+        if diagnosis.is_not_shown() || diagnosis.cause.is_coarse() {
             return;
         }
 

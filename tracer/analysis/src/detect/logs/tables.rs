@@ -49,6 +49,7 @@ pub(super) enum Role {
     #[default]
     Reason,
     Standalone,
+    Root,
     Note,
     Listed,
     Context,
@@ -111,7 +112,12 @@ impl Meaning {
 
     /// Returns whether the event can be the subject of a finding.
     pub(super) fn is_reason(&self) -> bool {
-        matches!(self.role, Role::Reason | Role::Standalone)
+        matches!(self.role, Role::Reason | Role::Standalone | Role::Root)
+    }
+
+    /// Returns whether the reasons below it in the table may be its symptoms.
+    pub(super) fn explains_others(&self) -> bool {
+        matches!(self.role, Role::Reason | Role::Root)
     }
 
     /// Returns whether its message says that something failed or was slow, and is no mere hint at that.

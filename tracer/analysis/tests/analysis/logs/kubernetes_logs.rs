@@ -51,7 +51,7 @@ Trace[23]:   ---"About to decrypt data using DEK" 611ms (08:00:05.111)]
 Trace[23]: [136.0s] [136.0s] END
 "#,
         "unknown",
-        &["most of the time was spent in the API server itself"],
+        &["the API server was slow"],
     ),
     (
         r#"2024-04-02 08:00:28,201 ERROR: Request to server http://192.0.2.7:2379 failed: MaxRetryError('HTTPConnectionPool(host=192.0.2.7, port=2379): Read timed out.')

@@ -43,8 +43,7 @@ impl Case<'_> {
             return self.not_shown_in_sparse_log();
         }
         if self.is_mostly(&[WaitState::EngineRead]) {
-            let work = if self.logged.is_write { "an apply" } else { "reading keys" };
-            let fact = format!("{work} was slow on {}", self.name(self.node));
+            let fact = format!("the storage engine of {} was slow", self.name(self.node));
             return self.not_shown_on(self.node, Cause::Engine, &fact);
         }
 

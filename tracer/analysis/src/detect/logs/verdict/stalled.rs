@@ -33,10 +33,11 @@ impl Case<'_> {
             shares.find(|share| share.from_ns <= retry.end_ns && share.state == WaitState::Quorum);
         let sent_ns = round.map_or(self.request.start_ns, |share| share.from_ns);
         let late_ns = retry.end_ns.saturating_sub(sent_ns).checked_sub(RETRY_NS)?;
-        // If rounds are not logged, another one may have preceded the retry. But a process that
+        // If its round is not logged, another one may have preceded the retry. But a process that
         // resumes does everything at once: the timer fires, and the response is there.
         let is_at_end = self.window.to_ns.saturating_sub(retry.end_ns) < MOMENT_NS;
-        let is_certain = self.is_mostly(&[WaitState::Quorum]) || late_ns >= RETRY_NS || is_at_end;
+        let has_resumed = is_at_end && self.request.facts.error.is_none();
+        let is_certain = has_resumed || round.is_some_and(|share| retry.end_ns <= share.to_ns);
         let is_disk = self.claim(self.node, Happening::SlowSync).is_some();
         if late_ns < LATE_TIMER_NS || !is_certain || is_disk {
             return None;

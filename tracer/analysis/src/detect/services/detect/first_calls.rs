@@ -33,7 +33,9 @@ impl FirstCalls {
         let mut times: HashMap<u32, Vec<(f64, f64)>, RandomState> = HashMap::default();
         for row in rows {
             for call in &row.calls {
-                let Some(connection) = connection(row, call) else { continue };
+                // A call is not the first if its operation has already run as a root span.
+                let own = row.process_of(call);
+                let connection = connection(row, call).unwrap_or((call.operation, own, own));
                 let new = (call.start_ns, call.self_ns);
                 first
                     .entry(connection)

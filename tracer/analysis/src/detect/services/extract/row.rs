@@ -244,6 +244,8 @@ impl Row {
             row.calls.push(call);
             if node.own_ns >= row.least_label_ns()
                 && let Some(gap) = span.longest_gap()
+                // Two like events, such as a profiler's allocations, do not say what lay between them.
+                && gap.before != gap.after
                 // Events at the very ends of a span say less than the child spans between them.
                 && (node.child_count == 0
                     || (gap.duration_ns() as f64)

@@ -236,10 +236,17 @@ impl Text<'_> {
                             FindingLabel::SlowSubset
                         };
                         let place = self::place(cx, effect.key);
+
+                        // The figures are those of all these values.
+                        let more = match candidate.more_values.len() {
+                            0 => String::new(),
+                            1 => " or 1 more value".to_owned(),
+                            values => format!(" or {values} more values"),
+                        };
                         (
                             label,
                             format!(
-                                "{predicate} adds {} to {place}, p50 {before} -> {after}",
+                                "{predicate}{more} adds {} to {place}, p50 {before} -> {after}",
                                 time(effect.shift_ns)
                             ),
                         )

@@ -1,4 +1,4 @@
-//! Finds the span in which a failed request failed first.
+//! Finds the span in which the last failure of a failed request began.
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::SpanView as _;
@@ -6,7 +6,7 @@ use raftlens_model::view::SpanView as _;
 use crate::account::ledger::Ledger;
 use crate::prepare::names::label_of;
 
-/// Returns where a failed request failed first, with the status and the message.
+/// Returns where that failure began, with the status and the message.
 pub(crate) fn failure(assembly: &Assembly<'_>, root: usize) -> Option<String> {
     let spans = &assembly.traces().spans;
     spans.get(root).filter(|root| root.has_failed())?;
