@@ -271,7 +271,11 @@ fn cause_table(findings: &[Detailed<'_>], top: usize) -> Table {
             finding.label.to_owned(),
             if *count > 0 { count.to_string() } else { "-".to_owned() },
             if *time_ns > 0 { duration(*time_ns) } else { "-".to_owned() },
-            if diagnosis.is_not_shown() { "-".to_owned() } else { finding.confidence.to_string() },
+            if diagnosis.is_not_shown() {
+                "not shown".to_owned()
+            } else {
+                finding.confidence.to_string()
+            },
             finding.headline.clone(),
         ]);
     }
