@@ -4,8 +4,11 @@
 //! It lists every answer that the reader got from the file system, including that a file was missing, and
 //! is used only if all of them are still the same. Contents are compared, and never modification times.
 //!
-//! The file has a checksum of 8 bytes, and then those observations and the [`Source`] in the format of
-//! `postcard`. Its name depends on the program's binary, so no other version ever opens it. An entry that
+//! A project has one entry, however its path is written. The [`Source`] has the paths as they were
+//! written, so another spelling replaces the entry.
+//!
+//! The file has a checksum of 8 bytes, and then that spelling, the observations and the source in the
+//! format of `postcard`. Its name depends on the program's binary, so no other version ever opens it. An entry that
 //! cannot be read or written only costs time, and is no error.
 
 use std::cmp::Reverse;
@@ -55,25 +58,36 @@ impl Cache {
 
     fn load_or_read(&self, paths: &[PathBuf], features: &Features) -> Result<Source, SourceError> {
         let entry = self.entry(paths, features);
-        if let Some(source) = load(&entry) {
+        if let Some(source) = load(&entry, paths) {
             return Ok(source);
         }
 
         let disk = Disk::default();
         let source = read_from(&disk, paths, features)?;
-        if self.store(&entry, &disk.observations(), &source).is_ok() {
+        if self.store(&entry, paths, &disk.observations(), &source).is_ok() {
             self.evict();
         }
         Ok(source)
     }
 
     fn entry(&self, paths: &[PathBuf], features: &Features) -> PathBuf {
-        let key = fingerprint((self.program, std::env::current_dir().ok(), paths, features));
+        let project: Vec<_> = paths.iter().map(|path| path.canonicalize().ok()).collect();
+        let key = fingerprint((self.program, project, features));
         self.directory.join(format!("{key:016x}.{EXTENSION}"))
     }
 
-    fn store(&self, entry: &Path, seen: &[Observation], source: &Source) -> io::Result<()> {
-        let content = postcard::to_allocvec(&(seen, source)).map_err(io::Error::other)?;
+    fn store(
+        &self,
+        entry: &Path,
+        paths: &[PathBuf],
+        seen: &[Observation],
+        source: &Source,
+    ) -> io::Result<()> {
+        let content =
+            postcard::to_allocvec(&(spelling(paths), seen, source)).map_err(io::Error::other)?;
+        if exceeds_size_limit(content.len() + size_of::<u64>()) {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
 
         // An entry has the text of the source, which may be private.
         let mut directory = fs::DirBuilder::new();
@@ -103,16 +117,36 @@ impl Cache {
     }
 }
 
+/// Whether writing a file of this many bytes would end the process with SIGXFSZ, after `ulimit -f`.
+#[cfg(unix)]
+fn exceeds_size_limit(bytes: usize) -> bool {
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Fsize);
+    limit.current.is_some_and(|limit| bytes as u64 > limit)
+}
+
+#[cfg(not(unix))]
+fn exceeds_size_limit(_: usize) -> bool {
+    false
+}
+
+/// Returns the fingerprint of how paths are written, and of the directory that they are relative to.
+fn spelling(paths: &[PathBuf]) -> u64 {
+    let is_relative = paths.iter().any(|path| path.is_relative());
+    let texts: Vec<_> = paths.iter().map(|path| path.as_os_str()).collect();
+    fingerprint((texts, std::env::current_dir().ok().filter(|_| is_relative)))
+}
+
 /// Returns the source in an entry, unless that is missing, damaged or outdated.
-fn load(entry: &Path) -> Option<Source> {
+fn load(entry: &Path, paths: &[PathBuf]) -> Option<Source> {
     let bytes = fs::read(entry).ok()?;
     let (checksum, content) = bytes.split_first_chunk()?;
     if u64::from_le_bytes(*checksum) != fingerprint(content) {
         return None;
     }
 
-    let (seen, rest): (Vec<Observation>, _) = postcard::take_from_bytes(content).ok()?;
-    if !seen.iter().all(Observation::holds) {
+    let ((written, seen), rest): ((u64, Vec<Observation>), _) =
+        postcard::take_from_bytes(content).ok()?;
+    if written != spelling(paths) || !seen.iter().all(Observation::holds) {
         return None;
     }
     postcard::from_bytes(rest).ok()
@@ -171,7 +205,7 @@ mod tests {
         project.paths = [Path::new(env!("CARGO_MANIFEST_DIR")).join("src")];
 
         let expected = project.read(&Features::default());
-        assert!(contents(&load(&project.entry()).unwrap()) == expected);
+        assert!(contents(&load(&project.entry(), &project.paths).unwrap()) == expected);
     }
 
     #[test]
@@ -192,7 +226,7 @@ mod tests {
 
         let mut before = project.read(&Features::default());
         for (path, text) in changes {
-            assert!(load(&project.entry()).is_some());
+            assert!(load(&project.entry(), &project.paths).is_some());
             match text {
                 "" => fs::remove_file(project.root.path().join(path)).unwrap(),
                 _ => project.write(path, text),
@@ -211,7 +245,7 @@ mod tests {
 
         project.write("shop/chart.toml", "root = 'buy'");
         project.write("shop/chart.svg", "<svg/>");
-        assert!(load(&project.entry()).is_some());
+        assert!(load(&project.entry(), &project.paths).is_some());
     }
 
     #[test]
@@ -223,10 +257,20 @@ mod tests {
         project.write("cache/notes.txt", "not ours");
         for program in 0..2 * MAX_ENTRIES as u64 {
             project.cache.program = program;
-            assert!(load(&project.entry()).is_none());
+            assert!(load(&project.entry(), &project.paths).is_none());
             project.read(&Features::default());
         }
         assert_eq!(fs::read_dir(&project.cache.directory).unwrap().count(), MAX_ENTRIES + 1);
+    }
+
+    #[test]
+    fn a_project_has_one_entry_however_its_path_is_written() {
+        let mut project = Project::new();
+        for path in ["shop", "shop/../shop"] {
+            project.paths = [project.root.path().join(path)];
+            project.read(&Features::default());
+        }
+        assert_eq!(fs::read_dir(&project.cache.directory).unwrap().count(), 1);
     }
 
     #[test]
@@ -238,7 +282,7 @@ mod tests {
         *bytes.last_mut().unwrap() ^= 1;
         for damaged in [&bytes[..], &bytes[..bytes.len() / 2], &[]] {
             fs::write(project.entry(), damaged).unwrap();
-            assert!(load(&project.entry()).is_none());
+            assert!(load(&project.entry(), &project.paths).is_none());
             project.read(&Features::default());
         }
 

@@ -72,6 +72,13 @@ impl Tables<'_> {
             Owner::Module => None,
         };
         match (trait_id, owner) {
+            // The bounds of a blanket impl are not checked, and a derived `Deref` is not seen.
+            (Some(found_trait), Ty::Local(local, _))
+                if self.impl_method(&ReceiverKey::Local(*local), owner, name).is_none()
+                    && (is_std(name) || !self.is_in_scope(found_trait, module)) =>
+            {
+                MethodResolution::External(ty.clone())
+            }
             (Some(found_trait), Ty::Local(local, _)) => {
                 self.shadowed_method(module, (*local, owner), name, found_trait).unwrap_or(found)
             }

@@ -32,6 +32,15 @@ pub(super) fn segments(path: &syn::Path) -> Vec<String> {
     names
 }
 
+fn has_array_argument(ty: &syn::TypePath) -> bool {
+    let Some(PathArguments::AngleBracketed(generics)) =
+        ty.path.segments.last().map(|last| &last.arguments)
+    else {
+        return false;
+    };
+    matches!(generics.args.first(), Some(GenericArgument::Type(Type::Array(_))))
+}
+
 impl Tables<'_> {
     pub(super) fn lower(&self, ty: &Type, scope: Scope<'_>) -> Ty {
         self.lower_at(ty, scope, 0)
@@ -57,7 +66,13 @@ impl Tables<'_> {
             }
             Type::ImplTrait(ty) => self.bound(&ty.bounds, scope, depth),
             Type::TraitObject(ty) => self.bound(&ty.bounds, scope, depth),
-            Type::Path(ty) => self.path(ty, scope, depth),
+            Type::Path(ty) => match self.path(ty, scope, depth) {
+                // The argument of `SmallVec<[T; 4]>` is its storage, and not its element.
+                Ty::Foreign(name, args) if &*name == "SmallVec" && has_array_argument(ty) => {
+                    Ty::Foreign(name, args.iter().map(|array| array.argument(0)).collect())
+                }
+                other => other,
+            },
             Type::Never(_) => Ty::opaque(),
             _ => Ty::Unknown,
         }

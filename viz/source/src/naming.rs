@@ -43,6 +43,22 @@ pub fn is_send(function: &str) -> bool {
     function.split('_').any(|word| VERBS.contains(&word))
 }
 
+/// Whether a method of a standard collection or of a channel puts a value in.
+pub fn puts_value(method: &str) -> bool {
+    is_insertion(method) || method == "entry" || method.ends_with("send")
+}
+
+/// Whether a method of a standard collection or of a channel gives a value out, and changes none in place.
+pub fn takes_value(method: &str) -> bool {
+    let prefixes = ["try_", "blocking_", "poll_"];
+    let verb = prefixes.iter().find_map(|prefix| method.strip_prefix(prefix)).unwrap_or(method);
+    matches!(verb.split('_').next(), Some("pop" | "remove" | "drain" | "take" | "recv"))
+        || matches!(
+            verb,
+            "get" | "front" | "back" | "first" | "last" | "peek" | "iter" | "next" | "values"
+        )
+}
+
 /// Whether a trait method of this name is the entry point of an actor or a worker.
 pub fn is_handler(function: &str) -> bool {
     matches!(function, "handle" | "run" | "receive" | "handle_message" | "on_message")

@@ -254,6 +254,8 @@ pub struct StepContext {
     pub is_expanded: bool,
     /// The innermost `cfg` condition that it depends on and its function does not.
     pub condition: Option<ConditionId>,
+    /// It calls an `async fn`, whose future is kept in a variable and then spawned.
+    pub is_spawned: bool,
     /// It names a function without calling it.
     pub is_reference: bool,
     /// The number of its statement within the function.

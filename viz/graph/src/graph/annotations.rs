@@ -21,6 +21,8 @@ pub struct Annotations {
     pub(crate) is_context_tree: bool,
     /// For a map of source code: the width of the column that it is read in, in points.
     pub(crate) map_width: Option<u32>,
+    /// For a map: each numbered call, with its number.
+    pub(crate) numbered_calls: Vec<(super::flow_graph::EdgeId, usize)>,
     /// What `check` later compares with the source; an SVG keeps it as metadata.
     pub(crate) snapshot: Option<String>,
     /// In a call tree: the functions without a node that lie between each node and its parent, by identity.

@@ -119,6 +119,36 @@ fn direction(character: char) -> Option<Direction> {
 
 /// Wraps `text` into at most `max_lines` lines of width `max_width`, truncating the last if needed.
 pub fn wrap(text: &str, size: f64, max_width: f64, max_lines: usize) -> Vec<Line> {
+    wrap_at(text, size, max_width, max_lines, &next_break)
+}
+
+/// Like [`wrap`], but breaks a name at `_` only if it is longer than a line.
+#[cfg(feature = "source")]
+pub(crate) fn wrap_between_names(
+    text: &str,
+    size: f64,
+    max_width: f64,
+    max_lines: usize,
+) -> Vec<Line> {
+    let after_name = |text: &str| {
+        let mut end = next_break(text);
+        while end < text.len() && text[..end].ends_with('_') {
+            end += next_break(&text[end..]);
+        }
+        let fits = Line::new(text[..end].trim_end(), size).max_width <= max_width;
+        if fits { end } else { next_break(text) }
+    };
+    wrap_at(text, size, max_width, max_lines, &after_name)
+}
+
+/// Wraps with `next_break`, which returns the length in bytes up to the first break of a text.
+fn wrap_at(
+    text: &str,
+    size: f64,
+    max_width: f64,
+    max_lines: usize,
+    next_break: &dyn Fn(&str) -> usize,
+) -> Vec<Line> {
     let mut lines: Vec<Line> = Vec::new();
     let mut current = String::new();
     let clean = printable(bounded_prefix(text));

@@ -5,6 +5,7 @@
 //! rendering after, so engines are interchangeable and can be compared.
 
 mod call_tree;
+mod channels;
 mod context_tree;
 mod embedded;
 mod fit;
@@ -22,6 +23,7 @@ use thiserror::Error;
 
 use crate::graph::geometry;
 
+pub(crate) use channels::{separate_edges, widen_gaps};
 pub(crate) use context_tree::place_tree;
 pub use embedded::Embedded;
 pub(crate) use fit::place_to_fit;

@@ -5,26 +5,29 @@
 //! starts a new row. Edges are relaxed one by one, by hill climbing, until the map fits.
 
 use crate::graph::annotations::CallTree;
-use crate::graph::flow_graph::{EdgeKind, FlowGraph};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph};
 use crate::graph::style::max_map_width;
 use crate::layout::{
     EdgeHints, Embedded, Layout as _, LayoutError, Placed, Quality, Rect, SizedEdge, SizedGraph,
-    quality,
+    quality, separate_edges, widen_gaps,
 };
 
 /// Most layouts that are tried, times the square of their number of edges, with which the time of
 /// one layout grows. A smaller map counts as having [`MIN_EFFORT_EDGES`].
 const MAX_EFFORT: usize = 400_000;
 const MIN_EFFORT_EDGES: usize = 25;
-/// What a layout costs for each point of excess width, of height, of edge length and left of its root, and
-/// for each crossing, backward call and detour. They were set by hand on six charts of TiKV's read path.
+/// What a layout costs for each point of excess width, of height, of edge length left of its root and
+/// that an edge runs backwards, and for each crossing, backward call and detour. They were set by hand on six charts of TiKV's read path.
 const OVERFLOW_COST: f64 = 2.0;
 const HEIGHT_COST: f64 = 0.15;
 const LENGTH_COST: f64 = 0.02;
-const INDENT_COST: f64 = 0.3;
+const INDENT_COST: f64 = 2.5;
+const BACKTRACK_COST: f64 = 0.25;
 const CROSSING_COST: f64 = 6.0;
 const BACKWARD_COST: f64 = 20.0;
 const DETOUR_COST: f64 = 30.0;
+/// The same for two numbered calls that stand in the wrong order, which misleads more than any of those.
+const DISORDER_COST: f64 = 120.0;
 
 /// Places a map for a column of `width` pixels, and stores the relaxed edges in `sized`.
 pub(super) fn place_in_column(
@@ -35,7 +38,7 @@ pub(super) fn place_in_column(
     let limit = max_map_width(width) - 2.0 * CallTree::MARGIN;
 
     let mut budget = MAX_EFFORT / graph.edge_count().max(MIN_EFFORT_EDGES).pow(2);
-    let mut best = Embedded.place(sized)?;
+    let mut best = place(sized)?;
     let mut least = cost(graph, sized, &best, limit);
 
     while best.size.width > limit && budget > 0 {
@@ -45,7 +48,7 @@ pub(super) fn place_in_column(
             let mut candidate = sized.clone();
             edges.iter().for_each(|edge| candidate.arrows[*edge].hints = *hints);
 
-            let placed = Embedded.place(&candidate)?;
+            let placed = place(&candidate)?;
             let own = cost(graph, &candidate, &placed, limit);
             if own < least {
                 (best, least, chosen) = (placed, own, Some(candidate));
@@ -56,13 +59,24 @@ pub(super) fn place_in_column(
         let Some(candidate) = chosen else { break };
         *sized = candidate;
     }
+
+    separate_edges(sized, &mut best);
     Ok(best)
+}
+
+fn place(sized: &SizedGraph) -> Result<Placed, LayoutError> {
+    let mut placed = Embedded.place(sized)?;
+    widen_gaps(&mut placed);
+    Ok(placed)
 }
 
 /// Returns how hard a layout is to read in a column that takes `limit` points.
 fn cost(graph: &FlowGraph, sized: &SizedGraph, placed: &Placed, limit: f64) -> f64 {
     let Quality { crossings, length, .. } = quality(sized, placed);
-    let indent = placed.boxes.first().map_or(0.0, |root| root.x);
+    let left = placed.boxes.iter().map(|node| node.x).fold(f64::INFINITY, f64::min);
+    let indent = placed.boxes.first().map_or(0.0, |root| root.x - left);
+    let backtrack =
+        |edge: &SizedEdge| (placed.boxes[edge.from].x - placed.boxes[edge.to].right()).max(0.0);
     let backward = graph.edges().filter(|(_, from, to, edge)| {
         edge.kind == EdgeKind::Call
             && placed.boxes[to.index()].right() < placed.boxes[from.index()].x
@@ -72,9 +86,24 @@ fn cost(graph: &FlowGraph, sized: &SizedGraph, placed: &Placed, limit: f64) -> f
         + HEIGHT_COST * placed.size.height
         + LENGTH_COST * length
         + INDENT_COST * indent
+        + BACKTRACK_COST * sized.arrows.iter().map(backtrack).sum::<f64>()
+        + DISORDER_COST * disorder(graph, sized, placed) as f64
         + CROSSING_COST * crossings as f64
         + BACKWARD_COST * backward.count() as f64
         + DETOUR_COST * sized.arrows.iter().filter(|edge| is_detour(placed, edge)).count() as f64
+}
+
+/// Counts the pairs of numbered calls of one function whose later callee does not stand below the earlier.
+fn disorder(graph: &FlowGraph, sized: &SizedGraph, placed: &Placed) -> usize {
+    let calls = &graph.annotations.numbered_calls;
+    let pairs = calls.iter().flat_map(|one| calls.iter().map(move |other| (one, other)));
+    let is_wrong = |((earlier, first), (later, second)): &(&(EdgeId, usize), &(EdgeId, usize))| {
+        let [earlier, later] = [earlier, later].map(|id| &sized.arrows[id.index()]);
+        first < second
+            && earlier.from == later.from
+            && placed.boxes[later.to].y < placed.boxes[earlier.to].bottom()
+    };
+    pairs.filter(is_wrong).count()
 }
 
 /// Whether an edge joins two nodes of one rank with another between them. It then runs along their sides.

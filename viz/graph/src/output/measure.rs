@@ -110,7 +110,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.clusters.push(title);
     }
     let max_width = match graph.reading {
-        ChartKind::Flow if is_tree => TREE_TEXT_WIDTH,
+        ChartKind::Flow if graph.annotations.is_for_column() => TREE_TEXT_WIDTH,
         ChartKind::Flow if graph.annotations.is_context_tree => CONTEXT_TEXT_WIDTH,
         ChartKind::Flow => NODE_TEXT_WIDTH,
         ChartKind::Time => LANE_TEXT_WIDTH,

@@ -357,6 +357,7 @@ impl Walker<'_, '_> {
                 self.in_block(Block { is_error_path: true, ..Block::default() }, evaluate).1
             }
             CallRole::Spawn => {
+                let mark = self.value_mark();
                 let (block, types) = self.in_block(Block::default(), |walker| {
                     let types = evaluate(walker);
                     let line = walker.recorder.outline.steps.last().map_or(0, |step| step.line);
@@ -366,6 +367,9 @@ impl Walker<'_, '_> {
                     types
                 });
                 self.mark_spawned(block, first_block, pending, &types);
+                if types.iter().any(|ty| ty.is_named("Future")) {
+                    self.mark_spawned_futures(mark);
+                }
                 types
             }
             _ => evaluate(self),

@@ -320,7 +320,7 @@ fn depth_at(label: &Rect, placed: &Placed, depths: &[usize]) -> Option<usize> {
 }
 
 /// Returns the CSS class of an edge kind.
-fn class(kind: EdgeKind) -> &'static str {
+pub(super) fn class(kind: EdgeKind) -> &'static str {
     match kind {
         EdgeKind::Call => "call",
         EdgeKind::Data => "data",

@@ -38,7 +38,7 @@ enum Sample {
     Mark(Mark),
     Provenance(Provenance),
     Faint,
-    Inferred,
+    Inferred(EdgeKind),
     Heat(&'static [(Color, Color); STEPS]),
     Finding,
     MainPath,
@@ -178,10 +178,10 @@ impl Entry {
                 edges::line(out, &ends, color, None, style::edge_width(0.0));
                 out.close("g");
             }
-            Sample::Inferred => {
+            Sample::Inferred(kind) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
-                out.open("g", &[("class", "arrow call inferred")]);
-                let color = style::edge_color(EdgeKind::Call).light;
+                out.open("g", &[("class", &format!("arrow {} inferred", edges::class(*kind)))]);
+                let color = style::edge_color(*kind).light;
                 edges::line(out, &ends, color, Some(edges::DOTTED), style::edge_width(0.1));
                 out.close("g");
             }
@@ -227,6 +227,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     if !graph.emphasis.finding_nodes.is_empty() {
         entries.push(Entry::new(Sample::Finding, style::FINDING.name));
     }
+    let is_map = graph.annotations.map_width.is_some();
     let kinds = [
         NodeKind::Function,
         NodeKind::Case,
@@ -239,8 +240,14 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             |other: &NodeKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
         // A report's plain nodes need no explanation.
         let is_obvious = graph.is_report() && kind == NodeKind::Function;
-        if !is_obvious && graph.nodes().any(|(_, node)| same(&node.kind)) {
+
+        // An external function has its own entry.
+        let mut nodes = graph
+            .nodes()
+            .filter(|(_, node)| graph.annotations.mark(&node.identity) != Some(Mark::External));
+        if !is_obvious && nodes.any(|(_, node)| same(&node.kind)) {
             let caption = match graph.reading {
+                ChartKind::Flow if is_map && kind == NodeKind::Variable => "field or value",
                 ChartKind::Flow => graph.node_noun.unwrap_or(style.name),
                 ChartKind::Time => timeline_caption(&kind),
             };
@@ -266,13 +273,19 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     };
     for (kind, caption) in edges {
         let is_plain = |edge: &FlowEdge| edge.kind == kind && edge.tone == Tone::Plain;
-        if graph.edges().any(|(.., edge)| is_plain(edge)) {
+        let is_stated = |id| is_map && graph.emphasis.inferred_edges.contains(&id);
+        if graph.edges().any(|(id, .., edge)| is_plain(edge) && !is_stated(id)) {
             let sample = Sample::Edge((kind, Tone::Plain), style::edge_width(0.1));
             entries.push(Entry::new(sample, caption));
         }
     }
     if !graph.emphasis.inferred_edges.is_empty() {
-        entries.push(Entry::new(Sample::Inferred, "dotted: inferred from the times"));
+        entries.push(match is_map {
+            true => Entry::new(Sample::Inferred(EdgeKind::Data), "stated by the author"),
+            false => {
+                Entry::new(Sample::Inferred(EdgeKind::Call), "dotted: inferred from the times")
+            }
+        });
     }
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
         let caption = match graph.reading {

@@ -242,9 +242,8 @@ fn texts(
     if is_finding {
         out.open("g", &[("font-weight", "bold")]);
     }
-    // A call tree is read down its left edges, like an outline. So is a paragraph or a quote in a map.
-    let is_paragraph = graph.annotations.map_width.is_some() && text.notes.len() > 1;
-    let is_left = graph.call_tree().is_some() || is_paragraph;
+    // A call tree is read down its left edges, like an outline. So are the paragraphs and quotes of a map.
+    let is_left = graph.annotations.is_for_column();
     let middle =
         |line: &Line| if is_left { rect.x + PAD_X + line.width / 2.0 } else { rect.center().x };
     let mut y = rect.y + PAD_Y;

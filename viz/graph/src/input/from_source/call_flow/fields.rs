@@ -1,11 +1,23 @@
 //! The fields of structs as nodes: their names, and what a step does with one.
 
 use raftlens_source::data_flow::Access;
+use raftlens_source::naming;
 use raftlens_source::outline::{NameId, StepKind};
 
 use super::SourceModel;
 use super::program::Program;
 use crate::input::from_source::aliases::ends_with;
+
+/// Most methods of the source between the use of a field and the collection that it wraps.
+const MAX_WRAPPERS: usize = 3;
+
+/// Which way a step moves values. Of several, the greatest counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Transfer {
+    Unknown,
+    Out,
+    In,
+}
 
 /// Returns the fields that `Type.field` means. The type may have its modules before it.
 pub(super) fn find_fields(model: &SourceModel, name: &str) -> Vec<NameId> {
@@ -41,6 +53,34 @@ impl Program<'_> {
 
         // The message that a call sends comes before the call itself.
         (first..steps.len()).find(|step| !matches!(steps[*step].kind, StepKind::Send(_)))
+    }
+
+    /// Returns which way the method that a step calls on its field moves values.
+    pub(super) fn transfer(&self, function: usize, step: usize) -> Transfer {
+        self.transfer_within(function, step, MAX_WRAPPERS)
+    }
+
+    fn transfer_within(&self, function: usize, step: usize, depth: usize) -> Transfer {
+        let Some(method) = self.method_on_field(function, step) else { return Transfer::Unknown };
+
+        match &self.outline(function).steps[method].kind {
+            StepKind::Boundary(call) if naming::puts_value(&call.name) => Transfer::In,
+            StepKind::Boundary(call) if naming::takes_value(&call.name) => Transfer::Out,
+            // A method that hands nothing back only looks at its values, or drops them.
+            StepKind::Call { to, .. } if depth > 0 => {
+                let inner = (0..self.outline(*to).steps.len())
+                    .map(|step| self.transfer_within(*to, step, depth - 1));
+                let is_taking = naming::takes_value(self.model.graph.functions[*to].short_name());
+                let returns = is_taking || !self.outline(*to).returns.is_empty();
+                match inner.max() {
+                    Some(Transfer::In) => Transfer::In,
+                    Some(Transfer::Out) if returns => Transfer::Out,
+                    _ if is_taking => Transfer::Out,
+                    _ => Transfer::Unknown,
+                }
+            }
+            _ => Transfer::Unknown,
+        }
     }
 
     /// Says what a step does with its field: `reads`, `writes`, `&mut`, or the name of a method.

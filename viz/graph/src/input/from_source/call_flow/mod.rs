@@ -49,7 +49,7 @@ use crate::graph::flow_graph::FlowGraph;
 use crate::input::from_trace::similar_names;
 pub use error::CallFlowError;
 pub use options::{CallFlowOptions, Notes, Style};
-pub(super) use options::{Emphasis, StatedEdge};
+pub(super) use options::{Emphasis, HiddenEdge, StatedEdge};
 use program::Program;
 use relevance::Noise;
 use select::Selection;

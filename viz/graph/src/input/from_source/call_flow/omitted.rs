@@ -89,7 +89,9 @@ pub(super) fn other_callers(
     // A short name was taken for one function, and a drawn one calls another that it fits.
     for name in selection.named.keys().filter(|name| options.show.contains(name)) {
         let pattern = Pattern::new(program.model, name);
-        let fitting = undrawn.iter().filter(|node| pattern.is_target(program, node));
+        let fitting = undrawn
+            .iter()
+            .filter(|node| node.function().is_some() && pattern.matches(program, node));
         let others: BTreeSet<String> = fitting.map(|node| program.label(node)).collect();
         if !others.is_empty() {
             lines.push(format!("not drawn: {name} also fits {}", short_list(others)));

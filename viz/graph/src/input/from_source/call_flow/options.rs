@@ -51,9 +51,13 @@ pub struct CallFlowOptions {
     /// The nodes that each titled frame holds.
     pub(crate) groups: BTreeMap<String, Vec<String>>,
     pub(crate) edges: Vec<StatedEdge>,
+    /// The edges of a map that an author removes.
+    pub(crate) hidden_edges: Vec<HiddenEdge>,
     /// Short labels, by a piece of the condition that they replace.
     pub(crate) conditions: BTreeMap<String, String>,
     pub(crate) emphasis: Emphasis,
+    /// Whether a map is worded as 0.1.1 did, so that `check` can recognize the pictures of that release.
+    pub(crate) has_first_wording: bool,
 }
 
 /// The two views of one selection of calls.
@@ -98,6 +102,8 @@ impl Default for CallFlowOptions {
             authored_notes: BTreeMap::new(),
             groups: BTreeMap::new(),
             edges: Vec::new(),
+            hidden_edges: Vec::new(),
+            has_first_wording: false,
             conditions: BTreeMap::new(),
             emphasis: Emphasis::default(),
         }
@@ -125,6 +131,14 @@ pub(crate) struct StatedEdge {
     pub(crate) to: String,
     #[serde(default)]
     pub(crate) label: String,
+}
+
+/// All edges of a map from one node to another.
+#[derive(Clone, Debug, PartialEq, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct HiddenEdge {
+    pub(crate) from: String,
+    pub(crate) to: String,
 }
 
 impl CallFlowOptions {

@@ -98,7 +98,7 @@ impl Node {
 }
 
 /// The kind of control or data flow along an edge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Relation {
     Call,
     /// To one of several implementations of a trait method.
@@ -161,6 +161,8 @@ pub(super) struct Program<'a> {
     fields: BTreeSet<NameId>,
     /// The names in `show` that pick among the calls of a callee. Its other calls have no edge.
     picks: Vec<SiteName<'a>>,
+    /// The other names in `show`.
+    unpicked: Vec<SiteName<'a>>,
     /// The trait methods whose implementations are one node if they are many; `None` for all.
     pub(super) joined_methods: Option<Vec<usize>>,
     /// Kinds of noise that are drawn like other calls.
@@ -179,11 +181,13 @@ impl<'a> Program<'a> {
         let collapses_wrappers =
             options.is_draft() && !options.expand.iter().any(|name| name == WRAPPERS);
         let names = options.show.iter().flat_map(|entry| SiteName::chain(model, entry));
+        let (picks, unpicked) = names.partition(SiteName::is_specific);
         let restored = options.required_names().chain(options.anchor_names());
 
         Program {
             model,
-            picks: names.filter(SiteName::is_specific).collect(),
+            picks,
+            unpicked,
             joined_methods: (!options.is_draft()).then(|| shown_methods(model, options)),
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
@@ -348,10 +352,11 @@ impl<'a> Program<'a> {
         }
 
         let is_picked = |edge: &&Edge| {
-            // A picked callee may delegate to a namesake, which the pick is not about.
+            // A pick is not about a namesake that its callee delegates to, or that is shown by its own name.
             let is_about = |pick: &&SiteName<'_>| {
                 pick.callee.matches(self, &edge.to)
                     && (!pick.callee.matches(self, node) || pick.has_caller(self, node))
+                    && !self.unpicked.iter().any(|other| other.is_narrower(self, pick, &edge.to))
             };
             let mut picks = self.picks.iter().filter(is_about).peekable();
             picks.peek().is_none() || picks.any(|pick| pick.matches(self, node, edge))
@@ -447,8 +452,8 @@ impl<'a> Program<'a> {
             if blocks.iter().any(|block| self.hand_offs.deferred.contains(&(function, *block))) {
                 continue;
             }
-            let is_spawned =
-                blocks.iter().any(|block| outline.blocks[*block].kind == BlockKind::Spawn);
+            let is_spawned = step.context.is_spawned
+                || blocks.iter().any(|block| outline.blocks[*block].kind == BlockKind::Spawn);
             let context_weight = Relevance::context_weight(outline, step, &blocks);
             let callee_type = match step.context.self_type {
                 SelfType::Known(id) => Some(id),

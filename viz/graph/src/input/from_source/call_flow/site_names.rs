@@ -132,6 +132,17 @@ impl<'a> SiteName<'a> {
         self.caller.is_some() || self.pick.is_some()
     }
 
+    /// Whether it names `node`, and fewer functions than `other` does.
+    pub(super) fn is_narrower(
+        &self,
+        program: &Program<'_>,
+        other: &SiteName<'_>,
+        node: &Node,
+    ) -> bool {
+        let is_qualified = self.callee.text.ends_with(&format!("::{}", other.callee.text));
+        is_qualified && self.callee.matches(program, node)
+    }
+
     /// Whether it names `tail` as its caller.
     pub(super) fn has_caller(&self, program: &Program<'_>, tail: &Node) -> bool {
         self.caller.as_ref().is_some_and(|caller| caller.matches(program, tail))

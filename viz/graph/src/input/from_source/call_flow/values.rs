@@ -18,8 +18,22 @@ pub(super) struct PassedValue<'a> {
     pub(super) to: usize,
     /// The first variable that holds it.
     pub(super) name: Option<&'a str>,
+    /// The variable that the head takes, which may have been computed from the first.
+    pub(super) taken: Option<&'a str>,
     /// The field of a record that it initializes.
     pub(super) field: Option<NameId>,
+}
+
+impl PassedValue<'_> {
+    /// Names what the head takes: `id`, `from id`, or `key, from id`.
+    pub(super) fn label(&self) -> Option<String> {
+        let name = self.name?;
+        Some(match self.taken {
+            Some(taken) if taken == name => name.to_owned(),
+            Some(taken) => format!("{taken}, from {name}"),
+            None => format!("from {name}"),
+        })
+    }
 }
 
 /// A call that returns a value, and the first variable that holds it.
@@ -84,6 +98,7 @@ impl<'a> Body<'_, 'a> {
                     from,
                     to,
                     name,
+                    taken: flow.variable.as_deref(),
                     field,
                 }));
             }

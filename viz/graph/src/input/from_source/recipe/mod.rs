@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 pub use super::call_flow::snapshot::{Change, ChangeKind, Rename, Snapshot};
-use super::call_flow::{Emphasis, StatedEdge};
+use super::call_flow::{Emphasis, HiddenEdge, StatedEdge};
 use super::{CallFlowOptions, Features, Notes, Style, TargetOs};
 use crate::graph::style::max_map_width;
 use crate::input::from_trace::similar_names;
@@ -56,6 +56,8 @@ pub struct Recipe {
     groups: BTreeMap<String, Vec<String>>,
     #[serde(skip_serializing)]
     edges: Vec<StatedEdge>,
+    #[serde(skip_serializing)]
+    hide_edges: Vec<HiddenEdge>,
     #[serde(skip_serializing)]
     conditions: BTreeMap<String, String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
@@ -184,6 +186,7 @@ impl Recipe {
             ("notes", self.notes.is_empty()),
             ("groups", self.groups.is_empty()),
             ("edges", self.edges.is_empty()),
+            ("hide-edges", self.hide_edges.is_empty()),
             ("conditions", self.conditions.is_empty()),
             ("style", self.style.is_none()),
             ("guards", self.guards.is_none()),
@@ -270,6 +273,8 @@ impl Recipe {
             expand,
             groups,
             edges,
+            hidden_edges: self.hide_edges.clone(),
+            has_first_wording: false,
         }
     }
 

@@ -107,7 +107,7 @@ fn entries(text: &str) -> Vec<Mention> {
             ("groups", DeValue::Table(groups)) => {
                 groups.values().for_each(|names| add_strings(names, &mut found))
             }
-            ("root" | "to" | "show" | "hide" | "expand" | "edges", _)
+            ("root" | "to" | "show" | "hide" | "expand" | "edges" | "hide-edges", _)
             | ("highlight" | "quote" | "number" | "branches", _) => add_strings(value, &mut found),
             _ => {}
         }

@@ -15,7 +15,7 @@ use super::{CallFlowOptions, Collapsed, labels, omitted};
 use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::{CLUSTER_SIZE, TREE_TEXT_SIZE};
-use crate::graph::text::wrap;
+use crate::graph::text::{Line, wrap, wrap_between_names};
 
 /// Most and least width of a condition, in points of the widest font.
 const MAX_TEXT_WIDTH: f64 = 560.0;
@@ -96,13 +96,21 @@ pub(super) fn render(
     renderer.add_legend();
 
     let mut graph = renderer.graph;
-    graph.annotations.warnings.clone_from(&tree.warnings);
+    graph.annotations.warnings.extend_from_slice(&tree.warnings);
     graph
 }
 
 impl<'m> Renderer<'_, 'm> {
     fn text(&self, file: &'m str) -> Rc<SourceText<'m>> {
         self.program.text(file)
+    }
+
+    /// Wraps a text. In the steps style, line breaks are part of what `check` compares with stored pictures.
+    fn wrap(&self, text: &str, size: f64, width: f64, max_lines: usize) -> Vec<Line> {
+        match self.options.is_map() && !self.options.has_first_wording {
+            true => wrap_between_names(text, size, width, max_lines),
+            false => wrap(text, size, width, max_lines),
+        }
     }
 
     fn file(&self, function: usize) -> &'m str {
@@ -241,6 +249,13 @@ impl<'m> Renderer<'_, 'm> {
         }
     }
 
+    /// Whether two calls of one function have the same number.
+    fn has_alternatives(&self) -> bool {
+        let mut seen = HashSet::new();
+        let mut numbered = self.tree.calls.iter().filter(|call| call.number.is_some());
+        numbered.any(|call| !seen.insert((call.parent, call.number)))
+    }
+
     fn add_legend(&mut self) {
         let mut entries = Vec::new();
         if self.titles.iter().any(|(.., suffix)| !suffix.is_empty()) {
@@ -252,14 +267,27 @@ impl<'m> Renderer<'_, 'm> {
         if self.tree.calls.iter().any(|call| call.number.is_some()) {
             entries.push("1, 2: order of a function's calls".to_owned());
         }
+        if self.has_alternatives() {
+            entries.push("equal numbers: only one of them runs".to_owned());
+        }
         if !self.options.guards && !self.options.is_map() {
             entries.push("guards are not drawn: an early exit may skip any step".to_owned());
         }
-        if !self.options.edges.is_empty() {
+        if !self.options.edges.is_empty() && !self.options.is_map() {
             entries.push("stated: by the author, not found in the source".to_owned());
         }
         if self.options.show.is_empty() && self.selection.collapsed != Collapsed::default() {
             entries.push(format!("not drawn: {}", self.selection.collapsed));
+        }
+        for (node, caller) in &self.selection.unreached {
+            let [node, caller] = [node, caller].map(|node| self.program.label(node));
+            let remark =
+                format!("no resolved call leads to {node}, but an unresolved one in {caller} may");
+            self.graph
+                .annotations
+                .warnings
+                .push(format!("{remark}; if it does, add it to `edges`"));
+            entries.push(remark);
         }
         entries.extend(omitted::other_callers(
             self.program,
@@ -269,8 +297,9 @@ impl<'m> Renderer<'_, 'm> {
         ));
 
         let width = self.layout.inner_width();
-        let lines =
-            entries.iter().flat_map(|entry| wrap(entry, TREE_TEXT_SIZE, width, LABEL_LINES));
+        let lines = entries
+            .iter()
+            .flat_map(|entry| wrap_between_names(entry, TREE_TEXT_SIZE, width, LABEL_LINES));
         self.graph.annotations.legend.extend(lines.map(|line| line.text));
     }
 }

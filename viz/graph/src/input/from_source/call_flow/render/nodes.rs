@@ -8,7 +8,7 @@ use raftlens_source::outline::{BlockKind, NameId, Step, StepKind};
 use super::Renderer;
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::{Line, wrap};
+use crate::graph::text::Line;
 use crate::input::from_source::call_flow::Notes;
 use crate::input::from_source::call_flow::comments::{Comment, first_sentence, repeats_name};
 use crate::input::from_source::call_flow::hand_offs::Site;
@@ -200,7 +200,7 @@ impl Renderer<'_, '_> {
     ) -> Option<String> {
         let (functions, call) = (&self.program.model.graph.functions, &self.tree.calls[index]);
         let wrapped = |text: &str, lines| {
-            let lines = wrap(text, TREE_TEXT_SIZE, width.min(NOTE_WIDTH), lines);
+            let lines = self.wrap(text, TREE_TEXT_SIZE, width.min(NOTE_WIDTH), lines);
             lines.into_iter().map(|line| line.text)
         };
 

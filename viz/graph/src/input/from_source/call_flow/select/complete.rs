@@ -10,7 +10,7 @@ use crate::input::from_source::call_flow::CallFlowOptions;
 use crate::input::from_source::call_flow::omitted::certain_callees;
 use crate::input::from_source::call_flow::program::{Node, Program};
 use crate::input::from_source::call_flow::relevance::Noise;
-use crate::input::from_source::call_flow::search::{dijkstra, path_to};
+use crate::input::from_source::call_flow::search::{dijkstra, dijkstra_until, path_to, successors};
 use crate::input::from_source::call_flow::site_names;
 
 /// Most helpers that are added between a function and a step. Set by hand: further down, nearly every
@@ -33,6 +33,40 @@ pub(super) fn add_omitted(
     for name in names {
         add_twins(program, selection, name);
     }
+}
+
+/// Joins the first root of a map to each root that it shares no node with, by the nearest message which
+/// that one handles with a drawn call.
+pub(super) fn add_hand_offs(program: &Program<'_>, selection: &mut Selection) {
+    let roots = selection.nodes.iter().filter(|(_, parent)| parent.is_none());
+    let roots: Vec<Node> = roots.map(|(root, _)| root.clone()).collect();
+
+    for root in roots.iter().skip(1) {
+        let (sender, receiver) =
+            (below(program, selection, &roots[0]), below(program, selection, root));
+        let shown: BTreeSet<Node> = receiver.iter().map(Node::displayed_as).collect();
+        if sender.iter().any(|node| shown.contains(&node.displayed_as())) {
+            continue;
+        }
+
+        let is_handler = |node: &Node| {
+            matches!(node, Node::Handler(_))
+                && shown.contains(&node.displayed_as())
+                && program.edges(node).iter().any(|edge| shown.contains(&edge.to.displayed_as()))
+        };
+        let reached = dijkstra_until(&sender, &|node| successors(program, node), &is_handler);
+        let Some(handler) = reached.keys().find(|node| is_handler(node)) else { continue };
+        for call in path_to(&reached, handler).windows(2) {
+            selection.add(call[1], Some(call[0]));
+        }
+    }
+}
+
+/// Returns a node, and all that are drawn below it.
+fn below(program: &Program<'_>, selection: &Selection, node: &Node) -> Vec<Node> {
+    let drawn =
+        |node: &Node| selection.calls(program, node).into_iter().map(|edge| (edge.to, 1)).collect();
+    dijkstra(std::slice::from_ref(node), drawn).into_keys().collect()
 }
 
 /// Adds what the drawn functions call or return under the same label as a shown step.
@@ -73,7 +107,15 @@ fn add_through_helpers(program: &Program<'_>, selection: &mut Selection, step: &
 
     // Callees come first, since a path from one of them also serves its callers.
     let functions: Vec<Node> = selection.nodes.iter().rev().map(|(node, _)| node.clone()).collect();
-    for function in functions.iter().filter(|node| node.body().is_some()) {
+    let has_helper = |node: &Node| {
+        let mut callees = certain_callees(program, node).into_iter();
+        callees.any(|callee| {
+            callee.body().is_some() && !selection.displayed.contains(&callee.displayed_as())
+        })
+    };
+    let functions: Vec<Node> =
+        functions.into_iter().filter(|node| node.body().is_some() && has_helper(node)).collect();
+    for function in &functions {
         while let Some(path) = path_through_helpers(program, selection, function, step)
             && is_missing(program, selection, &path)
         {

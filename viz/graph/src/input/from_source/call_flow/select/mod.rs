@@ -26,6 +26,8 @@ pub(super) struct Selection {
     pub(super) links: BTreeSet<(Node, Node)>,
     /// The unresolved calls that were followed by name, each with its tail.
     pub(super) inferred: Vec<(Node, Edge)>,
+    /// In a map: the named nodes that only an unresolved call may lead to, each with the caller of that call.
+    pub(super) unreached: Vec<(Node, Node)>,
     pub(super) is_draft: bool,
     /// Whether each function is one node, which must then have all its calls of the others.
     is_map: bool,
@@ -184,7 +186,7 @@ pub(super) fn select(
         (None, Some(_)) if !options.show.is_empty() => return Err(CallFlowError::ShowWithoutRoot),
         (None, Some(target)) => paths::callers(program, target, options),
         (Some(roots), Some(target)) if options.edges.is_empty() => {
-            let mut selection = paths::paths(program, roots, target, max_calls)
+            let mut selection = paths::paths(program, roots, target, max_calls, options)
                 .ok_or_else(|| no_path(program, roots, target, options))?;
             named::add(program, &mut selection, options, errors);
             selection
@@ -206,6 +208,9 @@ pub(super) fn select(
     };
     selection.is_map = options.is_map();
     complete::add_omitted(program, &mut selection, options);
+    if options.is_map() && !options.other_roots.is_empty() {
+        complete::add_hand_offs(program, &mut selection);
+    }
 
     if let Some(target) = &target {
         selection.targets = selection

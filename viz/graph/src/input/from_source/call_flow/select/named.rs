@@ -4,7 +4,8 @@
 //! named node that is nearest to the tree so far joins it next. A short name thus means the function
 //! that fits the rest of the chart, and the order of the names does not matter.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::Selection;
 use crate::input::from_source::call_flow::names::Pattern;
@@ -19,6 +20,43 @@ use crate::input::from_source::call_flow::{CallFlowError, CallFlowOptions, gaps}
 /// calls of the usual depth.
 const MESSAGE_PENALTY: u32 = 8 * CALL_COST;
 
+/// The names that must be drawn.
+struct Pending<'a, 'm> {
+    program: &'a Program<'m>,
+    patterns: Vec<Pattern<'a>>,
+    /// The positions of those that have no node yet.
+    open: BTreeSet<usize>,
+    /// For each node that a search has met, the positions of all that match it.
+    matches: RefCell<HashMap<Node, Vec<usize>>>,
+}
+
+impl<'a, 'm> Pending<'a, 'm> {
+    fn new(program: &'a Program<'m>, options: &'a CallFlowOptions) -> Self {
+        let patterns: Vec<_> =
+            options.required_names().map(|name| Pattern::new(program.model, name)).collect();
+        Pending {
+            program,
+            open: (0..patterns.len()).collect(),
+            patterns,
+            matches: RefCell::default(),
+        }
+    }
+
+    /// Returns the positions of the open names that match a node.
+    fn matching(&self, node: &Node) -> Vec<usize> {
+        let find = || {
+            self.open
+                .iter()
+                .copied()
+                .filter(|index| self.patterns[*index].matches(self.program, node))
+                .collect()
+        };
+        let mut matches = self.matches.borrow_mut();
+        let all = matches.entry(node.clone()).or_insert_with(find);
+        all.iter().copied().filter(|index| self.open.contains(index)).collect()
+    }
+}
+
 /// Adds the nodes of `show`, `expand` and `to`, and the ends of the stated edges. Each name that cannot
 /// be reached is added to `errors`.
 pub(super) fn add(
@@ -32,14 +70,27 @@ pub(super) fn add(
     let heads = options.edges.iter().map(|edge| callee(&edge.to).definition(program));
     let stated: Vec<(&str, Node)> =
         tails.iter().zip(heads).filter_map(|(tail, head)| Some((tail.text, head?))).collect();
-    let mut pending: Vec<Pattern<'_>> =
-        options.required_names().map(|name| Pattern::new(program.model, name)).collect();
+    let mut pending = Pending::new(program, options);
+    let (mut frontier, mut seen) = (Vec::new(), 0);
 
-    while !pending.is_empty() {
-        let is_wanted = |node: &Node| pending.iter().any(|pattern| pattern.matches(program, node));
-        let mut reached = search(selection, &stated, &|node| successors(program, node), &is_wanted);
+    while !pending.open.is_empty() {
+        let is_wanted = |node: &Node| !pending.matching(node).is_empty();
 
-        if !reached.keys().any(is_wanted) {
+        // A search need not start at a node whose callees are all selected, so a chain takes linear time.
+        frontier.extend(selection.nodes[seen..].iter().map(|(node, _)| node.clone()));
+        seen = selection.nodes.len();
+        frontier.retain(|node| {
+            let has_new_callee =
+                successors(program, node).iter().any(|(to, _)| !selection.selected.contains(to));
+            has_new_callee
+                || is_wanted(node)
+                || tails.iter().any(|tail| tail.matches(program, node))
+        });
+        let mut reached =
+            search(selection, &frontier, &stated, &|node| successors(program, node), &is_wanted);
+
+        let is_resolved = reached.keys().any(is_wanted);
+        if !is_resolved {
             // The tail of a stated edge may be out of reach, as another thread is.
             let mut waiting = tails.iter().filter(|tail| !selection.named.contains_key(tail.text));
             if let Some(root) = waiting.find_map(|tail| tail.definition(program))
@@ -49,12 +100,13 @@ pub(super) fn add(
             }
 
             let next = |node: &Node| gaps::with_guesses(program, node, &is_wanted);
-            reached = search(selection, &stated, &next, &is_wanted);
+            let tree: Vec<Node> = selection.nodes.iter().map(|(node, _)| node.clone()).collect();
+            reached = search(selection, &tree, &stated, &next, &is_wanted);
         }
 
         let found: Vec<&Node> = reached.keys().filter(|node| is_wanted(node)).collect();
         if found.is_empty() {
-            for pattern in &pending {
+            for pattern in pending.open.iter().map(|index| &pending.patterns[*index]) {
                 errors.push(unreached(
                     program,
                     pattern,
@@ -65,15 +117,28 @@ pub(super) fn add(
             break;
         }
 
+        let mut done = Vec::new();
         for node in found {
-            for step in path_to(&reached, node) {
-                selection.add_inferred(program, step, reached[step].previous.as_ref());
+            let path = path_to(&reached, node);
+            if options.is_map() && !is_resolved {
+                add_without_path(program, selection, &path);
+            } else {
+                path.into_iter().for_each(|step| {
+                    selection.add_inferred(program, step, reached[step].previous.as_ref())
+                });
             }
-            for pattern in pending.iter().filter(|pattern| pattern.matches(program, node)) {
-                selection.named.entry(pattern.text.to_owned()).or_default().push(node.clone());
+            for index in pending.matching(node) {
+                selection
+                    .named
+                    .entry(pending.patterns[index].text.to_owned())
+                    .or_default()
+                    .push(node.clone());
+                done.push(index);
             }
         }
-        pending.retain(|pattern| !selection.named.contains_key(pattern.text));
+        for index in done {
+            pending.open.remove(&index);
+        }
     }
 
     // A draft ranks the callees of an expanded function first; other charts take them all.
@@ -88,9 +153,20 @@ pub(super) fn add(
     }
 }
 
-/// Searches from the selection so far to the nearest wanted nodes, along `next` and the stated edges.
+/// Adds the end of a path that follows an unresolved call as a root, since a map has no guessed edge.
+fn add_without_path(program: &Program<'_>, selection: &mut Selection, path: &[&Node]) {
+    let Some(node) = path.last() else { return };
+    let is_guess = |call: &&[&Node]| program.edges(call[0]).iter().all(|edge| edge.to != *call[1]);
+    if let Some(call) = path.windows(2).find(is_guess) {
+        selection.unreached.push(((*node).clone(), call[0].clone()));
+    }
+    selection.add(node, None);
+}
+
+/// Searches from `starts` to the nearest wanted nodes, along `next` and the stated edges.
 fn search(
     selection: &Selection,
+    starts: &[Node],
     stated: &[(&str, Node)],
     next: &dyn Fn(&Node) -> Vec<(Node, u32)>,
     is_wanted: &dyn Fn(&Node) -> bool,
@@ -106,8 +182,13 @@ fn search(
         own.chain(leaving.map(|(_, head)| (head.clone(), CALL_COST))).collect()
     };
 
-    let tree: Vec<Node> = selection.nodes.iter().map(|(node, _)| node.clone()).collect();
-    dijkstra_until(&tree, &edges, is_wanted)
+    // A path never returns into the selection, whose nodes all count as starts.
+    let outwards = |node: &Node| {
+        let mut edges: Vec<(Node, u32)> = edges(node);
+        edges.retain(|(to, _)| !selection.selected.contains(to));
+        edges
+    };
+    dijkstra_until(starts, &outwards, is_wanted)
 }
 
 fn unreached(

@@ -16,20 +16,24 @@ use crate::input::from_source::call_flow::{CallFlowOptions, gaps};
 const PATH_SLACK: u32 = 2 * CALL_COST;
 
 /// Selects the cheapest path from `roots` to `targets`, whatever its length, and then those that cost
-/// little more. Without a resolved path, it follows unresolved calls by name. Returns none if there is no path.
+/// little more. Without a resolved path, the steps style follows unresolved calls by name. Returns none if there is no path.
 pub(super) fn paths(
     program: &Program<'_>,
     roots: &[usize],
     target: &Pattern<'_>,
     max_nodes: usize,
+    options: &CallFlowOptions,
 ) -> Option<Selection> {
     let is_target = |node: &Node| target.is_target(program, node);
     let along = |next: &dyn Fn(&Node) -> Vec<(Node, u32)>| {
         paths_along(program, roots, target, max_nodes, next)
     };
 
-    along(&|node| successors(program, node))
-        .or_else(|| along(&|node| gaps::with_guesses(program, node, &is_target)))
+    let resolved = along(&|node| successors(program, node));
+    if options.is_map() {
+        return resolved;
+    }
+    resolved.or_else(|| along(&|node| gaps::with_guesses(program, node, &is_target)))
 }
 
 fn paths_along(

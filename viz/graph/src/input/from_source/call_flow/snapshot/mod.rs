@@ -36,6 +36,9 @@ const VERSION: u32 = 3;
 pub struct Snapshot {
     /// Hash of the visible texts and edges.
     digest: String,
+    /// For a map: the digest that 0.1.1 gave it, unless that drew a false edge.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    first_digest: String,
     functions: Vec<DrawnFunction>,
     #[serde(default)]
     version: u32,
@@ -110,7 +113,12 @@ impl SourceModel {
             .map(|function| drawn_function(&program, function, &drawn))
             .collect();
 
-        Snapshot::new(&graph, functions).store(&mut graph);
+        let mut snapshot = Snapshot::new(&graph, functions);
+        if options.is_map() {
+            let first = CallFlowOptions { has_first_wording: true, ..options.clone() };
+            snapshot.first_digest = digest(&render::render(&program, &selection, &tree, &first));
+        }
+        snapshot.store(&mut graph);
         Ok(CallFlow { graph, collapsed: selection.collapsed })
     }
 }
@@ -157,6 +165,7 @@ impl Snapshot {
     ) -> bool {
         match self.version {
             _ if self.digest == current.digest => true,
+            VERSION if self.first_digest.is_empty() && self.digest == current.first_digest => true,
             _ if version_2::has_later_options(options) => false,
             0 | 1 => version_1::has_same_content(self, current, chart, options),
             2 => version_2::has_same_content(self, current, chart, options),
@@ -289,6 +298,10 @@ fn digest(graph: &FlowGraph) -> String {
         format!("{} {} {} {}", from.index(), to.index(), edge.count, edge.words.join(" "))
     }));
     parts.extend(graph.edges().filter_map(|(.., edge)| edge.to_port.clone()));
+
+    // A dotted edge of a map has no label that says that it is stated.
+    let stated = graph.edges().filter(|(id, ..)| graph.emphasis.inferred_edges.contains(id));
+    parts.extend(stated.map(|(id, ..)| format!("stated {}", id.index())));
     hash(&parts.join("\n"))
 }
 

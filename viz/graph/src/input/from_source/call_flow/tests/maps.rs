@@ -82,7 +82,7 @@ fn a_field_is_joined_to_its_users_or_to_the_drawn_method_on_it() {
     let expected = [
         "Lift::is_parked -> Lift.calls: reads",
         "Queue::add -> Lift.calls: ",
-        "Lift::tick -> Lift.calls: take",
+        "Lift.calls -> Lift::tick: take",
     ];
     assert_eq!(data_edges(&graph), expected);
     assert_eq!(node(&graph, "Lift.calls").note.as_deref(), Some("Queue"));
@@ -101,14 +101,14 @@ fn an_edge_to_a_record_ends_at_its_field() {
     // The constructor takes its arguments in another order than the struct declares them.
     let graph = lift("show = ['ticket', 'announce', 'Request', 'add']").unwrap();
     let expected =
-        ["ticket -> announce: id", "ticket -> Request.id: id", "Request -> Queue::add: "];
+        ["ticket -> announce: from id", "ticket -> Request.id: id", "Request -> Queue::add: "];
     assert_eq!(data_edges(&graph), expected);
 }
 
 #[test]
 fn a_value_follows_its_variable_and_no_namesake() {
     for (body, expected) in [
-        ("let x = a(); b(); sink(&x.clone());", &["a -> sink: x"][..]),
+        ("let x = a(); b(); sink(&x.clone());", &["a -> sink: from x"][..]),
         ("let x = a(); let x = b(); sink(x);", &["b -> sink: x"]),
         ("let x = a(); { let x = b(); } sink(x);", &["a -> sink: x"]),
         ("let mut x = a(); x = b(); sink(x);", &["b -> sink: x"]),
@@ -243,4 +243,215 @@ fn a_key_that_its_style_would_ignore_is_refused() {
         let error = Recipe::parse(&format!("source = '.'\nroot = 'a'\n{keys}")).unwrap_err();
         assert!(error.to_string().starts_with(expected), "{error}");
     }
+}
+
+fn map(code: &str, keys: &str) -> FlowGraph {
+    model(code).call_flow(&map_options(keys)).unwrap().graph
+}
+
+/// Returns each edge as `tail -> head: label`.
+fn all_edges(graph: &FlowGraph) -> Vec<String> {
+    let name = |id| &graph.node(id).identity;
+    let edges = graph.edges();
+    edges
+        .map(|(_, from, to, edge)| {
+            format!("{} -> {}: {}", name(from), name(to), edge.words.join(" "))
+        })
+        .collect()
+}
+
+#[test]
+fn an_unresolved_call_is_a_remark_and_no_edge() {
+    let code = "pub struct Oak; impl Oak { pub fn write(&self) {} }
+        pub fn pack() { let mut bytes = Vec::new(); zip::Packer::try_new(&mut bytes).context(1).write(); }";
+    let graph = map(code, "root = 'pack'\nshow = ['Oak::write']");
+
+    assert_eq!((graph.node_count(), graph.edge_count()), (2, 0));
+    assert!(graph.annotations.legend.join(" ").contains("no resolved call leads to Oak::write"));
+    assert_eq!(graph.annotations.warnings.len(), 1);
+}
+
+#[test]
+fn the_elements_of_a_small_vec_are_resolved_and_a_blanket_trait_is_not_assumed() {
+    let code = "pub trait Wordy { fn is_empty(&self) -> bool { wordy() } } impl<T: AsRef<str>> Wordy for T {}
+        #[derive(Deref)] pub struct Crate(Vec<u8>);
+        pub struct Row; impl Row { fn write(&self) {} }
+        pub fn stock(rows: SmallVec<[Row; 2]>, load: Crate) { load.is_empty(); for row in rows.iter() { row.write(); } }
+        fn wordy() -> bool { true }";
+    assert_eq!(
+        all_edges(&map(code, "root = 'stock'\nshow = ['Row::write']")),
+        ["stock -> Row::write: "]
+    );
+    assert!(model(code).call_flow(&map_options("root = 'stock'\nshow = ['wordy']")).is_err());
+}
+
+#[test]
+fn a_default_method_does_not_call_itself() {
+    let impls = ["A", "B", "C"]
+        .map(|name| format!("struct {name}; impl Task for {name} {{ fn undo(&self) {{}} }}"));
+    let code = format!(
+        "trait Task {{ fn undo(&self) {{}} }} struct Nap; impl Task for Nap {{}} {}
+         pub fn cancel(task: &dyn Task) {{ task.undo(); }}",
+        impls.concat()
+    );
+    let graph = map(&code, "root = 'cancel'\nshow = ['Task::undo']");
+    assert!(graph.edge_count() > 0 && graph.edges().all(|(_, from, to, _)| from != to));
+}
+
+#[test]
+fn a_future_that_is_spawned_later_is_a_hand_off() {
+    let code = "async fn bake() {} async fn load() -> u8 { 1 }
+        pub async fn order() { let work = bake(); let size = load().await; tokio::spawn(work); pool::spawn(size); }";
+    assert_eq!(
+        data_edges(&map(code, "root = 'order'\nshow = ['bake', 'load']")),
+        ["order -> bake: "]
+    );
+}
+
+#[test]
+fn alternatives_share_a_number_and_a_branch_has_only_its_own_steps() {
+    let code =
+        "pub fn pay(cash: bool) { total(); if cash { till(); thank(); } else { card(); } done(); }
+        fn card() { thank(); } fn total() {} fn till() {} fn thank() {} fn done() {}";
+    let keys = "root = 'pay'\nshow = ['total', 'till', 'thank', 'card', 'done']\nnumber = 'pay'\nbranches = 'pay under cash'";
+    let graph = map(code, keys);
+
+    let mut numbered = all_edges(&graph);
+    numbered.retain(|edge| edge.starts_with("pay"));
+    assert_eq!(
+        numbered,
+        [
+            "pay -> total: 1",
+            "pay -> till: 2",
+            "pay -> thank: 3",
+            "pay -> card: 2",
+            "pay -> done: 4"
+        ]
+    );
+
+    let in_branch =
+        graph.nodes().filter(|(_, node)| node.owner.iter().any(|title| title.contains("cash")));
+    assert_eq!(in_branch.map(|(_, node)| &*node.identity).collect::<Vec<_>>(), ["till"]);
+}
+
+#[test]
+fn a_match_turns_one_variant_into_another_and_an_author_can_remove_an_edge() {
+    let code = "pub enum Light { Red, Green } pub enum Move { Stop, Go }
+        fn look(ok: bool) -> Light { if ok { Light::Green } else { Light::Red } }
+        pub fn drive() -> Move { match look(true) { Light::Red => Move::Stop, Light::Green => Move::Go } }";
+    let keys = "root = 'drive'\nshow = ['Light::Red', 'Light::Green', 'Move::Stop', 'Move::Go']\n";
+    assert_eq!(
+        data_edges(&map(code, keys)),
+        ["Light::Red -> Move::Stop: ", "Light::Green -> Move::Go: "]
+    );
+
+    let hidden = "hide-edges = [{ from = 'Light::Red', to = 'Move::Stop' }, { from = 'look', to = 'drive' }]";
+    let graph = map(code, &format!("{keys}{hidden}"));
+    assert_eq!(data_edges(&graph), ["Light::Green -> Move::Go: "]);
+    assert!(graph.annotations.warnings[0].contains("no edge leads from \"look\""));
+}
+
+#[test]
+fn a_message_joins_two_roots() {
+    let code = "pub enum Order { Brew(u8), Rest }
+        pub fn ask(tx: &Sender<Order>) { tx.send(Order::Brew(1)); }
+        pub fn serve(rx: Receiver<Order>) { while let Ok(order) = rx.recv() { handle(order); } }
+        fn handle(order: Order) { match order { Order::Brew(_) => grind(), Order::Rest => {} } } fn grind() {}";
+    let edges = data_edges(&map(code, "root = ['ask', 'serve']\nshow = ['grind']"));
+    assert_eq!(edges, ["Order::Brew -> handle: message (inferred)"]);
+}
+
+#[test]
+fn a_namesake_can_be_shown_beside_a_pick() {
+    let code = "pub struct Milk; impl Milk { fn check(&self) {} }
+        pub struct Cook { milk: Milk }
+        impl Cook { pub fn start(&self) { self.check(); } fn check(&self) { self.taste(); } fn taste(&self) { self.milk.check(); } }";
+    let graph = map(code, "root = 'start'\nshow = ['start > check', 'Milk::check']");
+    assert!(all_edges(&graph).contains(&"Cook::taste -> Milk::check: ".to_owned()));
+}
+
+#[test]
+fn the_edges_of_a_fan_out_stay_apart_and_meet_their_nodes_at_a_right_angle_or_gently() {
+    let names: Vec<String> = (0..14).map(|at| format!("step_{at}")).collect();
+    let calls: String = names.iter().map(|name| format!("{name}(); ")).collect();
+    let callees: String = names.iter().map(|name| format!("fn {name}() {{}} ")).collect();
+    let graph = map(
+        &format!("pub fn run() {{ {calls} }} {callees}"),
+        &format!("root = 'run'\nshow = {names:?}\nnumber = 'run'"),
+    );
+    let placed =
+        crate::output::draw::draw_with_geometry(&graph, &Default::default()).unwrap().1.placed;
+
+    let mut tracks = Vec::new();
+    for edge in &placed.arrows {
+        let [.., before, tip] = edge.points[..] else { panic!("no path") };
+        assert!(
+            before.x == tip.x || (tip.y - before.y).abs() < 2.0 * (tip.x - before.x).abs(),
+            "{edge:?}"
+        );
+
+        let vertical = edge.points.windows(2).filter(|pair| pair[0].x == pair[1].x);
+        tracks.extend(
+            vertical.map(|pair| (pair[0].x, pair[0].y.min(pair[1].y), pair[0].y.max(pair[1].y))),
+        );
+        assert!(placed.boxes.iter().all(|node| !node.overlaps(&edge.label.unwrap(), 0.0)));
+    }
+
+    assert!(!tracks.is_empty());
+    for (at, one) in tracks.iter().enumerate() {
+        assert!(
+            tracks[..at]
+                .iter()
+                .all(|other| other.0 != one.0 || other.2 <= one.1 || one.2 <= other.1)
+        );
+    }
+
+    // The numbers read from top to bottom.
+    assert!(placed.boxes[1..].is_sorted_by(|above, below| above.y < below.y));
+}
+
+#[test]
+fn an_edge_names_a_build_only_if_all_its_calls_need_it() {
+    let code = "pub fn run(tls: bool) { #[cfg(feature = \"tls\")] { serve(); greet(); } serve(); }
+        fn serve() {} fn greet() {}";
+    let edges = all_edges(&map(code, "root = 'run'\nshow = ['serve', 'greet']"));
+    assert_eq!(edges, ["run -> serve: ", "run -> greet: cfg(feature = \"tls\")"]);
+}
+
+#[test]
+fn a_call_before_a_return_shares_its_number_with_the_next() {
+    let code = "pub fn run(bad: bool) { open(); if bad { close(); return; } work(); }
+        fn open() {} fn close() {} fn work() {}";
+    let graph = map(code, "root = 'run'\nshow = ['open', 'close', 'work']\nnumber = 'run'");
+    assert_eq!(all_edges(&graph), ["run -> open: 1", "run -> close: 2", "run -> work: 2"]);
+}
+
+#[test]
+fn the_fields_of_types_with_one_name_are_with_their_own_methods() {
+    let state = |field: &str, method: &str| {
+        format!(
+            "pub struct State {{ {field}: Receiver<u8> }}
+            impl State {{ pub fn {method}(&mut self) {{ self.{field}.poll_recv(); }} }}"
+        )
+    };
+    let code =
+        format!("mod a {{ {} }} mod b {{ {} }}", state("ins", "read"), state("outs", "write"));
+    let graph = map(&code, "root = ['read', 'write']\nshow = ['State.ins', 'State.outs']");
+
+    // Each edge leads from a field to the method that takes from it.
+    let owners = graph.edges().map(|(_, from, to, _)| [from, to].map(|id| &graph.node(id).owner));
+    let owners: Vec<_> = owners.collect();
+    assert!(owners.iter().all(|[field, method]| field == method) && owners[0] != owners[1]);
+    assert!(data_edges(&graph)[0].starts_with("State.ins -> "));
+}
+
+#[test]
+fn a_stated_edge_replaces_a_guess_and_a_hidden_edge() {
+    let code = "pub struct Log; impl Log { fn append(&self) {} }
+        pub struct List; impl List { fn append(&self) {} }
+        pub fn run(slab: Slab) { slab.get_mut(0).append(); start(); } fn start() {}";
+    let keys = "root = 'run'\nshow = ['Log::append', 'start']
+        edges = [{ from = 'run', to = 'Log::append' }, { from = 'run', to = 'start', label = 'once' }]
+        hide-edges = [{ from = 'run', to = 'start' }]";
+    assert_eq!(all_edges(&map(code, keys)), ["run -> Log::append: ", "run -> start: once"]);
 }

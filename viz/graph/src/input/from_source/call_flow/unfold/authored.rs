@@ -78,6 +78,20 @@ impl<'a> Unfolder<'a, '_> {
         heads.iter().find(is_linked).cloned()
     }
 
+    /// Finds the ends of the edges that an author removes.
+    pub(super) fn add_hidden_edges(&mut self) {
+        if !self.options.is_map() && !self.options.hidden_edges.is_empty() {
+            let warning = "`hide-edges` needs `style = \"map\"`; to remove a call, put \"caller > callee\" in `hide`";
+            return self.tree.warnings.push(warning.to_owned());
+        }
+
+        for edge in &self.options.hidden_edges {
+            let [tails, heads] =
+                [&edge.from, &edge.to].map(|end| self.find_or_report(end).unwrap_or_default());
+            self.tree.hidden_edges.push((tails, heads));
+        }
+    }
+
     /// Puts each note on the calls that it names. Of several calls, those on an error path get it only
     /// if there is no other, and then with a warning.
     pub(super) fn add_notes(&mut self) {

@@ -47,7 +47,8 @@ impl Unfolder<'_, '_> {
         text.code_lines(self.program.outline(function).body)
     }
 
-    /// Numbers the drawn calls of a function in the order of execution.
+    /// Numbers the drawn calls of a function in the order of execution. Calls in branches that exclude
+    /// each other count on from the same number.
     fn number(&mut self, entry: &str) {
         for index in self.find_or_report(entry).unwrap_or_default() {
             let calls = &self.tree.calls;
@@ -63,10 +64,47 @@ impl Unfolder<'_, '_> {
                 Some((function, self.program.call_of(function, step)))
             };
             let runs: Vec<&[usize]> = children.chunk_by(|a, b| site(a) == site(b)).collect();
-            for (position, run) in runs.into_iter().enumerate() {
-                run.iter().for_each(|child| self.tree.calls[*child].number = Some(position + 1));
+
+            let mut numbered: Vec<(Option<(usize, usize)>, usize)> = Vec::new();
+            for own in runs.iter().map(|run| site(&run[0])) {
+                let before =
+                    numbered.iter().filter(|(other, _)| !self.exclude_each_other(own, *other));
+                numbered.push((own, before.map(|(_, number)| *number).max().unwrap_or(0) + 1));
+            }
+            for (run, (_, number)) in runs.into_iter().zip(numbered) {
+                run.iter().for_each(|child| self.tree.calls[*child].number = Some(number));
             }
         }
+    }
+
+    /// Whether two steps, each after its function, lie in different branches of one `if` or `match`, or the
+    /// block of the earlier one leaves before the later one.
+    fn exclude_each_other(
+        &self,
+        one: Option<(usize, usize)>,
+        other: Option<(usize, usize)>,
+    ) -> bool {
+        let Some(((function, one), (own, other))) = one.zip(other) else { return false };
+        if own != function {
+            return false;
+        }
+
+        let outline = self.program.outline(function);
+        let around = |step: usize| outline.ancestors(outline.steps[step].block);
+        let choice = |block: usize| outline.blocks[block].choice;
+
+        let are_alternatives = around(one).any(|a| {
+            around(other).any(|b| a != b && choice(a).is_some() && choice(a) == choice(b))
+        });
+
+        let (earlier, later) = (one.min(other), one.max(other));
+        let is_skipped = outline.jumps.iter().any(|jump| {
+            (earlier + 1..=later).contains(&jump.next_step)
+                && jump.condition.is_none()
+                && around(earlier).any(|block| block == jump.block)
+                && (jump.target == 0 || around(later).any(|block| block == jump.target))
+        });
+        are_alternatives || is_skipped
     }
 
     /// Puts the callees that a function has only in one branch into a cluster.
@@ -88,11 +126,9 @@ impl Unfolder<'_, '_> {
         };
 
         // The cluster would misstate a callee that also runs outside the branch.
-        let node = |call: &usize| self.tree.calls[*call].node.displayed_as();
-        let outside = children.iter().filter(|call| !branches[&branch].contains(call));
-        let outside: BTreeSet<Node> = outside.map(node).collect();
         let mut members = branches[&branch].clone();
-        members.retain(|call| !outside.contains(&node(call)));
+        let outside = self.reached_without(&members);
+        members.retain(|call| !outside.contains(&self.tree.calls[*call].node.displayed_as()));
         if members.is_empty() {
             self.tree
                 .warnings
@@ -103,6 +139,24 @@ impl Unfolder<'_, '_> {
         for call in members {
             self.tree.clusters.entry(call).or_insert_with(|| cluster.clone());
         }
+    }
+
+    /// Returns the nodes that the roots lead to without any of these calls.
+    fn reached_without(&self, excluded: &[usize]) -> BTreeSet<Node> {
+        let calls = &self.tree.calls;
+        let mut reached = BTreeSet::new();
+        let mut stack = self.tree.roots.clone();
+
+        while let Some(index) = stack.pop() {
+            let node = calls[index].node.displayed_as();
+            if excluded.contains(&index) || !reached.insert(node.clone()) {
+                continue;
+            }
+            // Its callees are drawn below only one of its calls.
+            let same = calls.iter().filter(|call| call.node.displayed_as() == node);
+            stack.extend(same.flat_map(|call| &call.children));
+        }
+        reached
     }
 
     /// Returns each branch or loop around any of `calls`, with those that it holds.

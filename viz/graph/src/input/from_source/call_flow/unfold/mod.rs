@@ -127,6 +127,8 @@ pub(super) struct SiteTree {
     /// For each node, the call that its body is drawn below.
     pub(super) bodies: HashMap<Node, usize>,
     pub(super) side_edges: Vec<SideEdge>,
+    /// For each edge that an author removes from a map, the calls at its tail and at its head.
+    pub(super) hidden_edges: Vec<(Vec<usize>, Vec<usize>)>,
     /// The calls that an author highlights.
     pub(super) highlighted: BTreeSet<usize>,
     /// The lines of code that a call shows of its callee.
@@ -181,6 +183,7 @@ pub(super) fn unfold(
     let mut unfolder = Unfolder::new(program, selection, options, &options.hide);
     unfolder.add_roots()?;
     unfolder.add_stated_edges()?;
+    unfolder.add_hidden_edges();
     unfolder.check_picks();
     unfolder.add_notes();
     unfolder.add_groups();

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_source::naming;
+use raftlens_source::outline::NameId;
 
 use super::{Nodes, TEXT_WIDTH};
 use crate::graph::style::CLUSTER_SIZE;
-use crate::graph::text::wrap;
 use crate::input::from_source::call_flow::program::{External, Node};
 use crate::input::from_source::call_flow::render::Renderer;
 use crate::input::from_source::call_flow::unfold::Cluster;
@@ -19,9 +19,7 @@ impl Renderer<'_, '_> {
     pub(super) fn owner(&self, node: &Node) -> Option<String> {
         let model = self.program.model;
         match node {
-            Node::Field(id) => {
-                Some(model.graph.names[model.outlines.fields.get(id)?.owner].name.clone())
-            }
+            Node::Field(id) => Some(self.type_cluster(model.outlines.fields.get(id)?.owner)),
             // Two locks or lists have their type in common by chance.
             Node::Boundary(External { owner, .. }) => {
                 owner.clone().filter(|owner| !naming::is_plain_std(owner))
@@ -38,6 +36,27 @@ impl Renderer<'_, '_> {
                 declared.module.rsplit_once("::").map(|(_, module)| module.to_owned())
             }
         }
+    }
+
+    /// Returns the cluster of a type. Where types share a name, it is that of the type's methods, or else
+    /// has the name of its file.
+    fn type_cluster(&self, id: NameId) -> String {
+        let model = self.program.model;
+        let own = &model.graph.names[id];
+        let namesakes = model.graph.names.iter().filter(|other| other.name == own.name);
+        if self.options.has_first_wording || namesakes.count() == 1 {
+            return own.name.clone();
+        }
+
+        let mut functions = model.outlines.functions.iter().zip(&model.graph.functions);
+        let of_methods = functions.find_map(|(outline, function)| {
+            let owner = function.owner.last()?;
+            (outline.self_type == Some(id) && owner.ends_with(&own.name)).then(|| owner.clone())
+        });
+        of_methods.unwrap_or_else(|| {
+            let path = own.file.trim_end_matches(".rs").trim_end_matches("/mod");
+            format!("{}::{}", path.rsplit('/').next().unwrap_or(path), own.name)
+        })
     }
 
     /// Returns the path of clusters around each node, and records their titles.
@@ -68,12 +87,15 @@ impl Renderer<'_, '_> {
                 continue;
             }
 
-            let own_type = vec![self.program.name(&members.node)];
+            let own_type = match members.node {
+                Node::Data(id) => Some(vec![self.type_cluster(id)]),
+                _ => None,
+            };
             let parents = members.calls.iter().filter_map(|call| self.tree.calls[*call].parent);
             let mut around: BTreeSet<Vec<String>> =
                 parents.map(|parent| paths[nodes.of_call[parent]].clone()).collect();
 
-            if matches!(members.node, Node::Data(_)) && paths.contains(&own_type) {
+            if let Some(own_type) = own_type.filter(|own| paths.contains(own)) {
                 paths[position] = own_type;
             } else if around.len() == 1 {
                 paths[position] = around.pop_first().unwrap_or_default();
@@ -109,8 +131,10 @@ impl Renderer<'_, '_> {
         };
         path.push(name);
 
-        let lines =
-            wrap(title, CLUSTER_SIZE, TEXT_WIDTH, TITLE_LINES).into_iter().map(|line| line.text);
+        let lines = self
+            .wrap(title, CLUSTER_SIZE, TEXT_WIDTH, TITLE_LINES)
+            .into_iter()
+            .map(|line| line.text);
         let annotations = &mut self.graph.annotations;
         annotations.cluster_titles.insert(path.clone(), lines.collect::<Vec<_>>().join("\n"));
         annotations.groups.extend(matches!(cluster, Cluster::Group(_)).then(|| path.clone()));

@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::Renderer;
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::wrap;
 use crate::input::from_source::call_flow::labels;
-use crate::input::from_source::call_flow::program::Node;
+use crate::input::from_source::call_flow::program::{Node, Relation};
+use crate::layout::EdgeHints;
 use links::Link;
 
 /// Width of a note and of a field, in points of the widest font. Five such nodes fit a column of 900 px.
@@ -43,11 +43,18 @@ impl Renderer<'_, '_> {
         let owners = self.cluster_paths(&nodes);
         let titles = self.map_titles(&nodes, &owners);
 
+        let mut attached: Vec<Vec<&Link>> = vec![Vec::new(); nodes.all.len()];
+        for link in &links {
+            attached[link.to].push(link);
+            if link.from != link.to {
+                attached[link.from].push(link);
+            }
+        }
+
         let mut ids = Vec::new();
         for (position, (owner, title)) in owners.into_iter().zip(titles).enumerate() {
             let members = &nodes.all[position];
-            let entering = links.iter().filter(|link| link.to == position);
-            let node = self.map_node(members, entering.collect());
+            let node = self.map_node(members, position, &attached[position]);
 
             let is_highlighted =
                 members.calls.iter().any(|call| self.tree.highlighted.contains(call));
@@ -56,14 +63,46 @@ impl Renderer<'_, '_> {
             ids.push(self.graph.add_node(FlowNode { owner, title, ..node }));
         }
 
+        let mut has_unnamed_via = false;
         for link in &links {
-            let names_via = common_via(links.iter().filter(|other| other.to == link.to)).is_none();
-            self.graph.add_parallel_edge(
-                ids[link.from],
-                ids[link.to],
-                self.map_edge(link, names_via),
-            );
+            let names_via = self.common_via(link.to, &attached[link.to]).is_none();
+            let edge = self.map_edge(link, names_via);
+            let is_labelled = edge.words.iter().any(|line| line.starts_with("via"));
+            has_unnamed_via |= !link.via.is_empty() && names_via && !is_labelled;
+            let id = self.graph.add_parallel_edge(ids[link.from], ids[link.to], edge);
+
+            if link.relation == Some(Relation::Stated) && !self.options.has_first_wording {
+                self.graph.emphasis.inferred_edges.insert(id);
+            }
+            self.graph.annotations.numbered_calls.extend(link.number.map(|number| (id, number)));
+
+            // Numbered calls stand below each other, so a value between two must not push one to the right.
+            let is_numbered = |node: usize| {
+                attached[node].iter().any(|own| own.to == node && own.number.is_some())
+            };
+            if link.relation.is_none() && is_numbered(link.from) && is_numbered(link.to) {
+                self.graph
+                    .emphasis
+                    .routing
+                    .insert(id, EdgeHints { constraint: false, ..EdgeHints::default() });
+            }
         }
+
+        if has_unnamed_via {
+            let entry = "edges pass through hidden functions, which their tooltips name";
+            self.graph.annotations.legend.push(entry.to_owned());
+        }
+    }
+
+    /// Returns the hidden function that every edge into a node runs through. Its note then names that.
+    fn common_via<'a>(&self, node: usize, attached: &[&'a Link]) -> Option<&'a [usize]> {
+        let mut entering = attached.iter().filter(|link| link.to == node);
+        let is_named = |link: &&&Link| {
+            link.via.len() == 1 || (self.options.has_first_wording && !link.via.is_empty())
+        };
+
+        let first = entering.next().filter(is_named)?;
+        entering.all(|link| link.via == first.via).then_some(&first.via)
     }
 
     /// Returns the node of a map that stands for `node`.
@@ -98,7 +137,7 @@ impl Renderer<'_, '_> {
     }
 
     /// Returns a node without its title and its clusters.
-    fn map_node(&mut self, members: &Members, entering: Vec<&Link>) -> FlowNode {
+    fn map_node(&mut self, members: &Members, position: usize, attached: &[&Link]) -> FlowNode {
         let (tree, graph) = (self.tree, &self.program.model.graph);
 
         // A row has the calls of its field, which describe no record.
@@ -115,8 +154,11 @@ impl Renderer<'_, '_> {
         let mut lines = Vec::new();
         match members.node {
             Node::Data(id) => {
-                let rows: BTreeSet<usize> =
-                    entering.iter().filter_map(|link| self.row_of(link)).collect();
+                let rows: BTreeSet<usize> = attached
+                    .iter()
+                    .filter(|link| link.to == position || !self.options.has_first_wording)
+                    .filter_map(|link| self.row_of(link, position))
+                    .collect();
                 node.kind = NodeKind::Struct { fields: self.fields(id, TEXT_WIDTH, &rows) };
             }
             Node::Field(id) => {
@@ -126,7 +168,7 @@ impl Renderer<'_, '_> {
                 let declaration = self.program.field_declaration(id).unwrap_or_default();
                 let ty = declaration.split_once(':').map_or("", |(_, ty)| ty.trim());
                 lines.extend(
-                    wrap(ty, TREE_TEXT_SIZE, TEXT_WIDTH, TYPE_LINES)
+                    self.wrap(ty, TREE_TEXT_SIZE, TEXT_WIDTH, TYPE_LINES)
                         .into_iter()
                         .map(|line| line.text),
                 );
@@ -136,7 +178,7 @@ impl Renderer<'_, '_> {
 
         let width = if tree.quotes.contains_key(&index) { QUOTE_WIDTH } else { TEXT_WIDTH };
         lines.extend(self.note(index, &node, None, true, width));
-        lines.extend(common_via(entering.into_iter()).and_then(|via| self.via_label(via)));
+        lines.extend(self.common_via(position, attached).and_then(|via| self.via_label(via)));
         node.note = (!lines.is_empty()).then(|| lines.join("\n"));
         node
     }
@@ -175,10 +217,4 @@ impl Renderer<'_, '_> {
         }
         labels
     }
-}
-
-/// Returns the hidden functions that every edge into a node runs through. Its note then names them.
-fn common_via<'a>(mut entering: impl Iterator<Item = &'a Link>) -> Option<&'a [usize]> {
-    let first = entering.next().filter(|link| !link.via.is_empty())?;
-    entering.all(|link| link.via == first.via).then_some(&first.via)
 }
