@@ -52,6 +52,8 @@ pub(crate) struct AnalysisArgs {
 struct Time {
     moment: Moment,
     text: String,
+    /// Whether it was given as a length before the present.
+    is_relative: bool,
 }
 
 impl AnalysisArgs {
@@ -71,6 +73,11 @@ impl AnalysisArgs {
             options.baseline = Some(Arc::new(baseline));
         }
         Ok(options)
+    }
+
+    /// Returns whether `--since` is a length before the present, such as `30m`.
+    pub(crate) fn has_relative_start(&self) -> bool {
+        self.since.as_ref().is_some_and(|time| time.is_relative)
     }
 
     fn filter(&self) -> Result<Filter> {
@@ -139,7 +146,7 @@ fn parse_time(text: &str) -> Result<Time, String> {
             parse_moment(text).map_err(|expected| format!("a length such as 30m, or {expected}"))?
         }
     };
-    Ok(Time { moment, text: text.to_owned() })
+    Ok(Time { moment, text: text.to_owned(), is_relative: ago.is_some() })
 }
 
 fn parse_condition(text: &str) -> Result<(String, String), String> {

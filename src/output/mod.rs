@@ -10,6 +10,8 @@ pub(crate) mod repairs;
 use std::fmt::{Arguments, Display};
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
 use std::path::Path;
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicU8, Ordering};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::document::{Document, terminal};
@@ -96,9 +98,18 @@ impl std::io::Write for Stdout {
     }
 }
 
+/// The exit status of the command, once that is known.
+static EXIT_STATUS: AtomicU8 = AtomicU8::new(0);
+
+/// Makes the program end with `code` also if the reader of its output goes away.
+pub(crate) fn keep_exit_code(code: ExitCode) {
+    let status = (0..=u8::MAX).find(|status| ExitCode::from(*status) == code);
+    EXIT_STATUS.store(status.unwrap_or(0), Ordering::Relaxed);
+}
+
 fn exit_if_closed(error: &std::io::Error) {
     if error.kind() == ErrorKind::BrokenPipe {
-        std::process::exit(0);
+        std::process::exit(EXIT_STATUS.load(Ordering::Relaxed).into());
     }
 }
 

@@ -4,7 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::process::{Command, Output};
 
-use raftlens_test_support::etcd_metrics::{Event, Fault, Recording};
+use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -77,6 +77,21 @@ fn a_script_learns_whether_an_incident_goes_on() {
     let status =
         |until| run(&directory, &["day.txt", "--fail-if-ongoing", "--until", until]).status.code();
     assert_eq!([status("14:08"), status("14:12"), status("14:30")], [Some(4), Some(0), Some(4)]);
+
+    // The status does not depend on a reader of the report.
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.current_dir(&directory).args(["slow", "day.txt", "--fail-if-ongoing"]).stdout(writer);
+    assert_eq!(command.status().unwrap().code(), Some(4));
+
+    // From 14:25 on, Prometheus has only its own series.
+    let text = std::fs::read_to_string(directory.path().join("day.txt")).unwrap();
+    let blind = (START_S + 1_500).to_string();
+    let is_kept = |line: &&str| line.starts_with("up{") || line.rsplit(' ').next() < Some(&*blind);
+    let kept: Vec<&str> = text.lines().filter(is_kept).collect();
+    std::fs::write(directory.path().join("day.txt"), kept.join("\n")).unwrap();
+    assert_eq!(status("14:30"), Some(5));
 }
 
 #[test]

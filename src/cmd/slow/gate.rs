@@ -14,13 +14,16 @@ use crate::output::note;
 const REGRESSION_EXIT_STATUS: u8 = 3;
 /// Exit status for an incident that still goes on.
 const ONGOING_EXIT_STATUS: u8 = 4;
+/// Exit status for a range whose end has no samples.
+const BLIND_EXIT_STATUS: u8 = 5;
 /// Maximum number of regressed request types listed.
 const REPORTED_MAX: usize = 5;
 
 /// Returns the exit status that says whether an incident goes on at the end of the range.
 pub(crate) fn check_ongoing(analysis: &Analysis) -> Result<ExitCode> {
     let lists = IncidentList::all(analysis);
-    if lists.iter().all(|list| list.period_ns.is_empty()) {
+    let is_blind = lists.iter().any(IncidentList::has_blind_end);
+    if !is_blind && lists.iter().all(|list| list.period_ns.is_empty()) {
         bail!(
             "--fail-if-ongoing: the input has no time series in that range; pass the URL of Prometheus"
         );
@@ -28,7 +31,11 @@ pub(crate) fn check_ongoing(analysis: &Analysis) -> Result<ExitCode> {
 
     let is_ongoing =
         lists.iter().flat_map(|list| &list.incidents).any(|incident| incident.is_ongoing);
-    Ok(if is_ongoing { ExitCode::from(ONGOING_EXIT_STATUS) } else { ExitCode::SUCCESS })
+    Ok(match (is_ongoing, is_blind) {
+        (true, _) => ExitCode::from(ONGOING_EXIT_STATUS),
+        (false, true) => ExitCode::from(BLIND_EXIT_STATUS),
+        (false, false) => ExitCode::SUCCESS,
+    })
 }
 
 /// Compares the requests with the baseline that was read from `inputs`, if there are any, and returns

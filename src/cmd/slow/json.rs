@@ -107,6 +107,7 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
     let lists = IncidentList::all(analysis);
     if !lists.is_empty() {
         object["incidents"] = lists.iter().flat_map(incidents).collect();
+        object["blind_periods"] = lists.iter().flat_map(blind_periods).collect();
         let first = analysis.report().first_finding();
         object["read_budgets"] = json!(first.map_or(&[][..], |finding| finding.read_budgets()));
     }
@@ -121,6 +122,19 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
     object
 }
 
+/// The periods in which no member of a cluster has samples.
+fn blind_periods(list: &IncidentList<'_>) -> Vec<Value> {
+    let period = |period_ns: &std::ops::Range<u64>| {
+        json!({
+            "store": list.store(),
+            "cluster": list.name(),
+            "start_ns": period_ns.start,
+            "end_ns": period_ns.end,
+        })
+    };
+    list.blind_ns().iter().map(period).collect()
+}
+
 /// The incidents of one cluster. `finding` is an index among all findings, of which `--top` may omit some.
 fn incidents(list: &IncidentList<'_>) -> Vec<Value> {
     let incident = |listed: &Listed<'_>| {
@@ -130,6 +144,7 @@ fn incidents(list: &IncidentList<'_>) -> Vec<Value> {
             "start_ns": listed.period_ns.start,
             "end_ns": listed.period_ns.end,
             "is_ongoing": listed.is_ongoing,
+            "is_condition": listed.is_condition,
             "label": listed.label,
             "headline": listed.headline,
             "confidence": listed.confidence,

@@ -61,7 +61,8 @@ pub(crate) struct SlowArgs {
         value_parser = parse_percent
     )]
     tolerance: f64,
-    /// Exit with status 4 if an incident in time series still goes on.
+    /// Exit with status 4 if an incident in time series still goes on, and with 5 if the end of the
+    /// range has no samples.
     #[arg(long, conflicts_with_all = ["score", "fail_if_slower_than"])]
     fail_if_ongoing: bool,
     /// Show at most N causes.
@@ -214,6 +215,7 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
         true => gate::check_ongoing(&analysis)?,
         false => gate::check(&analysis, args.tolerance, &args.fail_if_slower_than)?,
     };
+    output::keep_exit_code(code);
     print(args, &analysis)?;
     draw(args, &mut analysis)?;
     Ok(code)

@@ -19,21 +19,25 @@ pub(crate) struct MetricsSource {
     inputs: Vec<String>,
     options: Options,
     is_live: bool,
+    /// When the page was opened, if the start of its range is relative to the present.
+    moves_since: Option<Instant>,
     /// The lock also makes one analysis wait for another.
     latest: Mutex<(Instant, String)>,
 }
 
 impl MetricsSource {
-    /// `first` is the page of `inputs` with `options`.
+    /// `first` is the page of `inputs` with `options`, whose start `is_relative` to the present or not.
     pub(super) fn new(
         title: String,
         inputs: &[String],
         options: Options,
         is_live: bool,
+        is_relative: bool,
         first: &MetricsPage,
     ) -> MetricsSource {
         let latest = Mutex::new((Instant::now(), first.json()));
-        MetricsSource { title, inputs: inputs.to_vec(), options, is_live, latest }
+        let moves_since = is_relative.then(Instant::now);
+        MetricsSource { title, inputs: inputs.to_vec(), options, is_live, moves_since, latest }
     }
 
     /// Returns the JSON for a period in milliseconds since the Unix epoch, or for the whole range.
@@ -48,7 +52,16 @@ impl MetricsSource {
         }
 
         if self.is_live && latest.0.elapsed() >= FRESH {
-            *latest = (Instant::now(), self.analyze(&self.options, true)?);
+            // A range that is given by its length moves with the present.
+            let mut options = self.options.clone();
+            if let (Some(Moment::At(ns)), Some(opened)) = (options.since, self.moves_since) {
+                let moved_ns = u64::try_from(opened.elapsed().as_nanos()).unwrap_or(0);
+                options.since = Some(Moment::At(ns.saturating_add(moved_ns)));
+            }
+
+            // It is fresh from its end, so the pages that have waited for it share it.
+            let json = self.analyze(&options, true)?;
+            *latest = (Instant::now(), json);
         }
         Ok(latest.1.clone())
     }

@@ -154,7 +154,9 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Pages> {
         let is_live = args.output.is_none()
             && args.inputs.iter().any(|input| is_open_ended(input, &asked_for));
         let first = MetricsPage::new(&title, &analysis, is_live);
-        let source = MetricsSource::new(title, &args.inputs, asked_for, is_live, &first);
+        let is_relative = args.analysis.has_relative_start();
+        let source =
+            MetricsSource::new(title, &args.inputs, asked_for, is_live, is_relative, &first);
         (first, source)
     });
     page.show(analysis);

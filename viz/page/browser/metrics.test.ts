@@ -124,7 +124,13 @@ test("the page lists, explains, zooms and follows the incidents in a Prometheus"
     await details.locator(".row-plot").count(),
     await details.locator("tbody tr").count(),
   );
-  assert.match(await details.innerText(), /PromQL: sum by/);
+  assert.match(await details.innerText(), /PromQL:\s+sum by/);
+
+  // The pointer shows values, and the address leads back to the chosen incident.
+  await page.mouse.move(x(now - 2300) + 1, box.y + 20);
+  await page.locator(".overview output").getByText("cp1: 50").waitFor();
+  await page.reload();
+  await details.getByText("cp1 was CPU throttled").waitFor();
   assert.doesNotMatch(await page.locator("main").innerText(), /`|trace|0 requests/);
 
   // A drag analyzes its period, and the terminal has the same figures for it.

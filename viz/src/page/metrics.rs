@@ -1,11 +1,12 @@
 //! The page for time series: an overview of each cluster, and the table and plots of each incident.
 //!
-//! All figures are formatted here, by the code that writes the terminal's. Times are milliseconds since
+//! Figures are formatted here, by the code that writes the terminal's; only those on hover are not.
+//! Times are milliseconds since
 //! the Unix epoch. `page/src/dashboard/data.ts` declares the same types.
 
 use std::ops::Range;
 
-use raftlens_tracer::analysis::{Analysis, Place};
+use raftlens_tracer::analysis::{Analysis, Place, Unit};
 use raftlens_tracer::incident::{ChangeRow, IncidentList, Listed, SignalPlot};
 use serde::Serialize;
 
@@ -32,6 +33,9 @@ struct Cluster {
     period: [u64; 2],
     members: Vec<String>,
     plot: Option<Plot>,
+    failures: Option<Plot>,
+    /// The periods without samples.
+    blind: Vec<[u64; 2]>,
     columns: [String; 5],
     incidents: Vec<Incident>,
     notes: Vec<String>,
@@ -67,6 +71,7 @@ struct Row {
 #[derive(Serialize)]
 struct Plot {
     name: String,
+    unit: Unit,
     /// The highest value, as a number and with its unit.
     highest: (f64, String),
     /// The powers of ten up to it, from the highest down.
@@ -128,6 +133,8 @@ fn cluster(list: &IncidentList<'_>) -> Cluster {
         period: milliseconds(&list.period_ns),
         members: list.members().map(str::to_owned).collect(),
         plot: list.plot().map(plot),
+        failures: list.failures().map(plot),
+        blind: list.blind_ns().iter().map(milliseconds).collect(),
         columns: list.columns().map(str::to_owned),
         incidents: list.incidents.iter().map(|listed| incident(list, listed)).collect(),
         notes: list.notes().to_vec(),
@@ -176,6 +183,7 @@ fn plot(plot: &SignalPlot) -> Plot {
     });
     Plot {
         name: plot.name.clone(),
+        unit: plot.unit,
         highest: labelled(highest),
         decades: (0..DECADES).map(|below| labelled(10_f64.powi(top - below))).collect(),
         curves: curves.collect(),

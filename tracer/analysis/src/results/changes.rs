@@ -108,6 +108,8 @@ pub enum MetricCause {
     RollingRestart,
     /// Clients sent many more transactions, most of which wrote nothing.
     TxnConflicts,
+    /// Far more requests than usual got a status code that blames the client.
+    RequestsRefused,
 }
 
 impl MetricCause {
@@ -125,6 +127,7 @@ impl MetricCause {
             MetricCause::MemoryPressure => "memory_pressure",
             MetricCause::RollingRestart => "rolling_restart",
             MetricCause::TxnConflicts => "txn_conflicts",
+            MetricCause::RequestsRefused => "requests_refused",
         }
     }
 }

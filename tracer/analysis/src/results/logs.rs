@@ -51,6 +51,8 @@ pub struct LogReport {
     pub(crate) notes: Vec<String>,
     /// The clusters whose metrics have time.
     pub(crate) clusters: Vec<MeasuredCluster>,
+    /// Whether the logs have times, and none of them is in the selected period.
+    pub(crate) is_period_empty: bool,
     /// Whether a dump counts slow or failed operations.
     pub(crate) has_troubled_dump: bool,
 }

@@ -24,7 +24,11 @@ pub(crate) struct MeasuredCluster {
     /// The analyzed period that has samples; `None` for dumps, which have no time.
     pub(crate) period_ns: Option<Range<u64>>,
     /// The latency of requests in that period.
-    pub(crate) latency: Option<LatencyChange>,
+    pub(crate) latency: Option<Latency>,
+    /// The parts of the range in which no member has samples, in time order.
+    pub(crate) blind_ns: Vec<Range<u64>>,
+    /// Whether the last of them lasts to the end of the range.
+    pub(crate) has_blind_end: bool,
     /// The number of failed requests in the period, if failures are counted.
     pub(crate) failed: Option<u64>,
     /// Whether the latency of the members' disks is measured.
@@ -69,6 +73,14 @@ pub struct LatencyChange {
     pub during: f64,
 }
 
+/// A statistic of request latency, with its values as precisely as they are known.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Latency {
+    pub(crate) change: LatencyChange,
+    /// Such as `<= 25 ms -> <= 1 s`: a percentile is known only to its bucket.
+    pub(crate) text: String,
+}
+
 /// When an incident ended, relative to the end of the analyzed period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Recency {
@@ -95,6 +107,10 @@ pub(crate) struct MeasuredIncident {
     pub(crate) is_symptom: bool,
     /// Whether it rests on a value that is too high for any cluster, and on no change.
     pub(crate) is_guideline: bool,
+    /// Whether it is a lasting state that clients did not notice for most of its time.
+    pub(crate) is_condition: bool,
+    /// Whether it is such a state, and a current incident began during it.
+    pub(crate) is_background: bool,
 
     // Where and when.
     pub(crate) at_fault: Vec<Place>,
@@ -102,6 +118,8 @@ pub(crate) struct MeasuredIncident {
     pub(crate) members: Vec<ArcStr>,
     /// `None` for dumps.
     pub(crate) period_ns: Option<Range<u64>>,
+    /// The parts of a condition in which requests suffered; `None` if any part may have.
+    pub(crate) harmed_ns: Option<Vec<Range<u64>>>,
     pub(crate) recency: Recency,
     /// Whether it is at the time that the user asked about.
     pub(crate) is_selected: bool,
@@ -113,7 +131,7 @@ pub(crate) struct MeasuredIncident {
     pub(crate) harm_ns: u64,
     /// The longest request that it can explain, in nanoseconds.
     pub(crate) reach_ns: u64,
-    pub(crate) latency: Option<LatencyChange>,
+    pub(crate) latency: Option<Latency>,
     /// The number of failed requests, if failures are counted.
     pub(crate) failed: Option<u64>,
 
@@ -147,7 +165,8 @@ impl Eq for MeasuredIncident {}
 impl MeasuredIncident {
     /// Returns its rank: what was asked about, what is going on, and then what did the most harm.
     pub(crate) fn urgency(&self) -> (bool, Recency, u64) {
-        (self.is_selected, self.recency, self.harm_ns)
+        let recency = if self.is_background { Recency::Past } else { self.recency };
+        (self.is_selected, recency, self.harm_ns)
     }
 
     /// Says how its cause fared in the tests, and why each more upstream candidate was rejected.
@@ -164,7 +183,10 @@ impl MeasuredIncident {
 
     /// Returns whether a period is in or near it. Dumps may cover any time.
     pub(crate) fn is_near(&self, period_ns: &Range<u64>) -> bool {
-        self.period_ns.as_ref().is_none_or(|own_ns| is_near(own_ns, period_ns))
+        match &self.harmed_ns {
+            Some(harmed_ns) => harmed_ns.iter().any(|own_ns| is_near(own_ns, period_ns)),
+            None => self.period_ns.as_ref().is_none_or(|own_ns| is_near(own_ns, period_ns)),
+        }
     }
 }
 
@@ -183,6 +205,8 @@ pub(crate) struct Plot {
     pub(crate) time_ns: Range<u64>,
     pub(crate) latency: Option<SignalPlot>,
     pub(crate) signal: Option<SignalPlot>,
+    /// The share of failed requests in a whole period, if any failed.
+    pub(crate) failures: Option<SignalPlot>,
     pub(crate) members: Vec<MemberEvents>,
     /// The plot of each of an incident's changes, in their order.
     pub(crate) changes: Vec<Option<Arc<SignalPlot>>>,

@@ -34,7 +34,7 @@ impl ReadStage {
             ReadStage::ProposeWait => "ReadIndex propose wait",
             ReadStage::Confirm => "ReadIndex confirm",
             ReadStage::Engine => "engine",
-            ReadStage::Unexplained => "gRPC and unexplained",
+            ReadStage::Unexplained => "unexplained",
         }
     }
 

@@ -16,6 +16,21 @@ function sameAs(known: Incident, incidents: Incident[]): Incident | undefined {
   return alike.find((other) => other.cells[4] === known.cells[4]) ?? alike[0];
 }
 
+/** Returns the incident that the address links to, as `#at=2026-03-01T14:02:00Z&label=disk_sync`. */
+function linked(incidents: Incident[]): Incident | null {
+  const link = new URLSearchParams(location.hash.slice(1));
+  const time = Date.parse(link.get("at") ?? "");
+  const isLinked = ({ period, label }: Incident) =>
+    label === link.get("label") && period[0] <= time && time <= period[1];
+  return incidents.find(isLinked) ?? null;
+}
+
+/** Puts an incident into the address. Its middle stays within it if its edges move by a step. */
+function link({ period, label }: Incident): void {
+  const middle = new Date((period[0] + period[1]) / 2).toISOString().slice(0, 19);
+  history.replaceState(null, "", `#at=${middle}Z&label=${label}`);
+}
+
 function Legend({ members }: { members: Members }) {
   return (
     <ul class="legend">
@@ -83,7 +98,11 @@ export function ClusterView({
   onSelect: ((period: Period) => void) | null;
 }) {
   // Until the reader chooses an incident, the page follows the most urgent one.
-  const [clicked, setClicked] = useState<Incident | null>(null);
+  const [clicked, setClicked] = useState(() => linked(cluster.incidents));
+  const choose = (incident: Incident) => {
+    setClicked(incident);
+    link(incident);
+  };
   const { incidents, plot } = cluster;
   const own = clicked && (incidents.includes(clicked) ? clicked : sameAs(clicked, incidents));
   const chosen = own ?? incidents[0];
@@ -95,7 +114,7 @@ export function ClusterView({
 
   return (
     <article>
-      <h2 class="summary">{cluster.summary.join(" · ")}</h2>
+      <h2 class="summary">{withArrows(cluster.summary.join(" · "))}</h2>
       {plot && (
         <>
           <div class="caption">
@@ -107,11 +126,13 @@ export function ClusterView({
           </div>
           <Overview
             plot={plot}
+            failures={cluster.failures}
+            blind={cluster.blind}
             period={cluster.period}
             members={members}
             incidents={incidents}
             chosen={chosen}
-            onChoose={setClicked}
+            onChoose={choose}
             onSelect={onSelect}
           />
         </>
@@ -119,7 +140,7 @@ export function ClusterView({
       <div class="panes">
         <section aria-label="Incidents">
           {chosen ? (
-            <List cluster={cluster} chosen={chosen} onChoose={setClicked} />
+            <List cluster={cluster} chosen={chosen} onChoose={choose} />
           ) : (
             <p>No incident in this period.</p>
           )}

@@ -14,6 +14,7 @@ export interface Curve {
 
 export interface Plot {
   name: string;
+  unit: string;
   highest: Labelled;
   /** The powers of ten up to the highest value, from the top down. */
   decades: Labelled[];
@@ -49,6 +50,10 @@ export interface Cluster {
   period: Period;
   members: string[];
   plot: Plot | null;
+  /** The share of failed requests, if any failed. */
+  failures: Plot | null;
+  /** The periods without samples. */
+  blind: Period[];
   columns: string[];
   /** The most urgent one first. */
   incidents: Incident[];

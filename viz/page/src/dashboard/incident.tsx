@@ -1,5 +1,6 @@
 /** One incident in full: its cause, the table of what changed with a plot for each row, and advice. */
 
+import { useState } from "preact/hooks";
 import type { Incident, Row } from "./data.ts";
 import { type Members, RowPlot, TimeAxis } from "./plot.tsx";
 
@@ -15,24 +16,38 @@ export function Sentence({ text }: { text: string }) {
   );
 }
 
+/** A query with each side of a quotient on a line of its own. */
+function Query({ text }: { text: string }) {
+  return <code class="query">{text.replace(" / ", "\n/ ")}</code>;
+}
+
 function ChangeRow({ row, incident, members }: { row: Row; incident: Incident; members: Members }) {
   const [signal, member, before, during] = row.cells;
+  const [isOpen, setOpen] = useState(false);
   return (
-    <tr class={row.isCause ? "cause" : ""}>
-      <td>
-        <details>
-          <summary title="Show its PromQL">{signal}</summary>
-          <code class="query">{row.query}</code>
-        </details>
-        {row.remark && <small>{row.remark}</small>}
-      </td>
-      <td>{member}</td>
-      <td class="number">{before}</td>
-      <td class="number">{during}</td>
-      <td class="plot">
-        {row.plot && <RowPlot plot={row.plot} incident={incident} members={members} />}
-      </td>
-    </tr>
+    <>
+      <tr class={row.isCause ? "cause" : ""}>
+        <td>
+          <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+            <summary title="Show its PromQL">{signal}</summary>
+          </details>
+          {row.remark && <small>{row.remark}</small>}
+        </td>
+        <td>{member}</td>
+        <td class="number">{before}</td>
+        <td class="number">{during}</td>
+        <td class="plot">
+          {row.plot && <RowPlot plot={row.plot} incident={incident} members={members} />}
+        </td>
+      </tr>
+      {isOpen && (
+        <tr>
+          <td colSpan={5}>
+            <Query text={row.query} />
+          </td>
+        </tr>
+      )}
+    </>
   );
 }
 
@@ -62,7 +77,7 @@ export function Details({ incident, members }: { incident: Incident; members: Me
             <th class="number">before</th>
             <th class="number">during</th>
             <td class="plot">
-              <TimeAxis period={incident.plotted} most={5} />
+              <TimeAxis period={incident.plotted} most={3} />
             </td>
           </tr>
         </thead>
@@ -79,7 +94,7 @@ export function Details({ incident, members }: { incident: Incident; members: Me
       </table>
       {query && (
         <p>
-          <b>PromQL:</b> <code class="query">{query}</code>
+          <b>PromQL:</b> <Query text={query} />
           <small>Click the name of a row for its query.</small>
         </p>
       )}

@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import type { Curve, Incident, Period, Plot } from "./data.ts";
+import { Hover, pointerShare } from "./hover.tsx";
 
 /** The width of every plot in its own units; the browser stretches it. */
 const WIDTH = 1000;
@@ -126,15 +127,17 @@ export function RowPlot({
   const y = (value: number) => 97 - (highest > 0 ? value / highest : 0) * 94;
   return (
     <div class="row-plot">
-      <svg
-        viewBox={`0 0 ${WIDTH} 100`}
-        preserveAspectRatio="none"
-        role="img"
-        aria-label={`${plot.name}, from 0 to ${label}`}
-      >
-        <Band own={incident.period} period={incident.plotted} kind="band chosen" />
-        <Lines plot={plot} period={incident.plotted} members={members} y={y} />
-      </svg>
+      <Hover plot={plot} period={incident.plotted}>
+        <svg
+          viewBox={`0 0 ${WIDTH} 100`}
+          preserveAspectRatio="none"
+          role="img"
+          aria-label={`${plot.name}, from 0 to ${label}`}
+        >
+          <Band own={incident.period} period={incident.plotted} kind="band chosen" />
+          <Lines plot={plot} period={incident.plotted} members={members} y={y} />
+        </svg>
+      </Hover>
       <small>{label}</small>
     </div>
   );
@@ -142,6 +145,8 @@ export function RowPlot({
 
 export interface OverviewProps {
   plot: Plot;
+  failures: Plot | null;
+  blind: Period[];
   period: Period;
   members: Members;
   incidents: Incident[];
@@ -154,6 +159,8 @@ export interface OverviewProps {
 /** The whole range on a logarithmic axis. A click chooses an incident, and a drag selects a period. */
 export function Overview({
   plot,
+  failures,
+  blind,
   period,
   members,
   incidents,
@@ -174,11 +181,7 @@ export function Overview({
     100 - (Math.log(Math.max(value, low) / low) / Math.log(high / low)) * 100;
   const decades = plot.decades.filter(([value]) => value > low);
 
-  const timeAt = (event: PointerEvent) => {
-    const box = (event.currentTarget as Element).getBoundingClientRect();
-    const share = Math.min(Math.max((event.clientX - box.left) / box.width, 0), 1);
-    return period[0] + share * (period[1] - period[0]);
-  };
+  const timeAt = (event: PointerEvent) => period[0] + pointerShare(event) * (period[1] - period[0]);
   const begin = (event: PointerEvent) => {
     (event.currentTarget as Element).setPointerCapture(event.pointerId);
     setDrag([timeAt(event), timeAt(event)]);
@@ -203,35 +206,63 @@ export function Overview({
           </text>
         ))}
       </svg>
-      <svg
-        class="curves"
-        viewBox={`0 0 ${WIDTH} 100`}
-        preserveAspectRatio="none"
-        role="img"
-        aria-label={`${plot.name} in the whole range`}
-        onPointerDown={begin}
-        onPointerMove={(event) => drag && setDrag([drag[0], timeAt(event)])}
-        onPointerUp={finish}
-        onPointerCancel={() => setDrag(null)}
-      >
-        {incidents.map((incident) => (
-          <Band
-            key={incident.period[0] + incident.headline}
-            own={incident.period}
-            period={period}
-            kind="band"
-            tooltip={incident.headline}
-          />
-        ))}
-        {chosen && <Band own={chosen.period} period={period} kind="band chosen" />}
-        {decades.map(([value]) => (
-          <path key={value} class="grid" d={`M0 ${y(value)}H${WIDTH}`} />
-        ))}
-        <Lines plot={plot} period={period} members={members} y={y} />
-        {drag && onSelect && <Band own={ordered(drag)} period={period} kind="band dragged" />}
-      </svg>
-      <TimeAxis period={period} most={12} />
+      <Hover plot={plot} period={period}>
+        <svg
+          class="curves"
+          viewBox={`0 0 ${WIDTH} 100`}
+          preserveAspectRatio="none"
+          role="img"
+          aria-label={`${plot.name} in the whole range`}
+          onPointerDown={begin}
+          onPointerMove={(event) => drag && setDrag([drag[0], timeAt(event)])}
+          onPointerUp={finish}
+          onPointerCancel={() => setDrag(null)}
+        >
+          {incidents.map((incident) => (
+            <Band
+              key={incident.period[0] + incident.headline}
+              own={incident.period}
+              period={period}
+              kind="band"
+              tooltip={incident.headline}
+            />
+          ))}
+          {chosen && <Band own={chosen.period} period={period} kind="band chosen" />}
+          {blind.map((own) => (
+            <Band key={own[0]} own={own} period={period} kind="band blind" tooltip="no samples" />
+          ))}
+          {decades.map(([value]) => (
+            <path key={value} class="grid" d={`M0 ${y(value)}H${WIDTH}`} />
+          ))}
+          <Lines plot={plot} period={period} members={members} y={y} />
+          {drag && onSelect && <Band own={ordered(drag)} period={period} kind="band dragged" />}
+        </svg>
+      </Hover>
+      {failures && <Failures plot={failures} period={period} members={members} />}
+      <TimeAxis period={period} most={10} />
     </div>
+  );
+}
+
+/** A strip below the overview with the share of failed requests, from zero to its highest value. */
+function Failures({ plot, period, members }: Omit<LinesProps, "y">) {
+  const [highest, label] = plot.highest;
+  const y = (value: number) => 97 - (value / highest) * 94;
+  return (
+    <>
+      <small class="failed">failed, up to {label}</small>
+      <Hover plot={plot} period={period}>
+        <svg
+          class="failures"
+          viewBox={`0 0 ${WIDTH} 100`}
+          preserveAspectRatio="none"
+          role="img"
+          aria-label={`${plot.name}, from 0 to ${label}`}
+        >
+          <Lines plot={plot} period={period} members={members} y={y} />
+        </svg>
+      </Hover>
+    </>
   );
 }
 

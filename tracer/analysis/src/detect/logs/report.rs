@@ -17,6 +17,7 @@ use crate::account::logs::HASHICORP;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::figures::dated_time_range;
 use crate::results::logs::{
     Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
 };
@@ -55,11 +56,24 @@ impl LogReport {
         let of_logs = of_logs.filter(|(from_ns, to_ns)| from_ns <= to_ns);
         let of_requests = summaries.iter().filter_map(|summary| summary.period_ns);
         report.period_ns = of_requests.reduce(hull).or_else(|| of_logs.reduce(hull));
+        report.check_period(reads);
         report.add_events(reads);
         report.warnings = warnings(reads);
         report.limits.extend(mixed_members(reads));
         report.add_clusters(reads);
         report
+    }
+
+    /// Says what the logs cover, if the selected period has none of their lines.
+    fn check_period(&mut self, logs: &Logs) {
+        let of_logs = logs.subjects().filter_map(|node| node.period());
+        let covered = of_logs.map(|log| (log.from_ns, log.to_ns)).reduce(hull);
+        let Some((from_ns, to_ns)) = covered.filter(|_| self.period_ns.is_none()) else { return };
+
+        self.is_period_empty = true;
+        let covered = dated_time_range(from_ns, to_ns);
+        self.limits
+            .push(format!("--since and --until select no log line; the logs cover {covered}"));
     }
 
     /// Lists the nodes by store. `of_requests` has the name and the store of those that served any.

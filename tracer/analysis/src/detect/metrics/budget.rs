@@ -1,7 +1,8 @@
 //! Divides the mean time of TiKV's reads among their stages, and tests a cause against that.
 //!
 //! Each stage has a histogram of its own, and means add up where percentiles do not. Some histograms
-//! cover all requests of a store, so a stage is exact only if the kinds of read share its latency.
+//! cover all requests of a store, so a stage is exact only if the kinds of read share its latency. No
+//! stage gets more than the others leave of a read; the pool's wait is the least exact, and yields first.
 
 use std::collections::BTreeSet;
 
@@ -116,12 +117,11 @@ impl<'a, 'b> Stores<'a, 'b> {
 
     fn budget(&self, kind: &'static BudgetSignals) -> Option<ReadBudget> {
         let [before, during] = self.means(&kind.total)?;
-        let mut stages = self.stages(kind);
+        let mut stages = self.stages(kind, [before, during]);
         if stages.is_empty() {
             return None;
         }
 
-        // Stages that other requests share may add up to more than these take.
         let main = || stages.iter().filter(|time| !time.stage.is_branch());
         let rest = |all_s: f64, part: fn(&StageTime) -> f64| {
             (all_s - main().map(part).sum::<f64>()).max(0.0)
@@ -142,21 +142,73 @@ impl<'a, 'b> Stores<'a, 'b> {
         })
     }
 
-    fn stages(&self, kind: &BudgetSignals) -> Vec<StageTime> {
-        let first = |ids: &[String]| ids.iter().find_map(|id| self.means(id));
-        let suspended_s = first(kind.suspended.as_slice()).unwrap_or_default();
-        let pool_s =
-            first(&kind.pool).map(|waits_s| [0, 1].map(|at| waits_s[at] + suspended_s[at]));
+    /// Returns the stages of reads that take `left_s`, in their order.
+    fn stages(&self, kind: &BudgetSignals, mut left_s: [f64; 2]) -> Vec<StageTime> {
+        let mut take = |times_s: [f64; 2]| {
+            let taken_s = [0, 1].map(|at| times_s[at].min(left_s[at]));
+            left_s = [0, 1].map(|at| left_s[at] - taken_s[at]);
+            taken_s
+        };
+        let snapshot_s = self.first(&kind.snapshot).map(&mut take);
+        let engine_s = self.engine_s(kind).map(&mut take);
+        let pool_s = self.pool_s(kind).map(&mut take);
 
         let mut stages = Vec::from_iter(pool_s.map(|times_s| stage_time(ReadStage::Pool, times_s)));
-        if let Some(snapshot_s) = first(&kind.snapshot) {
+        if let Some(snapshot_s) = snapshot_s {
             stages.push(stage_time(ReadStage::Snapshot, snapshot_s));
             stages.extend(
                 BRANCHES.iter().filter_map(|(stage, id)| self.branch(*stage, id, snapshot_s)),
             );
         }
-        stages.extend(first(&kind.engine).map(|times_s| stage_time(ReadStage::Engine, times_s)));
+        stages.extend(engine_s.map(|times_s| stage_time(ReadStage::Engine, times_s)));
         stages
+    }
+
+    /// Returns the means of the first of some signals that the members have.
+    fn first(&self, ids: &[String]) -> Option<[f64; 2]> {
+        ids.iter().find_map(|id| self.means(id))
+    }
+
+    /// Returns all the time that a read waits for the pool.
+    fn pool_s(&self, kind: &BudgetSignals) -> Option<[f64; 2]> {
+        let first_s = self.first(&kind.pool)?;
+        if kind.is_per_poll {
+            let (stage, id) = BRANCHES[2];
+            let confirmed = self.branch(stage, id, [0.0; 2]).and_then(|time| time.shares);
+            return Some([0, 1].map(|at| first_s[at] * (1.0 + confirmed.unwrap_or_default()[at])));
+        }
+
+        // A scan yields every millisecond. Before 8.5.5, its further waits are what nothing else covers.
+        let derived_s = || {
+            let whole_s = self.first(kind.whole.as_slice())?;
+            let setup_s = self.first(kind.setup.as_slice()).unwrap_or_default();
+            let parts_s =
+                [first_s, setup_s, self.first(&kind.snapshot)?, self.first(&kind.engine)?];
+            Some([0, 1].map(|at| whole_s[at] - parts_s.iter().map(|part| part[at]).sum::<f64>()))
+        };
+        let later_s = self.first(kind.suspended.as_slice()).or_else(derived_s).unwrap_or_default();
+        Some([0, 1].map(|at| first_s[at] + later_s[at].max(0.0)))
+    }
+
+    /// Returns the time of a read in the engine. One thread answers the n gets of a batch in turn, so the
+    /// mean get waits for (n + 1) / 2 of them.
+    fn engine_s(&self, kind: &BudgetSignals) -> Option<[f64; 2]> {
+        let single_s = self.first(&kind.engine)?;
+        let batched = kind.batched.as_ref().and_then(|[gets, batches]| {
+            Some((self.sums(gets)?, self.sums(batches)?, self.sums(&kind.total)?))
+        });
+        let Some((gets, batches, all)) = batched else { return Some(single_s) };
+
+        // The time of a batch includes its snapshot.
+        let snapshot_s = self.first(&kind.snapshot).unwrap_or_default();
+        Some([0, 1].map(|at| {
+            let Some(batch_s) = batches[at].value() else { return single_s[at] };
+            let size = (gets[at].weight / batches[at].weight).max(1.0);
+            let waited_s = (batch_s - snapshot_s[at]).max(0.0) * (size + 1.0) / (2.0 * size);
+
+            let share = (gets[at].weight / all[at].weight).min(1.0);
+            single_s[at] * (1.0 - share) + waited_s * share
+        }))
     }
 
     /// Gives a branch the part of `snapshot_s` that it has in all snapshots of the stores.

@@ -4,12 +4,12 @@ use std::{ptr, slice};
 
 use super::curve::{Curve, Curves, Interval, Sum, median_length, total};
 use super::episodes::{self, Episode};
-use super::guidelines;
 use super::histogram::Histogram;
 use super::member::Member;
 use super::signals::{Measure, Trigger};
+use super::{conditions, guidelines};
 use crate::results::changes::Unit;
-use crate::stats::periods::{Period, hull, length, overlap};
+use crate::stats::periods::{self, Period, hull, length, overlap};
 
 /// The baseline is the last calm time of this many nanoseconds, whatever range was asked for. It has
 /// three of Kubernetes' compactions.
@@ -88,7 +88,15 @@ impl<'a> Comparison<'a> {
             explained: Vec::new(),
             all: Vec::new(),
         };
-        empty.during(vec![episode.period_ns.clone()])
+
+        // What happens while a state lasts is no part of it.
+        let mut own_ns = vec![episode.period_ns.clone()];
+        for other in episodes.iter().filter(|other| episode.has_state && !other.is_standing) {
+            if !other.has_state || other.period_ns.start > episode.period_ns.start {
+                periods::subtract(&mut own_ns, &other.period_ns);
+            }
+        }
+        empty.during(if own_ns.is_empty() { vec![episode.period_ns.clone()] } else { own_ns })
     }
 
     /// Compares other periods of the same episode with its baseline.
@@ -138,10 +146,20 @@ impl<'a> Comparison<'a> {
     /// Returns whether a period is outside of all episodes. Members are scraped at different times, so
     /// the edge of an episode may cut it a little.
     pub(super) fn is_calm(&self, period_ns: &Period) -> bool {
-        let is_apart =
-            |episode: &Episode| overlap(&episode.period_ns, period_ns) <= length(period_ns) / 5;
-        is_apart(self.episode)
-            && self.episodes.iter().all(|other| other.is_standing || is_apart(other))
+        let is_apart = |other_ns: &Period| overlap(other_ns, period_ns) <= length(period_ns) / 5;
+
+        // For an incident during a condition, that condition is normal.
+        let own_ns = &self.episode.period_ns;
+        let is_normal = |other: &Episode| {
+            other.has_state
+                && other.period_ns.start < own_ns.start
+                && own_ns.start < other.period_ns.end
+                && other.symptoms_ns.iter().all(is_apart)
+        };
+        let mut others = self.episodes.iter();
+        is_apart(own_ns)
+            && others
+                .all(|other| other.is_standing || is_apart(&other.period_ns) || is_normal(other))
     }
 
     /// Returns the calm intervals of a curve before the episode, the latest first.
@@ -221,7 +239,8 @@ impl<'a> Comparison<'a> {
         let must_last = self.episode.is_standing && self.curves.cluster.is_timed;
         let has_changed = is_abnormal(during)
             && (!must_last || is_lasting())
-            && !self.explained.contains(&&*signal.id);
+            && !self.explained.contains(&&*signal.id)
+            && !conditions::is_background(self.curves, curve, self.episode);
 
         // A first sample that is already abnormal is no baseline.
         let before = before.filter(|before| {

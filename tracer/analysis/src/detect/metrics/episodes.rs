@@ -4,14 +4,16 @@
 //! lasts for three quarters of the time. An interval is abnormal if it differs from that by the ratio
 //! and the floor of its signal, or exceeds its limit. Abnormal intervals that are close together form
 //! a run, and the runs of all members that are long or large enough form an episode. Noise just
-//! before or after an incident would join it in this way, so it is trimmed off again.
+//! before or after an incident would join it in this way, so it is trimmed off again. The runs of a
+//! lasting state are left to `conditions.rs`.
 
 use raftlens_model::sorting::Order as _;
 
-use super::curve::{Curve, Curves, Interval};
+use super::conditions;
+use super::curve::{Curve, Curves, Interval, median_length};
 use super::member::Member;
-use super::signals::{DOWN, Trigger};
-use crate::stats::periods::{Period, hull, length, overlap};
+use super::signals::{DOWN, Measure, NO_LEADER, Trigger};
+use crate::stats::periods::{self, Period, hull, length, overlap};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// Abnormal intervals that are at most this far apart belong together, in nanoseconds. Bursts of one
@@ -45,6 +47,12 @@ pub(super) struct Episode {
     pub(super) has_events: bool,
     /// Its abnormal intervals of latency, and the whole runs of other signals.
     pub(super) parts: Vec<Burst>,
+    /// Whether it has a lasting state, such as a member that is down.
+    pub(super) has_state: bool,
+    /// The periods in which it had more than that, in time order.
+    pub(super) symptoms_ns: Vec<Period>,
+    /// The time between samples at its start, in nanoseconds.
+    pub(super) step_ns: u64,
 }
 
 /// An unbroken period in which some signal was abnormal.
@@ -67,7 +75,17 @@ impl Episode {
         }
     }
 
-    fn merge(&mut self, other: &Episode) {
+    /// Returns whether it is a state that clients did not notice for most of its time.
+    pub(super) fn is_condition(&self) -> bool {
+        self.has_state
+            && self.symptoms_ns.iter().map(length).sum::<u64>() < length(&self.period_ns) / 2
+    }
+
+    pub(super) fn merge(&mut self, other: &Episode) {
+        self.has_state |= other.has_state;
+        self.symptoms_ns.extend_from_slice(&other.symptoms_ns);
+        periods::merge(&mut self.symptoms_ns);
+
         self.period_ns = hull(self.period_ns.clone(), other.period_ns.clone());
         self.excess_s += other.excess_s;
         self.has_events |= other.has_events;
@@ -101,7 +119,8 @@ impl Episode {
         let own_episode = |burst: Burst| {
             let area = burst.area.filter(|area| *area >= OWN_AREA)?;
             let (period_ns, excess_s) = (burst.period_ns.clone(), self.excess_s * area / all);
-            Some(Episode { period_ns, excess_s, parts: vec![burst], ..Episode::default() })
+            let (parts, step_ns) = (vec![burst], self.step_ns);
+            Some(Episode { period_ns, excess_s, parts, step_ns, ..Episode::default() })
         };
         bursts.retain(|burst| overlap(&burst.period_ns, &self.period_ns) == 0);
         bursts.into_iter().filter_map(own_episode).collect()
@@ -141,10 +160,13 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
         period_ns: wait.clone(),
         has_events: true,
         parts: vec![Burst { period_ns: wait.clone(), area: None }],
+        symptoms_ns: vec![wait.clone()],
         ..Episode::default()
     }));
 
     // A problem that never ends must not swallow an incident in its middle.
+    let mut passing: Vec<Episode> =
+        all.extract_if(.., |run| run.has_state && !run.is_standing).collect();
     all.order_by_key(|run| (run.is_standing, run.period_ns.start));
     all.dedup_by(|next, last| {
         let is_close = next.period_ns.start <= last.period_ns.end.saturating_add(GAP_NS);
@@ -154,6 +176,9 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
         }
         is_same
     });
+
+    passing.extend(all.extract_if(.., |episode| !episode.is_standing));
+    all.extend(conditions::join(passing, curves.cluster.sampled_ns.end));
 
     all.retain(|episode| !is_start_up(curves, episode));
     let passing = all.iter_mut().filter(|episode| !episode.is_standing);
@@ -172,13 +197,11 @@ pub(super) fn value(curve: &Curve<'_>, interval: &Interval) -> Option<f64> {
 pub(super) fn baseline(curve: &Curve<'_>) -> Option<f64> {
     // With a few scrapes, each interval may have a part of the fault.
     let lifetime = curve.lifetime.and_then(|sum| sum.value());
-    let mut values: Vec<f64> = curve
-        .intervals
-        .iter()
-        .filter_map(|interval| value(curve, interval))
-        .chain(lifetime)
-        .collect();
+    let values = curve.intervals.iter().filter_map(|interval| value(curve, interval));
+    lower_quartile(values.chain(lifetime).collect())
+}
 
+pub(super) fn lower_quartile(mut values: Vec<f64>) -> Option<f64> {
     values.order_by(f64::total_cmp);
     values.get(values.len().saturating_sub(1) / 4).copied()
 }
@@ -233,8 +256,16 @@ fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
             true => run.iter().map(burst).collect(),
             false => vec![Burst { period_ns: period_ns.clone(), area: None }],
         };
+
+        // A member without a leader is in a state too, but cannot serve its clients.
+        let has_state = signal.measure == Measure::Zero;
+        let is_symptom = !has_state || signal.id == NO_LEADER;
+        let near_ns = periods::widened(&run.first()?.period_ns, GAP_NS);
         is_enough.then(|| Episode {
             parts,
+            has_state,
+            symptoms_ns: Vec::from_iter(is_symptom.then(|| period_ns.clone())),
+            step_ns: median_length(curve.touching(&near_ns).iter()),
             is_guideline: false,
             is_standing: has_no_baseline && length(&period_ns) >= length(sampled_ns) / 10 * 9,
             period_ns,

@@ -2,7 +2,7 @@
 
 use super::compare::{Compared, Comparison};
 use super::curve::Sum;
-use super::signals::{FAILURES, Trigger};
+use super::signals::{ELECTIONS, FAILURES, Trigger};
 use crate::stats::periods::{Period, length};
 
 /// A failed request counts as one that took this many seconds: etcd's request timeout.
@@ -32,6 +32,20 @@ impl Comparison<'_> {
 
         let amounts = self.curves.of(FAILURES).map(|curve| curve.sum_in(&self.periods_ns).amount);
         amounts.reduce(|sum, amount| sum + amount).map(|failed| failed.round() as u64)
+    }
+
+    /// Returns whether the leader changed and requests were seen to stay as they were, as in a transfer.
+    pub(super) fn is_harmless_election(&self) -> bool {
+        let triggers = || {
+            let signals = self.changed().map(|change| change.curve.signal);
+            signals.filter(|signal| matches!(signal.trigger, Trigger::Latency | Trigger::Always))
+        };
+        let is_observed = self.curves.cluster.is_timed && self.curves.has_latency();
+        is_observed
+            && !self.episode.is_standing
+            && self.episode.excess_s == 0.0
+            && self.has_changed(ELECTIONS)
+            && triggers().all(|signal| signal.id == ELECTIONS)
     }
 
     /// Returns the share of the harm that falls into some parts of the compared periods. Where no

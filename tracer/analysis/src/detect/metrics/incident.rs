@@ -8,7 +8,9 @@ use raftlens_model::sorting::Order as _;
 
 use super::causes::Candidate;
 use super::compare::{Compared, Comparison};
-use super::signals::{Blame, DOWN, ELECTIONS, FAILURES, NO_LEADER, Tier, Trigger, exporter};
+use super::signals::{
+    Blame, DOWN, ELECTIONS, FAILURES, Measure, NO_LEADER, Tier, Trigger, exporter,
+};
 use super::trial::Trial;
 use super::{budget, guidelines, harm, plot, promql, summary};
 use crate::results::causality::Rejected;
@@ -20,7 +22,7 @@ use crate::results::figures::duration;
 use crate::results::logs::Alternative;
 use crate::results::measured::{MeasuredIncident, Recency};
 use crate::results::place::Place;
-use crate::stats::periods::{Period, hull, intersection, length, overlap};
+use crate::stats::periods::{Period, hull, intersection, length, overlap, widened};
 
 /// A rise in mean latency that nothing explains is a finding from this many seconds on. Members on a
 /// busy host without a fault stayed below it.
@@ -94,6 +96,15 @@ pub(super) fn explained(
         incident.alternatives =
             causes.map(|cause| Alternative { cause: *cause, check: None }).collect();
     }
+    let is_state = |change: &Compared<'_>| {
+        matches!(change.curve.signal.measure, Measure::Zero | Measure::Gaps)
+    };
+    if comparison.episode.is_condition() && candidate.changes.iter().any(is_state) {
+        // A member that froze counts its failed requests only when it runs again.
+        incident.is_condition =
+            incident.recency == Recency::Ongoing || !comparison.has_changed(FAILURES);
+        incident.harmed_ns = harmed_ns(comparison, &period_ns);
+    }
     if rule.kind == Some(MetricCause::MemberDown) {
         add_consequence(&mut incident, comparison);
     }
@@ -103,6 +114,13 @@ pub(super) fn explained(
 
     add_evidence(&mut incident, comparison, Some(candidate));
     incident
+}
+
+/// Returns the parts of a condition that can explain a slow request: its symptoms, and both its ends.
+fn harmed_ns(comparison: &Comparison<'_>, period_ns: &Period) -> Option<Vec<Period>> {
+    let ends = [period_ns.start, period_ns.end].map(|ns| widened(&(ns..ns), comparison.step_ns));
+    let all = comparison.episode.symptoms_ns.iter().cloned().chain(ends);
+    (comparison.curves.cluster.is_timed && comparison.curves.has_latency()).then(|| all.collect())
 }
 
 /// Returns the incident of periods without a cause, unless it is slight.
@@ -161,6 +179,10 @@ fn outline(
     let is_outage = cluster.is_timed && (excess_ns == 0 || has_events(comparison));
     let excess_ns = if is_outage { excess_ns.max(length(period_ns)) } else { excess_ns };
 
+    // The incidents during a state have their own harm.
+    let whole_ns = slice::from_ref(period_ns);
+    let harmed_ns = if comparison.episode.has_state { &comparison.periods_ns } else { whole_ns };
+
     MeasuredIncident {
         finding: 0,
         store: cluster.store.clone(),
@@ -171,6 +193,9 @@ fn outline(
         title: String::new(),
         is_symptom: true,
         is_guideline: false,
+        is_condition: false,
+        is_background: false,
+        harmed_ns: None,
         at_fault: Vec::new(),
         members: Vec::new(),
         period_ns: (cluster.is_timed && !comparison.episode.is_guideline)
@@ -178,7 +203,7 @@ fn outline(
         recency: recency(comparison, period_ns),
         is_selected: false,
         excess_ns,
-        harm_ns: excess_ns.max(nanoseconds(comparison.harm_s(slice::from_ref(period_ns)))),
+        harm_ns: excess_ns.max(nanoseconds(comparison.harm_s(harmed_ns))),
         reach_ns: u64::MAX,
         latency: summary::latency_change(comparison),
         failed: comparison.failed(),
@@ -206,6 +231,9 @@ fn recency(comparison: &Comparison<'_>, period_ns: &Period) -> Recency {
     // The samples of a cluster that was removed end before the range does.
     let calm_ns = cluster.sampled_ns.end.saturating_sub(period_ns.end);
     let age_ns = cluster.range_ns.end.saturating_sub(period_ns.end);
+    if cluster.has_blind_end() {
+        return if age_ns <= JUST_ENDED_NS { Recency::JustEnded } else { Recency::Past };
+    }
     match age_ns <= JUST_ENDED_NS.max(comparison.step_ns.saturating_mul(2)) {
         true if calm_ns < comparison.step_ns.max(CALM_MIN_NS) => Recency::Ongoing,
         true => Recency::JustEnded,
@@ -244,6 +272,10 @@ fn add_evidence(
     if comparison.episode.is_standing && incident.period_ns.is_some() {
         let note = "this lasts for the whole range; an earlier --since may show when it began";
         incident.notes.push(note.to_owned());
+    }
+
+    if incident.failed.is_some_and(|failed| failed > 0) {
+        incident.notes.extend(summary::uncounted(comparison.curves, &comparison.periods_ns));
     }
 
     let deciding = candidate.map(|found| found.changes.clone());

@@ -12,7 +12,7 @@ use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
 use super::member::{Cluster, Member, PEER_KEYS};
-use super::{restarts, signals};
+use super::{blind, membership, restarts, signals};
 use crate::account::logs::{ETCD, PD};
 use crate::stats::periods::{Period, hull, intersection};
 
@@ -72,6 +72,11 @@ pub(crate) fn clusters(
     for mut members in by_store.into_values() {
         name_members(&mut members, logged_name);
         clusters.extend(split(members));
+    }
+
+    for cluster in &mut clusters {
+        membership::apply(cluster);
+        blind::apply(cluster);
     }
     clusters
 }
@@ -148,6 +153,7 @@ impl<'a> Joined<'a> {
                 (&own.job, &own.instance, &own.cluster) == (job, instance, cluster)
             }) {
                 self.member.add(process);
+                self.range_ns.end = self.range_ns.end.max(process.period_ns().end);
                 self.sampled_ns = self.member.sampled_ns().unwrap_or(self.sampled_ns.clone());
             }
         }
@@ -374,6 +380,7 @@ fn to_cluster(mut members: Vec<Joined<'_>>) -> Option<Cluster> {
         name: String::new(),
         names: names.collect(),
         is_timed: true,
+        blind_ns: Vec::new(),
         range_ns: members.iter().map(|joined| joined.range_ns.clone()).reduce(hull)?,
         sampled_ns: members.iter().map(|joined| joined.sampled_ns.clone()).reduce(hull)?,
         warnings: members.iter().flat_map(|joined| joined.warnings.clone()).collect(),

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::metrics::{HOST, PANEL_DURATION, PANEL_NUMBER, known_metrics};
 
+use super::blind;
 use super::curve::{Curve, Curves, Interval, Sum};
+use super::episodes::lower_quartile;
 use super::member::{Cluster, Member, SeriesKey};
 use super::restarts::{self, Restart};
 use super::signals::{self, Measure, Signal};
@@ -14,6 +16,10 @@ const SECOND_NS: f64 = 1e9;
 /// The most that an observation in the first bucket counts for, in seconds, since lower buckets may not
 /// have been saved. It is half of the first bound in Prometheus' default buckets.
 const FIRST_BUCKET_S: f64 = 0.0025;
+
+/// The least rise in the share of a client's error that is a failure. The etcd mixin's alert on failed
+/// requests is critical from here on.
+const REFUSED_SHARE: f64 = 0.05;
 
 /// Values by their time in nanoseconds since the Unix epoch. Durations are in seconds.
 type Values = BTreeMap<u64, f64>;
@@ -124,11 +130,17 @@ impl<'a> Source<'a> {
                 quotients(&sum(&|key| self.seconds(key, is_selected)), &counts)
             }
             Measure::Ratio => {
-                let is_counted = |label: &str| !signal.by_label || is_selected(label);
+                let is_part = signal.of.contains(&signal.per);
+                let is_counted = |label: &str| !signal.by_label || is_part || is_selected(label);
+                let per = self.values(&signal.per, &is_counted);
+                let amounts = match signal.errors.is_empty() {
+                    true => own(),
+                    false => self.failures(is_selected, &per),
+                };
 
                 // A counter of errors need not exist before the first error.
                 let has_metric = signal.of.iter().any(|key| self.member.all(key).next().is_some());
-                has_metric.then(|| quotients(&own(), &self.values(&signal.per, &is_counted)))?
+                has_metric.then(|| quotients(&amounts, &per))?
             }
             Measure::Share => {
                 let all =
@@ -146,6 +158,39 @@ impl<'a> Source<'a> {
             Measure::RestartsInTurn => self.events(own(), turns),
             Measure::Gaps => (None, self.gaps()),
         })
+    }
+
+    /// Sums the failed requests among `all`. A status code that is no error of the server may be a part
+    /// of normal operation, and counts only while its share is far above what is normal for it.
+    fn failures(self, is_selected: &dyn Fn(&str) -> bool, all: &Values) -> Values {
+        let Source { signal, member, .. } = self;
+        let of_code = |code: &String| {
+            let mut counts = self.values(&signal.per, &|own| own == code);
+            if signal.errors.contains(code) {
+                return counts;
+            }
+
+            let share = |ns: &u64| {
+                let total = all.get(ns).filter(|total| **total > 0.0)?;
+                Some(counts.get(ns).unwrap_or(&0.0) / total)
+            };
+            let normal = lower_quartile(all.keys().filter_map(share).collect()).unwrap_or(0.0);
+            let is_unusual =
+                |share: f64| signal.is_change(normal, share) && share - normal >= REFUSED_SHARE;
+
+            // The first value is of the whole life of the process.
+            let unusual: BTreeSet<u64> = all
+                .keys()
+                .skip(1)
+                .filter(|ns| share(ns).is_some_and(is_unusual))
+                .copied()
+                .collect();
+            counts.retain(|ns, _| unusual.contains(ns));
+            counts
+        };
+
+        let codes = member.all(&signal.per).map(|(series, _)| &series.label);
+        merged(codes.filter(|code| is_selected(code)).map(of_code))
     }
 
     /// Sums the series of a metric. A histogram gives its count.
@@ -233,14 +278,18 @@ impl<'a> Source<'a> {
         if times.len() < 2 {
             return Vec::new();
         }
-        times.insert(self.cluster.sampled_ns.end, 0.0);
+        if self.member.removed_ns.is_none() {
+            times.insert(self.cluster.sampled_ns.end, 0.0);
+        }
 
         let mut all = intervals(&times, |_, seconds| Sum { amount: 0.0, weight: seconds });
         let lengths_ns: Vec<u64> = all.iter().map(|interval| length(&interval.period_ns)).collect();
-        for (index, Interval { sum, .. }) in all.iter_mut().enumerate() {
+        for (index, Interval { sum, period_ns }) in all.iter_mut().enumerate() {
             let beside = [index.wrapping_sub(1), index + 1].map(|other| lengths_ns.get(other));
             let step_ns = beside.into_iter().flatten().max();
-            if step_ns.is_some_and(|step_ns| lengths_ns[index] > step_ns.saturating_mul(STEPS)) {
+            let is_gap =
+                step_ns.is_some_and(|step_ns| lengths_ns[index] > step_ns.saturating_mul(STEPS));
+            if is_gap && !blind::explains(&self.cluster.blind_ns, period_ns) {
                 sum.amount = sum.weight;
             }
         }

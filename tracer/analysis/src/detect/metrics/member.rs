@@ -52,6 +52,8 @@ pub(crate) struct Member {
     pub(crate) is_one_dump: bool,
     /// Whether its samples come from several processes in turn, and so give no rates.
     pub(crate) is_load_balanced: bool,
+    /// The last time at which it was certainly a member, if it was removed from its cluster.
+    pub(crate) removed_ns: Option<u64>,
 }
 
 /// The members of one Raft cluster, or the API servers of one Kubernetes cluster.
@@ -69,6 +71,8 @@ pub(crate) struct Cluster {
     pub(crate) range_ns: Period,
     /// The period of the members' samples, which includes the baseline.
     pub(crate) sampled_ns: Period,
+    /// The periods in which no member has samples, in time order.
+    pub(crate) blind_ns: Vec<Period>,
     /// The reasons for which the series are incomplete.
     pub(crate) warnings: BTreeSet<String>,
 }
@@ -197,6 +201,11 @@ impl Cluster {
             true => intersection(&self.range_ns, selected_ns),
             false => self.sampled_ns.clone(),
         }
+    }
+
+    /// Returns whether nothing is known about the end of the range.
+    pub(super) fn has_blind_end(&self) -> bool {
+        self.blind_ns.last().is_some_and(|blind_ns| blind_ns.end >= self.range_ns.end)
     }
 
     /// Returns the name of the member with this id, or else the id.

@@ -3,8 +3,9 @@
 //! | step | decides | file |
 //! |---|---|---|
 //! | join | which series belong to one member, and which members to one cluster | `join.rs`, `snapshots.rs` |
+//! | observe | who was a member, and when nothing is known | `membership.rs`, `blind.rs` |
 //! | measure | the value of each signal in each interval between scrapes | `measure.rs` |
-//! | find | when requests were slow or failed | `episodes.rs` |
+//! | find | when requests were slow or failed, and which states lasted | `episodes.rs`, `conditions.rs` |
 //! | compare | which signals changed then, on which member | `compare.rs` |
 //! | account | which stage of TiKV's reads grew | `budget.rs` |
 //! | propose | which rules have their conditions met | `causes.rs` |
@@ -15,9 +16,11 @@
 //! points without time, and so without rates or an order. A guideline is consulted only where nothing
 //! changed, and is at most a possible cause.
 
+mod blind;
 mod budget;
 mod causes;
 mod compare;
+mod conditions;
 mod curve;
 mod divide;
 mod episodes;
@@ -30,6 +33,7 @@ mod incident;
 pub(crate) mod join;
 mod measure;
 pub(crate) mod member;
+mod membership;
 mod plot;
 mod promql;
 mod read_branches;
@@ -46,8 +50,8 @@ use std::sync::Arc;
 use raftlens_model::sorting::Order as _;
 
 use crate::results::cause::Cause;
-use crate::results::figures::dated_time_range;
-use crate::results::measured::{MeasuredCluster, MeasuredIncident};
+use crate::results::figures::{count, dated_time_range, time_of_day};
+use crate::results::measured::{MeasuredCluster, MeasuredIncident, Recency};
 use crate::stats::periods::{Period, overlap};
 use compare::Comparison;
 use curve::Curves;
@@ -123,17 +127,26 @@ fn judge_cluster(cluster: &Cluster, selected_ns: &Period, waits_ns: &[Period]) -
     });
     let left_out = selected.split_off(selected.len().min(EPISODES_MAX)).len();
 
-    let (mut incidents, mut slight) = (Vec::new(), Vec::new());
+    let (mut incidents, mut slight, mut elections_ns) = (Vec::new(), Vec::new(), Vec::new());
     for episode in selected {
-        let found = divide::incidents(&Comparison::new(curves, episode, &all));
-        slight.extend(found.is_empty().then_some(episode));
+        let comparison = Comparison::new(curves, episode, &all);
+        if comparison.is_harmless_election() {
+            elections_ns.push(episode.period_ns.end);
+            continue;
+        }
+
+        let found = divide::incidents(&comparison);
+        slight.extend((found.is_empty() && !episode.has_state).then_some(episode));
         incidents.extend(found);
     }
     slight.order_by_key(|episode| Reverse(episode.weight_ns()));
     incidents
         .retain(|own| own.period_ns.as_ref().is_none_or(|own_ns| overlap(own_ns, &period_ns) > 0));
 
-    let mut notes = Vec::new();
+    let mut notes = Vec::from_iter(elections_ns.iter().max().map(|last_ns| {
+        let (times, when) = (count(elections_ns.len(), "time"), time_of_day(*last_ns));
+        format!("the leader changed {times} without slow or failed requests, last at {when} UTC")
+    }));
     if left_out > 0 {
         notes
             .push(format!("{left_out} smaller incidents were not examined; query a shorter range"));
@@ -141,11 +154,24 @@ fn judge_cluster(cluster: &Cluster, selected_ns: &Period, waits_ns: &[Period]) -
     if incidents.is_empty() && !period_ns.is_empty() {
         incidents = by_guidelines(curves, &period_ns, &mut notes);
     }
+    put_conditions_behind(&mut incidents);
     incidents.order_by_key(|incident| Reverse(incident.urgency()));
 
     let mut found = summary::summarize(curves, &period_ns, incidents, &slight);
     found.notes.append(&mut notes);
     found
+}
+
+/// Marks the conditions that began before a current incident, which matters more.
+fn put_conditions_behind(incidents: &mut [MeasuredIncident]) {
+    let start_ns = |own: &MeasuredIncident| Some(own.period_ns.as_ref()?.start);
+    let current = incidents.iter().filter(|own| own.recency != Recency::Past);
+    let latest_ns = current.filter_map(start_ns).max();
+
+    for own in incidents.iter_mut().filter(|own| own.is_condition) {
+        let is_open = |ns| own.period_ns.as_ref().is_some_and(|own_ns| own_ns.contains(&ns));
+        own.is_background = start_ns(own) < latest_ns && latest_ns.is_some_and(is_open);
+    }
 }
 
 /// Returns what exceeds a guideline. Where requests or disks were seen to stay as they were, that

@@ -62,6 +62,7 @@ pub(super) fn of_incident(
         time_ns,
         latency,
         signal,
+        failures: None,
         changes: Vec::new(),
     }
 }
@@ -125,6 +126,8 @@ pub(super) fn of_period(curves: &Curves<'_>, period_ns: &Period) -> Plot {
             .find_map(|reads| plot(&reads.total))
             .or_else(|| plot(LATENCY)),
         signal: plot(FSYNC).or_else(any),
+        failures: plot(FAILURES)
+            .filter(|own| own.curves.iter().any(|curve| curve.during > Some(0.0))),
         members: events(curves, period_ns, period_ns.start),
         changes: Vec::new(),
     }

@@ -17,7 +17,7 @@ pub(super) fn query(curve: &Curve<'_>, store: &str) -> String {
     } else {
         signal.labels.iter().map(String::as_str).collect()
     };
-    let per = if signal.by_label { &own[..] } else { &[] };
+    let per = if signal.by_label && !signal.of.contains(&signal.per) { &own[..] } else { &[] };
 
     let except = if signal.by_label { &[][..] } else { &signal.except };
 

@@ -76,7 +76,15 @@ pub(super) fn in_turn(cluster: &Cluster) -> Vec<(usize, Restart)> {
             _ => chains.push(vec![(index, restart)]),
         }
     }
-    chains.into_iter().filter(|chain| chain.len() >= TURNS_MIN).flatten().collect()
+
+    // In a crash loop, the restarts go on at the same pace after each member has had one.
+    let is_rolling = |(index, chain): &(usize, &Vec<(usize, Restart)>)| {
+        let [(_, first), .., (_, last)] = chain[..] else { return false };
+        let calm_ns = last.started_ns.saturating_add(last.started_ns - first.started_ns);
+        let next = chains.get(index + 1).and_then(|next| next.first());
+        chain.len() >= TURNS_MIN && next.is_none_or(|(_, next)| next.started_ns > calm_ns)
+    };
+    chains.iter().enumerate().filter(is_rolling).flat_map(|(_, chain)| chain).copied().collect()
 }
 
 fn is_next(chain: &[(usize, Restart)], member: usize, restart: Restart) -> bool {

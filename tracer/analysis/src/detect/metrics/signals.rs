@@ -62,6 +62,13 @@ pub(super) struct BudgetSignals {
     pub(super) pool: Vec<String>,
     /// A further wait for the pool, after the read has begun.
     pub(super) suspended: Option<String>,
+    /// Without that: a time that includes it and all stages, and the other parts of that time.
+    pub(super) whole: Option<String>,
+    pub(super) setup: Option<String>,
+    /// Whether the wait for the pool is that of one poll, of which a ReadIndex needs a second.
+    pub(super) is_per_poll: bool,
+    /// The reads that are answered in batches, and the time of a batch.
+    pub(super) batched: Option<[String; 2]>,
     pub(super) snapshot: Vec<String>,
     pub(super) engine: Vec<String>,
 }
@@ -144,6 +151,9 @@ pub(super) struct Signal {
     /// The label values that count; all if there are none.
     pub(super) labels: Vec<String>,
     pub(super) except: Vec<String>,
+    /// For a share of failures: the status codes that are errors of the server. Any other code counts
+    /// only while it is unusual.
+    pub(super) errors: Vec<String>,
     /// Label values that count as another.
     pub(super) aliases: BTreeMap<String, String>,
     /// The key of the divisor of a ratio.
@@ -401,10 +411,9 @@ mod tests {
             }
             for budget in &table.budgets {
                 let stages = [&budget.pool, &budget.snapshot, &budget.engine].into_iter().flatten();
-                assert!(
-                    stages.chain(&budget.suspended).chain([&budget.total]).all(is_signal),
-                    "{budget:?}"
-                );
+                let parts = [&budget.suspended, &budget.whole, &budget.setup].into_iter().flatten();
+                let others = parts.chain(budget.batched.iter().flatten());
+                assert!(stages.chain(others).chain([&budget.total]).all(is_signal), "{budget:?}");
             }
             for rule in &table.causes {
                 let lists = [

@@ -8,10 +8,11 @@ use super::curve::{Curve, Curves, Interval, median_length, total};
 use super::episodes::{self, Episode};
 use super::histogram::Histogram;
 use super::member::SCRAPE_MAX_NS;
-use super::signals::{DEVICE, FAILURES, FSYNC, Signal, Trigger};
+use super::signals::{DEVICE, DOWN, FAILURES, FSYNC, Signal, Trigger};
 use super::{facts, plot};
+use crate::results::changes::Unit;
 use crate::results::figures::{count, duration, time_of_day, time_range};
-use crate::results::measured::{LatencyChange, MeasuredCluster, MeasuredIncident};
+use crate::results::measured::{Latency, LatencyChange, MeasuredCluster, MeasuredIncident};
 use crate::stats::periods::{self, Period, intersection, overlap};
 
 /// Returns the figures of a period with its incidents. `slight` are episodes without an incident.
@@ -22,6 +23,9 @@ pub(super) fn summarize(
     slight: &[&Episode],
 ) -> MeasuredCluster {
     let cluster = curves.cluster;
+    let mut blind_ns = cluster.blind_ns.clone();
+    blind_ns.retain(|blind_ns| overlap(blind_ns, period_ns) > 0);
+
     let period_ns = intersection(period_ns, &cluster.sampled_ns);
     let failed = curves
         .of(FAILURES)
@@ -41,6 +45,8 @@ pub(super) fn summarize(
         name: cluster.name.clone(),
         members,
         latency: latency_in(curves, &period_ns),
+        has_blind_end: cluster.has_blind_end() && !blind_ns.is_empty(),
+        blind_ns,
         failed: failed.map(|failed| failed.round() as u64),
         has_devices: curves.of(DEVICE).next().is_some(),
         incidents: incidents.into_iter().map(Arc::new).collect(),
@@ -61,6 +67,12 @@ fn notes_on_series(
     if period_ns.is_empty() {
         let store = &curves.cluster.store;
         notes.push(format!("the metrics of {store} have no samples in the selected period"));
+    }
+
+    for member in &curves.cluster.members {
+        let Some(removed_ns) = member.removed_ns.filter(|ns| *ns > 0) else { continue };
+        let (name, when) = (&member.name.name, time_of_day(removed_ns));
+        notes.push(format!("{name} was removed from the cluster at about {when} UTC"));
     }
 
     // A fault that grows slowly is at first too slight for an incident.
@@ -102,6 +114,18 @@ fn notes_on_series(
     notes
 }
 
+/// Says which members were down in some periods, and so did not count the requests that failed on them.
+pub(super) fn uncounted(curves: &Curves<'_>, periods_ns: &[Period]) -> Option<String> {
+    let down = curves.of(DOWN).filter(|curve| curve.sum_in(periods_ns).amount > 0.0);
+    let names: Vec<&str> = down.map(|curve| &*curve.member.name.name).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "more requests may have failed: a member counts none while it is down ({})",
+            names.join(", ")
+        )
+    })
+}
+
 /// Says how to get each signal that would tell more, and that no member has.
 pub(super) fn missing_sources(curves: &Curves<'_>) -> Vec<String> {
     // A panel is one query, and one note covers all that it lacks.
@@ -136,33 +160,34 @@ fn is_latency(curve: &&Curve<'_>) -> bool {
 }
 
 /// Returns the latency of the first kind of request in a period.
-fn latency_in(curves: &Curves<'_>, period_ns: &Period) -> Option<LatencyChange> {
+fn latency_in(curves: &Curves<'_>, period_ns: &Period) -> Option<Latency> {
     let signal = curves.all.iter().find(is_latency)?.signal;
-    let (name, during) =
-        statistic(curves, signal, &|curve| curve.touching(period_ns).iter().collect())?;
-    Some(LatencyChange { name, before: None, during })
+    statistic(curves, signal, &|curve| curve.touching(period_ns).iter().collect())
 }
 
 /// Returns the latency of the first kind of request that slowed, before and during an incident.
-pub(super) fn latency_change(comparison: &Comparison<'_>) -> Option<LatencyChange> {
+pub(super) fn latency_change(comparison: &Comparison<'_>) -> Option<Latency> {
     let curves = comparison.curves;
     let changed = comparison.changed().map(|change| change.curve);
     let signal = changed.chain(&curves.all).find(is_latency)?.signal;
 
-    let (name, during) = statistic(curves, signal, &|curve| {
+    let mut during = statistic(curves, signal, &|curve| {
         let intervals = curve.touching(&comparison.period_ns()).iter();
         intervals.filter(|interval| comparison.is_during(&interval.period_ns)).collect()
     })?;
-    let before = statistic(curves, signal, &|curve| comparison.baseline(curve));
-    Some(LatencyChange { name, before: before.map(|(_, before)| before), during })
+    if let Some(before) = statistic(curves, signal, &|curve| comparison.baseline(curve)) {
+        during.change.before = Some(before.change.during);
+        during.text = format!("{} -> {}", before.text, during.text);
+    }
+    Some(during)
 }
 
-/// Returns the p99 of a signal in some intervals of each member or, without buckets, its mean, with its name.
+/// Returns the p99 of a signal in some intervals of each member or, without buckets, its mean.
 fn statistic<'a>(
     curves: &'a Curves<'a>,
     signal: &Signal,
     intervals_of: &dyn Fn(&'a Curve<'a>) -> Vec<&'a Interval>,
-) -> Option<(String, f64)> {
+) -> Option<Latency> {
     let (mut histogram, mut all) = (Histogram::default(), Vec::new());
     for curve in curves.of(&signal.id) {
         let intervals = intervals_of(curve);
@@ -177,6 +202,13 @@ fn statistic<'a>(
     }
 
     let requests = signal.name.trim_end_matches(" latency");
-    let p99 = histogram.p99_s().map(|p99| (format!("{requests} p99"), p99));
-    p99.or_else(|| Some((format!("{requests} mean"), total(all).value()?)))
+    let (name, during, text) = match histogram.p99_s().zip(histogram.p99_bucket()) {
+        Some((p99, bucket)) => ("p99", p99, bucket.to_string()),
+        None => {
+            let mean = total(all).value()?;
+            ("mean", mean, Unit::Seconds.format(mean))
+        }
+    };
+    let change = LatencyChange { name: format!("{requests} {name}"), before: None, during };
+    Some(Latency { change, text })
 }

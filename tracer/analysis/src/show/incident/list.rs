@@ -6,8 +6,8 @@ use std::ops::Range;
 use raftlens_model::sorting::Order as _;
 
 use super::rows::{ChangeRow, change_rows};
-use crate::analysis::{Analysis, Confidence, Finding, Place, Unit};
-use crate::results::figures::{count, date, dated_time_range, time_of_day};
+use crate::analysis::{Analysis, Confidence, Finding, Place};
+use crate::results::figures::{count, date, dated_time_range, time_of_day, time_range};
 use crate::results::measured::{
     LatencyChange, MeasuredCluster, MeasuredIncident, Plot, Recency, SignalPlot,
 };
@@ -34,6 +34,8 @@ pub struct Listed<'a> {
     pub period_ns: Range<u64>,
     /// Whether it still goes on at the end of the analyzed period.
     pub is_ongoing: bool,
+    /// Whether it is a lasting state, such as a member that is down, that clients mostly did not notice.
+    pub is_condition: bool,
     pub label: &'static str,
     pub headline: &'a str,
     /// The headline without its figures.
@@ -99,6 +101,34 @@ impl<'a> IncidentList<'a> {
         self.cluster.plot.as_ref().and_then(symptom)
     }
 
+    /// Returns the share of failed requests on each member in the whole period, if any failed.
+    pub fn failures(&self) -> Option<&'a SignalPlot> {
+        self.cluster.plot.as_ref()?.failures.as_ref()
+    }
+
+    /// Returns the periods in which no member has samples, in nanoseconds since the Unix epoch.
+    pub fn blind_ns(&self) -> &'a [Range<u64>] {
+        &self.cluster.blind_ns
+    }
+
+    /// Returns whether the last of them lasts to the end of the range.
+    pub fn has_blind_end(&self) -> bool {
+        self.cluster.has_blind_end
+    }
+
+    /// Says when no member has samples.
+    fn blind_periods(&self) -> Option<String> {
+        let (last, earlier) = self.blind_ns().split_last()?;
+        let when = match self.has_blind_end() {
+            true => format!("since {} ({})", self.time(last.start), rounded(length(last))),
+            false => format!("at {}", time_range(last.start, last.end)),
+        };
+        Some(match earlier.len() {
+            0 => format!("no samples {when}"),
+            more => format!("no samples {when}, and in {}", count(more, "earlier period")),
+        })
+    }
+
     /// Returns the fields of the line that summarizes the cluster.
     pub fn summary(&self) -> Vec<String> {
         let IncidentList { cluster, period_ns, incidents } = self;
@@ -108,12 +138,18 @@ impl<'a> IncidentList<'a> {
         fields.extend(
             (!period_ns.is_empty()).then(|| dated_time_range(period_ns.start, period_ns.end)),
         );
+        fields.extend(self.blind_periods());
 
-        let all = count(incidents.len(), "incident");
+        let conditions = incidents.iter().filter(|incident| incident.is_condition).count();
+        let counts = [(incidents.len() - conditions, "incident"), (conditions, "condition")];
+        let counts = counts.into_iter().filter(|(number, _)| *number > 0);
+        let all =
+            counts.map(|(number, noun)| count(number, noun)).collect::<Vec<_>>().join(" and ");
         fields.extend(match incidents.iter().filter(|incident| incident.is_ongoing).count() {
             _ if incidents.is_empty() => {
-                cluster.latency.as_ref().map(|own| format!("{} {}", own.name, figures(own)))
+                cluster.latency.as_ref().map(|own| format!("{} {}", own.change.name, own.text))
             }
+            0 if cluster.has_blind_end => Some(all),
             0 => Some(format!("{all}, none ongoing")),
             ongoing => Some(format!("{all}, {ongoing} ongoing")),
         });
@@ -125,18 +161,25 @@ impl<'a> IncidentList<'a> {
     pub fn columns(&self) -> [&'a str; 5] {
         let first = self.cluster.incidents.iter().find_map(|incident| incident.latency.as_ref());
         let latency = first.or(self.cluster.latency.as_ref());
-        ["from", "for", latency.map_or("latency", |own| &own.name), "failed", "cause"]
+        ["from", "for", latency.map_or("latency", |own| &own.change.name), "failed", "cause"]
     }
 
     /// Returns the row of an incident. A figure that is not measured is `-`.
     pub fn cells(&self, incident: &Listed<'_>) -> [String; 5] {
         let [_, _, statistic, ..] = self.columns();
-        let latency = incident.latency.map(|own| match own.name == statistic {
-            true => figures(own),
-            false => format!("{} {}", own.name, figures(own)),
-        });
+        let latency =
+            incident.measured.latency.as_ref().map(|own| match own.change.name == statistic {
+                true => own.text.clone(),
+                false => format!("{} {}", own.change.name, own.text),
+            });
 
-        let (plus, remark) = if incident.is_ongoing { ("+", " (ongoing)") } else { ("", "") };
+        let plus = if incident.is_ongoing { "+" } else { "" };
+        let remark = match (incident.is_ongoing, incident.is_condition) {
+            (true, true) => " (ongoing condition)",
+            (true, false) => " (ongoing)",
+            (false, true) => " (condition)",
+            (false, false) => "",
+        };
         [
             self.time(incident.period_ns.start),
             format!("{}{plus}", rounded(length(&incident.period_ns))),
@@ -166,12 +209,13 @@ impl<'a> Listed<'a> {
             finding: findings.iter().position(is_own),
             period_ns: measured.period_ns.clone()?,
             is_ongoing: measured.recency == Recency::Ongoing,
+            is_condition: measured.is_condition,
             label: measured.label,
             headline: &measured.headline,
             title: &measured.title,
             confidence: measured.confidence,
             at_fault: &measured.at_fault,
-            latency: measured.latency.as_ref(),
+            latency: measured.latency.as_ref().map(|own| &own.change),
             failed: measured.failed,
             help: &measured.help,
         };
@@ -214,12 +258,6 @@ impl<'a> Listed<'a> {
 
 fn symptom(plot: &Plot) -> Option<&SignalPlot> {
     plot.latency.as_ref().or(plot.signal.as_ref())
-}
-
-/// Writes a latency as `18.0 ms -> 354 ms`.
-fn figures(latency: &LatencyChange) -> String {
-    let before = latency.before.map(|before| format!("{} -> ", Unit::Seconds.format(before)));
-    format!("{}{}", before.unwrap_or_default(), Unit::Seconds.format(latency.during))
 }
 
 /// Writes the length of an incident, which is known only to a scrape interval.

@@ -183,7 +183,8 @@ fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentLi
         let mut fields = list.summary();
         if found.findings.is_empty() && !has_logs {
             let has_failed = found.clusters.iter().any(|cluster| cluster.failed > Some(0));
-            fields.push(no_findings(has_failed).to_owned());
+            let rest = if list.blind_ns().is_empty() { "" } else { " in the other samples" };
+            fields.push(format!("{}{rest}", no_findings(has_failed)));
         }
         document.summary(fields);
         changes::add_list(document, list);
@@ -205,6 +206,9 @@ fn summary(found: &LogReport) -> Vec<String> {
     let has_failed = found.failed > 0
         || found.has_troubled_dump
         || found.clusters.iter().any(|cluster| cluster.failed > Some(0));
+    if found.is_period_empty && found.findings.is_empty() {
+        return vec![sources::counts(found), "no lines in the selected period".to_owned()];
+    }
     let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
     let mut fields = vec![
         sources::counts(found),

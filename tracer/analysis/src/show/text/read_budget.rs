@@ -6,6 +6,8 @@ use crate::results::figures::{count, percent};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
+/// A rest below this many seconds is an error of rounding: the stages have taken all of a read.
+const ROUNDING_S: f64 = 1e-9;
 /// The rows, in the order of a read.
 const STAGES: [ReadStage; 7] = [
     ReadStage::Pool,
@@ -60,7 +62,12 @@ fn remark(time: &StageTime, first: &ReadBudget) -> String {
         [before, during] if before == during => format!("{during} of reads"),
         [before, during] => format!("{before} -> {during} of reads"),
     });
-    let parts: Vec<String> =
+    let mut parts: Vec<String> =
         has_grown.then(|| "grew".to_owned()).into_iter().chain(shares).collect();
+
+    let rest = first.stage(time.stage).filter(|own| own.stage == ReadStage::Unexplained);
+    if rest.is_some_and(|rest| rest.during < ROUNDING_S) {
+        parts.push("stages are capped".to_owned());
+    }
     parts.join("; ")
 }

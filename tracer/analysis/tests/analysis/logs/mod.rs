@@ -1,6 +1,7 @@
 //! Findings from the logs and metrics of stores.
 
 mod causality;
+mod changing_clusters;
 mod cluster_logs;
 mod databases_on_raft;
 mod etcd_causes;

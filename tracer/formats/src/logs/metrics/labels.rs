@@ -95,7 +95,10 @@ fn parse_value(text: &str) -> Option<(String, &str)> {
     loop {
         match characters.next()? {
             '"' => return Some((value, characters.as_str())),
-            '\\' => value.push(characters.next()?),
+            '\\' => value.push(match characters.next()? {
+                'n' => '\n',
+                escaped => escaped,
+            }),
             character => value.push(character),
         }
     }

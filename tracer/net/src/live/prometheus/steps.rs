@@ -37,8 +37,10 @@ impl Grid {
         let short_s = SHORT_STEPS_S.into_iter().find(|step_s| *step_s >= least_s);
         let step_s = short_s.unwrap_or(least_s.next_multiple_of(FINE_STEP_S));
 
-        let start_s = period_s.end.saturating_sub(length_s.next_multiple_of(step_s));
-        Grid { period_s: start_s..period_s.end, step_s }
+        // Steps are aligned to the clock, so that a sample has the same time whenever it is asked for.
+        let end_s = period_s.end - period_s.end % step_s.min(FINE_STEP_S);
+        let start_s = end_s.saturating_sub(length_s.next_multiple_of(step_s));
+        Grid { period_s: start_s..end_s, step_s }
     }
 
     pub(super) fn steps(&self) -> u64 {
@@ -111,6 +113,14 @@ mod tests {
         let fine = week.around(&[84_000..84_420, 4_200..4_620, 5_460..5_880], 500);
         let periods: Vec<_> = fine.iter().map(|grid| grid.period_s.clone()).collect();
         assert_eq!((week.step_s, periods), (420, vec![3_375..5_880, 83_175..84_420]));
+    }
+
+    #[test]
+    fn the_steps_do_not_depend_on_the_second_of_asking() {
+        for (length_s, shift_s) in [(7_260, 1), (7_260, 14), (WEEK_S, 7)] {
+            let grid = |shift_s| Grid::over(&(9_000 + shift_s..9_000 + length_s + shift_s), 500);
+            assert_eq!(grid(shift_s), grid(0));
+        }
     }
 
     #[test]
