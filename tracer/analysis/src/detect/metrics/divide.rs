@@ -187,6 +187,11 @@ fn with_concurrent(
         return all;
     }
 
+    // While no request suffers, a change beside a condition is no fault.
+    let is_harmless = comparison.episode.has_state
+        && comparison.curves.has_latency()
+        && comparison.harm_s(&comparison.periods_ns) == 0.0;
+
     let mut blamed: BTreeSet<String> =
         first.candidate.members().into_iter().map(str::to_owned).collect();
     for rule in &comparison.curves.table.causes {
@@ -195,7 +200,7 @@ fn with_concurrent(
             rule.is_root() || rule.blame == Blame::Links || comparison.episode.is_guideline;
         let is_known =
             all.iter().any(|(known, _)| known.is_some_and(|known| known.signal == rule.signal));
-        if !can_be_own || is_known || rule.is_rejection {
+        if !can_be_own || is_known || rule.is_rejection || is_harmless && !rule.needs_no_test() {
             continue;
         }
 

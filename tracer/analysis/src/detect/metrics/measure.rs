@@ -101,6 +101,11 @@ impl<'a> Source<'a> {
     /// Returns the label values that have a curve of their own.
     fn labels(self) -> BTreeSet<&'a str> {
         let Source { signal, member, .. } = self;
+
+        // Most members have only a few of the metrics. The part of a share may be missing.
+        if signal.measure != Measure::Share && !signal.of.iter().any(|key| member.exports(key)) {
+            return BTreeSet::new();
+        }
         if !signal.by_label {
             return BTreeSet::from([""]);
         }

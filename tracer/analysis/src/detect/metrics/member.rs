@@ -106,6 +106,12 @@ impl Member {
             .take_while(move |(series, _)| series.key == key)
     }
 
+    /// Returns whether it has a metric, or the sum or the count of that.
+    pub(super) fn exports(&self, key: &str) -> bool {
+        let first = self.series.range(SeriesKey::new(key, "", None)..).next();
+        first.is_some_and(|(series, _)| series.key.starts_with(key))
+    }
+
     /// Returns the increase of a counter in a period, or the number of observations of a histogram.
     pub(crate) fn total(&self, key: &str, label: &str, period_ns: &Period) -> u64 {
         let is_total = |series: &SeriesKey| {

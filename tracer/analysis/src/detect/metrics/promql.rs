@@ -32,9 +32,7 @@ pub(super) fn query(curve: &Curve<'_>, store: &str) -> String {
     };
     let of = |function: &str, suffixes: &[&str]| {
         // A sum is empty if one of its terms is.
-        let is_exported =
-            |key: &&String| curve.member.series.keys().any(|series| series.key.starts_with(*key));
-        let keys = signal.of.iter().filter(|key| curve.is_computed || is_exported(key));
+        let keys = signal.of.iter().filter(|key| curve.is_computed || curve.member.exports(key));
         let terms = keys.filter_map(|key| {
             suffixes
                 .iter()
