@@ -48,6 +48,11 @@ function useDashboard(period: Period | null): Loaded {
 
 function App() {
   const [period, setPeriod] = useState<Period | null>(null);
+  const select = (next: Period | null) => {
+    // Another period opens on its own most urgent incident.
+    history.replaceState(null, "", location.pathname + location.search);
+    setPeriod(next);
+  };
   const { data, error, ...loaded } = useDashboard(period);
   const isWaiting = !error && (!data || loaded.period !== period);
 
@@ -66,7 +71,7 @@ function App() {
           {isWaiting ? "analyzing…" : data?.isLive && !error && "live"}
         </span>
         {period && (
-          <button type="button" onClick={() => setPeriod(null)}>
+          <button type="button" onClick={() => select(null)}>
             Back to the whole range
           </button>
         )}
@@ -77,7 +82,7 @@ function App() {
         <ClusterView
           key={`${cluster.summary[0]} ${loaded.period}`}
           cluster={cluster}
-          onSelect={SAVED ? null : setPeriod}
+          onSelect={SAVED ? null : select}
         />
       ))}
     </main>
