@@ -228,7 +228,9 @@ fn the_newest_values_of_victoriametrics_are_not_asked_for() {
         let (_, rest) = requests.iter().find_map(|request| request.split_once(key)).unwrap();
         rest[..10].parse().unwrap()
     };
-    assert_eq!(first("&time=") - first("&end="), 30);
+
+    // The range ends on the last step that is 30 s old, and its steps are 5 s.
+    assert_eq!(first("&end="), (first("&time=") - 30) / 5 * 5);
 }
 
 #[test]

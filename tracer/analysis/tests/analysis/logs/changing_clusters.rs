@@ -196,3 +196,13 @@ fn a_crash_loop_is_no_rolling_restart() {
     let kinds: Vec<&str> = findings(&analysis).into_iter().map(|(kind, _)| kind).collect();
     assert_eq!(kinds, ["member_down"; 3]);
 }
+
+#[test]
+fn a_period_without_log_lines_is_no_all_clear() {
+    let mut options = Options::default();
+    options.since = Some(Moment::At(4_000_000_000 * SECOND_NS));
+
+    let log = include_str!("../../../../tests/etcd_causes/clean.log");
+    let report = analyzed_with(&[log], &options).to_string();
+    assert!(report.contains("no lines in the selected period"), "{report}");
+}

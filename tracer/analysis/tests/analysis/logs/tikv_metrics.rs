@@ -64,3 +64,22 @@ fn the_stages_add_up_and_one_without_a_metric_is_unexplained() {
     let partial = keep(&text, |line| !line.contains("coprocessor_request_handle"));
     assert_eq!(grown(&analyzed(&[&partial])), [ReadStage::Unexplained]);
 }
+
+#[test]
+fn a_wait_that_other_tasks_have_too_never_exceeds_its_read() {
+    // Long scans at a low priority multiply the pool's mean wait.
+    let multiply = |line: &str| match line.rsplitn(3, ' ').collect::<Vec<_>>()[..] {
+        [at, value, series] if series.contains("pool_schedule_wait_duration_sum") => {
+            format!("{series} {} {at}\n", value.parse::<f64>().unwrap() * 10.0)
+        }
+        _ => format!("{line}\n"),
+    };
+    let text: String = recording(Store { pool_s: 0.03, ..HEALTHY }).lines().map(multiply).collect();
+
+    let analysis = analyzed(&[&text]);
+    let budgets = analysis.report().findings[0].read_budgets();
+    let budget = budgets.iter().find(|own| own.requests == "point reads").unwrap();
+    let main = budget.stages.iter().filter(|time| !time.stage.is_branch());
+    assert!((main.map(|time| time.during).sum::<f64>() - budget.during).abs() < 1e-6);
+    assert!(budget.stage(ReadStage::Unexplained).unwrap().during < 1e-9);
+}

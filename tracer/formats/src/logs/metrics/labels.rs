@@ -103,3 +103,13 @@ fn parse_value(text: &str) -> Option<(String, &str)> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_keeps_its_escapes() {
+        assert_eq!(parse_value(r#""a\n\"\\n"}"#), Some(("a\n\"\\n".to_owned(), "}")));
+    }
+}
