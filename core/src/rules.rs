@@ -5,6 +5,19 @@
 //! `tests/sim/rules` has a scripted scenario for each, and `tests/sim/mutants.rs` also searches for
 //! the failure with random seeds.
 
+/// Calls a method of `$owner` that adds a deliberate bug, if a simulation has disabled `$rule`.
+/// Returns its result, or `None` in a running store.
+///
+/// Most rules only guard a step, with [`Rules::holds`]. Those whose absence needs code of its own have
+/// it in a module `mutations`, away from the path that a reader follows. Charts of the source leave out
+/// a fail point, as they do in TiKV.
+macro_rules! fail_point {
+    ($owner:expr, $rule:ident, $mutation:ident $(, $argument:expr)*) => {
+        (!$owner.rules.holds($crate::rules::RuleId::$rule)).then(|| $owner.$mutation($($argument),*))
+    };
+}
+pub(crate) use fail_point;
+
 /// The check that must fail when a rule is disabled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {

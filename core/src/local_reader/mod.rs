@@ -9,6 +9,7 @@
 mod cache;
 mod checks;
 pub(crate) mod delegate;
+mod mutations;
 pub(crate) mod reject;
 pub(crate) mod router;
 pub(crate) mod snapshot_cache;
@@ -32,7 +33,7 @@ use crate::request::{RaftCmdRequest, ReadCommand};
 use crate::router::RaftRouter;
 use crate::router::mailbox::TrySendError;
 use crate::router::message::{CasualMessage, PeerMsg};
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rule, Rules, fail_point};
 use crate::trace::spans::{enter_function, record};
 
 /// State shared by all local readers of a store.
@@ -177,10 +178,7 @@ impl<E: Engine> LocalReader<E> {
     /// First half of a read: validates it against the current delegate.
     pub(crate) fn check(&self, request: &RaftCmdRequest) -> Checked {
         let found = self.pre_propose_raft_command(request);
-        let is_valid = |delegate: &Arc<ReadDelegate>| {
-            delegate.is_in_leader_lease(self.clock.monotonic_raw_now()).is_ok()
-        };
-        let lease_was_valid = !self.rules.holds(Rule::S1) && found.as_ref().is_ok_and(is_valid);
+        let lease_was_valid = fail_point!(self, S1, check_lease_early, &found).unwrap_or(false);
         Checked { found, lease_was_valid }
     }
 

@@ -14,6 +14,7 @@ pub(crate) mod disk_space;
 mod election;
 mod fsm;
 mod hibernate;
+mod mutations;
 mod propose;
 pub(crate) mod read;
 mod ready;

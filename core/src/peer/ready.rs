@@ -6,14 +6,14 @@ use std::sync::Arc;
 use raft::StateRole;
 use raft::eraftpb::Entry;
 
-use crate::apply::{Applied, ApplyRes, RegionChange};
+use crate::apply::{ApplyRes, RegionChange};
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::lease::state::RenewedBy;
 use crate::local_reader::delegate::Progress;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
-use crate::rules::Rule;
+use crate::rules::{Rule, fail_point};
 use crate::trace::spans::enter_function;
 
 impl<E: Engine> Peer<E> {
@@ -58,11 +58,7 @@ impl<E: Engine> Peer<E> {
         self.send_raft_messages(ctx, messages);
         self.traced_appends.clear();
         self.record_persisted(ctx, ready.entries());
-        let became_leader = ready.ss().is_some_and(|state| state.raft_state == StateRole::Leader);
-        if became_leader && !self.rules.holds(Rule::L12) {
-            let now = ctx.monotonic_raw_now();
-            self.maybe_renew_leader_lease(ctx, now, RenewedBy::Election);
-        }
+        fail_point!(self, L12, start_lease_late, ctx, &ready);
         if ready.ss().is_some() {
             // Requests of the previous term or leader will get no response (rule T9).
             self.message_traces.clear();
@@ -128,12 +124,7 @@ impl<E: Engine> Peer<E> {
                 self.maybe_renew_leader_lease(ctx, propose_time, RenewedBy::Write);
             }
         }
-        if !self.rules.holds(Rule::T5) {
-            for Entry { index, term, .. } in &entries {
-                let applied = Applied { index: *index, term: *term, result: Ok(()) };
-                self.answer_write(ctx, applied, None);
-            }
-        }
+        fail_point!(self, T5, answer_writes_before_apply, ctx, &entries);
         self.give_to_apply(ctx, entries);
     }
 

@@ -14,10 +14,10 @@ use crate::peer::context::PollContext;
 use crate::peer::read::read_index::read_id;
 use crate::peer::write_spans::TracedAppend;
 use crate::peer_storage::ApplyState;
-use crate::region::{PeerMeta, PeerRole};
+use crate::region::PeerMeta;
 use crate::router::message::{Kept, Payload, RaftMessage, acknowledged_read};
 use crate::router::message_checks::{Receiver, check_for_replica};
-use crate::rules::Rule;
+use crate::rules::{Rule, fail_point};
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::case;
 use crate::trace::thread_log::WaitParts;
@@ -182,34 +182,11 @@ impl<E: Engine> Peer<E> {
         {
             self.lease_responses.push(context.to_vec());
         }
-        if kind == MessageType::MsgHeartbeatResponse {
-            self.misattribute(&mut message);
-        }
+        fail_point!(self, R2, count_learner_as_voter, &mut message);
+        fail_point!(self, R3, count_ack_for_newest_read, &mut message);
         self.update_promise(&message);
         if let Err(error) = self.raft_group.step(message) {
             tracing::debug!(target: "raft", region = self.region().id, %error, "message rejected");
-        }
-    }
-
-    /// Simulates a faulty raft-rs by rewriting an acknowledgement as one from a voter (rule R2 off)
-    /// or for the newest request (rule R3 off).
-    fn misattribute(&mut self, message: &mut Message) {
-        if !self.rules.holds(Rule::R2) {
-            let peers = &self.region().peers;
-            let has_learner_role = |peer: &&PeerMeta| peer.role == PeerRole::Learner as i32;
-            let is_learner =
-                peers.iter().filter(has_learner_role).any(|peer| peer.id == message.from);
-            let voter =
-                peers.iter().find(|peer| peer.id != self.meta.id && !has_learner_role(peer));
-            if let Some(voter) = voter.filter(|_| is_learner) {
-                message.from = voter.id;
-            }
-        }
-        if !self.rules.holds(Rule::R3)
-            && message.context.is_empty()
-            && let Some(newest) = self.pending_reads.back_mut(self.rules)
-        {
-            message.context = newest.id.as_bytes().to_vec().into();
         }
     }
 
@@ -223,11 +200,8 @@ impl<E: Engine> Peer<E> {
         }
         let commit = self.storage().commit_index();
         // The commit index in raft-rs can be ahead of the index that is returned (rule T3).
-        let in_term = if self.rules.holds(Rule::T3a) {
-            self.storage().term(commit).ok() == Some(self.term())
-        } else {
-            self.raft_group.raft.commit_to_current_term()
-        };
+        let in_term = self.storage().term(commit).ok() == Some(self.term());
+        let in_term = fail_point!(self, T3a, is_raft_commit_in_term).unwrap_or(in_term);
         if !in_term && self.rules.holds(Rule::T2) {
             return false;
         }

@@ -9,7 +9,7 @@ use crate::peer::context::PollContext;
 use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
 use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
-use crate::rules::{Rule, RuleId};
+use crate::rules::{Rule, RuleId, fail_point};
 use crate::trace::context::TraceContext;
 use crate::trace::spans::{enter_function, function_span, record, stage_span};
 
@@ -96,8 +96,7 @@ impl<E: Engine> Peer<E> {
     /// The time from which a confirmed read renews the lease: when the ReadIndex request was
     /// proposed, not when the last read joined it (rule B5).
     fn renewal_time(&self, read: &ReadIndexRequest<E::Snapshot>) -> Instant {
-        let newest = || read.reads.last().map_or(read.propose_time, |read| read.joined_at);
-        if self.rules.holds(Rule::B5) { read.propose_time } else { newest() }
+        fail_point!(self, B5, time_of_last_join, read).unwrap_or(read.propose_time)
     }
 
     fn confirmations(&mut self, read_states: Vec<ReadState>) -> Vec<Confirmation> {

@@ -18,12 +18,12 @@ use crate::error::{Error, reason};
 use crate::pd::PdTask;
 use crate::peer::context::PollContext;
 use crate::peer::fsm::Dequeued;
-use crate::peer::read::queue::{Confirmation, ReadIndexRequest, WaitingRead};
+use crate::peer::read::queue::{ReadIndexRequest, WaitingRead};
 use crate::peer::{Peer, can_amend_read};
 use crate::region::PeerMeta;
 use crate::request::callback::RaftCommand;
 use crate::router::message::Payload;
-use crate::rules::Rule;
+use crate::rules::{Rule, fail_point};
 use crate::trace::context::HandOver;
 use crate::trace::spans::{case, enter_function, function_span, variable};
 
@@ -160,12 +160,7 @@ impl<E: Engine> Peer<E> {
         }
         let request = ReadIndexRequest::new(id, read, propose_time);
         self.pending_reads.push_back(request, ctx.config.read_index_retry_ticks);
-        if self.is_leader() && !self.rules.holds(Rule::R1) {
-            let index = self.storage().commit_index();
-            let unconfirmed = Confirmation { id, index, from_lease: false, trace: None };
-            self.pending_reads.advance_leader_reads([unconfirmed], ctx.now);
-            self.respond_leader_reads(ctx);
-        }
+        fail_point!(self, R1, respond_without_quorum, ctx, id);
         if self.is_leader() && self.leader_lease.is_suspect() {
             // Only an entry proposed after the lease became suspect makes it valid (rule L5).
             self.propose_empty_entry(ctx);

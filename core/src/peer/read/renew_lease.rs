@@ -6,7 +6,7 @@ use crate::lease::state::RenewedBy;
 use crate::local_reader::delegate::Progress;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
-use crate::rules::Rule;
+use crate::rules::{Rule, fail_point};
 
 impl<E: Engine> Peer<E> {
     /// Renews the lease from the propose time of a confirmed ReadIndex request, not from when its
@@ -30,7 +30,7 @@ impl<E: Engine> Peer<E> {
             return;
         }
         // Count from the send time, never from the acknowledgement (rule L1).
-        let send_at = if self.rules.holds(Rule::L1) { send_at } else { ctx.monotonic_raw_now() };
+        let send_at = fail_point!(self, L1, time_of_ack, ctx).unwrap_or(send_at);
         self.leader_lease.renew(send_at, by);
         if let Some(remote) = self.leader_lease.maybe_new_remote_lease(self.term()) {
             self.publish(ctx, Progress::LeaderLease(remote));
