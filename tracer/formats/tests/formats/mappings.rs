@@ -273,6 +273,25 @@ fn rules_select_records_by_path_and_content() {
 }
 
 #[test]
+fn a_typo_in_any_entry_is_reported() {
+    let toml = "[[spans]]\nname = 'op'\nduration = 'd'\nstatus = 'rc'\nstatus_message = 'wyh'\n\
+        attributes = { host = 'bxo', zone = 'az' }\nrename = { usr = 'user' }\ndrop = ['tokn', 'why']";
+    let unused = |status: &str| {
+        let csv = format!("op,d,rc,why,box,az\nget,5ms,{status},declined,b1,z1\n");
+        let entries =
+            read(csv.as_bytes(), &mapping(toml)).1.into_iter().filter_map(|notice| match notice {
+                Notice::UnusedMapping { entry, .. } => Some(entry),
+                _ => None,
+            });
+        entries.collect::<Vec<_>>()
+    };
+
+    let others = [r#"attributes."host" = "bxo""#, r#"rename."usr""#, r#"drop = "tokn""#];
+    assert_eq!(unused("ok"), others);
+    assert_eq!(unused("error"), [&[r#"status_message = "wyh""#][..], &others].concat());
+}
+
+#[test]
 fn entries_that_match_nothing_are_reported() {
     let toml = "[[spans]]\nname = 'opp'\nduration = 'd'\n[[spans]]\npath = 'jobs'\nduration = 'd'";
     let (traces, notices) = read(b"op,d\nget,5ms\nput,\n", &mapping(toml));

@@ -26,6 +26,7 @@ use super::reader::Reader;
 use super::table::objects::AnyTable;
 use crate::fault::{Fault, Parsed};
 use links::{Node, link};
+use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, Value};
 use record::Forest;
 use rows::Rows;
@@ -153,8 +154,10 @@ impl MappedSpans {
         let all = Rows::new(values, rules);
         self.usage.begin_chunk(rules.len(), &all);
         let mut has_rule = vec![false; all.lists.len()];
+        let mut rule_of_row = vec![0; all.rows.len()];
         let nodes = all.rows.iter().enumerate().map(|(at, row)| {
             let (rule, record) = all.resolve(row)?;
+            rule_of_row[at] = rule;
             self.usage.observe(rule, row.entries, &record);
             has_rule[row.list] = true;
             Node::new(at, record)
@@ -167,6 +170,8 @@ impl MappedSpans {
                 builder.notices.no_spans += usize::from(has_rule[row.list]);
             } else if let (Some(node), None) = (node, &given) {
                 builder.notices.inferred(roles_of(node));
+            } else if builder.traces.spans.last().is_some_and(|span| span.has_failed()) {
+                self.usage.observe_failure(rule_of_row[at]);
             }
         }
     }

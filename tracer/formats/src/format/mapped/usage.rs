@@ -34,6 +34,10 @@ struct RuleUsage {
     keys: Option<Vec<String>>,
     records: usize,
     fields: PerField<FieldUsage>,
+    /// Whether each entry of [`other_entries`] has matched a record.
+    others: Vec<bool>,
+    /// Whether one of its spans failed.
+    has_failure: bool,
 }
 
 #[derive(Default)]
@@ -78,6 +82,18 @@ impl Usage {
                 (FieldUsage::Invalid(_), _) => {}
             }
         }
+
+        for (at, is_matched) in record.matched_entries().enumerate() {
+            match usage.others.get_mut(at) {
+                Some(has_matched) => *has_matched |= is_matched,
+                None => usage.others.push(is_matched),
+            }
+        }
+    }
+
+    /// Records that the rule with this index gave a span that failed.
+    pub(super) fn observe_failure(&mut self, rule: usize) {
+        self.rules[rule].has_failure = true;
     }
 
     /// Adds a notice for each entry that gave no usable value.
@@ -93,7 +109,7 @@ impl Usage {
                 let entry = format!("{key} = {}", print::sources(&rule.fields[field]));
                 match &usage.fields[field] {
                     // An input without failures has no status messages.
-                    FieldUsage::Missing if field != Field::StatusMessage => {
+                    FieldUsage::Missing if field != Field::StatusMessage || usage.has_failure => {
                         let available = closest(&keys, &print::sources(&rule.fields[field]));
                         notices.add(Notice::UnusedMapping { entry, available });
                     }
@@ -103,8 +119,25 @@ impl Usage {
                     FieldUsage::Missing | FieldUsage::Valid => {}
                 }
             }
+
+            for (entry, _) in other_entries(rule).zip(usage.others).filter(|(_, used)| !used) {
+                let available = closest(&keys, &entry);
+                notices.add(Notice::UnusedMapping { entry, available });
+            }
         }
     }
+}
+
+/// Prints the entries of `attributes`, `rename`, `inline` and `drop`, in the order of
+/// [`Resolved::matched_entries`].
+fn other_entries(rule: &Rule) -> impl Iterator<Item = String> {
+    let attributes = rule.attributes.iter().map(|(key, sources)| {
+        format!("attributes.{} = {}", print::quote(key), print::sources(sources))
+    });
+    let renamed = rule.renamed.iter().map(|(old, _)| format!("rename.{}", print::quote(old)));
+    let inlined = rule.inlined.iter().map(|path| format!("inline = {}", print::quote(path)));
+    let dropped = rule.dropped.iter().map(|key| format!("drop = {}", print::quote(key)));
+    attributes.chain(renamed).chain(inlined).chain(dropped)
 }
 
 /// Returns up to [`MAX_KEYS`] keys. Of more, those that share the most character pairs with `wanted`.

@@ -343,6 +343,18 @@ impl<'a> Resolved<'a> {
         entries.cloned()
     }
 
+    /// Returns whether each entry of `attributes`, `rename`, `inline` and `drop` matches this record.
+    pub(crate) fn matched_entries(&self) -> impl Iterator<Item = bool> {
+        let (rule, entries) = (self.rule, self.object.entries);
+        let has_key = move |key: &str| entries.iter().any(|entry| *entry.key == *key);
+
+        let attributes = rule.attributes.iter().map(|(_, sources)| self.first(sources).is_some());
+        let renamed = rule.renamed.iter().map(move |(old, _)| has_key(old));
+        let inlined = rule.inlined.iter().map(move |path| in_object(entries, path).is_some());
+        let dropped = rule.dropped.iter().map(move |key| key == ANY || has_key(key));
+        attributes.chain(renamed).chain(inlined).chain(dropped)
+    }
+
     fn first(&self, sources: &'a [Source]) -> Option<Found<'a>> {
         sources.iter().find_map(|source| self.object.evaluate(source))
     }
