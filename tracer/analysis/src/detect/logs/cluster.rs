@@ -45,6 +45,8 @@ pub struct Logs {
     pub(super) scraped: Vec<Scraped>,
     pub(super) clusters: Vec<Cluster>,
     pub(super) measured: Memo<Vec<MeasuredCluster>>,
+    /// The part of `measured` that depends only on `clusters`, and takes nearly all its time.
+    pub(super) judged: Memo<Vec<MeasuredCluster>>,
     /// The details of the requests that are not judged yet.
     pub(crate) details: Details,
     /// The slow requests of all kinds, before they are judged, and their times.
@@ -87,6 +89,7 @@ impl Logs {
     pub(crate) fn explain_only(&mut self, period_ns: &Range<u64>) {
         self.period =
             Some(Window { from_ns: period_ns.start, to_ns: period_ns.end.saturating_sub(1) });
+        self.judged = Memo::default();
     }
 
     /// Returns whether an event touches the period, and has no duration below the threshold.
@@ -267,9 +270,15 @@ impl Logs {
         self.members
             .rename(&mut self.nodes.all_mut().iter_mut().filter(has_aliases).collect::<Vec<_>>());
         self.nodes.reindex();
+
+        let earlier = std::mem::take(&mut self.clusters);
         self.join_series();
         self.name_dumps();
         self.join_dumps();
+        if self.clusters != earlier {
+            self.judged = Memo::default();
+        }
+
         self.measured = Memo::default();
         self.problems = Memo::default();
         self.estimate_clock_offsets();

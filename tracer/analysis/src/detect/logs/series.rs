@@ -77,7 +77,8 @@ impl Logs {
     /// Returns what the metrics of each cluster show.
     pub(crate) fn measured(&self) -> &[MeasuredCluster] {
         self.measured.get(|| {
-            let mut judged = metrics::judge(&self.clusters, &self.selected_ns());
+            let judge = || metrics::judge(&self.clusters, &self.selected_ns());
+            let mut judged = self.judged.get(judge).clone();
             for incident in judged.iter_mut().flat_map(|cluster| &mut cluster.incidents) {
                 self.add_advice(Arc::make_mut(incident));
             }

@@ -22,6 +22,11 @@ const MAX_OPEN: usize = 128;
 /// Maximum number of files for which read-ahead is used.
 const MAX_READ_AHEAD: usize = 8;
 
+/// Maximum size in bytes of a file that is read whole when it is opened; a dump of etcd has half of it.
+const MAX_SMALL_BYTES: u64 = 256 << 10;
+/// Maximum number of spans that such files hold until their turn: about one batch of a large file.
+const MAX_HELD_SPANS: usize = 50_000;
+
 /// Indices of inputs, each after its `reached_ns`; the earliest is on top.
 type ByTime = BinaryHeap<Reverse<(u64, usize)>>;
 
@@ -60,7 +65,7 @@ struct Position {
     source: Source,
     /// The latest span start so far, in nanoseconds since the Unix epoch.
     reached_ns: u64,
-    /// The first batch of an export, while the other inputs are read.
+    /// The first batch of an export or of a small file, while other inputs are read.
     deferred: Option<TraceSet>,
 }
 
@@ -68,13 +73,40 @@ enum Source {
     /// A file that waits for the open file limit.
     Closed(PathBuf),
     Stream(Box<SpanStream<Reader>>),
+    /// A small file that has been read to its end.
+    Ended(Box<Summary>),
     /// The spans that remain, if any.
     Memory(Option<TraceSet>),
 }
 
+/// What the reader of an input has found besides spans.
+struct Summary {
+    format: Format,
+    sources: Vec<LogSource>,
+    warnings: Vec<Warning>,
+    notices: Vec<Notice>,
+}
+
+impl Summary {
+    fn new(stream: &SpanStream<Reader>) -> Summary {
+        Summary {
+            format: stream.format(),
+            sources: stream.sources().to_vec(),
+            warnings: stream.warnings(),
+            notices: stream.notices(),
+        }
+    }
+}
+
 impl Position {
-    /// Opens one of `total` inputs, and detects its format.
-    fn open(input: Input, total: usize, reading: &Reading) -> Result<Position, InputError> {
+    /// Opens one of `total` inputs, and detects its format. `room` is the number of spans that small
+    /// files may still hold.
+    fn open(
+        input: Input,
+        total: usize,
+        room: &mut usize,
+        reading: &Reading,
+    ) -> Result<Position, InputError> {
         let name = input.name();
         let reader = match input {
             Input::Traces(_, traces) => {
@@ -85,7 +117,9 @@ impl Position {
                     deferred: None,
                 });
             }
-            Input::Path(path) if total > MAX_OPEN => return Position::peek(name, path, reading),
+            Input::Path(path) if total > MAX_OPEN => {
+                return Position::peek(name, path, room, reading);
+            }
             Input::Path(path) => reading.open(&path)?,
             Input::Reader(_, reader) => reader,
         };
@@ -102,8 +136,14 @@ impl Position {
         })
     }
 
-    /// Finds the time of the first span of a file, and leaves the file closed until then.
-    fn peek(name: String, path: PathBuf, reading: &Reading) -> Result<Position, InputError> {
+    /// Finds the time of the first span of a file, and leaves the file closed until then. A small file
+    /// keeps its spans, so that it is read only once.
+    fn peek(
+        name: String,
+        path: PathBuf,
+        room: &mut usize,
+        reading: &Reading,
+    ) -> Result<Position, InputError> {
         let mut position =
             Position { name, source: Source::Closed(path.clone()), reached_ns: 0, deferred: None };
         let first = match position.next_batch(reading) {
@@ -115,6 +155,18 @@ impl Position {
         };
         let first = first.unwrap_or_default();
         position.reached_ns = first.spans.iter().map(|span| span.start_ns).min().unwrap_or(0);
+
+        let is_small = (1..=*room).contains(&first.spans.len())
+            && path.metadata().is_ok_and(|file| file.is_file() && file.len() <= MAX_SMALL_BYTES);
+        if is_small
+            && let Source::Stream(stream) = &mut position.source
+            && stream.next().is_none()
+        {
+            *room -= first.spans.len();
+            position.source = Source::Ended(Box::new(Summary::new(stream)));
+            return Ok(Position { deferred: Some(first), ..position });
+        }
+
         position.source = Source::Closed(path);
         Ok(position)
     }
@@ -125,6 +177,7 @@ impl Position {
         }
         match &mut self.source {
             Source::Memory(traces) => Ok(traces.take()),
+            Source::Ended(_) => Ok(None),
             Source::Stream(stream) => stream
                 .next()
                 .transpose()
@@ -167,9 +220,9 @@ impl Inputs {
 
         let mut errors = Vec::new();
         let files = inputs.expand_directories(given, &mut errors);
-        let total = files.len();
+        let (total, mut room) = (files.len(), MAX_HELD_SPANS);
         for input in files {
-            match Position::open(input, total, &inputs.reading) {
+            match Position::open(input, total, &mut room, &inputs.reading) {
                 Ok(position) => inputs.enqueue(position),
                 Err(error) => errors.push(error),
             }
@@ -211,7 +264,7 @@ impl Inputs {
     }
 
     fn enqueue(&mut self, position: Position) {
-        let queue = if matches!(position.source, Source::Closed(_)) {
+        let queue = if matches!(position.source, Source::Closed(_) | Source::Ended(_)) {
             &mut self.closed
         } else {
             &mut self.open
@@ -341,26 +394,27 @@ impl Inputs {
     /// Closes an input that has ended, and keeps the messages of its reader.
     fn close(&mut self, index: usize) {
         let input = &mut self.all[index];
-        let Source::Stream(stream) = std::mem::replace(&mut input.source, Source::Memory(None))
-        else {
-            return;
+        let summary = match std::mem::replace(&mut input.source, Source::Memory(None)) {
+            Source::Stream(stream) => Summary::new(&stream),
+            Source::Ended(summary) => *summary,
+            Source::Closed(_) | Source::Memory(_) => return,
         };
 
         if index == 0 {
-            self.format = Some(stream.format());
+            self.format = Some(summary.format);
         }
 
-        self.sources.extend(stream.sources().iter().map(|source| {
+        self.sources.extend(summary.sources.into_iter().map(|source| {
             let member = Some(&*source.file).filter(|member| !member.is_empty());
             let file =
                 member.map_or(input.name.clone(), |member| format!("{}/{member}", input.name));
-            LogSource { file, ..source.clone() }
+            LogSource { file, ..source }
         }));
 
-        self.warnings.extend(stream.warnings());
+        self.warnings.extend(summary.warnings.iter().cloned());
         let warnings =
-            stream.warnings().into_iter().map(|warning| InputNote::Line(warning.to_string()));
-        let notices = stream.notices().into_iter().map(|notice| match notice {
+            summary.warnings.into_iter().map(|warning| InputNote::Line(warning.to_string()));
+        let notices = summary.notices.into_iter().map(|notice| match notice {
             Notice::InferredMapping(toml) => InputNote::Mapping(String::new(), toml),
             notice => InputNote::Line(notice.to_string()),
         });

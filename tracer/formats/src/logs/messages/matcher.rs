@@ -1,9 +1,10 @@
 //! The compiled message tables of all stores, which prefilter lines and match messages.
 
 use std::borrow::Cow;
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use aho_corasick::{AhoCorasick, MatchKind};
+use memchr::memmem::Finder;
 
 use super::schema::{EventKind, Message, MessageKind, Store};
 use super::template::{Template, Values};
@@ -61,8 +62,15 @@ pub(crate) fn is_request_of_store(span_name: &str) -> bool {
 
 /// Returns the first store that has one of its signatures in `bytes`.
 pub(crate) fn store_by_signature(bytes: &[u8]) -> Option<&'static Store> {
-    let is_found = |text: &String| memchr::memmem::find(bytes, text.as_bytes()).is_some();
-    stores().iter().find(|store| store.signatures.iter().any(is_found))
+    // For a short input, building a finder takes longer than its search.
+    static FINDERS: LazyLock<Vec<(&Store, Finder<'_>)>> = LazyLock::new(|| {
+        let of_store = |store: &'static Store| {
+            store.signatures.iter().map(move |signature| (store, Finder::new(signature)))
+        };
+        stores().iter().flat_map(of_store).collect()
+    });
+
+    FINDERS.iter().find(|(_, finder)| finder.find(bytes).is_some()).map(|(store, _)| *store)
 }
 
 /// A message of a table, compiled.
