@@ -79,6 +79,8 @@ pub(crate) struct Latency {
     pub(crate) change: LatencyChange,
     /// Such as `<= 25 ms -> <= 1 s`: a percentile is known only to its bucket.
     pub(crate) text: String,
+    /// Whether it is the same as before, as far as it is known.
+    pub(crate) is_unchanged: bool,
 }
 
 /// When an incident ended, relative to the end of the analyzed period.

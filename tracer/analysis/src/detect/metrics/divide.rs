@@ -37,7 +37,17 @@ struct Accepted<'a> {
 
 /// Returns the incidents of an episode; none if it is slight and has no cause.
 pub(super) fn incidents(comparison: &Comparison<'_>) -> Vec<MeasuredIncident> {
-    divide(comparison, DEPTH_MAX).into_iter().map(|(_, incident)| incident).collect()
+    // On a busy host, a symptom such as the round trip rises a little together with the mean latency.
+    // That is no harm while the p99 stays in its bucket.
+    let is_noise = |(rule, incident): &Judged| {
+        rule.is_some_and(|rule| rule.tier == Tier::Symptom)
+            && incident.latency.as_ref().is_some_and(|latency| latency.is_unchanged)
+            && incident::is_slight(comparison)
+            && !comparison.episode.has_state
+    };
+
+    let all = divide(comparison, DEPTH_MAX).into_iter();
+    all.filter(|judged| !is_noise(judged)).map(|(_, incident)| incident).collect()
 }
 
 fn divide(whole: &Comparison<'_>, depth: usize) -> Vec<Judged> {

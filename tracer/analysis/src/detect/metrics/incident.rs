@@ -129,9 +129,7 @@ pub(super) fn unexplained(
     rejected: Vec<Rejected>,
 ) -> Option<MeasuredIncident> {
     let symptom = symptom(comparison).filter(|_| !comparison.episode.is_guideline)?;
-    let least_s = comparison.curves.table.unexplained_rise.unwrap_or(UNEXPLAINED_RISE_S);
-    let is_slight = comparison.curves.has_latency() && comparison.latency_rise_s() < least_s;
-    if is_slight && !has_events(comparison) {
+    if is_slight(comparison) {
         return None;
     }
 
@@ -155,6 +153,14 @@ pub(super) fn unexplained(
 
     add_evidence(&mut incident, comparison, None);
     Some(incident)
+}
+
+/// Returns whether latency rose too little to be an incident by itself, and nothing else happened.
+pub(super) fn is_slight(comparison: &Comparison<'_>) -> bool {
+    let least_s = comparison.curves.table.unexplained_rise.unwrap_or(UNEXPLAINED_RISE_S);
+    comparison.curves.has_latency()
+        && comparison.latency_rise_s() < least_s
+        && !has_events(comparison)
 }
 
 /// Returns whether there was more than a rise in latency, such as failures or an election.

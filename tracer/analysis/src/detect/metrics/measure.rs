@@ -21,6 +21,9 @@ const FIRST_BUCKET_S: f64 = 0.0025;
 /// requests is critical from here on.
 const REFUSED_SHARE: f64 = 0.05;
 
+/// The time by which a scrape on a busy host may be late, in nanoseconds.
+const JITTER_NS: u64 = 1_000_000_000;
+
 /// Values by their time in nanoseconds since the Unix epoch. Durations are in seconds.
 type Values = BTreeMap<u64, f64>;
 
@@ -39,10 +42,21 @@ pub(super) fn curves(cluster: &Cluster) -> Curves<'_> {
     };
     let turns = restarts::in_turn(cluster);
 
+    // Most clusters have only a few of the metrics, and no member need be asked for the others.
+    let series = cluster.members.iter().flat_map(|member| member.series.keys());
+    let exported: BTreeSet<&str> = series.map(|series| series.key.as_str()).collect();
+    let is_exported =
+        |key: &str| exported.range(key..).next().is_some_and(|first| first.starts_with(key));
+    let may_have_curves = |signal: &Signal| {
+        let mut keys = signal.of.iter().map(|key| &**key).chain([PANEL_DURATION, PANEL_NUMBER]);
+        keys.any(is_exported) || signal.measure == Measure::Share && is_exported(&signal.per)
+    };
+
     let (mut all, mut by_signal) = (Vec::new(), BTreeMap::new());
     for signal in table.signals.iter().filter(applies) {
         let first = all.len();
-        for (index, member) in cluster.members.iter().enumerate() {
+        let members = if may_have_curves(signal) { &cluster.members[..] } else { &[] };
+        for (index, member) in members.iter().enumerate() {
             let own = turns.iter().filter(|(other, _)| *other == index);
             let turns: Vec<Restart> = own.map(|(_, restart)| *restart).collect();
             all.extend(Source { cluster, signal, member }.curves(&turns));
@@ -156,13 +170,43 @@ impl<'a> Source<'a> {
             Measure::Rate => self.rates(&own()),
             Measure::Total => (None, self.rates(&own()).1),
             Measure::Level => levels(&own()),
-            Measure::Zero => levels(
-                &own().into_iter().map(|(ns, value)| (ns, f64::from(value == 0.0))).collect(),
-            ),
+            Measure::Zero => levels(&self.zeros(own(), is_selected)),
             Measure::Restarts => self.events(own(), &restarts::of_member(self.member)),
             Measure::RestartsInTurn => self.events(own(), turns),
             Measure::Gaps => (None, self.gaps()),
         })
+    }
+
+    /// Returns 1 for each value of a gauge that is zero, and else 0.
+    ///
+    /// A link is not lost while its other end keeps it. etcd marks a peer active again only when it
+    /// sends or connects to it, so between two followers the gauge of one end can stay at zero for good.
+    fn zeros(self, gauge: Values, is_selected: &dyn Fn(&str) -> bool) -> Values {
+        let Source { cluster, signal, member } = self;
+        let is_peer =
+            |other: &&Member| signal.is_link && !other.id.is_empty() && is_selected(&other.id);
+        let other_end = cluster.members.iter().find(is_peer).map(|peer| {
+            let source = Source { member: peer, ..self };
+            merged(signal.of.iter().map(|key| source.values(key, &|label| label == member.id)))
+        });
+
+        let other_end = other_end.filter(|_| cluster.is_timed).unwrap_or_default();
+        let is_kept = |ns: u64| {
+            let mut earlier = other_end.range(..=ns).rev();
+            let (Some((last_ns, last)), Some((previous_ns, _))) = (earlier.next(), earlier.next())
+            else {
+                return false;
+            };
+
+            // The other end must confirm it in its next scrape, unless the input ends before that.
+            let due_ns = last_ns.saturating_add(last_ns - previous_ns).saturating_add(JITTER_NS);
+            let is_confirmed = match other_end.range(ns..).next() {
+                Some((next_ns, next)) => *next_ns <= due_ns && *next > 0.0,
+                None => cluster.sampled_ns.end <= due_ns,
+            };
+            *last > 0.0 && is_confirmed
+        };
+        gauge.into_iter().map(|(ns, value)| (ns, f64::from(value == 0.0 && !is_kept(ns)))).collect()
     }
 
     /// Sums the failed requests among `all`. A status code that is no error of the server may be a part

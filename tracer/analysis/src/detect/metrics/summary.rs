@@ -177,6 +177,7 @@ pub(super) fn latency_change(comparison: &Comparison<'_>) -> Option<Latency> {
     })?;
     if let Some(before) = statistic(curves, signal, &|curve| comparison.baseline(curve)) {
         during.change.before = Some(before.change.during);
+        during.is_unchanged = before.text == during.text;
         during.text = format!("{} -> {}", before.text, during.text);
     }
     Some(during)
@@ -210,5 +211,5 @@ fn statistic<'a>(
         }
     };
     let change = LatencyChange { name: format!("{requests} {name}"), before: None, during };
-    Some(Latency { change, text })
+    Some(Latency { change, text, is_unchanged: false })
 }

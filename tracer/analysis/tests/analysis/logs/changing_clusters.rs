@@ -206,3 +206,24 @@ fn a_period_without_log_lines_is_no_all_clear() {
     let report = analyzed_with(&[log], &options).to_string();
     assert!(report.contains("no lines in the selected period"), "{report}");
 }
+
+#[test]
+fn a_link_is_lost_only_if_its_other_end_agrees() {
+    let run = Recording::new(Fault::None);
+    let with_lost = |ends: &[(usize, usize)]| {
+        let is_lost = |series: &str| {
+            ends.iter().any(|(member, peer)| {
+                series.contains(&format!("Remote=\"{}\"", run.id(*peer)))
+                    && series.contains(&format!("cp{member}"))
+            })
+        };
+        let text = rewrite(&run.text(), |series, value, at_s| {
+            Some(if at_s >= 900 && is_lost(series) { 0.0 } else { value })
+        });
+        let analysis = analyzed(&[&text]);
+        Vec::from_iter(findings(&analysis).into_iter().map(|(kind, _)| kind.to_owned()))
+    };
+
+    assert_eq!(with_lost(&[(3, 2)]), [""; 0]);
+    assert_eq!(with_lost(&[(3, 2), (2, 3)]), ["partition"]);
+}
