@@ -2,7 +2,7 @@
 //! for the flight recorder. Each trace must be complete, and each slow read must show where its
 //! time went.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
@@ -46,7 +46,7 @@ fn shown(file: &Path) -> TraceSet {
 }
 
 fn is_read(span: &Span) -> bool {
-    span.name.starts_with("read") || span.name.starts_with("scan")
+    span.name.starts_with("async_snapshot")
 }
 
 /// Asserts that each trace is one connected tree, that child spans cover every read of 1 ms or
@@ -93,6 +93,38 @@ fn demo_traces_are_complete() {
     let slow = shown(&folder.join("slow_reads.jaeger.json"));
     assert!(assert_complete(&slow) > 20);
     assert!(slow.spans.len() * 2 < all.spans.len());
+}
+
+#[test]
+fn each_read_has_the_stages_that_it_passed_in_order_and_fits_a_screen() {
+    let all = shown(&demo_dir().join("traces.jaeger.json"));
+    let mut traces: HashMap<_, Vec<&Span>> = HashMap::new();
+    for span in &all.spans {
+        traces.entry(span.trace_id).or_default().push(span);
+    }
+
+    let mut modes = HashSet::new();
+    for spans in traces.values_mut() {
+        // As a viewer sorts them.
+        spans.sort_by_key(|span| span.start_ns);
+        let Some(mode) =
+            spans.iter().find(|span| is_read(span)).and_then(|it| it.text("read.mode"))
+        else {
+            continue;
+        };
+        let stages = ["route", "propose", "inspect", "apply_reads"];
+        let names = spans.iter().map(|span| &*span.name);
+        let found: Vec<&str> = names.filter(|name| stages.contains(name)).collect();
+
+        match mode {
+            "lease_local" | "lease_shared" => assert_eq!(found, ["inspect"]),
+            "read_index" | "read_quorum" | "replica_quorum" => assert_eq!(found, stages, "{mode}"),
+            _ => continue,
+        }
+        assert!(spans.len() <= 18, "{} rows in {}", spans.len(), spans[0].trace_id);
+        modes.insert(mode);
+    }
+    assert!(modes.contains("lease_local") && modes.contains("replica_quorum"), "{modes:?}");
 }
 
 #[test]

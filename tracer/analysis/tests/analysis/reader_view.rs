@@ -72,12 +72,19 @@ fn waits_have_bars_of_their_length_that_cover_the_read() {
     assert_eq!(roots.len(), truth.len());
     for (trace, read) in &truth {
         let root = roots[trace];
-        let below = view.spans.iter().filter(|child| child.parent_span_id == Some(root.span_id));
+        let waits = || {
+            view.spans
+                .iter()
+                .filter(|bar| bar.trace_id == *trace && bar.text("wait.state").is_some())
+        };
         let mut by_state: HashMap<&str, u64> = HashMap::new();
-        for bar in below.filter(|child| child.trace_id == *trace) {
+        for bar in waits() {
             assert!(root.start_ns <= bar.start_ns && bar.end_ns <= root.end_ns, "{}", bar.name);
             let state = bar.text("wait.state").unwrap();
-            *by_state.entry(state).or_default() += bar.duration_ns();
+            // A stage encloses its engine calls.
+            let inner = waits().filter(|inner| inner.parent_span_id == Some(bar.span_id));
+            let inner_ns: u64 = inner.map(Span::duration_ns).sum();
+            *by_state.entry(state).or_default() += bar.duration_ns() - inner_ns;
             let blames_caller = bar.name.contains("caller wakeup: thread off-CPU");
             assert_eq!(
                 blames_caller,
@@ -108,14 +115,14 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     assert_eq!((service(&view, root), root.text("cause")), ("store-1", Some("quorum_network")));
 
     // The name has the cause only once that is a finding, and not the ordinary latency tail.
-    assert_eq!(&*root.name, "read (read_index)");
+    assert_eq!(&*root.name, "async_snapshot (read_index)");
     let mut options = Options::default();
     options.threshold_ns = Some(2_000_000);
     let strict =
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
     assert_eq!(
         &*strict.spans.iter().find(is_slow).unwrap().name,
-        "read: network delay to the quorum, store 1 -> store 2 (read_index)"
+        "async_snapshot: network delay to the quorum, store 1 -> store 2 (read_index)"
     );
 
     assert!(root.text("cause.detail").unwrap().contains("store 2"));
@@ -251,7 +258,7 @@ fn a_caller_keeps_its_read() {
     let of_trace: Vec<_> = view.spans.iter().filter(|span| span.trace_id == trace).collect();
     let caller = of_trace.iter().find(|span| &*span.name == "GET /cart").unwrap();
     let below = of_trace.iter().find(|span| span.parent_span_id == Some(caller.span_id)).unwrap();
-    assert!(below.name.starts_with("read"), "{}", below.name);
+    assert!(below.name.starts_with("async_snapshot"), "{}", below.name);
 }
 
 #[test]

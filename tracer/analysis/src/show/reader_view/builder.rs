@@ -13,6 +13,8 @@ use crate::show::viewer::enclosed::{SCOPE, enclose, parts};
 
 /// One microsecond in nanoseconds: the resolution of viewers.
 pub(super) const US: u64 = 1_000;
+/// The number of spans that the Jaeger UI 2.20 shows without scrolling, in a window of 1440 by 800 pixels.
+const MAX_ROWS: usize = 18;
 /// Holds the recorded service name, which the store's name replaces.
 const SERVICE_NAMESPACE: &str = "service.namespace";
 
@@ -118,6 +120,10 @@ pub(super) struct TraceBuilder<'a, 'b> {
     /// Minimum duration of a drawn part of a wait: 2% of the request, and at least 10 µs.
     pub(super) min_part_ns: u64,
     bars: u64,
+    /// The index of the root span in the output. The bars follow it.
+    first: usize,
+    /// The stages and main waits. All other bars are details.
+    kept: Vec<SpanId>,
 }
 
 impl<'a, 'b> TraceBuilder<'a, 'b> {
@@ -127,6 +133,7 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
         let resource = services.place_of(&Service { store, recorded, is_kept: false });
         let (trace_id, root_id) = (root.trace_id, root.span_id);
         let min_part_ns = (root.duration_ns() / 50).max(10 * US);
+        let first = services.traces.spans.len();
         services.traces.spans.push(Span {
             resource,
             scope_name: SCOPE.into(),
@@ -135,7 +142,17 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             end_ns: floor_to_us(root.end_ns),
             ..root
         });
-        TraceBuilder { services, trace_id, root: root_id, recorded, min_part_ns, bars: 0 }
+        let kept = vec![root_id];
+        TraceBuilder {
+            services,
+            trace_id,
+            root: root_id,
+            recorded,
+            min_part_ns,
+            bars: 0,
+            first,
+            kept,
+        }
     }
 
     /// Returns the id of the root span.
@@ -150,11 +167,43 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
     /// successor starts.
     pub(super) fn draw(&mut self, parent: SpanId, bar: Bar, is_before: bool) -> Option<SpanId> {
         let gap_ns = if is_before { US } else { 0 };
-        let (start_ns, end_ns) =
-            (floor_to_us(bar.from_ns), floor_to_us(bar.to_ns).saturating_sub(gap_ns));
-        if end_ns <= start_ns {
+        let to_ns = bar.to_ns.saturating_sub(gap_ns);
+        if floor_to_us(to_ns) <= floor_to_us(bar.from_ns) {
             return None;
         }
+        Some(self.push(parent, Bar { to_ns, ..bar }))
+    }
+
+    /// Draws a recorded stage under `parent`, even if it took no time.
+    pub(super) fn draw_stage(&mut self, parent: SpanId, bar: Bar) -> SpanId {
+        let stage = self.push(parent, bar);
+        self.keep(stage);
+        stage
+    }
+
+    /// Exempts a bar from [`drop_shortest_details`](Self::drop_shortest_details).
+    pub(super) fn keep(&mut self, bar: SpanId) {
+        self.kept.push(bar);
+    }
+
+    /// Removes details without children, the shortest first, until the request fits a screen.
+    pub(super) fn drop_shortest_details(&mut self) {
+        let spans = &mut self.services.traces.spans;
+        // With so many waits, as of a read that was retried, it cannot fit anyway.
+        while spans.len() - self.first > MAX_ROWS && self.kept.len() < MAX_ROWS {
+            let bars = &spans[self.first..];
+            let is_detail = |bar: &Span| {
+                !self.kept.contains(&bar.span_id)
+                    && bars.iter().all(|child| child.parent_span_id != Some(bar.span_id))
+            };
+
+            let details = bars.iter().enumerate().filter(|(_, bar)| is_detail(bar));
+            let Some((at, _)) = details.min_by_key(|(_, bar)| bar.duration_ns()) else { return };
+            spans.remove(self.first + at);
+        }
+    }
+
+    fn push(&mut self, parent: SpanId, bar: Bar) -> SpanId {
         self.bars += 1;
         let span_id = id(self.root, self.bars);
         let service = Service { store: bar.store, recorded: self.recorded, is_kept: false };
@@ -165,15 +214,15 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             parent_span_id: Some(parent),
             name: bar.name,
             kind: SpanKind::Internal,
-            start_ns,
-            end_ns,
+            start_ns: floor_to_us(bar.from_ns),
+            end_ns: floor_to_us(bar.to_ns),
             resource,
             scope_name: SCOPE.into(),
             attributes: bar.attributes,
             links: bar.links,
             ..Span::default()
         });
-        Some(span_id)
+        span_id
     }
 }
 

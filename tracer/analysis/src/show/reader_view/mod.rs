@@ -1,10 +1,11 @@
 //! The reader's view: traces redrawn to show where each request waited.
 //!
 //! A read is recorded as function spans of a few microseconds each, with no span for its waits.
-//! This view replaces them with the result of the [analysis](crate::analysis):
+//! This view keeps its five stages, and adds the result of the [analysis](crate::analysis):
 //!
-//! - a root span named after the read mode, with the verdict on a slow read as attributes;
-//! - a bar (a synthetic span) for each interval, including waits, so that the bars cover the read;
+//! - the root span, `async_snapshot`, has the read mode and the verdict on a slow read;
+//! - `route`, `propose`, `inspect` and `apply_reads` follow, as far as the read passed them;
+//! - a bar (a synthetic span) for each wait between them, so that the bars cover the read;
 //! - under a wait, its details: the voters of a quorum, or the concurrent work of a Raft thread;
 //! - a service for each store, so that viewers can colour and filter by store.
 //!
@@ -16,7 +17,8 @@
 //! [`format`](mod@raftlens_formats::format) extracts them. A file in this view therefore gives the
 //! same charts and verdicts as the recording.
 //!
-//! `read.rs` draws a read, `round.rs` its heartbeat round, and `request.rs` other requests.
+//! `read.rs` draws a read, `stages.rs` its stages, `round.rs` its heartbeat round, and `request.rs`
+//! other requests.
 //! `owners.rs` assigns spans to requests, `builder.rs` builds the output spans, `names.rs` names
 //! them, and `background.rs` hides background work.
 
@@ -27,6 +29,7 @@ mod owners;
 mod read;
 mod request;
 mod round;
+mod stages;
 mod titles;
 
 use std::collections::HashMap;
@@ -39,6 +42,7 @@ use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
+use stages::ReadStages;
 
 use crate::account::raft::attribution::{is_read, is_store_span, is_write};
 use crate::analysis::options::{Options, Retain};
@@ -162,7 +166,7 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
         enclose(recorded, spans, corrected.spans[*at].end_ns)
     });
 
-    // Reads and writes become their waits.
+    // Reads and writes become their stages and waits.
     let mut view = ReaderView::default();
     let mut services = Services::new(&recorded.resources);
     for ((at, request), events) in in_store.into_iter().zip(enclosed) {
@@ -173,7 +177,12 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
 
         let root = read::root(span, request, &waits, events);
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
-        read::draw(&mut builder, &waits, read::explanation(request));
+        read::draw(
+            &mut builder,
+            &waits,
+            &ReadStages::new(&assembly, at),
+            read::explanation(request),
+        );
         if is_write(span) {
             view.requests += 1;
         } else {

@@ -1,9 +1,10 @@
 //! Span names and attributes of the reader's view.
 
 use raftlens_model::duration::write_duration;
-use raftlens_model::{Attribute, Value, WaitState};
+use raftlens_model::{Attribute, Span, Value, WaitState};
 
 use super::builder::text;
+use super::stages;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
 use crate::analysis::{Explanation, Place};
@@ -16,9 +17,12 @@ pub use crate::results::wait_labels::wait_label;
 ///
 /// A viewer's trace list shows little but the name, and groups traces by it. The name therefore has
 /// the cause but no durations; the sentence of the verdict is in an attribute.
-pub(super) fn root_name(facts: &Facts, fault: Option<&str>) -> String {
+pub(super) fn root_name(recorded: &Span, facts: &Facts, fault: Option<&str>) -> String {
+    let is_stage = &*recorded.name == stages::ROOT;
     let what = match facts.asked {
         _ if facts.is_write() => "write",
+        ReadKind::Scan if is_stage => "async_snapshot scan",
+        _ if is_stage => stages::ROOT,
         ReadKind::Scan => "scan",
         _ => "read",
     };
@@ -77,7 +81,7 @@ pub fn cause_label(cause: Cause) -> String {
     label.to_owned()
 }
 
-/// A normally instantaneous step that lasts at least this long is labelled as off-CPU time.
+/// A wakeup runs no code, so one that lasts at least this long is labelled as off-CPU time.
 const STALL_NS: u64 = 500_000;
 
 /// Names an interval of a read after its wait state. `stay` is the matching mailbox wait.
@@ -86,11 +90,7 @@ pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&MailboxWait
     let label = wait_label(share.state);
     let has_stalled = share.to_ns.saturating_sub(share.from_ns) >= STALL_NS;
     let detail = match share.state {
-        WaitState::LocalReader | WaitState::Propose | WaitState::Answer | WaitState::Wake
-            if has_stalled =>
-        {
-            Some("thread off-CPU".to_owned())
-        }
+        WaitState::Wake if has_stalled => Some("thread off-CPU".to_owned()),
         WaitState::LocalReader => facts.reject.as_deref().map(reject),
         WaitState::AskLeader => return format!("{label} to {leader}"),
         WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {

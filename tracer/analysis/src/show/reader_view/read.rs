@@ -1,4 +1,4 @@
-//! Draws a read: one bar per wait state interval, with the known details as children.
+//! Draws a read: its stages, and one bar per wait state interval with the known details as children.
 
 use raftlens_model::duration::write_duration;
 use raftlens_model::{
@@ -7,6 +7,7 @@ use raftlens_model::{
 };
 
 use super::builder::{Bar, TraceBuilder, US, text};
+use super::stages::{self, ReadStages, Row};
 use super::{names, round};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
@@ -20,6 +21,9 @@ const SEQUENTIAL_LAYOUT: (&str, &str) =
 
 /// Minimum duration of a read whose class is stored: the lowest threshold of `raftlens slow`.
 const VERDICT_MIN_NS: u64 = 1_000_000;
+
+/// A wait of less than 1/N of its read is a detail, which gives way if the read would not fit a screen.
+const MINOR_WAIT_DIVISOR: u64 = 100;
 
 /// Returns the waits of a request within its recorded span, which a socket wait precedes.
 pub(super) fn waits(request: &Request, span: &Span) -> Option<Attribution> {
@@ -99,7 +103,7 @@ pub(super) fn root(
     }));
 
     Span {
-        name: names::root_name(&read.facts, fault(request).as_deref()).into(),
+        name: names::root_name(recorded, &read.facts, fault(request).as_deref()).into(),
         kind: match recorded.kind {
             SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
             stated => stated,
@@ -113,51 +117,145 @@ pub(super) fn root(
     }
 }
 
-/// Draws the intervals of a read under its root span.
+/// Draws the stages and waits of a read under its root span.
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     read: &Attribution,
+    stages: &ReadStages<'_>,
     explanation: Option<&Explanation>,
 ) {
-    let cause = explanation.map(|explanation| explanation.cause);
-    let blocker = explanation.and_then(|explanation| explanation.blocker.as_ref());
+    let (root, store) = (builder.root(), read.facts.store);
+    let whole = (read.start_ns, read.end_ns());
+    let rows = stages::rows(intervals(read), stages);
 
-    let root = builder.root();
-    let shares = intervals(read);
-    let last = shares.len().saturating_sub(1);
-    for (at, share) in shares.iter().enumerate() {
-        let (from, to) = (share.from_ns, share.to_ns);
-        let stay = mailbox_wait_during(read, share);
-        let name = match (share.state, cause) {
-            (WaitState::NoAnswer, Some(Cause::NoLeader)) => "wait for a leader".to_owned(),
-            _ => names::share_name(share, &read.facts, stay),
-        };
-        let mut bar = Bar::new(name, store(read, share, stay), (from, to));
-        bar.attributes.push(text("wait.state", share.state.as_str()));
-        explain(&mut bar, read, share);
-        let Some(drawn) = builder.draw(root, bar, at < last) else { continue };
-        // Children must not end after their parent.
-        let within = if at < last { (from, to.saturating_sub(US)) } else { (from, to) };
-        if let Some(blocker) = blocker {
-            draw_blocker(builder, drawn, blocker, within);
-        }
-        match share.state {
-            WaitState::Quorum => {
-                let voters = [Cause::QuorumNetwork, Cause::QuorumVoter, Cause::QuorumSlow];
-                let is_cause = cause.is_some_and(|cause| voters.contains(&cause));
-                round::draw(builder, drawn, read, within, (is_cause, blocker));
-            }
-            WaitState::Mailbox | WaitState::HopMailbox => {
-                draw_mailbox_wait(builder, drawn, stay, within)
-            }
-            WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
-                if let Some(ns) = read.facts.apply_disk_ns {
-                    let store = read.facts.store;
-                    parts(builder, drawn, store, &[("Raft thread: fsync".into(), ns)], within);
+    // The local reader decides within its own interval, if that is long enough to be drawn.
+    let mut local_inspect = stages.local_inspect;
+    let has_local_bar = read.in_state_ns(WaitState::LocalReader) >= 2 * US;
+    if let Some(span) = local_inspect.take_if(|_| !has_local_bar) {
+        stages::draw_inspect(builder, root, span, store, whole);
+    }
+
+    for (at, row) in rows.iter().enumerate() {
+        // Clock skew must not move a stage out of its read.
+        let from = row.start_ns().clamp(whole.0, whole.1);
+        // Jaeger lists spans that start together in any order, so a stage that starts with the next
+        // wait takes the free microsecond before it.
+        let just_before = from.saturating_sub(US).max(whole.0);
+        let end_of = |share: &Share| end_before(share.to_ns, at + 1 < rows.len());
+
+        match row {
+            Row::Interval(share) => {
+                let within = (from, end_of(share));
+                let drawn = draw_interval(builder, root, read, (share, within), explanation);
+                if let Some(span) = local_inspect.take_if(|_| share.state == WaitState::LocalReader)
+                {
+                    stages::draw_inspect(builder, drawn.unwrap_or(root), span, store, within);
                 }
             }
-            _ => {}
+            Row::Route { span, mailbox } => {
+                // It ends before the wait does, or it would take the critical path from it.
+                let to = mailbox.map_or(whole.1, |wait| end_of(&wait).saturating_sub(US));
+                stages::draw(builder, root, (span, None), store, (just_before, to));
+            }
+            Row::Stage { span, shares } => {
+                let within = match shares.iter().map(end_of).max() {
+                    Some(to) => (from, to),
+                    None => (just_before, span.end_ns.min(whole.1).saturating_sub(US)),
+                };
+                let inspect = stages.inspect.filter(|_| stages.propose == Some(span));
+                draw_stage(builder, read, (span, inspect), (shares, within), explanation);
+            }
         }
+    }
+    builder.drop_shortest_details();
+}
+
+/// Returns the end of a bar, 1 µs early if it has a successor; see [`TraceBuilder::draw`].
+fn end_before(end_ns: u64, has_successor: bool) -> u64 {
+    if has_successor { end_ns.saturating_sub(US) } else { end_ns }
+}
+
+/// Draws a stage, with its `inspect` and its engine calls as children.
+fn draw_stage(
+    builder: &mut TraceBuilder<'_, '_>,
+    read: &Attribution,
+    (span, inspect): (&Span, Option<&Span>),
+    (shares, within): (&[Share], (u64, u64)),
+    explanation: Option<&Explanation>,
+) {
+    let (root, store) = (builder.root(), read.facts.store);
+    let is_own = |share: &&Share| matches!(share.state, WaitState::Propose | WaitState::Answer);
+    let own = shares.iter().find(is_own);
+    let stage = stages::draw(builder, root, (span, own.map(|own| own.state)), store, within);
+
+    if let Some(inspect) = inspect {
+        stages::draw_inspect(builder, stage, inspect, store, within);
+    }
+    for share in shares {
+        let within = (share.from_ns, share.to_ns.min(within.1));
+        if is_own(&share) {
+            draw_details(builder, stage, read, (share, within), explanation);
+        } else {
+            draw_interval(builder, stage, read, (share, within), explanation);
+        }
+    }
+}
+
+/// Draws one interval for the time `within`. Returns `None` if it is too short for a viewer.
+fn draw_interval(
+    builder: &mut TraceBuilder<'_, '_>,
+    parent: SpanId,
+    read: &Attribution,
+    (share, within): (&Share, (u64, u64)),
+    explanation: Option<&Explanation>,
+) -> Option<SpanId> {
+    let stay = mailbox_wait_during(read, share);
+    let name = match (share.state, explanation.map(|explanation| explanation.cause)) {
+        (WaitState::NoAnswer, Some(Cause::NoLeader)) => "wait for a leader".to_owned(),
+        _ => names::share_name(share, &read.facts, stay),
+    };
+
+    let mut bar = Bar::new(name, store(read, share, stay), within);
+    bar.attributes.push(text("wait.state", share.state.as_str()));
+    explain(&mut bar, read, share);
+
+    let drawn = builder.draw(parent, bar, false)?;
+    if share.to_ns - share.from_ns >= read.duration_ns / MINOR_WAIT_DIVISOR {
+        builder.keep(drawn);
+    }
+    draw_details(builder, drawn, read, (share, within), explanation);
+    Some(drawn)
+}
+
+/// Draws what is known about an interval, as children of the bar `under`.
+fn draw_details(
+    builder: &mut TraceBuilder<'_, '_>,
+    under: SpanId,
+    read: &Attribution,
+    (share, within): (&Share, (u64, u64)),
+    explanation: Option<&Explanation>,
+) {
+    let blocker = explanation.and_then(|explanation| explanation.blocker.as_ref());
+    if let Some(blocker) = blocker {
+        draw_blocker(builder, under, blocker, within);
+    }
+
+    match share.state {
+        WaitState::Quorum => {
+            let voters = [Cause::QuorumNetwork, Cause::QuorumVoter, Cause::QuorumSlow];
+            let is_cause = explanation.is_some_and(|it| voters.contains(&it.cause));
+            round::draw(builder, under, read, within, (is_cause, blocker));
+        }
+        WaitState::Mailbox | WaitState::HopMailbox => {
+            draw_mailbox_wait(builder, under, mailbox_wait_during(read, share), within);
+        }
+        WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
+            if let Some(ns) = read.facts.apply_disk_ns {
+                let store = read.facts.store;
+                parts(builder, under, store, &[("Raft thread: fsync".into(), ns)], within);
+            }
+        }
+        _ => {}
     }
 }
 
