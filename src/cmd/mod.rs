@@ -39,4 +39,4 @@ pub(crate) use crate::cmd::without::{check, mdbook};
 
 /// Error text for options that need on-disk storage in a build without RocksDB.
 pub(crate) const NEEDS_ROCKSDB: &str =
-    "this build has no RocksDB; use a release archive, `make`, or `--features rocksdb`";
+    "this build has no RocksDB; run `make demo`, or build with `--features rocksdb`";

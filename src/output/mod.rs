@@ -2,6 +2,7 @@
 
 pub(crate) mod columns;
 pub(crate) mod input_names;
+pub(crate) mod paths;
 pub(crate) mod picture;
 pub(crate) mod progress;
 pub(crate) mod redaction;

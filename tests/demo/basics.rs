@@ -1,5 +1,6 @@
 //! `raftlens demo` and `draw`: output files, errors and cleanup.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -49,7 +50,7 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
         assert!(diagram.contains(&format!(">{stage}")), "no {stage} in {diagram}");
     }
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
-    assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
+    assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"{chart}.svg\""))));
     assert!(overview.contains(">quorum wait<") && overview.contains(">Confirms leadership.<"));
     // One request is addressed to a store that does not exist.
     let recorded =
@@ -87,21 +88,51 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     }
 }
 
+/// Returns the number of calls of each node of a chart, by its identity.
+fn calls(svg: &str) -> BTreeMap<String, u64> {
+    let document = roxmltree::Document::parse(svg).unwrap();
+    let nodes = document.descendants().filter_map(|node| {
+        let (identity, calls) = (node.attribute("data-identity")?, node.attribute("data-calls")?);
+        Some((identity.to_owned(), calls.parse().unwrap()))
+    });
+    nodes.collect()
+}
+
 #[test]
 fn drawing_the_written_traces_gives_the_same_charts() {
     let demo = demo();
     let out = demo.folder.path().join("out");
     for chart in CHARTS {
-        let drawn = fs::read_to_string(out.join(chart).with_extension("svg")).unwrap();
-        for traces in ["traces.jaeger.json", "traces.otlp.jsonl"] {
+        let [of_view, of_record] = ["traces.jaeger.json", "traces.otlp.jsonl"].map(|traces| {
             let output = raftlens(demo.folder.path())
                 .args(["draw", "--chart", chart, "-f", "svg"])
                 .arg(out.join(traces))
                 .output()
                 .unwrap();
             assert!(output.status.success(), "{}", text(&output.stderr));
-            assert!(text(&output.stdout) == drawn, "{chart} from {traces} differs");
-        }
+            text(&output.stdout).to_string()
+        });
+        assert!(of_view == of_record, "{chart} differs");
+
+        // The demo leaves out the writes.
+        let of_demo = calls(&fs::read_to_string(out.join(chart).with_extension("svg")).unwrap());
+        assert!(of_demo.keys().eq(calls(&of_record).keys()), "{chart} has other nodes");
+    }
+}
+
+#[test]
+fn a_stage_has_the_count_of_the_overview_in_its_own_chart() {
+    let out = demo().folder.path().join("out");
+    let of = |chart: &str| calls(&fs::read_to_string(out.join(chart)).unwrap());
+
+    let overview = of("read_path.svg");
+    for (stage, chart) in [
+        ("RaftKv::async_snapshot", "async_snapshot.svg"),
+        ("RaftRouter::send", "router_send.svg"),
+        ("Peer::propose", "inspect.svg"),
+        ("Peer::read_index", "read_index.svg"),
+    ] {
+        assert_eq!(of(chart)[stage], overview[stage], "{stage}");
     }
 }
 

@@ -35,7 +35,18 @@ pub(crate) const PAINTS: [Paint; 10] =
 pub(crate) const BOLD_FACTOR: f64 = 1.08;
 
 /// [`wrap`] measures in the widest fallback font, which is about this much wider than ours.
-pub(crate) const FALLBACK_FACTOR: f64 = 1.15;
+const FALLBACK_FACTOR: f64 = 1.15;
+
+/// Wraps `text` into lines that are at most `width` pixels wide in our font.
+pub(crate) fn wrap_within(text: &str, size: f64, width: f64, max_lines: usize) -> Vec<Line> {
+    let lines = wrap(text, size, width * FALLBACK_FACTOR, max_lines);
+    if lines.iter().all(|line| line.width <= width) {
+        return lines;
+    }
+
+    // Some scripts, such as CJK, are equally wide in every font.
+    wrap(text, size, width, max_lines)
+}
 
 /// The horizontal alignment of the lines of a label.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,7 +80,7 @@ impl Font {
 
     pub(crate) fn wrap(self, text: &str, width: f64, max_lines: usize) -> Vec<Line> {
         let factor = if self.is_bold { BOLD_FACTOR } else { 1.0 };
-        let lines = wrap(text, self.size, width * FALLBACK_FACTOR / factor, max_lines).into_iter();
+        let lines = wrap_within(text, self.size, width / factor, max_lines).into_iter();
         let lines = lines.filter(|line| !line.text.is_empty());
         lines.map(|line| Line { width: line.width * factor, ..line }).collect()
     }
@@ -208,4 +219,18 @@ fn stylesheet(class: &str, paints: &[Paint]) -> String {
         variables(|color| color.dark),
         rules.collect::<Vec<_>>().join("\n"),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrapped_lines_fit_in_every_script() {
+        for word in ["order ", "订单服务查询 ", "注文", "заказ ", "🙂"] {
+            let lines = wrap_within(&word.repeat(60), 14.0, 300.0, 3);
+            assert!(lines[0].width > 150.0, "{word}: {lines:?}");
+            assert!(lines.iter().all(|line| line.width <= 300.0), "{word}: {lines:?}");
+        }
+    }
 }

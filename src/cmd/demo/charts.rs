@@ -1,17 +1,18 @@
 //! The demo's charts: one per stage of the read path, and an overview that links to them.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, Chart, DotOptions, DrawOptions, Engine, FlowGraph, Format, Heat,
-    Options, draw, interactive,
+    NodeId, Options, draw, interactive,
 };
 
 use crate::input::charts;
-use crate::output;
+use crate::output::{self, paths};
 
 /// The functions of the overview: identity, the chart that it links to, and a note.
 const STAGES: [(&str, &str, &str); 7] = [
@@ -24,6 +25,9 @@ const STAGES: [(&str, &str, &str); 7] = [
     ("Peer::apply_reads", "apply_reads", "Serves the read."),
 ];
 
+/// Why the chart of `apply_reads` has another count for it than the overview.
+const APPLY_READS_COUNT: &str = "counts calls, one per Ready; the overview counts reads";
+
 /// Writes all charts into `out` as DOT and SVG, and returns their paths.
 pub(crate) fn write(
     traces: &TraceSet,
@@ -31,29 +35,59 @@ pub(crate) fn write(
     out: &Path,
     engine: Engine,
 ) -> Result<Vec<PathBuf>> {
-    let options = DrawOptions { engine, ..DrawOptions::default() };
+    // With a template, a browser follows the links instead of showing them as source paths.
+    let source_url = Some("{file}".to_owned());
+    let options = DrawOptions { engine, source_url, ..DrawOptions::default() };
+
+    let reads = without_writes(traces);
     let mut written = Vec::new();
     for (name, text) in charts::REFERENCES {
         let context = || format!("cannot build the chart {name}");
         let title = Chart::parse(text).with_context(context)?.title;
         let reference = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?;
         let graph = FlowGraph::from_documented(
-            traces,
+            &reads,
             &reference,
             &Options { title, ..Options::default() },
         );
-        let graph = graph.with_context(context)?;
-        written.extend(write_chart(&graph.with_phases(&reference), &options, &out.join(name))?);
+
+        let mut graph = graph.with_context(context)?.with_phases(&reference);
+        if name == "apply_reads" {
+            graph.annotations.legend.push(APPLY_READS_COUNT.to_owned());
+        }
+        link_source(&mut graph, out);
+        written.extend(write_chart(&graph, &options, &out.join(name))?);
     }
-    // With a template, a browser follows the links instead of showing them as source paths.
-    let options =
-        DrawOptions { source_url: Some("./{file}".to_owned()), heat: Heat::Share, ..options };
-    written.extend(write_chart(&overview(traces, analysis)?, &options, &out.join("read_path"))?);
+
+    let options = DrawOptions { heat: Heat::Share, ..options };
+    let overview = overview(traces, analysis, out)?;
+    written.extend(write_chart(&overview, &options, &out.join("read_path"))?);
     Ok(written)
 }
 
+/// Returns the traces other than writes. Those pass `route` and `propose` too, and would make the
+/// counts of a stage differ from the overview's.
+fn without_writes(traces: &TraceSet) -> TraceSet {
+    let writes = traces.spans.iter().filter(|span| &*span.name == "async_write");
+    let writes: HashSet<TraceId> = writes.map(|span| span.trace_id).collect();
+
+    let others = traces.spans.iter().filter(|span| !writes.contains(&span.trace_id));
+    TraceSet { resources: traces.resources.clone(), spans: others.cloned().collect() }
+}
+
+/// Makes the source path of each node relative to `out`. Spans name it relative to the repository, so
+/// outside a clone there is nothing to link to.
+fn link_source(graph: &mut FlowGraph, out: &Path) {
+    let ids: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
+    for id in ids {
+        let node = graph.node_mut(id);
+        let source = node.file.take().map(PathBuf::from).filter(|file| file.is_file());
+        node.file = source.map(|file| paths::relative(&file, out));
+    }
+}
+
 /// Returns the call flow of the reads, with each stage linked to its chart.
-fn overview(traces: &TraceSet, analysis: &Analysis) -> Result<FlowGraph> {
+fn overview(traces: &TraceSet, analysis: &Analysis, out: &Path) -> Result<FlowGraph> {
     let mut options = CallFlowOptions::default();
     options.title =
         Some("A read, from request to response: click a stage for its chart".to_owned());
@@ -62,6 +96,7 @@ fn overview(traces: &TraceSet, analysis: &Analysis) -> Result<FlowGraph> {
 
     let mut flow = CallFlow::from_spans(analysis, traces, &[], &options)
         .context("cannot build the overview chart")?;
+    link_source(&mut flow.graph, out);
     for (identity, chart, _) in STAGES {
         flow.link(identity, format!("{chart}.svg"), "");
     }

@@ -18,6 +18,7 @@ use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_core::engine::IS_ON_DISK;
 use raftlens_tracer::Destination;
+use raftlens_tracer::document::figures;
 
 use crate::args::help;
 use crate::cmd::demo::progress::Progress;
@@ -94,7 +95,14 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     }
     // Export last: the local results are useful even if it fails.
     if let Some(jaeger) = jaeger {
-        jaeger.send(&view.without_background().traces).context("cannot export the traces")?;
+        let sent = view.without_background();
+        jaeger.send(&sent.traces).context("cannot export the traces")?;
+
+        let [reads, others] = [(sent.reads, "read"), (sent.requests, "other request")]
+            .map(|(count, noun)| figures::count(count, noun));
+        note!(
+            "sent {reads} and {others} to Jaeger; for the slow ones, search the service store-1 with the tag slow=true"
+        );
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -1,4 +1,4 @@
-//! Chooses the read of the demo's sequence diagram: a slow one that passed all five stages.
+//! Chooses the read of the demo's sequence diagram: a slow one with all five stages and Raft messages.
 
 use std::cmp::Reverse;
 
@@ -12,7 +12,8 @@ use super::faults::Fault;
 /// The stages of a read, as the diagram names them.
 const STAGES: [&str; 5] = ["async_snapshot", "route", "propose", "inspect", "apply_reads"];
 
-/// Returns the diagram of a slow read that names every stage, or else the default one.
+/// Returns the diagram of a slow read that names every stage and has Raft messages, or else the
+/// default one.
 ///
 /// A read that failed, or that the local reader served, skips some stages.
 pub(super) fn diagram(analysis: &Analysis, faults: &[Fault]) -> Option<Sequence> {
@@ -34,7 +35,13 @@ pub(super) fn diagram(analysis: &Analysis, faults: &[Fault]) -> Option<Sequence>
     let mut diagrams = reads
         .iter()
         .filter_map(|read| Sequence::from_spans(analysis, &assembly, read.trace_id, &work));
-    diagrams.find(names_all_stages).or_else(|| Sequence::new(analysis, None))
+    diagrams
+        .find(|diagram| names_all_stages(diagram) && has_heartbeat(diagram))
+        .or_else(|| Sequence::new(analysis, None))
+}
+
+fn has_heartbeat(diagram: &Sequence) -> bool {
+    diagram.messages.iter().any(|message| message.label.text.to_lowercase().contains("heartbeat"))
 }
 
 fn names_all_stages(diagram: &Sequence) -> bool {

@@ -9,8 +9,8 @@ import type { Store } from "./store.ts";
 import { plain } from "./units.ts";
 
 const ZOOM = 1.25;
-/** Below this scale the names of the nodes cannot be read. */
-const READABLE = 0.62;
+/** At this scale the measurements of a node, which have 10.5 px, are shown with 9 px. */
+const READABLE = 0.86;
 /** Room around the whole chart, in pixels. */
 const MARGIN = 8;
 const BLOCKING_WORK = ["raft.persist", "raft.apply"];

@@ -51,7 +51,9 @@ const LEASE_VALID: &str = "lease valid";
 const MAX_CONDITIONS: usize = 4;
 /// The cluster of the steps.
 const MESSAGES: &str = "Raft messages";
-/// An edge is rare if it brings less than 1/N of a message's steps.
+/// The identity of the node in which all reads end.
+const RESPONSE: &str = "response of a read";
+/// An edge is rare if it brings less than 1/N of the steps of a message, or of the responses.
 const RARE_DIVISOR: u64 = 20;
 /// Maximum number of distinct messages and logged operations; a faulty input may have any number.
 const MAX_KINDS: usize = 8;
@@ -173,7 +175,7 @@ impl Builder {
 
         self.add_legend();
         self.label_conditions();
-        self.drop_rare_message_edges();
+        self.drop_rare_edges();
         (self.graph, self.state_nodes)
     }
 
@@ -241,7 +243,7 @@ impl Builder {
     fn add_response(&mut self, read: &Attribution, last: NodeId, is_decision: bool) {
         let id = self.named.get_or_add(("response", Some("")), || {
             self.graph.add_node(FlowNode {
-                identity: "response of a read".to_owned(),
+                identity: RESPONSE.to_owned(),
                 title: "response".to_owned(),
                 kind: NodeKind::Variable,
                 ..FlowNode::default()
@@ -485,29 +487,41 @@ impl Builder {
         id
     }
 
-    /// Removes the edges that bring few of a message's steps, such as retries, and notes them in the
-    /// legend. They would tangle the exchange that nearly every read has.
-    fn drop_rare_message_edges(&mut self) {
+    /// Removes the edges that bring few of a message's steps, such as retries, and the shortcuts that
+    /// few reads took to their response. They would tangle the paths that nearly every read has, so
+    /// only the legend has them.
+    fn drop_rare_edges(&mut self) {
         let all = &self.graph;
         let mut graph = all.empty_copy();
         for (id, node) in all.nodes() {
             let new_id = graph.add_node(node.clone());
             graph.merge_node_data(new_id, all, id);
         }
-        let mut dropped = 0;
+
+        let (mut messages, mut shortcuts) = (0, 0);
         for (id, from, to, edge) in all.edges() {
             let head = all.node(to);
             let is_rare = edge.count * RARE_DIVISOR < head.calls;
+            // A stage keeps the only edge that leaves it, so that no path is a dead end.
+            let has_other_way = || all.edges().any(|(_, tail, next, _)| tail == from && next != to);
+
             if is_rare && head.owner == [MESSAGES] {
-                dropped += edge.count;
+                messages += edge.count;
+            } else if is_rare && head.identity == RESPONSE && has_other_way() {
+                shortcuts += edge.count;
             } else {
                 let new_id = graph.add_parallel_edge(from, to, edge.clone());
                 graph.merge_edge_data(new_id, all, id);
             }
         }
-        if dropped > 0 {
-            let count = units::count(dropped);
-            graph.annotations.legend.push(format!("not drawn: rare message edges, {count}×"));
+
+        for (what, count) in [("rare message edges", messages), ("early responses", shortcuts)] {
+            if count > 0 {
+                graph
+                    .annotations
+                    .legend
+                    .push(format!("not drawn: {what}, {}×", units::count(count)));
+            }
         }
         self.graph = graph;
     }

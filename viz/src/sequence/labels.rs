@@ -4,11 +4,11 @@
 //! Shieber, 1995): the labels of the cause choose first, each from a list of positions in order of
 //! preference.
 
-use raftlens_graph::internal::{Line, wrap};
+use raftlens_graph::internal::Line;
 use raftlens_graph::{Point, Rect};
 use raftlens_tracer::sequence::{Emphasis, Label};
 
-use crate::canvas::{Anchor, BOLD_FACTOR, FALLBACK_FACTOR};
+use crate::canvas::{Anchor, BOLD_FACTOR, wrap_within};
 
 /// Font sizes in pixels: of the cause, of other labels, and of details.
 const FINDING_SIZE: f64 = 19.0;
@@ -44,11 +44,10 @@ impl Text {
         let is_finding = emphasis == Emphasis::Finding;
         let (size, factor) =
             if is_finding { (FINDING_SIZE, BOLD_FACTOR) } else { (LABEL_SIZE, 1.0) };
-        let max_width = max_width * FALLBACK_FACTOR;
         // A number stays on the line of its unit.
         let join = |text: String, unit| text.replace(&format!(" {unit}"), &format!("\u{a0}{unit}"));
         let joined = ["ms", "µs"].into_iter().fold(label.text.clone(), join);
-        let lines = wrap(&joined, size, max_width / factor, 3).into_iter();
+        let lines = wrap_within(&joined, size, max_width / factor, 3).into_iter();
         let lines = lines.map(|line| Line {
             text: line.text.replace('\u{a0}', " "),
             width: line.width * factor,
@@ -56,7 +55,7 @@ impl Text {
         });
         text.rows.extend(lines.map(|line| Row { line, size, is_detail: false }));
         for detail in label.details.iter().take(MAX_DETAILS) {
-            let lines = wrap(detail, DETAIL_SIZE, max_width, 2).into_iter();
+            let lines = wrap_within(detail, DETAIL_SIZE, max_width, 2).into_iter();
             text.rows.extend(lines.map(|line| Row { line, size: DETAIL_SIZE, is_detail: true }));
         }
         text.width = text.rows.iter().map(|row| row.line.width).fold(0.0, f64::max);

@@ -3,7 +3,7 @@
 use raftlens_model::sorting::Order as _;
 
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId};
-use crate::graph::style::EDGE_LABEL_SIZE;
+use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
 use crate::layout::{Direction, Placed};
 use crate::output::measure::Scene;
@@ -42,7 +42,7 @@ pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> O
         {
             for (at, (_, id, _)) in calls.iter().enumerate() {
                 scene.end_labels[id.index()][1] =
-                    vec![Line::new(&(at + 1).to_string(), EDGE_LABEL_SIZE)];
+                    vec![Line::new(&(at + 1).to_string(), end_label_size(graph))];
             }
             is_numbered = true;
         }

@@ -2,7 +2,7 @@
 
 use super::LABEL_LINE;
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, NodeId};
-use crate::graph::style::EDGE_LABEL_SIZE;
+use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
 use crate::input::from_dot::end_label_lines;
 use crate::layout::{Point, Rect, Size};
@@ -22,7 +22,7 @@ pub(super) fn split(
     edge: &FlowEdge,
     mut lines: Vec<Line>,
 ) -> ([Vec<Line>; 2], Vec<Line>) {
-    let short = |text: &str| Line::truncated(text, EDGE_LABEL_SIZE, MAX_LINE_WIDTH);
+    let short = |text: &str| Line::truncated(text, end_label_size(graph), MAX_LINE_WIDTH);
     let [tail, head] = edge.authored.as_deref().map_or([0, 0], end_label_lines);
     if tail + head == 0 || tail + head > edge.words.len().min(lines.len()) {
         return (

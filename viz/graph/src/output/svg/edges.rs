@@ -242,7 +242,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
         }
         write_end_labels(
             out,
-            &scene.end_labels[id.index()],
+            (&scene.end_labels[id.index()], style::end_label_size(graph)),
             &placed.arrows[id.index()].points,
             [from, to],
             &mut occupied,
@@ -287,7 +287,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
 /// Writes an edge's tail and head labels; `occupied` holds the rectangles to avoid for each node.
 fn write_end_labels(
     out: &mut Markup,
-    labels: &[Vec<Line>; 2],
+    (labels, size): (&[Vec<Line>; 2], f64),
     points: &[Point],
     ends: [NodeId; 2],
     occupied: &mut [Vec<Rect>],
@@ -302,7 +302,7 @@ fn write_end_labels(
         out.open("g", &[("class", "label end")]);
         for (row, line) in lines.iter().enumerate() {
             out.centered(
-                LABEL_STYLE,
+                TextStyle { size, ..LABEL_STYLE },
                 line,
                 Point { x: rect.center().x, y: rect.y + LABEL_LINE * (row as f64 + 0.8) },
             );
