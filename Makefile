@@ -124,7 +124,7 @@ test-cli: setup
 charts: test-cli
 	"$(RAFTLENS)" demo
 	"$(RAFTLENS)" check dot/ --source core/src --trace out/traces.otlp.jsonl
-	"$(RAFTLENS)" check README.md docs/
+	"$(RAFTLENS)" check docs/
 
 ## Build the manual into book/, and check the links in it and in all Markdown files. Installs mdBook and
 ## lychee with micromamba where possible, and otherwise prints SKIPPED. The charts need the demo's trace.
@@ -134,7 +134,7 @@ book: charts
 ## Draw the recipes of the manual, with the times of an optimized demo on in-memory stores.
 manual-charts:
 	$(CARGO) run $(RELEASE) -- demo
-	$(CARGO) run $(RELEASE) -- draw README.md docs/
+	$(CARGO) run $(RELEASE) -- draw docs/
 
 ## Regenerate the SVG files of the reference charts.
 pictures: setup

@@ -1,33 +1,21 @@
-//! Draws a call-flow chart from the spans of an ordinary, non-Raft service.
+//! Draws the `tracing` spans of any program as `flow.svg` and `flow.dot`, in the current directory.
 //!
-//! `cargo run --release --example chart_of_any_service > checkout.svg`
+//! `cargo run --example chart_of_any_service`
 
-#![allow(clippy::print_stdout)]
-
-use raftlens_tracer::init;
-use raftlens_viz::{DrawOptions, FlowGraph, Options, draw};
-
-#[tracing::instrument]
-fn checkout(order: u64) {
-    reserve(order);
-    if order.is_multiple_of(3) {
-        ask_for_payment(order);
-    }
-}
-
-#[tracing::instrument]
-fn reserve(order: u64) {
-    tracing::info!(title = "in stock", "case");
-}
-
-#[tracing::instrument]
-fn ask_for_payment(order: u64) {}
+use raftlens_graph::{DrawOptions, FlowGraph, Format, draw};
+use raftlens_record::recorder::FlightRecorder;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let recording = init().service_name("shop").memory().install()?;
-    (0..10).for_each(checkout);
-    let traces = recording.memory().take();
-    let options = Options { title: "A checkout".to_owned(), ..Options::default() };
-    println!("{}", draw(&FlowGraph::call_flow(&traces, &options)?, &DrawOptions::default())?);
+    let recorder = FlightRecorder::builder().build();
+    recorder.keep_all_for(std::time::Duration::MAX);
+    tracing::subscriber::set_global_default(recorder.clone())?;
+
+    // Your program, sync or async.
+    tracing::info_span!("checkout").in_scope(|| tracing::info_span!("pay").in_scope(|| {}));
+
+    let graph = FlowGraph::call_flow(&recorder.kept(), &Default::default())?;
+    for (file, format) in [("flow.svg", Format::Svg), ("flow.dot", Format::Dot)] {
+        std::fs::write(file, draw(&graph, &DrawOptions { format, ..Default::default() })?)?;
+    }
     Ok(())
 }

@@ -1,4 +1,4 @@
-# Builds and tests the binary archives when a tag such as v0.1.1 is pushed, and attaches them to its release.
+# Builds and tests the binary archives when a tag such as v0.1.2 is pushed, and attaches them to its release.
 name: release
 
 on:

@@ -24,11 +24,15 @@ fn embedded_cluster_reads_the_same_value_in_three_ways() {
 
 #[test]
 fn chart_of_any_service_draws_its_functions() {
-    let picture = run("chart_of_any_service");
-    for name in ["checkout", "reserve", "ask_for_payment", "in stock"] {
-        assert!(picture.contains(name), "no {name}");
+    let out = tempfile::tempdir().expect("a folder");
+    let status = Command::new(example("chart_of_any_service")).current_dir(out.path()).status();
+    assert!(status.expect("it runs").success());
+
+    for (file, start) in [("flow.svg", "<svg"), ("flow.dot", "digraph")] {
+        let chart = std::fs::read_to_string(out.path().join(file)).expect("a chart");
+        assert!(chart.starts_with(start), "{chart}");
+        assert!(chart.contains("checkout") && chart.contains("pay"), "{chart}");
     }
-    assert!(picture.starts_with("<svg") || picture.starts_with("<?xml"));
 }
 
 #[test]

@@ -36,10 +36,22 @@ fn readme_commands_work() {
         run(script, folder.path());
     }
 
-    for (file, expected) in [("slow.jaeger.json", "read: "), ("reads.svg", "pending_reads")] {
+    for (file, expected) in [
+        ("flow.svg", ">apply_reads<"),
+        ("flow.dot", "apply_reads"),
+        ("slow.jaeger.json", "async_snapshot: "),
+        ("read_index.svg", "push_back"),
+    ] {
         let text = fs::read_to_string(folder.path().join(file)).unwrap();
         assert!(text.contains(expected), "{file}");
     }
+}
+
+#[test]
+fn the_program_of_the_readme_is_the_example() {
+    let (_, rest) = include_str!("../../README.md").split_once("```rust\n").unwrap();
+    let (program, _) = rest.split_once("```").unwrap();
+    assert!(include_str!("../../examples/chart_of_any_service.rs").ends_with(program));
 }
 
 #[test]

@@ -1,5 +1,31 @@
-//! Finds out why requests were slow: reads traces and logs, attributes their latency, and names the
-//! cause. It also records the spans of a Rust program.
+//! Records the `tracing` spans of a Rust program, reads traces and logs, and finds out why requests were
+//! slow.
+//!
+//! # Record spans for a chart
+//!
+//! `FlightRecorder` is a `tracing` subscriber that keeps spans in memory. `FlowGraph::call_flow` and
+//! `draw` of `raftlens-viz` turn them into SVG or DOT.
+//!
+//! ```
+//! # #[cfg(not(feature = "recorder"))]
+//! # fn main() {}
+//! # #[cfg(feature = "recorder")]
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! use raftlens_tracer::recorder::FlightRecorder;
+//!
+//! let recorder = FlightRecorder::builder().build();
+//! recorder.keep_all_for(std::time::Duration::MAX);
+//! tracing::subscriber::set_global_default(recorder.clone())?;
+//!
+//! tracing::info_span!("checkout").in_scope(|| tracing::info_span!("pay").in_scope(|| {}));
+//! let spans = recorder.kept();
+//! # assert_eq!(spans.spans.len(), 2);
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! If that is all you need, depend on `raftlens-record` with the feature `recorder`, and on
+//! `raftlens-graph`. They have the same items, and compile neither the analysis nor the readers.
 //!
 //! # Analyze, print, draw
 //!
@@ -26,7 +52,7 @@
 //! std::fs::write("flow.svg", raftlens_viz::call_flow(&analysis)?)?;
 //! ```
 //!
-//! # Record your program
+//! # Record with OpenTelemetry
 //!
 //! `init` records every `tracing` span, to memory, a file or a collector. In production, use the
 //! flight recorder in `recorder`, which keeps only slow and failed traces.
@@ -71,8 +97,7 @@
 //!
 //! # Crates
 //!
-//! This crate is a facade. A service that only records compiles a third as many crates by depending
-//! on `raftlens-record` with the feature `recorder`. The other crates are not for direct use.
+//! This crate is a facade. Of these crates, only `raftlens-record` is for direct use.
 //!
 //! | crate | contents | depends on |
 //! |---|---|---|

@@ -1,4 +1,26 @@
-//! raftlens-viz draws flow graphs of traced services, as SVG (without external tools) or as DOT.
+//! Draws the spans of a program as a call-flow chart, in SVG or DOT and without Graphviz.
+//!
+//! Two items do that: [`FlowGraph::call_flow`] and [`draw`]. The spans come from a file, as here, or from
+//! `recorder.kept()` of `raftlens-tracer`.
+//!
+//! ```
+//! use raftlens_viz::{DrawOptions, FlowGraph, Format, draw};
+//! # let file = "checkout:pay: close time.busy=9ms time.idle=0ns\n\
+//! #     checkout: close time.busy=10ms time.idle=0ns\n".as_bytes();
+//!
+//! let spans = raftlens_tracer::format::read(file)?.traces;
+//! let graph = FlowGraph::call_flow(&spans, &Default::default())?;
+//!
+//! let svg = draw(&graph, &DrawOptions::default())?;
+//! let dot = draw(&graph, &DrawOptions { format: Format::Dot, ..Default::default() })?;
+//! # assert!(svg.contains(">pay<") && dot.starts_with("digraph"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! If that is all you need, depend on `raftlens-graph`. It has the same items, and compiles neither the
+//! analysis nor the readers.
+//!
+//! # Other graphs
 //!
 //! ```text
 //! TraceSet --FlowGraph::from_trace--> FlowGraph --measure--> sizes --Layout--> Placed --> SVG
@@ -14,23 +36,7 @@
 //! ([`FlowGraph::from_dot`]) or from a reference chart ([`Chart`]), and [`draw`] renders it. A
 //! [`Layout`] sees only sizes, so engines are interchangeable: [`Embedded`] (a Sugiyama layout) and
 //! [`Lanes`] (swimlanes, for timelines) are built in, and [`Graphviz`] runs an installed `dot`.
-//!
-//! ```
-//! use raftlens_viz::{FlowEdge, EdgeKind, DrawOptions, FlowNode, FlowGraph, draw};
-//!
-//! let mut graph = FlowGraph::new("One call");
-//! let mut add = |name: &str| {
-//!     let (identity, title) = (format!("Peer::{name}"), name.to_owned());
-//!     graph.add_node(FlowNode { identity, title, owner: vec!["Peer".to_owned()], ..FlowNode::default() })
-//! };
-//! let (propose, inspect) = (add("propose"), add("inspect"));
-//! let mut call = FlowEdge::new(EdgeKind::Call);
-//! call.record(12_300); // nanoseconds
-//! graph.add_edge(propose, inspect, call);
-//! let svg = draw(&graph, &DrawOptions::default())?;
-//! assert!(svg.contains("12.3 µs"));
-//! # Ok::<(), raftlens_viz::DrawError>(())
-//! ```
+//! [`FlowGraph::add_node`] and [`FlowGraph::add_edge`] build a graph by hand.
 //!
 //! [`call_flow`] draws an analysis of `raftlens-tracer`, with its first finding marked, and [`CallFlow`]
 //! does so with options.

@@ -297,6 +297,15 @@ fn the_flight_recorder_alone_compiles_few_crates_and_no_procedural_macro() {
     assert!(!crates.iter().any(|name| name.contains("(proc-macro)")), "{crates:#?}");
 }
 
+#[test]
+fn a_chart_compiles_no_reader_and_no_analysis() {
+    let crates = compiled_crates("raftlens-graph", "");
+    assert!(crates.iter().any(|name| name.starts_with("graphviz-rust ")), "{crates:#?}");
+    for heavy in ["raftlens-formats ", "raftlens-analysis ", "serde_derive ", "aho-corasick "] {
+        assert!(!crates.iter().any(|name| name.starts_with(heavy)), "{heavy}");
+    }
+}
+
 /// An edit in the analysis must not recompile the layout, the source reader or their tests.
 #[test]
 fn the_graph_crate_does_not_depend_on_the_analysis() {

@@ -1,6 +1,9 @@
 //! Builds flow graphs from spans, DOT and Rust source, lays them out and renders them.
 //!
-//! This crate is the part of `raftlens-viz` that uses no analysis, and so does not recompile with it.
+//! [`FlowGraph::call_flow`] turns spans into a graph, and [`draw`] writes that as SVG or DOT. The crate
+//! `raftlens-record` supplies the spans of your own program.
+//!
+//! This crate is the part of `raftlens-viz` that compiles no analysis and no reader of trace files.
 //! Items hidden from these docs serve that crate and may change in any release.
 //!
 //! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
