@@ -50,7 +50,7 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
         assert!(diagram.contains(&format!(">{stage}")), "no {stage} in {diagram}");
     }
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
-    assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"{chart}.svg\""))));
+    assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
     assert!(overview.contains(">quorum wait<") && overview.contains(">Confirms leadership.<"));
     // One request is addressed to a store that does not exist.
     let recorded =

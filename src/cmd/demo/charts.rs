@@ -35,8 +35,8 @@ pub(crate) fn write(
     out: &Path,
     engine: Engine,
 ) -> Result<Vec<PathBuf>> {
-    // With a template, a browser follows the links instead of showing them as source paths.
-    let source_url = Some("{file}".to_owned());
+    // A chart shows a link that equals its file as a source path, and follows only other links.
+    let source_url = Some("./{file}".to_owned());
     let options = DrawOptions { engine, source_url, ..DrawOptions::default() };
 
     let reads = without_writes(traces);
@@ -78,11 +78,18 @@ fn without_writes(traces: &TraceSet) -> TraceSet {
 /// Makes the source path of each node relative to `out`. Spans name it relative to the repository, so
 /// outside a clone there is nothing to link to.
 fn link_source(graph: &mut FlowGraph, out: &Path) {
+    // Every link begins with `./`, so an absolute path must first climb to the root.
+    let to_root = vec![".."; paths::real(out).iter().count().saturating_sub(1)].join("/");
+    let from_out = |file: PathBuf| match paths::relative(&file, out) {
+        absolute if absolute.starts_with('/') => format!("{to_root}{absolute}"),
+        relative => relative,
+    };
+
     let ids: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
     for id in ids {
         let node = graph.node_mut(id);
         let source = node.file.take().map(PathBuf::from).filter(|file| file.is_file());
-        node.file = source.map(|file| paths::relative(&file, out));
+        node.file = source.map(from_out);
     }
 }
 
