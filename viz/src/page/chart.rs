@@ -72,13 +72,7 @@ fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
     let waits = |assembly: &Assembly<'_>, root: usize| {
         batches().find_map(|batch| batch.analysis.request(&traces.spans[root])?.waits_in(assembly))
     };
-    let mut graph = CallFlow::build(&traces, &page.findings, &waits, &options).ok()?.graph;
-
-    // The overview has the latency over time. Here, it would push the chart off the screen.
-    if let Some(report) = &mut graph.annotations.report {
-        report.distribution = None;
-    }
-    Some(graph)
+    Some(CallFlow::build(&traces, &page.findings, &waits, &options).ok()?.graph)
 }
 
 fn node(page: &Content, graph: &FlowGraph, id: NodeId, rect: Rect) -> ChartNode {
