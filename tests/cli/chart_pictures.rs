@@ -36,7 +36,7 @@ fn assert_is_current(picture: &Path, drawn: &str) {
     assert!(kept == drawn, "{} differs: UPDATE_GOLDENFILES=1 writes it again", picture.display());
 }
 
-/// The run is that of the README's example, and the simulator repeats it exactly.
+/// The simulator repeats this run exactly.
 #[test]
 fn the_call_flow_of_the_readme_is_up_to_date() {
     let directory = tempfile::tempdir().unwrap();
