@@ -185,6 +185,11 @@ impl Callsite {
         }
     }
 
+    /// Returns whether its level is ERROR.
+    pub(super) fn is_error(self) -> bool {
+        matches!(self, Callsite::Tracing(metadata) if *metadata.level() == tracing::Level::ERROR)
+    }
+
     /// Returns the source file and line.
     pub(super) fn source_location(self) -> (Option<&'static str>, Option<u32>) {
         match self {

@@ -83,6 +83,24 @@ fn otel_fields_set_name_kind_and_status() {
 }
 
 #[test]
+fn an_error_event_fails_its_span_unless_that_states_a_status() {
+    #[tracing::instrument(err)]
+    fn pay() -> Result<(), &'static str> {
+        tracing::warn!("retrying");
+        Err("declined")
+    }
+
+    let traces = recorded(|_| {
+        let _checkout = info_span!("checkout").entered();
+        pay().unwrap_err();
+        info_span!("handled", otel.status_code = "OK").in_scope(|| tracing::error!("ignored"));
+    });
+    assert_eq!(named(&traces, "pay").status, Status::Error("declined".into()));
+    assert_eq!(named(&traces, "handled").status, Status::Ok);
+    assert_eq!(named(&traces, "checkout").status, Status::Unset);
+}
+
+#[test]
 fn threads_and_handles_share_one_trace() {
     let (recorder, _) = recorder(|builder| builder);
     recorder.keep_all_for(Duration::from_secs(1 << 20));

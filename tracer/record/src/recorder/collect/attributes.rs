@@ -5,7 +5,7 @@
 //! event's `message`.
 
 use crate::recorder::memory::read_fields::FieldValue;
-use raftlens_model::{ArcStr, Attribute, Span, SpanEvent, SpanKind, Status, Value};
+use raftlens_model::{ArcStr, Attribute, Span, SpanEvent, SpanKind, Status, Value, find};
 
 const NAME: &str = "otel.name";
 const KIND: &str = "otel.kind";
@@ -13,6 +13,7 @@ const STATUS_CODE: &str = "otel.status_code";
 const STATUS_DESCRIPTION: [&str; 2] = ["otel.status_description", "otel.status_message"];
 const MESSAGE: &str = "message";
 const ERROR: &str = "error";
+const EXCEPTION_MESSAGE: &str = "exception.message";
 
 /// The span or event that receives fields.
 pub(crate) enum FieldTarget<'a> {
@@ -105,9 +106,20 @@ pub(crate) fn name_event(event: &mut SpanEvent, callsite: &'static str) {
     let error = event.attributes.iter_mut().find(|attribute| &*attribute.key == ERROR);
     event.name = match error {
         Some(error) => {
-            error.key = "exception.message".into();
+            error.key = EXCEPTION_MESSAGE.into();
             "exception".into()
         }
         None => callsite.into(),
     };
+}
+
+/// Marks a span as failed by its ERROR event, such as that of `#[instrument(err)]`. As in
+/// `tracing-opentelemetry`, a status that the span states itself is kept.
+pub(crate) fn mark_failed(span: &mut Span, event: &SpanEvent) {
+    if span.status != Status::Unset {
+        return;
+    }
+
+    let message = find(&event.attributes, EXCEPTION_MESSAGE).and_then(Value::as_str);
+    span.status = Status::Error(message.unwrap_or_default().into());
 }

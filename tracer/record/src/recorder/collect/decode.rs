@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::recorder::callsites::{self, Callsite};
-use crate::recorder::collect::attributes::{FieldTarget, apply_special_fields, name_event, set};
+use crate::recorder::collect::attributes::{
+    FieldTarget, apply_special_fields, mark_failed, name_event, set,
+};
 use crate::recorder::contexts::ADOPTED_ID;
 use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{
@@ -177,6 +179,9 @@ impl Decoder {
         let fields = &words[EVENT_WORDS..EVENT_WORDS + tag.words()];
         self.fields(callsite, fields, &mut FieldTarget::Event(&mut event));
         name_event(&mut event, callsite.map_or("?", Callsite::name));
+        if callsite.is_some_and(Callsite::is_error) {
+            mark_failed(span, &event);
+        }
         span.end_ns = span.end_ns.max(time_ns);
         span.events.push(event);
     }
