@@ -109,7 +109,7 @@ pub(super) fn groups(
     }
     // The sort is stable, so it keeps the order of the others.
     let must_stay = |at: &usize| is_pinned[*at] && !is_deep(*at);
-    order.sort_by_key(|at| !must_stay(at));
+    order.order_by_key(|at| !must_stay(at));
     let min_kept = order.iter().filter(|at| must_stay(at)).count().max(1);
     let shallow = order.iter().filter(|at| is_expanded[**at] || !is_deep(**at)).count();
     let expands_others = options.open.iter().any(|name| names_other_nodes(name));
@@ -276,7 +276,7 @@ fn group_collapsed(
             own_count = own_count.min(heaviest.len());
         }
     }
-    heaviest.sort_by(|a, b| b.1.total_cmp(&a.1));
+    heaviest.order_by(|a, b| b.1.total_cmp(&a.1));
 
     let (mut groups, mut keys) = (vec![own_count; positions.len()], Vec::new());
     for (candidate, _) in &heaviest[..own_count] {

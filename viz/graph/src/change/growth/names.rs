@@ -2,6 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_model::sorting::Order as _;
+
 use crate::input::from_trace::Operation;
 
 /// Maximum length of a node's title, in characters: two lines.
@@ -60,7 +62,7 @@ pub(super) fn titles(operations: &[&Operation]) -> Vec<String> {
 
     // In sorted order, the name that is most like another is next to it.
     let mut sorted: Vec<&str> = full.iter().map(String::as_str).collect();
-    sorted.sort_unstable();
+    sorted.order();
     sorted.dedup();
 
     let mut ends: HashMap<String, usize> = HashMap::new();

@@ -6,6 +6,8 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
+use raftlens_model::sorting::Order as _;
+
 use super::error::DotErrorKind;
 
 /// Maximum number of nodes, and of subgraphs. Each takes a hundred times more space in memory than
@@ -141,7 +143,7 @@ impl Document {
             }
         }
         for ports in &mut used {
-            ports.sort_unstable();
+            ports.order();
             ports.dedup();
         }
         used

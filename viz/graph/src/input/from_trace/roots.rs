@@ -5,6 +5,7 @@ use std::collections::HashSet;
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::operation_names::{OperationName, shape};
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 /// All requests with the same root operation and service.
@@ -60,7 +61,7 @@ impl RootOperationSum {
             }
         }
         let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
-        roots.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
+        roots.order_by_key(|(span, _)| (span.start_ns, span.trace_id));
 
         let RootOperationSum { indices, found } = self;
         for (span, spans) in roots {
@@ -93,7 +94,7 @@ impl RootOperationSum {
             .into_iter()
             .map(|(name, operation)| RootOperation { name: name.as_str().to_string(), ..operation })
             .collect();
-        found.sort_by_key(|operation| Reverse(operation.total_ns));
+        found.order_by_key(|operation| Reverse(operation.total_ns));
         found
     }
 }

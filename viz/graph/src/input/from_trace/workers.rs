@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 
 use foldhash::{HashMap, HashSet};
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::RootOperation;
@@ -24,7 +25,7 @@ impl RootOperation {
             |span: &Span| u128::from(span.duration_ns()) * MAX_PHASES as u128 >= self.total_ns;
         let mut phases: Vec<&Span> =
             traces.spans.iter().filter(|span| span.trace_id == run && is_long(span)).collect();
-        phases.sort_unstable_by_key(|phase| (Reverse(phase.duration_ns()), phase.span_id));
+        phases.order_by_key(|phase| (Reverse(phase.duration_ns()), phase.span_id));
         phases.truncate(MAX_PHASES);
         let phase_of = |action: &Span| {
             let service =

@@ -1,5 +1,7 @@
 //! Renders edges with rounded corners, arrowheads and labels.
 
+use raftlens_model::sorting::Order as _;
+
 use super::Shading;
 use super::arrowheads;
 use super::authored;
@@ -43,7 +45,7 @@ pub(super) fn write(
     // The edges of a tree share their first part. There, the main path lies on top.
     let mut edges: Vec<_> = graph.edges().collect();
     if graph.annotations.is_context_tree {
-        edges.sort_by_key(|(id, ..)| is_main[id.index()]);
+        edges.order_by_key(|(id, ..)| is_main[id.index()]);
     }
 
     for (id, from, to, edge) in edges {

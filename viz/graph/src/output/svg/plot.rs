@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use raftlens_model::sorting::Order as _;
+
 use super::markup::{Markup, TextStyle, number};
 use crate::graph::distribution::{Distribution, PlotKind, Series};
 use crate::graph::flow_graph::EdgeKind;
@@ -155,7 +157,7 @@ fn over_time(out: &mut Markup, series: &[Series; 2], axis: &LatencyAxis, area: &
                 (cell(x_of(sample.start_ns)), cell(y_of(axis.position(sample.duration_ns))))
             })
             .collect();
-        cells.sort_unstable();
+        cells.order();
         cells.dedup();
         let (mut path, r, d) = (String::new(), DOT_RADIUS, 2.0 * DOT_RADIUS);
         for (x, y) in cells {

@@ -8,6 +8,8 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
+use raftlens_model::sorting::Order as _;
+
 use crate::layout::geometry::{Placed, Point, Rect};
 use crate::layout::layered::frame::{Face, Node};
 use crate::layout::layered::layers::LOOP_SPACE;
@@ -321,7 +323,7 @@ impl Search<'_> {
             near.select_nth_unstable_by(nearest, |a, b| a.0.total_cmp(&b.0));
             near.truncate(nearest);
         }
-        near.sort_by(|a, b| a.0.total_cmp(&b.0));
+        near.order_by(|a, b| a.0.total_cmp(&b.0));
         near.iter()
             .flat_map(|(_, rect)| {
                 [(rect.x, rect.y), (rect.right(), rect.y), (rect.x, rect.bottom())]

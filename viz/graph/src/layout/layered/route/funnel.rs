@@ -5,6 +5,8 @@
 //! from the last vertex, each portal narrows the funnel of visible directions; when the funnel
 //! closes, the path bends at the portal that closed it.
 
+use raftlens_model::sorting::Order as _;
+
 use crate::layout::geometry::Point;
 
 /// A portal that the path must cross.
@@ -26,7 +28,7 @@ pub(crate) fn shortest_path(
     portals: &mut Vec<Portal>,
 ) -> Option<Vec<Point>> {
     portals.retain(|portal| portal.along > start.x + EPSILON && portal.along < end.x - EPSILON);
-    portals.sort_by(|a, b| a.along.total_cmp(&b.along));
+    portals.order_by(|a, b| a.along.total_cmp(&b.along));
     portals.dedup_by(|next, portal| {
         let is_same = next.along - portal.along < EPSILON;
         if is_same {
