@@ -191,7 +191,7 @@ pub(super) fn describe(
     }
 
     let details = match (finding, own) {
-        (Some(finding), _) => details(finding),
+        (Some(finding), _) => details(finding, distribution.as_ref()),
         (None, Some(own)) => Vec::from_iter(Some(own.subtitle).filter(|line| !line.is_empty())),
         (None, None) => largest_share(graph).into_iter().collect(),
     };
@@ -206,7 +206,7 @@ pub(super) fn describe(
 }
 
 /// Returns the confidence and the size of a finding.
-fn details(finding: &Finding) -> Vec<String> {
+fn details(finding: &Finding, plot: Option<&Distribution>) -> Vec<String> {
     let mut details = vec![finding.confidence.to_string()];
     let percent = finding.share * 100.0;
     if percent >= 0.5 {
@@ -217,7 +217,14 @@ fn details(finding: &Finding) -> Vec<String> {
     }
     if finding.affected > 0 {
         let noun = if finding.affected == 1 { "request" } else { "requests" };
-        details.push(format!("affects {} {noun}", units::count(finding.affected)));
+        let mut size = format!("affects {} {noun}", units::count(finding.affected));
+
+        // A finding on a store may have both reads and writes, but its plot has only one kind.
+        let plotted = plot.map_or(0, |plot| plot.series[1].samples.len() as u64);
+        if finding.is_on_store() && (1..finding.affected).contains(&plotted) {
+            size += &format!(", {} of them plotted", units::count(plotted));
+        }
+        details.push(size);
     }
     details
 }
