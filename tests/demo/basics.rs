@@ -49,6 +49,7 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
         assert!(diagram.contains(&format!(">{stage}")), "no {stage} in {diagram}");
     }
+    assert!(diagram.contains("eartbeat"), "no Raft message in {diagram}");
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
     assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
     assert!(overview.contains(">quorum wait<") && overview.contains(">Confirms leadership.<"));
@@ -134,6 +135,40 @@ fn a_stage_has_the_count_of_the_overview_in_its_own_chart() {
     ] {
         assert_eq!(of(chart)[stage], overview[stage], "{stage}");
     }
+}
+
+#[test]
+fn every_link_of_a_chart_leads_to_a_file() {
+    let out = demo().folder.path().join("out");
+    for chart in CHARTS.iter().chain(&["read_path"]) {
+        let svg = fs::read_to_string(out.join(chart).with_extension("svg")).unwrap();
+        let document = roxmltree::Document::parse(&svg).unwrap();
+        let links = document.descendants().filter(|node| node.has_tag_name("a"));
+        let links: Vec<&str> = links.filter_map(|node| node.attribute("href")).collect();
+
+        assert!(links.iter().any(|link| link.contains(".rs")), "{chart} links to no source");
+        for link in links {
+            assert!(out.join(link.split('#').next().unwrap()).is_file(), "{chart}: {link}");
+        }
+    }
+}
+
+#[test]
+fn the_diagram_of_a_lease_read_has_the_stages_that_it_passed() {
+    let demo = demo();
+    let traces = demo.folder.path().join("out/traces.otlp.jsonl");
+    let recorded = raftlens_tracer::format::read(&fs::read(&traces).unwrap()[..]).unwrap().traces;
+    let mut spans = recorded.spans.iter();
+    let read = spans.find(|span| span.text("read.mode") == Some("lease_local")).unwrap();
+
+    let folder = tempfile::tempdir().unwrap();
+    let picture = folder.path().join("lease.svg");
+    let mut command = raftlens(folder.path());
+    command.arg("explain").arg(read.trace_id.to_string()).arg(traces).arg("-o").arg(&picture);
+    assert!(command.output().unwrap().status.success());
+
+    let diagram = fs::read_to_string(picture).unwrap();
+    assert!(diagram.contains(">async_snapshot") && diagram.contains(">inspect"), "{diagram}");
 }
 
 #[test]

@@ -239,7 +239,9 @@ fn draw_waits(stores: &mut Stores<'_>) {
     for Share { state, from_ns, to_ns } in intervals(read) {
         let ((kind, name), time_ns) = (describe(state, read), from_ns..to_ns);
         let is_stage = matches!(state, WaitState::EngineRead | WaitState::Quorum);
-        let is_labelled = is_stage || stores.sequence.covers(&time_ns, LABEL_DIVISOR);
+        // The bar of the local reader is named after its stage.
+        let is_long = stores.sequence.covers(&time_ns, LABEL_DIVISOR);
+        let is_labelled = is_stage || is_long && state != WaitState::LocalReader;
         let mut label = Label::default();
         if is_labelled && length(&time_ns) > 0 && labels < MAX_LABELS {
             labels += 1;

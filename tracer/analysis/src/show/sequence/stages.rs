@@ -144,7 +144,10 @@ impl<'a> Callers<'a> {
         }
 
         let first = self.root.start_ns..self.handed_over(stores).start;
-        let policy = self.task.is_none().then(|| "served by the local reader".to_owned());
+        let policy = self.task.is_none().then(|| match &*self.root.name {
+            "async_snapshot" => "inspect: lease read, served by the local reader".to_owned(),
+            _ => "served by the local reader".to_owned(),
+        });
         name_stage(
             stores,
             self.task.unwrap_or(home),
@@ -193,6 +196,10 @@ fn name_stage(
                 || length(&bar.time_ns) / 2 > length(&time_ns) && !bar.label.text.is_empty() =>
         {
             bar.label.details.extend([label.text].into_iter().chain(label.details));
+        }
+        // The time of the whole stage would be read as that of its short part.
+        Some(bar) if length(&bar.time_ns) < length(&time_ns) / 2 => {
+            bar.label = Label::new(name).with(label.details);
         }
         Some(bar) => bar.label = label,
         None => sequence.activate(lifeline, time_ns, ActivationKind::Work).label = label,
