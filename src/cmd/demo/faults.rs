@@ -48,7 +48,8 @@ impl Fault {
 
     /// Looks for the symptom among the root spans of the reader's view.
     fn find(&self, view: &TraceSet) -> Matches {
-        let during = view.spans.iter().filter(|span| self.active_ns.contains(&span.start_ns));
+        let reads = view.spans.iter().filter(|span| !span.name.starts_with("write"));
+        let during = reads.filter(|span| self.active_ns.contains(&span.start_ns));
         let is_bad =
             |span: &Span| span.has_failed() || span.attribute("slow") == Some(&Value::Bool(true));
         let mut found = Matches { causes: Vec::new(), reads: 0, max_ns: 0 };
@@ -131,7 +132,8 @@ mod tests {
             attributes: vec![Attribute { key: "cause".into(), value: Value::Str(cause.into()) }],
             ..Span::default()
         };
-        let spans = vec![read(5, "no_leader"), read(15, "no_leader"), read(16, "refused")];
+        let write = Span { name: "write failed".into(), ..read(17, "no_leader") };
+        let spans = vec![read(5, "no_leader"), read(15, "no_leader"), read(16, "refused"), write];
         let view = TraceSet { spans, ..TraceSet::default() };
         let fault =
             |active_ns| Fault { what: "", symptom: Symptom::Cause(&[Cause::NoLeader]), active_ns };

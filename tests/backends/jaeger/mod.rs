@@ -133,7 +133,11 @@ fn what_people_open_has_a_root_and_the_waits() {
     let folder = tempfile::tempdir().unwrap();
     let url = jaeger.otlp_http();
     let arguments = ["demo", "--out", "out", "--jaeger", &url];
-    succeed(raftlens(folder.path()).args(arguments).current_dir(folder.path()));
+    let output =
+        raftlens(folder.path()).args(arguments).current_dir(folder.path()).output().unwrap();
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && message.contains(" reads and "), "{message}");
+
     let shown = |bytes: &[u8]| format::read_shown_as(bytes, Format::JaegerJson).traces;
     let file = shown(&std::fs::read(folder.path().join("out/slow_reads.jaeger.json")).unwrap());
     let bars = |traces: &TraceSet, trace: TraceId| {
