@@ -18,11 +18,37 @@ pub(crate) struct MetricsSource {
     title: String,
     inputs: Vec<String>,
     options: Options,
-    is_live: bool,
+    /// The lock also makes one analysis wait for another.
+    latest: Mutex<Latest>,
+}
+
+/// The data for the whole range.
+struct Latest {
+    json: String,
+    /// When its analysis ended; `None` if the input does not change.
+    analyzed_at: Option<Instant>,
     /// When the page was opened, if the start of its range is relative to the present.
     moves_since: Option<Instant>,
-    /// The lock also makes one analysis wait for another.
-    latest: Mutex<(Instant, String)>,
+}
+
+impl Latest {
+    /// Replaces the data if it is stale. `analyze` gets the time by which the range has moved.
+    fn refresh(
+        &mut self,
+        now: impl Fn() -> Instant,
+        analyze: impl FnOnce(Duration) -> Result<String>,
+    ) -> Result<()> {
+        if self.analyzed_at.is_none_or(|at| now().duration_since(at) < FRESH) {
+            return Ok(());
+        }
+
+        let moved = self.moves_since.map(|opened| now().duration_since(opened));
+        self.json = analyze(moved.unwrap_or_default())?;
+
+        // It is fresh from its end, so the pages that have waited for it share it.
+        self.analyzed_at = Some(now());
+        Ok(())
+    }
 }
 
 impl MetricsSource {
@@ -35,9 +61,12 @@ impl MetricsSource {
         is_relative: bool,
         first: &MetricsPage,
     ) -> MetricsSource {
-        let latest = Mutex::new((Instant::now(), first.json()));
-        let moves_since = is_relative.then(Instant::now);
-        MetricsSource { title, inputs: inputs.to_vec(), options, is_live, moves_since, latest }
+        let latest = Latest {
+            json: first.json(),
+            analyzed_at: is_live.then(Instant::now),
+            moves_since: is_relative.then(Instant::now),
+        };
+        MetricsSource { title, inputs: inputs.to_vec(), options, latest: Mutex::new(latest) }
     }
 
     /// Returns the JSON for a period in milliseconds since the Unix epoch, or for the whole range.
@@ -51,19 +80,14 @@ impl MetricsSource {
             return self.analyze(&options, false);
         }
 
-        if self.is_live && latest.0.elapsed() >= FRESH {
-            // A range that is given by its length moves with the present.
+        latest.refresh(Instant::now, |moved| {
             let mut options = self.options.clone();
-            if let (Some(Moment::At(ns)), Some(opened)) = (options.since, self.moves_since) {
-                let moved_ns = u64::try_from(opened.elapsed().as_nanos()).unwrap_or(0);
-                options.since = Some(Moment::At(ns.saturating_add(moved_ns)));
+            if let Some(Moment::At(ns)) = &mut options.since {
+                *ns = ns.saturating_add(u64::try_from(moved.as_nanos()).unwrap_or(0));
             }
-
-            // It is fresh from its end, so the pages that have waited for it share it.
-            let json = self.analyze(&options, true)?;
-            *latest = (Instant::now(), json);
-        }
-        Ok(latest.1.clone())
+            self.analyze(&options, true)
+        })?;
+        Ok(latest.json.clone())
     }
 
     fn analyze(&self, options: &Options, is_live: bool) -> Result<String> {
@@ -73,5 +97,29 @@ impl MetricsSource {
         });
         let analysis = analyzed.map_err(|_| anyhow!("the analysis failed; see the terminal"))??;
         Ok(MetricsPage::new(&self.title, &analysis, is_live).json())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[test]
+    fn a_live_range_moves_and_pages_share_a_slow_analysis() {
+        let opened = Instant::now();
+        let clock = Cell::new(opened + Duration::from_secs(20));
+        let mut latest =
+            Latest { json: String::new(), analyzed_at: Some(opened), moves_since: Some(opened) };
+
+        let slow_analysis = |moved: Duration| {
+            clock.set(clock.get() + 2 * FRESH);
+            Ok(format!("moved by {moved:?}"))
+        };
+        for _page in 0..3 {
+            latest.refresh(|| clock.get(), slow_analysis).unwrap();
+        }
+        assert_eq!(latest.json, "moved by 20s");
     }
 }
