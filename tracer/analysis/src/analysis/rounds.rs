@@ -25,6 +25,7 @@ use crate::account::raft::attribution::{
 use crate::account::timeline::history::History;
 use crate::analysis::index::Index;
 use crate::analysis::options::{Options, Retain};
+use crate::detect::logs::incident_groups;
 use crate::detect::logs::incidents::incidents;
 use crate::detect::logs::tables::is_server_error;
 use crate::detect::raft::surroundings::SpanContext;
@@ -236,8 +237,14 @@ impl Rounds {
 
         // Logs without any request are judged by their events.
         if self.reads.totals.logged + self.writes.totals.logged == 0 {
-            for incident in incidents(self.writes.logs()) {
-                self.writes.add_stand_in(incident, &mut self.spans);
+            let events = incidents(self.writes.logs());
+            if events.is_empty() {
+                for (entry, explanation) in incident_groups::entries(self.writes.logs()) {
+                    self.writes.totals.add_to_group(&entry, &explanation);
+                }
+            }
+            for event in events {
+                self.writes.add_stand_in(event, &mut self.spans);
             }
         }
     }

@@ -95,7 +95,12 @@ impl Evidence {
 
 impl fmt::Display for Evidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.location(), self.text)?;
+        // One file of metrics may have several members.
+        let location = self.location();
+        match self.has_line() || location.contains(&*self.node.name) {
+            true => write!(f, "{location}: {}", self.text)?,
+            false => write!(f, "{location} ({}): {}", self.node.name, self.text)?,
+        }
         self.quote.iter().try_for_each(|quote| write!(f, ": \"{quote}\""))
     }
 }

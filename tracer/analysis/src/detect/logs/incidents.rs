@@ -1,8 +1,5 @@
 //! Turns node events into stand-ins for the requests that they blocked, for logs without requests.
 
-use std::ops::Range;
-use std::sync::Arc;
-
 use raftlens_formats::logs::EventKind;
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, TraceId, WaitState};
@@ -15,8 +12,6 @@ use crate::account::logs::{EVENT, HASHICORP, Logged};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::Facts;
 use crate::results::evidence::{Evidence, NodeName};
-use crate::results::logs::Diagnosis;
-use crate::results::measured::MeasuredIncident;
 
 /// Parts of etcd's error messages, and the errors given to stand-ins.
 pub(super) const TOO_MANY: &str = "too many requests";
@@ -98,41 +93,7 @@ pub(crate) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
             found.extend(events.into_iter().map(|event| stand_in(&node.name, store, kind, event)));
         }
     }
-    if found.is_empty() {
-        found.extend(logs.measured_incidents().filter_map(|incident| {
-            let Range { start: start_ns, end: end_ns } = period_of(incident);
-            let event = Event { start_ns, end_ns, ..Event::default() };
-            Some(stand_in(
-                &incident.evidence.first()?.node,
-                &incident.store,
-                Happening::Measured.into(),
-                &event,
-            ))
-        }));
-    }
     found
-}
-
-/// Returns the period of the stand-in of an incident in metrics.
-fn period_of(incident: &MeasuredIncident) -> Range<u64> {
-    incident.period_ns.clone().unwrap_or(0..incident.excess_ns)
-}
-
-/// Diagnoses the stand-in of metrics; `None` for any other request.
-pub(super) fn diagnose_metrics(
-    request: &Attribution,
-    logged: &Logged,
-    logs: &Logs,
-) -> Option<Diagnosis> {
-    if logged.has_line() || request.facts.mode.as_deref() != Some(EVENT) {
-        return None;
-    }
-
-    let is_own = |incident: &&Arc<MeasuredIncident>| {
-        period_of(incident) == (request.start_ns..request.end_ns())
-            && incident.evidence.first().is_some_and(|first| first.node == logged.node)
-    };
-    logs.measured_incidents().find(is_own).map(Diagnosis::of_incident)
 }
 
 fn stand_in(node: &NodeName, store: &str, kind: EventKind, event: &Event) -> Attribution {
@@ -151,7 +112,7 @@ fn stand_in(node: &NodeName, store: &str, kind: EventKind, event: &Event) -> Att
         true => event.end_ns.saturating_sub(REQUEST_TIMEOUT_NS),
         false => event.start_ns,
     };
-    let is_local = is(&[SlowSync, SlowApply, LateHeartbeat, Happening::Measured]);
+    let is_local = is(&[SlowSync, SlowApply, LateHeartbeat]);
     let state = if is_local { WaitState::Unattributed } else { WaitState::Quorum };
     let file = if event.file.is_empty() { &node.file } else { &event.file };
     let logged = Logged {

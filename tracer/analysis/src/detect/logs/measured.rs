@@ -33,10 +33,6 @@ impl Logs {
         logged: &Logged,
         own: Diagnosis,
     ) -> Diagnosis {
-        if own.incident.is_some() {
-            return own;
-        }
-
         // Of two faults at once, a request has that of its member, or else the one within the other.
         let distance = |incident: &&Arc<MeasuredIncident>| {
             (!incident.members.contains(&logged.node.name), incident.period_ns.as_ref().map(length))

@@ -26,6 +26,7 @@ pub(crate) mod findings;
 mod ground;
 pub(crate) mod hashicorp;
 mod history;
+pub(crate) mod incident_groups;
 pub(crate) mod incidents;
 pub(crate) mod kube;
 mod measured;
@@ -61,8 +62,6 @@ fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis 
 fn apply_rules(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
     if let Some(waits) = &request.facts.waits {
         steps::find_cause(request, logged, waits, logs)
-    } else if let Some(diagnosis) = incidents::diagnose_metrics(request, logged, logs) {
-        diagnosis
     } else if *logged.store == *HASHICORP
         && let Some(diagnosis) = hashicorp::diagnose(request, logged, logs)
     {

@@ -61,6 +61,7 @@ impl Logs {
         }
 
         for (store, mut all) in by_store {
+            let is_partial = all.len() > DUMPS_MAX;
             while !all.is_empty() {
                 let (dumps, members): (Vec<usize>, Vec<Member>) =
                     all.drain(..all.len().min(DUMPS_MAX)).unzip();
@@ -69,7 +70,7 @@ impl Logs {
                 }
                 let cluster =
                     Cluster::of_dumps(store.clone(), members, &|id| self.member_name(&id.into()));
-                self.clusters.push(cluster);
+                self.clusters.push(Cluster { is_partial, ..cluster });
             }
         }
     }

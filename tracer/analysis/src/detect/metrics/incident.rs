@@ -468,13 +468,14 @@ fn describe(comparison: &Comparison<'_>, places: &[Place]) -> String {
     let leader = members
         .iter()
         .find(|member| member.is_leader_at(comparison.period_ns().start) == Some(true));
+    let is_all = names.len() == members.len() && !comparison.curves.cluster.is_partial;
     match &names[..] {
         [] => "a member".to_owned(),
         [only] if leader.is_some_and(|leader| *leader.name.name == **only) => {
             format!("the leader ({only})")
         }
         [only] => only.clone(),
-        [_, _, _, ..] if names.len() == members.len() => "all members".to_owned(),
+        [_, _, _, ..] if is_all => "all members".to_owned(),
         [first @ .., last] if names.len() <= NAMED_MAX => {
             format!("{} and {last}", first.join(", "))
         }

@@ -376,6 +376,7 @@ fn to_cluster(mut members: Vec<Joined<'_>>) -> Option<Cluster> {
         keys.map(|key| (key, member.name.name.clone()))
     });
     Some(Cluster {
+        is_partial: false,
         store: members.first()?.store.into(),
         name: String::new(),
         names: names.collect(),

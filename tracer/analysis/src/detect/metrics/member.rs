@@ -67,6 +67,8 @@ pub(crate) struct Cluster {
     pub(crate) names: BTreeMap<String, ArcStr>,
     /// Whether the times are real; those of dumps only give their order.
     pub(crate) is_timed: bool,
+    /// Whether these are only some of the dumps of a store, which are judged in groups.
+    pub(crate) is_partial: bool,
     /// The period that was asked for.
     pub(crate) range_ns: Period,
     /// The period of the members' samples, which includes the baseline.

@@ -214,7 +214,7 @@ impl ReadJudge {
         self.push(Pending { read, ..pending }, spans);
     }
 
-    /// Adds an event or a metrics dump that is judged like a request, but is not counted as one.
+    /// Adds an event that is judged like a request, but is not counted as one.
     pub(crate) fn add_stand_in(&mut self, event: Attribution, spans: &mut SpanContext) {
         self.baseline.add_context(&event);
         self.push(Pending::new(event, SpanId::default(), None), spans);

@@ -1,5 +1,7 @@
 //! The text report on store logs and metrics.
 
+use std::cmp::Reverse;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::sketch::Sketch;
@@ -39,13 +41,7 @@ pub(super) fn render(
     let nodes = &text.analysis.breakdown().nodes;
     let mut findings: Vec<Detailed<'_>> = findings
         .iter()
-        .filter_map(|finding| {
-            // Several clusters may have findings with one cause.
-            let mut same =
-                found.findings.iter().filter(|own| Some(own.diagnosis.cause) == finding.cause);
-            let details = same.clone().find(|own| own.diagnosis.summary == finding.headline);
-            Some((*finding, details.or_else(|| same.next())?))
-        })
+        .filter_map(|finding| Some((*finding, details_of(finding, found)?)))
         .collect();
 
     // Of the listed incidents, only the first is told in full, with any other that began with it.
@@ -119,6 +115,15 @@ pub(super) fn render(
     if let more @ 1.. = notes.len().saturating_sub(limits.context) {
         document.note(format!("{}: --verbose", count(more, "more note")));
     }
+}
+
+/// Returns the details of a finding. Several clusters may have one cause, and even one headline.
+fn details_of<'a>(finding: &Finding, found: &'a LogReport) -> Option<&'a LogFinding> {
+    let closeness = |own: &&LogFinding| {
+        (own.diagnosis.summary == finding.headline, own.diagnosis.evidence == finding.cited)
+    };
+    let same_cause = found.findings.iter().filter(|own| Some(own.diagnosis.cause) == finding.cause);
+    same_cause.min_by_key(|own| Reverse(closeness(own)))
 }
 
 /// Returns the findings that get a block. Requests of a store whose cause is not shown get one only as

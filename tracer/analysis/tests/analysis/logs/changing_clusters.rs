@@ -227,3 +227,79 @@ fn a_link_is_lost_only_if_its_other_end_agrees() {
     assert_eq!(with_lost(&[(3, 2)]), [""; 0]);
     assert_eq!(with_lost(&[(3, 2), (2, 3)]), ["partition"]);
 }
+
+#[test]
+fn the_api_server_counts_a_status_code_like_etcd() {
+    let with_lockout = |during_s: Range<u64>| {
+        let mut text = String::new();
+        for at_s in (0..1_800).step_by(15) {
+            let (locked_s, life_s) =
+                (at_s.clamp(during_s.start, during_s.end) - during_s.start, 3_600 + at_s);
+            let (target, time) = (r#"job="api",instance="10.0.0.1:6443""#, START_S + at_s);
+
+            // Controllers get conflicts at any time.
+            let counts =
+                [(200, 90 * (life_s - locked_s)), (409, 10 * life_s), (401, 90 * locked_s)];
+            for (code, count) in counts {
+                writeln!(
+                    text,
+                    "apiserver_request_total{{{target},code=\"{code}\"}} {count} {time}"
+                )
+                .unwrap();
+            }
+        }
+        analyzed(&[&text])
+    };
+
+    assert_eq!(findings(&with_lockout(0..0)), []);
+    let analysis = with_lockout(900..1_200);
+    assert_eq!(findings(&analysis), [("requests_refused", String::new())]);
+    assert!(analysis.report().findings[0].headline.contains("401"), "{analysis}");
+}
+
+#[test]
+fn a_slight_rise_that_only_the_round_trip_explains_is_a_note() {
+    // From 14:15 to 14:20, round trips take 20 ms more. The buckets of requests stay as they are.
+    let with_rise = |latency_s: f64| {
+        let healthy = Recording::new(Fault::None).text();
+        let mut counts = HashMap::new();
+        rewrite(&healthy, |series, value, at_s| {
+            counts.insert((series.to_owned(), at_s), value);
+            None
+        });
+
+        let mut added = HashMap::new();
+        let text = rewrite(&healthy, |series, value, at_s| {
+            let rise_s = match series.split('{').next() {
+                Some("etcd_network_peer_round_trip_time_seconds_sum") => 0.02,
+                Some("grpc_server_handling_seconds_sum") => latency_s,
+                _ => return Some(value),
+            };
+            let count = counts[&(series.replace("_sum{", "_count{"), at_s)];
+            let (last_count, sum_s) = added.entry(series.to_owned()).or_insert((count, 0.0));
+            if (900..1_200).contains(&at_s) {
+                *sum_s += (count - *last_count) * rise_s;
+            }
+            *last_count = count;
+            Some(value + *sum_s)
+        });
+        analyzed(&[&text])
+    };
+
+    assert_eq!(findings(&with_rise(0.015)), []);
+    assert_eq!(findings(&with_rise(0.04))[0].0, "quorum_network");
+}
+
+#[test]
+fn an_incident_is_no_request_but_keeps_its_group() {
+    let analysis = analyzed(&[&Recording::new(Fault::Quota).text()]);
+    let writes = &analysis.breakdown().writes;
+    assert_eq!(writes.records.all, 0);
+
+    let [group] = &writes.groups[..] else { panic!("{:?}", writes.groups) };
+    assert_eq!((&*group.name, group.diagnosis.is_some()), ("out_of_space", true));
+
+    // The members of one file are told apart.
+    let evidence = &analysis.report().findings[0].evidence;
+    assert!(evidence[0].starts_with("file0 (cp") && evidence[0] != evidence[1], "{evidence:?}");
+}

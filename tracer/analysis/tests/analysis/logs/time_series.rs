@@ -340,3 +340,20 @@ fn a_row_of_several_links_counts_links_and_not_members() {
     let row = text.lines().find(|line| line.starts_with("  round trip to")).unwrap();
     assert!(row.contains("(+7 links)"), "{text}");
 }
+
+#[test]
+fn each_group_of_many_dumps_names_and_cites_its_own_members() {
+    let name = "etcd_disk_wal_fsync_duration_seconds";
+    let buckets = [("0.008", 0), ("0.032", 5_000), ("+Inf", 5_000)];
+    let lines = buckets.map(|(bound, count)| format!("{name}_bucket{{le=\"{bound}\"}} {count}\n"));
+    let dump = format!("{}{name}_sum 100\n{name}_count 5000\n", lines.concat());
+
+    let analysis = analyzed(&[dump.as_str(); 210]);
+    let (report, [first, second]) = (analysis.to_string(), &analysis.report().findings[..]) else {
+        panic!("{analysis}")
+    };
+    assert!(!report.contains("all members"), "{report}");
+    for finding in [first, second] {
+        assert!(report.contains(&finding.cited[0].to_string()), "{report}");
+    }
+}
