@@ -21,8 +21,8 @@ const FIRST_BUCKET_S: f64 = 0.0025;
 /// requests is critical from here on.
 const REFUSED_SHARE: f64 = 0.05;
 
-/// The time by which a scrape on a busy host may be late, in nanoseconds.
-const JITTER_NS: u64 = 1_000_000_000;
+/// The time by which a sample may be late, in nanoseconds: the step of a query for a short range.
+const JITTER_NS: u64 = 5_000_000_000;
 
 /// Values by their time in nanoseconds since the Unix epoch. Durations are in seconds.
 type Values = BTreeMap<u64, f64>;
@@ -199,9 +199,13 @@ impl<'a> Source<'a> {
             };
 
             // The other end must confirm it in its next scrape, unless the input ends before that.
-            let due_ns = last_ns.saturating_add(last_ns - previous_ns).saturating_add(JITTER_NS);
+            // A query rounds times to its step, so one interval may be twice the one before it.
+            let interval_ns = last_ns - previous_ns;
+            let due_ns = last_ns.saturating_add(interval_ns).saturating_add(JITTER_NS);
             let is_confirmed = match other_end.range(ns..).next() {
-                Some((next_ns, next)) => *next_ns <= due_ns && *next > 0.0,
+                Some((next_ns, next)) => {
+                    *next_ns <= due_ns.saturating_add(interval_ns) && *next > 0.0
+                }
                 None => cluster.sampled_ns.end <= due_ns,
             };
             *last > 0.0 && is_confirmed

@@ -31,6 +31,16 @@ fn rewrite(text: &str, mut change: impl FnMut(&str, f64, u64) -> Option<f64>) ->
     changed
 }
 
+/// Moves each sample to the next step, as a range query does.
+fn at_steps(text: &str, step_s: u64) -> String {
+    let mut changed = String::new();
+    for (sample, at) in text.lines().filter_map(|line| line.rsplit_once(' ')) {
+        let at_s = at.parse::<u64>().unwrap().next_multiple_of(step_s);
+        writeln!(changed, "{sample} {at_s}").unwrap();
+    }
+    changed
+}
+
 fn with_dead_member(run: &Recording, from_s: u64) -> Recording {
     let mut run = run.clone();
     run.others.push(Event { fault: Fault::MemberDown, member: LOST, period_s: from_s..9_999 });
@@ -210,7 +220,7 @@ fn a_period_without_log_lines_is_no_all_clear() {
 #[test]
 fn a_link_is_lost_only_if_its_other_end_agrees() {
     let run = Recording::new(Fault::None);
-    let with_lost = |ends: &[(usize, usize)]| {
+    let with_lost = |ends: &[(usize, usize)], step_s: u64| {
         let is_lost = |series: &str| {
             ends.iter().any(|(member, peer)| {
                 series.contains(&format!("Remote=\"{}\"", run.id(*peer)))
@@ -220,12 +230,14 @@ fn a_link_is_lost_only_if_its_other_end_agrees() {
         let text = rewrite(&run.text(), |series, value, at_s| {
             Some(if at_s >= 900 && is_lost(series) { 0.0 } else { value })
         });
-        let analysis = analyzed(&[&text]);
+        let analysis = analyzed(&[&at_steps(&text, step_s)]);
         Vec::from_iter(findings(&analysis).into_iter().map(|(kind, _)| kind.to_owned()))
     };
 
-    assert_eq!(with_lost(&[(3, 2)]), [""; 0]);
-    assert_eq!(with_lost(&[(3, 2), (2, 3)]), ["partition"]);
+    for step_s in [1, 4, 12] {
+        assert_eq!(with_lost(&[(3, 2)], step_s), [""; 0], "steps of {step_s} s");
+        assert_eq!(with_lost(&[(3, 2), (2, 3)], step_s), ["partition"], "steps of {step_s} s");
+    }
 }
 
 #[test]
