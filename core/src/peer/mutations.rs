@@ -7,10 +7,12 @@ use uuid::Uuid;
 use crate::apply::Applied;
 use crate::clock::Instant;
 use crate::engine::Engine;
+use crate::ids::RegionId;
 use crate::lease::state::RenewedBy;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
+use crate::peer_storage::{RegionState, TombstoneReason, put_region_state};
 use crate::region::{PeerMeta, PeerRole};
 
 impl<E: Engine> Peer<E> {
@@ -82,5 +84,14 @@ impl<E: Engine> Peer<E> {
         for Entry { index, term, .. } in entries {
             self.answer_write(ctx, Applied { index: *index, term: *term, result: Ok(()) }, None);
         }
+    }
+
+    /// Without rule M7, a merge source is destroyed before the snapshot that replaces it is installed.
+    pub(super) fn end_superseded(&mut self, ctx: &mut PollContext<E>, by: RegionId) {
+        let region = self.region().as_ref().clone();
+        let tombstone = RegionState::normal(region).tombstone(TombstoneReason::Merged);
+        put_region_state(&tombstone, &mut ctx.effects.writes);
+        ctx.effects.must_sync = true;
+        self.end_merged(ctx, by);
     }
 }

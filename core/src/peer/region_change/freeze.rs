@@ -8,9 +8,7 @@ use crate::error::Error;
 use crate::ids::RegionId;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
-use crate::peer_storage::{
-    MergeStatus, RegionState, TombstoneReason, load_region_state, put_region_state,
-};
+use crate::peer_storage::{MergeStatus, RegionState, load_region_state};
 use crate::router::message::{CasualMessage, PeerMsg};
 
 impl<E: Engine> Peer<E> {
@@ -102,14 +100,5 @@ impl<E: Engine> Peer<E> {
             PeerMsg::Casual(_) | PeerMsg::RaftMessage(_) | PeerMsg::ApplyRes(_) => {}
         }
         None
-    }
-
-    /// Destroys the source before the snapshot is installed. Used only with rule M7 disabled.
-    pub(crate) fn end_superseded(&mut self, ctx: &mut PollContext<E>, by: RegionId) {
-        let region = self.region().as_ref().clone();
-        let tombstone = RegionState::normal(region).tombstone(TombstoneReason::Merged);
-        put_region_state(&tombstone, &mut ctx.effects.writes);
-        ctx.effects.must_sync = true;
-        self.end_merged(ctx, by);
     }
 }
