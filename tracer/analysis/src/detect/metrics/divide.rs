@@ -14,6 +14,7 @@ use super::incident;
 use super::signals::{Blame, FAILURES, Rule, Tier};
 use super::trial::{self, Trial};
 use crate::results::causality::{Outcome, Rejected};
+use crate::results::changes::MetricCause;
 use crate::results::measured::MeasuredIncident;
 use crate::stats::periods::{self, Period, length};
 
@@ -85,7 +86,9 @@ fn divide(whole: &Comparison<'_>, depth: usize) -> Vec<Judged> {
         });
     }
 
-    let narrowed = part.or_else(|| (!others.is_empty()).then(|| whole.during(own_ns)));
+    // Refused requests are their own harm, so a slight rise in latency around them is no part of it.
+    let is_exact = rule.kind == Some(MetricCause::RequestsRefused) && can_divide;
+    let narrowed = part.or_else(|| (is_exact || !others.is_empty()).then(|| whole.during(own_ns)));
     let retried =
         narrowed.as_ref().and_then(|own| Some((own, passed(rule, own, &BTreeSet::new())?)));
     let mut all = match retried {

@@ -68,6 +68,46 @@ fn with_failed_scrapes(text: &str, period_s: &Range<u64>) -> String {
     })
 }
 
+/// Adds a status code that a tenth of all requests gets at any time, and far more during a period.
+fn with_refusals(mut text: String, during_s: Range<u64>) -> String {
+    let ok = text.lines().find(|line| line.starts_with("grpc_server_handled_total")).unwrap();
+    let series = ok.split(' ').next().unwrap().replace("\"OK\"", "\"NotFound\"");
+
+    for at_s in (1..1_800).step_by(15) {
+        let more_s = at_s.clamp(during_s.start, during_s.end) - during_s.start;
+        writeln!(text, "{series} {} {}", 3 * (3_600 + at_s) + 30 * more_s, START_S + at_s).unwrap();
+    }
+    text
+}
+
+/// Returns a run whose requests and round trips take this much longer from 900 s to 1,200 s, while
+/// all their buckets stay as they are.
+fn with_higher_means(latency_s: f64, round_trip_s: f64) -> String {
+    let healthy = Recording::new(Fault::None).text();
+    let mut counts = HashMap::new();
+    rewrite(&healthy, |series, value, at_s| {
+        counts.insert((series.to_owned(), at_s), value);
+        None
+    });
+
+    let mut added = HashMap::new();
+    rewrite(&healthy, |series, value, at_s| {
+        let rise_s = match series.split('{').next() {
+            Some("etcd_network_peer_round_trip_time_seconds_sum") => round_trip_s,
+            Some("grpc_server_handling_seconds_sum") => latency_s,
+            _ => return Some(value),
+        };
+
+        let count = counts[&(series.replace("_sum{", "_count{"), at_s)];
+        let (last_count, sum_s) = added.entry(series.to_owned()).or_insert((count, 0.0));
+        if (900..1_200).contains(&at_s) {
+            *sum_s += (count - *last_count) * rise_s;
+        }
+        *last_count = count;
+        Some(value + *sum_s)
+    })
+}
+
 /// Returns the label, the places and the period in seconds of each incident that is no condition.
 fn incidents(analysis: &Analysis) -> Vec<(&'static str, String, [u64; 2])> {
     let lists = IncidentList::all(analysis);
@@ -159,22 +199,11 @@ fn scrapes_that_fail_until_the_end_are_no_outage_and_no_all_clear() {
 
 #[test]
 fn a_status_code_counts_only_above_what_is_normal_for_it() {
-    let with_refusals = |during_s: Range<u64>| {
-        let mut text = Recording::new(Fault::None).text();
-        let ok = text.lines().find(|line| line.starts_with("grpc_server_handled_total")).unwrap();
-        let series = ok.split(' ').next().unwrap().replace("\"OK\"", "\"NotFound\"");
+    let refused =
+        |during_s| analyzed(&[&with_refusals(Recording::new(Fault::None).text(), during_s)]);
 
-        // A tenth of all requests gets the code at any time.
-        for at_s in (1..1_800).step_by(15) {
-            let more_s = at_s.clamp(during_s.start, during_s.end) - during_s.start;
-            writeln!(text, "{series} {} {}", 3 * (3_600 + at_s) + 30 * more_s, START_S + at_s)
-                .unwrap();
-        }
-        analyzed(&[&text])
-    };
-
-    assert!(with_refusals(0..0).to_string().contains("0 failed   no findings"));
-    let analysis = with_refusals(900..1_200);
+    assert!(refused(0..0).to_string().contains("0 failed   no findings"));
+    let analysis = refused(900..1_200);
     assert_eq!(findings(&analysis), [("requests_refused", String::new())]);
     assert!(analysis.report().findings[0].headline.contains("NotFound"));
 }
@@ -271,35 +300,20 @@ fn the_api_server_counts_a_status_code_like_etcd() {
 
 #[test]
 fn a_slight_rise_that_only_the_round_trip_explains_is_a_note() {
-    // From 14:15 to 14:20, round trips take 20 ms more. The buckets of requests stay as they are.
-    let with_rise = |latency_s: f64| {
-        let healthy = Recording::new(Fault::None).text();
-        let mut counts = HashMap::new();
-        rewrite(&healthy, |series, value, at_s| {
-            counts.insert((series.to_owned(), at_s), value);
-            None
-        });
+    let with_delay = |latency_s| analyzed(&[&with_higher_means(latency_s, 0.02)]);
+    assert_eq!(findings(&with_delay(0.015)), []);
+    assert_eq!(findings(&with_delay(0.04))[0].0, "quorum_network");
+}
 
-        let mut added = HashMap::new();
-        let text = rewrite(&healthy, |series, value, at_s| {
-            let rise_s = match series.split('{').next() {
-                Some("etcd_network_peer_round_trip_time_seconds_sum") => 0.02,
-                Some("grpc_server_handling_seconds_sum") => latency_s,
-                _ => return Some(value),
-            };
-            let count = counts[&(series.replace("_sum{", "_count{"), at_s)];
-            let (last_count, sum_s) = added.entry(series.to_owned()).or_insert((count, 0.0));
-            if (900..1_200).contains(&at_s) {
-                *sum_s += (count - *last_count) * rise_s;
-            }
-            *last_count = count;
-            Some(value + *sum_s)
-        });
-        analyzed(&[&text])
-    };
+#[test]
+fn refused_requests_keep_their_period_within_a_slight_rise() {
+    let text = with_refusals(with_higher_means(0.015, 0.0), 1_000..1_060);
+    let found = incidents(&analyzed(&[&text]));
 
-    assert_eq!(findings(&with_rise(0.015)), []);
-    assert_eq!(findings(&with_rise(0.04))[0].0, "quorum_network");
+    let [("requests_refused", _, [start_s, end_s])] = found[..] else { panic!("{found:?}") };
+
+    // An end is known to one scrape, and is widened by half of one.
+    assert!(start_s.abs_diff(1_000) <= 23 && end_s.abs_diff(1_060) <= 23, "{found:?}");
 }
 
 #[test]
