@@ -121,6 +121,9 @@ fn each_read_has_the_stages_that_it_passed_in_order_and_fits_a_screen() {
             "read_index" | "read_quorum" | "replica_quorum" => assert_eq!(found, stages, "{mode}"),
             _ => continue,
         }
+        for snapshot in spans.iter().filter(|span| &*span.name == "engine snapshot") {
+            assert!(snapshot.attribute("laid").is_some(), "only its duration is recorded");
+        }
         assert!(spans.len() <= 18, "{} rows in {}", spans.len(), spans[0].trace_id);
         modes.insert(mode);
     }

@@ -120,7 +120,11 @@ fn largest_steps(calls: &[&Span], times_ns: impl IntoIterator<Item = u64>) -> Ve
             None => format!("{duration} in trace {}", span.trace_id),
         }
     };
-    calls.iter().zip(times_ns).take(MAX_STEPS).map(describe).collect()
+
+    // Equal calls of one trace have the same line.
+    let mut lines: Vec<String> = calls.iter().zip(times_ns).take(MAX_STEPS).map(describe).collect();
+    lines.dedup();
+    lines
 }
 
 /// Returns the text attribute of the first call that has the most distinct values among all. IDs and

@@ -340,6 +340,9 @@ fn explain(bar: &mut Bar, read: &Attribution, share: &Share) {
             bar.attributes.extend(number("read.index", facts.read_index));
             bar.attributes.extend(number("applied.index_when_it_came", facts.applied_index));
         }
+        WaitState::EngineSnapshot | WaitState::EngineRead => {
+            bar.attributes.push(text(SEQUENTIAL_LAYOUT.0, SEQUENTIAL_LAYOUT.1));
+        }
         _ => {}
     }
 }
