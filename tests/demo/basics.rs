@@ -147,6 +147,10 @@ fn every_link_of_a_chart_leads_to_a_file() {
         let links: Vec<&str> = links.filter_map(|node| node.attribute("href")).collect();
 
         assert!(links.iter().any(|link| link.contains(".rs")), "{chart} links to no source");
+        if *chart == "read_path" {
+            // The local reader's `inspect` is a stage too, and so opens a chart.
+            assert!(!links.iter().any(|link| link.contains("local_reader")), "{links:?}");
+        }
         for link in links {
             assert!(out.join(link.split('#').next().unwrap()).is_file(), "{chart}: {link}");
         }

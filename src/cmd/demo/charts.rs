@@ -107,6 +107,7 @@ fn overview(traces: &TraceSet, analysis: &Analysis, out: &Path) -> Result<FlowGr
     for (identity, chart, _) in STAGES {
         flow.link(identity, format!("{chart}.svg"), "");
     }
+    flow.link("LocalReader::inspect", "async_snapshot.svg".to_owned(), "");
 
     // The page has the latency over time. Here, it would make all text smaller.
     if let Some(report) = &mut flow.graph.annotations.report {
