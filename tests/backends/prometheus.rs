@@ -128,10 +128,11 @@ fn a_long_range_keeps_short_incidents_apart() {
     found.sort_unstable();
     assert_eq!(found, [("disk_sync", "cp3"), ("large_write", "cp3"), ("runtime_stall", "cp3")]);
 
-    // All samples lie within a few steps of the end of this year, and yet no incident goes on.
-    let year = ["--since", "2025-03-02T08:00:00Z", "--until", "2026-03-02T08:00:00Z"];
-    let report = self::report(&server.url(), &year);
+    // The samples have only a few steps of this range, which ends 17 hours after the last.
+    let weeks = ["--since", "2026-02-09T08:00:00Z", "--until", "2026-03-02T08:00:00Z"];
+    let report = self::report(&server.url(), &weeks);
     let incidents = report["incidents"].as_array().unwrap();
+    assert!(!incidents.is_empty(), "{report}");
     assert!(incidents.iter().all(|own| own["is_ongoing"] == false), "{incidents:?}");
 }
 
