@@ -1,7 +1,7 @@
 //! Lists the incidents of metrics among the groups of slow writes, where programs look for them.
 //!
-//! No finding rests on this. Before reports had findings, `groups` in the JSON and
-//! `ReadTotals::groups` were the only places that named the cause in an input without requests.
+//! No finding rests on this. It fills the released `groups` of the JSON and `ReadTotals::groups`,
+//! which name the cause even in an input without requests.
 
 use raftlens_model::TraceId;
 
