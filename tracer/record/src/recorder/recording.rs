@@ -23,7 +23,7 @@ use crate::recorder::memory::entry::{
 use crate::recorder::memory::fields::Fields;
 use crate::recorder::memory::lease::LeasedCells;
 use crate::recorder::memory::pool::Pool;
-use crate::recorder::memory::read_fields::{self, FieldValue};
+use crate::recorder::memory::read_fields;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::{self, Thread};
 use crate::recorder::rules::kept::KeptQueue;
@@ -344,17 +344,10 @@ impl Recording {
     #[cold]
     fn flag_by_fields(&self, span: SpanRef, callsite: u32, fields: &[AtomicU64]) {
         let Some(callsite) = callsites::find(callsite) else { return };
-        let words: Vec<u64> = fields.iter().map(|word| word.load(Ordering::Relaxed)).collect();
-        for (index, value) in read_fields::read(&words) {
-            let Some(name) = callsite.field(index) else { continue };
-            let is_negative = match &value {
-                FieldValue::Bool(flag) => !flag,
-                FieldValue::Text { text, .. } if name == ERROR_FIELDS[1] => {
-                    !text.eq_ignore_ascii_case("error")
-                }
-                _ => false,
-            };
-            if is_negative {
+        for field in read_fields::in_place(fields) {
+            let Some(name) = callsite.field(field.index()) else { continue };
+            let is_other_status = name == ERROR_FIELDS[1] && field.is_text_other_than("error");
+            if field.is_false() || is_other_status {
                 continue;
             }
             if self.rules.flags.iter().any(|flag| flag == name) {

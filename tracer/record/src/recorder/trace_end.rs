@@ -223,16 +223,17 @@ impl Recording {
 
     /// Keeps the traces that this one, and those attached to it, link to.
     fn keep_linked(&self, root: u32, generation: u64, steps: u32, list: usize) {
-        for linked in self.linked_span_ids(root, generation) {
+        self.each_linked_span_id(root, generation, |linked| {
             let span = self.mixer().address(linked);
             if !self.keep_parked(span, steps, list) {
                 self.keep_when_it_ends(span, Reason::Linked);
             }
-        }
+        });
     }
 
-    fn linked_span_ids(&self, root: u32, generation: u64) -> Vec<u64> {
-        let mut links = Vec::new();
+    /// Calls `act` with the target of each link of a finished trace, and of those attached to it. The
+    /// caller still owns them, so their blocks do not change while `act` keeps other traces.
+    fn each_linked_span_id(&self, root: u32, generation: u64, mut act: impl FnMut(u64)) {
         let attached = self.pool.attached(root).map(|number| {
             let after = self.pool.block(number).state().generation();
             (number, after.wrapping_sub(1) & GENERATION_MASK)
@@ -242,11 +243,10 @@ impl Recording {
                 let block = self.pool.block(number);
                 self.each_entry(number, root, generation, |at, tag| {
                     if tag.kind() == Some(Kind::Link) {
-                        links.push(block.get(at + LINK_SPAN));
+                        act(block.get(at + LINK_SPAN));
                     }
                 });
             }
         }
-        links
     }
 }

@@ -1,12 +1,13 @@
 //! The flight recorder: spans round-trip, and the sampling rules keep the right traces.
 
 use std::collections::HashMap;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use crate::manual_clock::{named, recorded, recorder};
 use raftlens_model::{SpanKind, Status, Value};
-use raftlens_record::recorder::Reason;
+use raftlens_record::recorder::{FlightRecorder, Reason};
 use raftlens_record::{TraceContext, kind};
 use tracing::{Level, info_span};
 
@@ -291,6 +292,31 @@ fn an_open_trace_is_reported_with_its_current_stage() {
 }
 
 /// A snapshot that races with writers is either consistent or discarded.
+/// A thread can be preempted after it has taken a block and before it has written the start time. The
+/// recorder reads the clock at that point, so a clock that polls stands for the collector's thread.
+#[test]
+fn a_trace_that_is_just_starting_is_not_reported_as_open() {
+    static NOW_NS: AtomicU64 = AtomicU64::new(0);
+    static POLLS_ONCE: Mutex<Option<FlightRecorder>> = Mutex::new(None);
+    let clock = || {
+        let polled = POLLS_ONCE.lock().unwrap().take();
+        polled.inspect(FlightRecorder::poll);
+        NOW_NS.load(Ordering::Relaxed)
+    };
+    let (recorder, _) = recorder(|builder| builder.time(clock));
+
+    // The first request finds zero in its block, and the second the start time of the first.
+    for request in ["in a new block", "in a reused block"] {
+        NOW_NS.fetch_add(5_000_000_000, Ordering::Relaxed);
+        tracing::subscriber::with_default(recorder.clone(), || {
+            *POLLS_ONCE.lock().unwrap() = Some(recorder.clone());
+            let _read = info_span!("read");
+            assert!(POLLS_ONCE.lock().unwrap().is_none(), "the collector ran");
+        });
+        assert_eq!(recorder.kept().spans.len(), 0, "{request}");
+    }
+}
+
 #[test]
 fn open_traces_are_copied_consistently_under_concurrent_writes() {
     let (recorder, _) = recorder(|builder| builder.memory_bytes(2 * 64 * 2048));

@@ -1,11 +1,11 @@
 //! The recorder's hot path does not allocate: for spans, fields, events or links, with the subscriber
-//! or the direct API, or when the pool is exhausted.
+//! or the direct API, for a kept trace, or when the pool is exhausted.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 use std::time::Duration;
 
-use raftlens_record::recorder::{FlightRecorder, Kind};
+use raftlens_record::recorder::{FlightRecorder, Kind, Reason};
 use raftlens_record::{TraceContext, kind};
 use tracing::info_span;
 
@@ -77,6 +77,35 @@ fn recording_a_read_does_not_allocate() {
         read.mark(&STAGE);
     };
     assert_eq!(allocations(calls), 0);
+}
+
+#[test]
+fn keeping_a_trace_and_those_that_it_links_to_does_not_allocate() {
+    let builder = FlightRecorder::builder().quota_per_second(Reason::Manual, None);
+    let recorder = builder.poll_every(None).build();
+    recorder.keep_all_for(Duration::from_secs(3600));
+
+    tracing::subscriber::with_default(recorder.clone(), || {
+        assert_eq!(allocations(|| read(7)), 0);
+    });
+    // The handoff shares the sampling decision of its read.
+    assert_eq!(recorder.counts().kept_for(Reason::Manual), 1200);
+}
+
+#[test]
+fn checking_error_fields_does_not_allocate() {
+    let builder = FlightRecorder::builder().quota_per_second(Reason::Error, None);
+    let recorder = builder.poll_every(None).build();
+    let requests = || {
+        drop(info_span!("succeeds", error = false, otel.status_code = "OK"));
+        drop(info_span!("only_begins_like_an_error", otel.status_code = "ERRORS"));
+        drop(info_span!("fails", key = "a text of several words", otel.status_code = "Error"));
+    };
+
+    tracing::subscriber::with_default(recorder.clone(), || {
+        assert_eq!(allocations(requests), 0);
+    });
+    assert_eq!(recorder.counts().kept_for(Reason::Error), 1200);
 }
 
 #[test]

@@ -12,10 +12,7 @@ use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
 
 use crate::recorder::collect::attributes::set;
 use crate::recorder::collect::decode::Decoder;
-use crate::recorder::memory::address::SpanRef;
-use crate::recorder::memory::block::{CELL_WORDS, HEAD_ROOT};
-use crate::recorder::memory::copy::{copy_finished, copy_open};
-use crate::recorder::memory::entry::START;
+use crate::recorder::memory::copy::{copy_finished, copy_open, open_root};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::RecentLatencies;
@@ -179,18 +176,14 @@ impl Collector {
         self.reported.resize(recording.pool.len(), (0, 0));
         let mut found = Vec::new();
         for (number, (reported, next_report)) in self.reported.iter_mut().enumerate() {
-            let block = recording.pool.block(number as u32);
-            let root = block.get(HEAD_ROOT);
-            if !block.state().is_open() || SpanRef(root).block() != number as u32 {
+            let Some((root, start)) = open_root(&recording.pool, number as u32) else { continue };
+            let age = now.saturating_sub(start);
+            if age < after || (*reported == root.0 && now < *next_report) {
                 continue;
             }
-            let age = now.saturating_sub(block.get(SpanRef(root).cell() * CELL_WORDS + START));
-            if age < after || (*reported == root && now < *next_report) {
-                continue;
-            }
-            (*reported, *next_report) = (root, now.saturating_add(age));
+            (*reported, *next_report) = (root.0, now.saturating_add(age));
             found.extend(open_trace(recording, number as u32));
-            recording.keep_when_it_ends(SpanRef(root), Reason::Open);
+            recording.keep_when_it_ends(root, Reason::Open);
         }
         found
     }

@@ -8,7 +8,7 @@
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{CELL_WORDS, CELLS, FIRST_CELL, HEAD_ROOT, HEAD_USED};
-use crate::recorder::memory::entry::Tag;
+use crate::recorder::memory::entry::{START, Tag};
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{Ordering, fence};
 
@@ -47,6 +47,24 @@ pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<TraceCopy> {
     fence(Ordering::Acquire);
     let after = block.state();
     (after.is_open() && after.generation() == before.generation()).then_some(copied)
+}
+
+/// Returns the root span of the open trace that begins in this block, and its start time in ticks.
+///
+/// A block opens before its root span is written. Until the span's tag is published, the start time is
+/// zero or that of an earlier trace, so there is no result.
+pub(crate) fn open_root(pool: &Pool, root_block: u32) -> Option<(SpanRef, u64)> {
+    let block = pool.block(root_block);
+    let state = block.state();
+    let root = SpanRef(block.get(HEAD_ROOT));
+    if !state.is_open() || root.block() != root_block || root.generation() != state.generation() {
+        return None;
+    }
+
+    let at = FIRST_CELL * CELL_WORDS;
+    let tag = Tag(block.word(at).load(Ordering::Acquire));
+    let is_published = tag.generation() == root.generation() && tag.cells() > 0;
+    is_published.then(|| (root, block.get(at + START)))
 }
 
 /// Copies the blocks without validation. The caller must own the trace or validate the copy

@@ -1,6 +1,51 @@
-//! Decodes the fields that `fields.rs` encoded, when a trace is kept.
+//! Reads the fields that `fields.rs` encoded: in place for the sampling rules, and into values when a
+//! trace is kept.
+
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::memory::fields::{Type, payload_words};
+
+/// A field where it was written. Reading it does not allocate.
+pub(crate) struct EncodedField<'a> {
+    head: u64,
+    payload: &'a [AtomicU64],
+}
+
+/// Iterates over the fields in `words`, stopping at the first incomplete one.
+pub(crate) fn in_place(mut words: &[AtomicU64]) -> impl Iterator<Item = EncodedField<'_>> {
+    std::iter::from_fn(move || {
+        let (head, rest) = words.split_first()?;
+        let head = head.load(Ordering::Relaxed);
+        let (payload, rest) = rest.split_at_checked(payload_words(head))?;
+        words = rest;
+        Some(EncodedField { head, payload })
+    })
+}
+
+impl EncodedField<'_> {
+    /// The index of the field in its callsite.
+    pub(crate) fn index(&self) -> usize {
+        (self.head & 0xff) as usize
+    }
+
+    /// Whether the field is the boolean `false`.
+    pub(crate) fn is_false(&self) -> bool {
+        Type::from_header(self.head) == Some(Type::Bool) && self.head >> 32 == 0
+    }
+
+    /// Whether the field is a string that differs from `lowercase` in more than ASCII case.
+    pub(crate) fn is_text_other_than(&self, lowercase: &str) -> bool {
+        if !matches!(Type::from_header(self.head), Some(Type::Text | Type::TruncatedText)) {
+            return false;
+        }
+
+        let length = (self.head >> 16 & 0xffff) as usize;
+        let inline = ((self.head >> 32) as u32).to_le_bytes();
+        let rest = self.payload.iter().flat_map(|word| word.load(Ordering::Relaxed).to_le_bytes());
+        let bytes = inline.into_iter().chain(rest).take(length);
+        bytes.map(|byte| byte.to_ascii_lowercase()).ne(lowercase.bytes())
+    }
+}
 
 /// A decoded field value.
 #[derive(Clone, Debug, PartialEq)]
