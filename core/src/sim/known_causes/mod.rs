@@ -59,7 +59,7 @@ pub const RECORDED_NS: Range<u64> = 1_000_000_000..3_600_000_000;
 pub struct Planted {
     /// The cause.
     pub ailment: Cause,
-    /// The affected node.
+    /// The affected node, or the first of several. A slow quorum needs a fault on every follower.
     pub node: u64,
     /// The region that is read.
     pub region: u64,
