@@ -131,6 +131,26 @@ fn the_phases_of_a_profile_are_no_traffic_mix() {
 }
 
 #[test]
+fn a_call_that_only_the_slow_frames_of_a_profile_make_is_the_first_finding() {
+    let slice = |name: &str, start_us: u64, duration_us: u64| json!({"name": name, "ph": "X", "pid": 1, "tid": 1, "ts": start_us, "dur": duration_us});
+    let mut events = Vec::new();
+    for frame in 0..200 {
+        let start_us = frame * 50_000;
+        let extra_us = if frame % 20 == 7 { 30_000 } else { 0 };
+        events.push(slice("frame", start_us, 5_000 + extra_us));
+        // It has the most self time, but the same in every frame.
+        events.push(slice("physics", start_us + 10, 4_000));
+        if extra_us > 0 {
+            events.push(slice("pathfind", start_us + 4_500, extra_us));
+        }
+    }
+
+    let text = stdout(input(&json!(events).to_string()).path(), "slow in");
+    let extra_call = text.find("pathfind is called by 10 of 200").expect(&text);
+    assert!(!text[..extra_call].contains("of self time"), "{text}");
+}
+
+#[test]
 fn a_wait_is_shown_between_the_events_of_its_own_request() {
     let log = "\
 2026-05-01T10:00:00.001000Z  INFO job{id=1}: app::mail: connecting to the relay

@@ -32,7 +32,9 @@ pub(crate) fn explain_profile(traces: &TraceSet, reasons: &mut Reasons) {
     let mut findings = std::mem::take(&mut reasons.findings);
     let has_phases = findings.iter().any(|finding| finding.kind == ReasonKind::Traffic);
     findings.retain(|finding| match finding.kind {
-        ReasonKind::Traffic | ReasonKind::OtherCalls => false,
+        ReasonKind::Traffic => false,
+        // Phases differ in their calls by design. In a loop, such as of frames, an extra call is a cause.
+        ReasonKind::OtherCalls => !has_phases,
         _ => !(has_phases && finding.window.is_some()),
     });
 
