@@ -6,14 +6,15 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use raft::eraftpb::MessageType;
 use raftlens_core::engine::{BlockCache, EngineError};
 use raftlens_core::{
     Action, Answer, Client, Cluster, ClusterConfig, Config, Error, FilterId, Instant, LocalNetwork,
-    ManualClock, MessageFilter, MessageKind, MonotonicRawClock, Pd, PeerId, ReadFrom, ReadMode,
-    RegionId, RejectReason, Store, StoreConfig, StoreError, StoreId, Tracer,
+    ManualClock, MessageFilter, MessageKind, MonotonicRawClock, Mutation, Pd, PeerId, ReadFrom,
+    ReadMode, RegionId, RejectReason, Store, StoreConfig, StoreError, StoreId, Tracer,
 };
 
 const LEFT: RegionId = RegionId(1);
@@ -66,14 +67,33 @@ impl World {
         self.cluster.network().add_filter(filter, action)
     }
 
-    fn end_lease(&self) {
+    /// Advances the clock past the lease, and waits until the leader's poller has seen the new time.
+    async fn end_lease(&self) {
         self.clock.advance(Config::fast().max_leader_lease);
+        // A poll round reads the clock before it takes its messages, so one that is under way would
+        // give the next read the old time.
+        self.pass_through_mailbox().await;
     }
 
-    /// Starts a read of `a` in the background.
+    /// Sends the leader a write that it rejects, and that therefore renews no lease. Earlier poll rounds
+    /// have then ended, and later messages are handled in a round that begins after this call.
+    async fn pass_through_mailbox(&self) {
+        let (kv, mut ctx) = self.client.context(b"a", ReadFrom::Leader).unwrap();
+        ctx.header.epoch.version += 1;
+        let error = kv.write(ctx, vec![Mutation { key: b"a".to_vec(), value: None }]).await;
+        assert!(matches!(error, Err(Error::EpochNotMatch { .. })), "{error:?}");
+    }
+
+    /// Starts a read of `a` in the background. It reaches the store before any later message.
     fn start_read(&self, from: ReadFrom) -> Reading {
         let client = self.client.clone();
-        tokio::spawn(async move { client.read_once(b"a", from).await })
+        let mut reading = Box::pin(async move { client.read_once(b"a", from).await });
+
+        // The first poll submits the read. A spawned task could get it at any later time.
+        match reading.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Pending => tokio::spawn(reading),
+            Poll::Ready(answer) => tokio::spawn(async { answer }),
+        }
     }
 
     async fn transfer(&self, to: StoreId) {
@@ -134,14 +154,12 @@ async fn expired_lease_uses_read_index_and_second_read_joins() {
     let world = World::new().await;
     let leader = world.leader();
     let held = world.hold(MessageType::MsgHeartbeatResponse, leader, Action::Hold);
-    world.end_lease();
+    world.end_lease().await;
     let carrier = world.start_read(ReadFrom::Leader);
     eventually("acknowledgements", || world.cluster.network().held(held) > 0).await;
     let expired = world.rejects(leader, RejectReason::LeaseExpire);
     let joined = world.start_read(ReadFrom::Leader);
-    // It is now in the mailbox, ahead of any later message.
-    eventually("the second read", || world.rejects(leader, RejectReason::LeaseExpire) > expired)
-        .await;
+    assert_eq!(world.rejects(leader, RejectReason::LeaseExpire), expired + 1);
     eventually("a later acknowledgement", || world.cluster.network().held(held) > 3).await;
     assert!(!carrier.is_finished() && !joined.is_finished());
     world.cluster.network().remove_filter(held);
@@ -152,7 +170,8 @@ async fn expired_lease_uses_read_index_and_second_read_joins() {
         (ReadMode::ReadIndex, Some(RejectReason::LeaseExpire))
     );
     assert_eq!(joined.await.unwrap().unwrap().mode, ReadMode::ReadIndexBatched);
-    // The heartbeat round renewed the lease.
+    // The heartbeat round renewed the lease, which the leader publishes after it has responded.
+    world.pass_through_mailbox().await;
     let renewed = world.client.read(b"a", ReadFrom::Leader).await.unwrap();
     assert_eq!(renewed.mode, ReadMode::LeaseLocal);
     world.cluster.stop().await;
@@ -321,7 +340,7 @@ async fn stopping_store_fails_pending_and_new_requests() {
     let mut world = World::new().await;
     let leader = world.leader();
     let held = world.hold(MessageType::MsgHeartbeatResponse, leader, Action::Hold);
-    world.end_lease();
+    world.end_lease().await;
     let waiting = world.start_read(ReadFrom::Leader);
     eventually("acknowledgements", || world.cluster.network().held(held) > 0).await;
     let (kv, ctx) = world.client.context(b"a", ReadFrom::Leader).unwrap();
