@@ -262,8 +262,8 @@ fn trait_bound(syntax: Syntax<'_>, item: Definition<'_>, block: &Impl) -> Option
         }
     }
 
-    // A conversion from a type that users cannot name is internal.
-    (!bound.contains("<_>")).then_some(bound)
+    // A conversion from or to a type that users cannot name is internal.
+    (this != "_" && !bound.contains("<_>")).then_some(bound)
 }
 
 fn inherent_items(syntax: Syntax<'_>, item: Definition<'_>, block: &Impl) -> Vec<String> {

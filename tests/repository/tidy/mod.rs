@@ -21,7 +21,7 @@ fn root() -> &'static Path {
 }
 
 /// Every `.rs` file of the repository, as its path from the root and its text.
-fn rust_files() -> Vec<(String, String)> {
+pub(crate) fn rust_files() -> Vec<(String, String)> {
     let mut directories: Vec<PathBuf> =
         SOURCES.iter().map(|directory| root().join(directory)).collect();
     let mut found = Vec::new();
@@ -42,7 +42,7 @@ fn rust_files() -> Vec<(String, String)> {
 }
 
 #[track_caller]
-fn assert_none(faults: &[String]) {
+pub(crate) fn assert_none(faults: &[String]) {
     assert!(faults.is_empty(), "{} faults:\n{}", faults.len(), faults.join("\n"));
 }
 
