@@ -19,10 +19,9 @@ BUILD = $(ROCKSDB) && $(CARGO)
 
 # Every test target selects the same profile, packages and features, so that nothing is compiled twice.
 TESTED := --profile ci --locked --workspace --features rocksdb,raftlens-store/sim
-TEST_ENV = $(ROCKSDB) && RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/.ci/rustc-wrapper"
-TEST = $(TEST_ENV) $(CARGO) test $(TESTED)
+TEST = $(BUILD) test $(TESTED)
 # Runs a script of .ci/, which gets the test command in CARGO_TEST.
-TEST_SCRIPT = $(TEST_ENV) CARGO_TEST="$(CARGO) test $(TESTED)" sh
+TEST_SCRIPT = $(ROCKSDB) && CARGO_TEST="$(CARGO) test $(TESTED)" sh
 # The CLI as the tests run it; `test-cli` builds it.
 RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 # Name filters of the sweeps, of which `test` runs the first cases and `test-full` all.
@@ -58,9 +57,12 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
+# From Cargo 1.91 on, it shares its dependencies with `cargo run`. Its program has fewer features, so that
+# has a directory of its own.
 demo: setup
-	@$(BUILD) run --profile quick --locked --no-default-features --features rocksdb --bin raftlens -- demo
-	@echo "To explain the slow reads: '$(CARGO_TARGET_DIR)/quick/raftlens' slow out/traces.otlp.jsonl"
+	@export CARGO_BUILD_BUILD_DIR="$(CARGO_TARGET_DIR)" CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/demo"; \
+		$(BUILD) run --locked --no-default-features --features rocksdb --bin raftlens -- demo
+	@echo "To explain the slow reads: '$(CARGO_TARGET_DIR)/demo/debug/raftlens' slow out/traces.otlp.jsonl"
 	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. Full build: cargo install --locked --path ."
 
 ## Run the tests of the workspace, with the first cases of each sweep and without the long tests.

@@ -6,6 +6,7 @@
 mod imports;
 mod log_steps;
 mod nested_imports;
+mod one_build;
 mod stages;
 #[path = "../../../core/tests/walk/mod.rs"]
 mod walk;

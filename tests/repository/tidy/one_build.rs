@@ -1,0 +1,42 @@
+//! The test commands in `CONTRIBUTING.md` select the same features as plain `cargo test`, so that each
+//! crate is compiled once for all of them.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Command;
+
+/// Returns each crate that the tests of some packages need, with its features.
+fn builds(selection: &[&str]) -> BTreeSet<String> {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--offline", "--prefix", "none", "--format", "{p} {f}"])
+        .args(selection)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+
+    let tree = String::from_utf8(output.stdout).unwrap();
+    tree.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+#[test]
+fn the_documented_test_commands_share_the_builds_of_cargo_test() {
+    let page = fs::read_to_string("CONTRIBUTING.md").unwrap();
+    let table = page.split("\n## ").nth(1).unwrap().lines().filter(|line| line.starts_with('|'));
+    let commands: Vec<&str> = table.flat_map(|line| line.split('`').skip(1).step_by(2)).collect();
+    assert!(commands.len() > 10, "{commands:?}");
+
+    let all = builds(&[]);
+    for command in commands {
+        assert!(!command.contains("features"), "`{command}` selects features");
+
+        // Without `-p`, a command only filters the targets of the default packages.
+        let words: Vec<&str> = command.split(' ').collect();
+        let packages: Vec<&[&str]> = words.windows(2).filter(|pair| pair[0] == "-p").collect();
+        if !packages.is_empty() {
+            let others = &builds(&packages.concat()) - &all;
+            assert!(others.is_empty(), "`{command}` compiles these again: {others:#?}");
+        }
+    }
+
+    assert!(!builds(&["-p", "raftlens-graph"]).is_subset(&all));
+}
