@@ -145,6 +145,31 @@ fn a_document_that_is_missing_is_noticed() {
     assert_eq!(faults("README.md", "[one](core/A.md), [two](https://a.example/C.md), C.md"), 1);
 }
 
+// --- A test needs nothing but the clone. ---
+
+/// Reports the relative paths in the tests of a crate that lead out of the repository. Tests run in
+/// the directory of their crate, and a test without its input cannot fail.
+fn outside_faults(name: &str, text: &str) -> Vec<String> {
+    let Some((krate, _)) = name.split_once("/tests/") else { return Vec::new() };
+    let outside = format!("\"{}", "../".repeat(krate.split('/').count() + 1));
+
+    // The compiler resolves these two from the file, and fails if they are missing.
+    let is_compiled = |line: &str| line.contains("include_") || line.contains("#[path");
+    let lines = (1..).zip(text.lines());
+    let faults = lines.filter(|(_, line)| line.contains(&outside) && !is_compiled(line));
+    faults.map(|(number, line)| format!("{name}:{number}: {}", line.trim())).collect()
+}
+
+#[test]
+fn no_test_reads_a_file_outside_the_repository() {
+    let faults: Vec<String> =
+        rust_files().iter().flat_map(|(name, text)| outside_faults(name, text)).collect();
+    assert_none(&faults);
+
+    assert_eq!(outside_faults("a/b/tests/c.rs", "read(\"../../../samples\")").len(), 1);
+    assert_eq!(outside_faults("a/b/tests/c.rs", "read(\"../../docs\")").len(), 0);
+}
+
 // --- Crates know each other only as the design draws it. ---
 
 /// A dependency in a `Cargo.toml`: its table, name and specification.

@@ -1,7 +1,6 @@
 //! Chrome trace events: the output that viewers need, and the variants that other producers write.
 
 use std::collections::HashMap;
-use std::fs;
 
 use raftlens_formats::format::{
     Format, FormatError, ReadReport, Warning, read, read_partial, write,
@@ -15,15 +14,6 @@ fn events(list: &str) -> ReadReport {
 
 fn named<'a>(report: &'a ReadReport, name: &str) -> &'a Span {
     report.traces.spans.iter().find(|span| &*span.name == name).unwrap()
-}
-
-fn sample(name: &str) -> ReadReport {
-    let path = format!("../../../shared/samples/chrome/{name}");
-    read(&fs::read(path).unwrap()[..]).unwrap()
-}
-
-fn has_sample() -> bool {
-    fs::exists("../../../shared/samples/chrome").unwrap()
 }
 
 #[test]
@@ -216,22 +206,27 @@ fn generated_ids_are_deterministic_and_unique() {
 }
 
 #[test]
-fn samples_of_catapult_are_read() {
-    if !has_sample() {
-        return;
-    }
-    let report = sample("catapult__nanoseconds.json");
-    assert_eq!(report.traces.spans.len(), 8);
-    let ns1 = named(&report, "ns1");
-    assert_eq!((ns1.start_ns, ns1.end_ns), (3_000, 3_011));
+fn fractions_of_a_microsecond_are_nanoseconds() {
+    let report = events(
+        r#"{"ph":"X","name":"whole","pid":1,"tid":1,"ts":7.002,"dur":0.013},
+        {"ph":"B","name":"pair","pid":1,"tid":1,"ts":8.5},
+        {"ph":"E","pid":1,"tid":1,"ts":8.501}"#,
+    );
+    let times = |name| (named(&report, name).start_ns, named(&report, name).end_ns);
+    assert_eq!((times("whole"), times("pair")), ((7_002, 7_015), (8_500, 8_501)));
     assert_eq!(report.warnings, []);
+}
 
-    let report = sample("catapult__flow_simple.json");
-    let links =
-        |name| -> Vec<_> { named(&report, name).links.iter().map(|link| link.span_id).collect() };
-    assert_eq!(links("Blergh"), [named(&report, "SenderB").span_id]);
-    assert_eq!(links("OtherSlice"), [named(&report, "SenderA").span_id]);
-    assert_eq!(links("SomeSlice"), [named(&report, "OtherSlice").span_id]);
+#[test]
+fn a_flow_between_processes_ends_in_the_slice_that_starts_with_it() {
+    let report = events(
+        r#"{"ph":"X","name":"send","pid":1,"tid":1,"ts":40,"dur":5},
+        {"ph":"s","name":"job","cat":"queue","id":"a1","pid":1,"tid":1,"ts":40},
+        {"ph":"f","name":"job","cat":"queue","id":"a1","pid":2,"tid":7,"ts":60},
+        {"ph":"X","name":"receive","pid":2,"tid":7,"ts":60,"dur":5}"#,
+    );
+    let links: Vec<_> = named(&report, "receive").links.iter().map(|link| link.span_id).collect();
+    assert_eq!(links, [named(&report, "send").span_id]);
 }
 
 /// Two nodes of one service, overlapping siblings, a link, an event, nanoseconds.

@@ -3,37 +3,34 @@
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
 use raftlens_formats::format::{Format, FormatError, detect, read, read_as, read_partial, write};
-use raftlens_model::TraceSet;
+use raftlens_model::{Status, TraceSet};
 use raftlens_test_support::random_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-fn sample(name: &str) -> Vec<u8> {
-    let directory = "../../../shared/samples/otlp/";
-    let directory = std::path::Path::new(directory);
-    std::fs::read(directory.join(name)).unwrap_or_default()
-}
+/// A request that has an event, a link and an error.
+const REQUEST: &str = r#"{"resourceSpans":[{
+    "resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},
+    "scopeSpans":[{"scope":{"name":"orders"},"spans":[
+        {"traceId":"000000000000000000000000000000aa","spanId":"0000000000000001","name":"order","kind":2,
+         "startTimeUnixNano":"1000","endTimeUnixNano":"9000","status":{"code":2,"message":"sold out"},
+         "events":[{"timeUnixNano":"2000","name":"checked"}]},
+        {"traceId":"000000000000000000000000000000aa","spanId":"0000000000000002","name":"mail","kind":1,
+         "startTimeUnixNano":"9500","endTimeUnixNano":"9900",
+         "links":[{"traceId":"000000000000000000000000000000aa","spanId":"0000000000000001"}]}]}]}]}"#;
 
 #[test]
-fn both_forms_of_a_foreign_sample_are_the_same_spans() {
-    let (binary, json) = (sample("links-events-error.bin"), sample("links-events-error.json"));
-    if binary.is_empty() {
-        return;
-    }
-    let report = read(&binary[..]).unwrap();
+fn both_forms_that_opentelemetry_proto_writes_are_the_same_spans() {
+    let request: ExportTraceServiceRequest = serde_json::from_str(REQUEST).unwrap();
+    let report = read(&request.encode_to_vec()[..]).unwrap();
     assert_eq!(report.format, Some(Format::OtlpProtobuf));
-    assert_eq!(report.traces.spans.len(), 7);
-    // The two were recorded sequentially, so their times differ.
-    let timeless = |mut set: TraceSet| {
-        for span in &mut set.spans {
-            assert!(span.start_ns > 1_700_000_000_000_000_000 && span.end_ns > span.start_ns);
-            (span.start_ns, span.end_ns) = (0, 0);
-            span.events.iter_mut().for_each(|event| event.time_ns = 0);
-        }
-        set
-    };
-    let json = read(&json[..]).unwrap().traces;
-    assert_eq!(timeless(report.traces), timeless(json));
+
+    let [order, mail] = &report.traces.spans[..] else { panic!("{report:?}") };
+    assert_eq!(order.status, Status::Error("sold out".into()));
+    assert_eq!((order.events[0].time_ns, mail.links[0].span_id), (2_000, order.span_id));
+
+    let json = serde_json::to_vec(&request).unwrap();
+    assert_eq!(read(&json[..]).unwrap().traces, report.traces);
 }
 
 #[test]

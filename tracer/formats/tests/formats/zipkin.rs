@@ -1,7 +1,5 @@
 //! Zipkin spans: the field mapping, shared span ids, and version 1.
 
-use std::fs;
-
 use raftlens_formats::format::{Format, ReadReport, Warning, read, read_partial};
 use raftlens_model::{Span, SpanId, SpanKind, Status, TraceId, Value};
 
@@ -118,23 +116,17 @@ fn missing_times_are_derived() {
 }
 
 #[test]
-fn samples_of_zipkin_are_read() {
-    let directory = "../../../shared/samples/zipkin";
-    if !fs::exists(directory).unwrap() {
-        return;
-    }
-    let sample = |name: &str| read(&fs::read(format!("{directory}/{name}")).unwrap()[..]).unwrap();
-    let skew = sample("zipkin-lens__skew.json");
-    assert_eq!(skew.warnings, [Warning::SharedIds(1)]);
-    let spans = &skew.traces.spans;
-    let server = spans.iter().find(|span| &*span.name == "post" && span.kind == SpanKind::Server);
-    let inner = spans.iter().find(|span| &*span.name == "async").unwrap();
-    assert_eq!(inner.parent_span_id, Some(server.unwrap().span_id));
+fn the_broker_of_a_message_is_the_peer_of_both_sides() {
+    let text = r#"[{"traceId":"1","id":"1","kind":"PRODUCER","name":"publish","timestamp":10,"duration":5,
+        "localEndpoint":{"serviceName":"shop"},"remoteEndpoint":{"serviceName":"broker"}},
+        {"traceId":"1","id":"2","parentId":"1","kind":"CONSUMER","name":"receive","timestamp":90,"duration":5,
+        "localEndpoint":{"serviceName":"mail"},"remoteEndpoint":{"serviceName":"broker"}}]"#;
+    let report = read(text.as_bytes()).unwrap();
 
-    let kafka = sample("zipkin-lens__messaging-kafka.json");
-    assert_eq!(kafka.warnings, []);
-    let poll = &kafka.traces.spans[0];
-    assert_eq!((poll.kind, poll.text("peer.service")), (SpanKind::Consumer, Some("kafka")));
+    let spans = report.traces.spans.iter();
+    let sides: Vec<_> = spans.map(|span| (span.kind, span.text("peer.service"))).collect();
+    assert_eq!(sides, [(SpanKind::Producer, Some("broker")), (SpanKind::Consumer, Some("broker"))]);
+    assert_eq!(report.warnings, []);
 }
 
 /// A call of version 1: the client's and the server's side in one span, and a span without a side.
