@@ -11,6 +11,7 @@ mod diff;
 mod docs;
 mod dot;
 mod draw;
+mod generated_trees;
 mod help;
 mod injected_reads;
 mod injected_services;

@@ -1,6 +1,5 @@
 //! What `raftlens-viz` needs beyond the public API. It may change in any release.
 
-pub use crate::change::growth::{Limits, TreeChart};
 pub use crate::graph::annotations::Mark;
 pub use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
 pub use crate::graph::emphasis::ReportSummary;
@@ -9,9 +8,9 @@ pub use crate::graph::text::{Line, printable, wrap};
 pub use crate::graph::units;
 pub use crate::graph::units::pluralize;
 pub use crate::input::from_trace::{
-    ContextId, ContextTree, NodeMap, RootOperationSum, Scope, apply_node_filter, graph_of_scope,
-    span_to_node,
+    NodeMap, RootOperationSum, Scope, apply_node_filter, graph_of_scope, span_to_node,
 };
 pub use crate::output::draw::{Geometry, draw_with_geometry};
 pub use crate::output::legible::is_legible;
 pub use crate::output::svg::markup::{Markup, number};
+pub use crate::span_chart::{ContextId, ContextTree, Limits, TreeChart};

@@ -8,7 +8,7 @@
 //!
 //! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
 //! diffs and checks it; `layout` assigns coordinates; `output` renders it. `dot` reads and writes the
-//! DOT language.
+//! DOT language. `span_chart` uses all of them to grow the call flow of spans.
 
 #![forbid(unsafe_code)]
 
@@ -21,6 +21,7 @@ mod input;
 pub mod internal;
 mod layout;
 mod output;
+mod span_chart;
 
 #[cfg(feature = "source")]
 pub use change::check;

@@ -10,8 +10,6 @@ mod blocking_work;
 mod difference;
 mod distribution;
 mod finding;
-#[cfg(test)]
-mod generated_trees;
 pub(crate) mod read_budget;
 mod read_stages;
 mod reads;

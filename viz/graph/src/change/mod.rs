@@ -7,7 +7,6 @@ pub mod check;
 pub(crate) mod collapse;
 pub mod diff;
 mod documented;
-pub(crate) mod growth;
 #[cfg(feature = "source")]
 pub mod merge;
 mod phases;

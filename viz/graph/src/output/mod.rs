@@ -2,7 +2,6 @@
 
 mod call_order;
 mod column;
-mod context_chart;
 pub(crate) mod draw;
 pub(crate) mod draw_options;
 pub(crate) mod interactive;

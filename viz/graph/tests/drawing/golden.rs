@@ -1,6 +1,6 @@
 //! Golden-file tests of the SVG and DOT output for small graphs.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test -p raftlens-graph --test drawing golden::` rewrites the files.
+//! `UPDATE_GOLDENFILES=1 cargo test --test drawing golden::` rewrites the files.
 //! Review the diff before committing it.
 
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
@@ -41,7 +41,7 @@ fn everything() -> FlowGraph {
     graph
 }
 
-fn check(name: &str, text: &str) {
+pub(crate) fn check(name: &str, text: &str) {
     let path = data(name);
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         std::fs::write(&path, text).unwrap();

@@ -29,7 +29,7 @@ const MAX_LENGTH: usize = 200;
 
 /// The discriminator (distinguishing attribute) of each operation name.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Discriminators {
+pub(crate) struct Discriminators {
     keys: BTreeMap<String, String>,
 }
 
@@ -68,7 +68,7 @@ impl Candidate {
 
 impl Discriminators {
     /// Looks at the spans in `scope` that have the name of their parent.
-    pub(super) fn find(
+    pub(crate) fn find(
         traces: &TraceSet,
         scope: &Scope<'_>,
         parent_of: &dyn Fn(usize) -> Option<usize>,
@@ -108,7 +108,7 @@ impl Discriminators {
     }
 
     /// Returns a span's discriminator.
-    pub(super) fn value<'a>(&self, span: &'a Span) -> Option<&'a str> {
+    pub(crate) fn value<'a>(&self, span: &'a Span) -> Option<&'a str> {
         // The step of a Raft message, in the span convention.
         if &*span.name == "raft.step" {
             return span.attribute(Key::MessageType.as_str()).and_then(text);
@@ -120,7 +120,7 @@ impl Discriminators {
     }
 
     /// Merges in the discriminators found for other spans.
-    pub(super) fn add(&mut self, others: &Discriminators) {
+    pub(crate) fn add(&mut self, others: &Discriminators) {
         for (name, key) in &others.keys {
             self.keys.entry(name.clone()).or_insert_with(|| key.clone());
         }

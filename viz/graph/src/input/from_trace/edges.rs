@@ -172,7 +172,7 @@ fn wait_ns(followed: &Span, follower: &Span) -> u64 {
 }
 
 /// Returns an event's edge kind. A branch defaults to data, because taking it calls nothing.
-pub(super) fn edge_kind(event: &SpanEvent) -> EdgeKind {
+pub(crate) fn edge_kind(event: &SpanEvent) -> EdgeKind {
     match event_text(event, FLOW) {
         Some("call") => EdgeKind::Call,
         Some("data") => EdgeKind::Data,

@@ -3,16 +3,15 @@
 //! Three passes make the result independent of span order: select the spans (`scope`), map them and
 //! their events to nodes (`node_map`), then add edges for parents, links and events (`edges`).
 //! Operations of one name that call each other get a distinguishing attribute (`discriminators`).
-//! `contexts` adds the same spans up by caller instead. Attribute, event and link names follow
+//! `span_chart` adds the same spans up by caller instead. Attribute, event and link names follow
 //! [`raftlens_model::conventions`].
 
-mod contexts;
-mod discriminators;
-mod edges;
-mod node_map;
+pub(crate) mod discriminators;
+pub(crate) mod edges;
+pub(crate) mod node_map;
 mod roots;
 mod scope;
-mod times;
+pub(crate) mod times;
 mod workers;
 
 use raftlens_model::sorting::Order as _;
@@ -20,8 +19,6 @@ use raftlens_model::{Span, TraceId, TraceSet};
 use thiserror::Error;
 
 use crate::graph::flow_graph::FlowGraph;
-pub(crate) use contexts::Operation;
-pub use contexts::{ContextId, ContextTree};
 use discriminators::Discriminators;
 pub use node_map::{NodeMap, span_to_node};
 pub use roots::{RootOperation, RootOperationSum, root_operations};

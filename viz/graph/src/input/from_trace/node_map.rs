@@ -208,7 +208,7 @@ struct Event<'a> {
 
 /// The node kind of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum EventKind<'a> {
+pub(crate) enum EventKind<'a> {
     Case,
     Variable,
     /// With its fields as they are written.
@@ -231,7 +231,7 @@ impl Event<'_> {
 }
 
 impl EventKind<'_> {
-    pub(super) fn node_kind(self) -> NodeKind {
+    pub(crate) fn node_kind(self) -> NodeKind {
         match self {
             EventKind::Case => NodeKind::Case,
             EventKind::Variable => NodeKind::Variable,
@@ -275,13 +275,13 @@ pub fn span_to_node(
 }
 
 /// `RaftKV/inner` as a path; empty parts name nothing.
-pub(super) fn split_owner(owner: &str) -> Vec<String> {
+pub(crate) fn split_owner(owner: &str) -> Vec<String> {
     owner.split('/').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
 }
 
 /// Returns a node's title: the function alone if an enclosing cluster already names its type, else
 /// type and function.
-pub(super) fn node_title(identity: &str, owner: &[String]) -> String {
+pub(crate) fn node_title(identity: &str, owner: &[String]) -> String {
     let mut parts = identity.rsplit("::").filter(|part| !part.is_empty());
     let (Some(function), Some(type_name)) = (parts.next(), parts.next()) else {
         return identity.to_owned();
@@ -293,7 +293,7 @@ pub(super) fn node_title(identity: &str, owner: &[String]) -> String {
     format!("{type_name}::{function}")
 }
 
-pub(super) fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
+pub(crate) fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
     match &*event.name {
         EVENT_CASE => Some(EventKind::Case),
         EVENT_VARIABLE => Some(EventKind::Variable),
@@ -303,7 +303,7 @@ pub(super) fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
 }
 
 /// Returns a string attribute of an event.
-pub(super) fn event_text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str> {
+pub(crate) fn event_text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str> {
     find(&event.attributes, key).and_then(Value::as_str)
 }
 

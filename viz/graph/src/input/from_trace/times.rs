@@ -42,7 +42,7 @@ pub(super) fn add(
 }
 
 /// Iterates over the positive attributes `wait.NAME_ns` of a span.
-pub(super) fn waits(span: &Span) -> impl Iterator<Item = (&str, u64)> {
+pub(crate) fn waits(span: &Span) -> impl Iterator<Item = (&str, u64)> {
     span.attributes.iter().filter_map(|attribute| {
         let name = attribute.key.strip_prefix("wait.")?.strip_suffix("_ns")?;
         Some((name, u64::try_from(attribute.value.as_int()?).ok().filter(|ns| *ns > 0)?))
@@ -53,7 +53,7 @@ pub(super) fn waits(span: &Span) -> impl Iterator<Item = (&str, u64)> {
 ///
 /// For a client span, it is the part of the round trip outside the callee. For a message, it is the time
 /// from the end of the sending span to the start of the receiving one, which includes clock skew.
-pub(super) fn transit_ns(traces: &TraceSet, caller: &Span, callee: &Span) -> Option<u64> {
+pub(crate) fn transit_ns(traces: &TraceSet, caller: &Span, callee: &Span) -> Option<u64> {
     let resource = |span: &Span| traces.resources.get(span.resource as usize);
     if caller.resource == callee.resource || resource(caller) == resource(callee) {
         return None;

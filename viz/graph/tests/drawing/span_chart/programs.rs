@@ -1,18 +1,13 @@
-//! Properties of the call flows of seeded programs with shared helpers, recursion, concurrent calls and
-//! worker threads.
+//! Seeded programs with shared helpers, recursion, concurrent calls and worker threads, and the properties
+//! of their call flows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_graph::internal::draw_with_geometry;
-use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, NodeId, Size, layout_violations, sized};
+use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
-
-use crate::{
-    CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, NodeId, Size, layout_violations,
-    sized,
-};
 
 /// Few functions, so that they have several callers and call themselves.
 const FUNCTIONS: [&str; 9] =
@@ -20,7 +15,7 @@ const FUNCTIONS: [&str; 9] =
 
 type Path = Vec<String>;
 
-struct Program {
+pub(crate) struct Program {
     random: SmallRng,
     spans: Vec<Span>,
     /// The names from the root of its thread to each span.
@@ -30,7 +25,7 @@ struct Program {
 
 impl Program {
     /// An even seed gives one run with workers, and an odd one several requests.
-    fn new(seed: u64) -> Program {
+    pub(crate) fn new(seed: u64) -> Program {
         let mut program = Program {
             random: SmallRng::seed_from_u64(seed),
             spans: Vec::new(),
@@ -81,7 +76,7 @@ impl Program {
         self.spans[at].end_ns
     }
 
-    fn traces(&self) -> TraceSet {
+    pub(crate) fn traces(&self) -> TraceSet {
         TraceSet { resources: vec![Resource::default()], spans: self.spans.clone() }
     }
 
@@ -99,7 +94,7 @@ fn names(graph: &FlowGraph, id: NodeId) -> Path {
 }
 
 /// Checks the paths of a chart, and returns the figures of each node by its path from the root.
-fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap<Path, String> {
+pub(crate) fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap<Path, String> {
     let (mut paths, mut solid_paths) = (Vec::<Path>::new(), Vec::<Path>::new());
     let mut figures = BTreeMap::new();
 
@@ -136,7 +131,7 @@ fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap<Path, Stri
 }
 
 /// Checks that nothing overlaps, and that callees stand in their order.
-fn check_layout(graph: &FlowGraph, seed: u64) {
+pub(crate) fn check_layout(graph: &FlowGraph, seed: u64) {
     let placed = draw_with_geometry(graph, &DrawOptions::default()).unwrap().1.placed;
 
     // Drawing adds the shares to the labels.
@@ -154,38 +149,20 @@ fn check_layout(graph: &FlowGraph, seed: u64) {
     }
 }
 
-#[test]
-fn solid_paths_happened_and_no_figure_depends_on_the_node_limit() {
-    for seed in 0..24 {
-        let program = Program::new(seed);
-        let analysis = Analysis::from_traces(program.traces(), &Options::default());
-        let chart = |max_nodes| {
-            let options = CallFlowOptions { max_nodes, ..CallFlowOptions::default() };
-            CallFlow::from_spans(&analysis, analysis.traces().unwrap(), &[], &options)
-                .unwrap()
-                .graph
-        };
-
-        let all = check(&program, &chart(Some(usize::MAX)), seed);
-        for max_nodes in [None, Some(2), Some(7), Some(30)] {
-            let graph = chart(max_nodes);
-            assert!(graph.node_count() <= max_nodes.unwrap_or(40), "seed {seed}");
-            check_layout(&graph, seed);
-
-            for (path, figure) in check(&program, &graph, seed) {
-                assert_eq!(all.get(&path), Some(&figure), "seed {seed}, {max_nodes:?}: {path:?}");
-            }
-        }
-    }
-}
-
-#[test]
-fn the_library_has_the_same_structure_without_an_analysis() {
-    for seed in 0..12 {
-        let program = Program::new(seed);
-        let graph = FlowGraph::call_flow(&program.traces(), &Default::default()).unwrap();
-
-        assert!(check(&program, &graph, seed).len() > 2, "seed {seed}");
+/// Checks the charts that `chart` makes of a program at several node limits.
+pub(crate) fn check_node_limits(
+    program: &Program,
+    seed: u64,
+    chart: impl Fn(Option<usize>) -> FlowGraph,
+) {
+    let all = check(program, &chart(Some(usize::MAX)), seed);
+    for max_nodes in [None, Some(2), Some(7), Some(30)] {
+        let graph = chart(max_nodes);
+        assert!(graph.node_count() <= max_nodes.unwrap_or(40), "seed {seed}");
         check_layout(&graph, seed);
+
+        for (path, figure) in check(program, &graph, seed) {
+            assert_eq!(all.get(&path), Some(&figure), "seed {seed}, {max_nodes:?}: {path:?}");
+        }
     }
 }

@@ -16,9 +16,9 @@ use raftlens_model::Span;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::profile::RUN;
 
-use super::Scope;
 use crate::graph::flow_graph::Omitted;
 use crate::graph::latency::Latency;
+use crate::input::from_trace::Scope;
 pub(crate) use operations::Operation;
 use operations::Operations;
 use order::CallOrder;

@@ -3,10 +3,11 @@
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{TraceSet, profile};
 
+use super::contexts::ContextTree;
+use super::growth::{Growth, Limits, TreeChart};
 use crate::change::collapse::{DEFAULT_MAX_NODES, ExpandError};
-use crate::change::growth::{Growth, Limits, TreeChart};
 use crate::graph::flow_graph::FlowGraph;
-use crate::input::from_trace::{ContextTree, FromTraceError, Options, Scope, apply_node_filter};
+use crate::input::from_trace::{FromTraceError, Options, Scope, apply_node_filter};
 use crate::output::legible::is_legible;
 
 /// Steps with less than 1% of the time are added up to this number of nodes: a small documented chart.

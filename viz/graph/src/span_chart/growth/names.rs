@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
-use crate::input::from_trace::Operation;
+use crate::span_chart::contexts::Operation;
 
 /// Maximum length of a node's title, in characters: two lines.
 const MAX_TITLE: usize = 60;

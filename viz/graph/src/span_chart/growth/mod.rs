@@ -19,7 +19,8 @@ use std::collections::BinaryHeap;
 use raftlens_model::sorting::Order as _;
 
 use crate::change::collapse::ExpandError;
-use crate::input::from_trace::{ContextId, ContextTree, similar_names};
+use crate::input::from_trace::similar_names;
+use crate::span_chart::contexts::{ContextId, ContextTree};
 pub use chart::TreeChart;
 
 /// A step is major from 1/N of its root's time, and a root operation from 1/N of all time.

@@ -14,7 +14,7 @@ use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, 
 use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::graph::timings::ContextNode;
 use crate::graph::{describe, units};
-use crate::input::from_trace::{ContextId, ContextTree};
+use crate::span_chart::contexts::{ContextId, ContextTree};
 
 /// Undrawn callees get a node of their own from 1/N of their root's weight: the share that is printed.
 const GROUP_DIVISOR: u128 = 20;

@@ -7,7 +7,7 @@ use raftlens_model::profile::RUN;
 use super::{Builder, report_name, total_time};
 use crate::graph::emphasis::ReportSummary;
 use crate::graph::units;
-use crate::input::from_trace::ContextId;
+use crate::span_chart::contexts::ContextId;
 
 impl Builder<'_> {
     /// Sets the title, the subtitle and the legend.

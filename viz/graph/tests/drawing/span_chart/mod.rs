@@ -1,0 +1,39 @@
+//! The chart of spans: golden files of small trees, and the properties of seeded programs.
+
+mod golden;
+mod programs;
+
+use programs::{Program, check, check_layout, check_node_limits};
+use raftlens_graph::internal::{ContextTree, Limits, Scope};
+use raftlens_graph::{FlowGraph, Options};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::profile;
+
+#[test]
+fn solid_paths_happened_and_callees_stand_in_their_order() {
+    for seed in 0..12 {
+        let program = Program::new(seed);
+        let graph = FlowGraph::call_flow(&program.traces(), &Options::default()).unwrap();
+
+        assert!(check(&program, &graph, seed).len() > 2, "seed {seed}");
+        check_layout(&graph, seed);
+    }
+}
+
+#[test]
+fn no_figure_depends_on_the_node_limit() {
+    for seed in 0..12 {
+        let program = Program::new(seed);
+        let mut traces = program.traces();
+        if profile::has_only_threads(&traces) {
+            profile::join(&mut traces, true);
+        }
+
+        let mut tree = ContextTree::default();
+        let scope = Scope::new(&traces, &Options::default(), |_| true).unwrap();
+        tree.add(&Assembly::new(&traces), &scope);
+        check_node_limits(&program, seed, |max_nodes| {
+            tree.chart(&Limits { max_nodes, ..Limits::default() }, &|_| ()).unwrap().graph
+        });
+    }
+}
