@@ -14,6 +14,7 @@ pub mod conventions;
 #[doc(hidden)]
 pub mod coverage;
 pub mod duration;
+mod enum_table;
 #[doc(hidden)]
 pub mod fingerprint;
 mod happening;

@@ -80,22 +80,31 @@ pub struct Resource {
     pub attributes: Vec<Attribute>,
 }
 
-/// The role of a span in communication between services.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum SpanKind {
-    /// Not specified.
-    #[default]
-    Unspecified,
-    /// Work inside one process.
-    Internal,
-    /// The receiving side of a call.
-    Server,
-    /// The calling side of a call.
-    Client,
-    /// The sending side of a message.
-    Producer,
-    /// The receiving side of a message.
-    Consumer,
+crate::enum_table! {
+    /// The role of a span in communication between services.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+    pub enum SpanKind {
+        /// Not specified.
+        #[default]
+        Unspecified = [""],
+        /// Work inside one process.
+        Internal = ["internal"],
+        /// The receiving side of a call.
+        Server = ["server"],
+        /// The calling side of a call.
+        Client = ["client"],
+        /// The sending side of a message.
+        Producer = ["producer"],
+        /// The receiving side of a message.
+        Consumer = ["consumer"],
+    }
+
+    /// All kinds.
+    #[doc(hidden)]
+    pub const ALL;
+    /// Returns the name in Jaeger and Chrome files; empty if unspecified.
+    #[doc(hidden)]
+    pub fn name = 0;
 }
 
 /// The outcome of a span.

@@ -64,57 +64,34 @@ impl FromStr for Condition {
 #[error("`{0}` is unknown; use random, none, or some of {names}", names = Condition::ALL.map(|row| row.1).join(", "))]
 pub struct UnknownCondition(String);
 
-/// What a fault slows down.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FaultKind {
-    /// The leader's fsyncs are slow.
-    LeaderDisk,
-    /// So many of the nearest followers have slow disks that the quorum needs one, or a far voter.
-    VoterDisks,
-    /// The Raft thread of the leader or of a follower pauses.
-    Stall,
-    /// The leader applies slowly.
-    Apply,
-    /// A link of the leader has extra latency.
-    Latency,
-    /// A link of the leader loses packets, which TCP retransmits.
-    PacketLoss,
-    /// Large entries delay the messages behind them.
-    LargeEntries,
-    /// Bursts of writes to one Raft group occupy the thread that it shares with others.
-    HotGroup,
-    /// More reads arrive than the leader can serve.
-    Overload,
-}
-
-impl FaultKind {
-    /// Every kind.
-    pub const ALL: [FaultKind; 9] = [
-        FaultKind::LeaderDisk,
-        FaultKind::VoterDisks,
-        FaultKind::Stall,
-        FaultKind::Apply,
-        FaultKind::Latency,
-        FaultKind::PacketLoss,
-        FaultKind::LargeEntries,
-        FaultKind::HotGroup,
-        FaultKind::Overload,
-    ];
-
-    /// The name of the kind in `truth.json`.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            FaultKind::LeaderDisk => "leader-disk",
-            FaultKind::VoterDisks => "voter-disks",
-            FaultKind::Stall => "stall",
-            FaultKind::Apply => "apply",
-            FaultKind::Latency => "latency",
-            FaultKind::PacketLoss => "packet-loss",
-            FaultKind::LargeEntries => "large-entries",
-            FaultKind::HotGroup => "hot-group",
-            FaultKind::Overload => "overload",
-        }
+raftlens_model::enum_table! {
+    /// What a fault slows down.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum FaultKind {
+        /// The leader's fsyncs are slow.
+        LeaderDisk = ["leader-disk"],
+        /// So many of the nearest followers have slow disks that the quorum needs one, or a far voter.
+        VoterDisks = ["voter-disks"],
+        /// The Raft thread of the leader or of a follower pauses.
+        Stall = ["stall"],
+        /// The leader applies slowly.
+        Apply = ["apply"],
+        /// A link of the leader has extra latency.
+        Latency = ["latency"],
+        /// A link of the leader loses packets, which TCP retransmits.
+        PacketLoss = ["packet-loss"],
+        /// Large entries delay the messages behind them.
+        LargeEntries = ["large-entries"],
+        /// Bursts of writes to one Raft group occupy the thread that it shares with others.
+        HotGroup = ["hot-group"],
+        /// More reads arrive than the leader can serve.
+        Overload = ["overload"],
     }
+
+    /// Every kind.
+    pub const ALL;
+    /// The name of the kind in `truth.json`.
+    pub fn as_str = 0;
 }
 
 /// What the user fixed; the seed chooses the rest.

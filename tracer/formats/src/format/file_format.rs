@@ -4,59 +4,36 @@ use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
 
-/// A trace file format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Format {
-    /// The OpenTelemetry file format: one JSON `ExportTraceServiceRequest` per line.
-    OtlpJsonLines,
-    /// One `ExportTraceServiceRequest` as a JSON document.
-    OtlpJson,
-    /// One `ExportTraceServiceRequest` as protobuf, or several concatenated ones.
-    OtlpProtobuf,
-    /// The JSON that Jaeger's UI uploads and downloads, and that its `/api/traces` returns.
-    JaegerJson,
-    /// Chrome's trace events, which Perfetto opens.
-    ChromeJson,
-    /// Zipkin's version 2 span list; read-only.
-    ZipkinJson,
+raftlens_model::enum_table! {
+    /// A trace file format.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum Format {
+        /// The OpenTelemetry file format: one JSON `ExportTraceServiceRequest` per line.
+        OtlpJsonLines = ["otlp-jsonl", "otlp.jsonl", "OTLP JSON lines"],
+        /// One `ExportTraceServiceRequest` as a JSON document.
+        OtlpJson = ["otlp-json", "otlp.json", "OTLP JSON"],
+        /// One `ExportTraceServiceRequest` as protobuf, or several concatenated ones.
+        OtlpProtobuf = ["otlp-proto", "otlp.pb", "OTLP protobuf"],
+        /// The JSON that Jaeger's UI uploads and downloads, and that its `/api/traces` returns.
+        JaegerJson = ["jaeger", "jaeger.json", "Jaeger JSON"],
+        /// Chrome's trace events, which Perfetto opens.
+        ChromeJson = ["chrome", "chrome.json", "Chrome trace events"],
+        /// Zipkin's version 2 span list; read-only.
+        ZipkinJson = ["zipkin", "zipkin.json", "Zipkin JSON"],
+    }
+
+    /// All formats, in the order in which help texts list them.
+    pub const ALL;
+    /// Returns the name that [`FromStr`] accepts: `otlp-jsonl`, `otlp-json`, `otlp-proto`,
+    /// `jaeger`, `chrome` or `zipkin`.
+    pub fn name = 0;
+    /// Returns the conventional file extension without the leading dot, such as `otlp.jsonl`.
+    pub fn extension = 1;
+    /// Returns its name in a sentence.
+    fn description = 2;
 }
 
 impl Format {
-    /// All formats, in the order in which help texts list them.
-    pub const ALL: [Format; 6] = [
-        Format::OtlpJsonLines,
-        Format::OtlpJson,
-        Format::OtlpProtobuf,
-        Format::JaegerJson,
-        Format::ChromeJson,
-        Format::ZipkinJson,
-    ];
-
-    /// Returns the name that [`FromStr`] accepts: `otlp-jsonl`, `otlp-json`, `otlp-proto`,
-    /// `jaeger`, `chrome` or `zipkin`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Format::OtlpJsonLines => "otlp-jsonl",
-            Format::OtlpJson => "otlp-json",
-            Format::OtlpProtobuf => "otlp-proto",
-            Format::JaegerJson => "jaeger",
-            Format::ChromeJson => "chrome",
-            Format::ZipkinJson => "zipkin",
-        }
-    }
-
-    /// Returns the conventional file extension without the leading dot, such as `otlp.jsonl`.
-    pub fn extension(self) -> &'static str {
-        match self {
-            Format::OtlpJsonLines => "otlp.jsonl",
-            Format::OtlpJson => "otlp.json",
-            Format::OtlpProtobuf => "otlp.pb",
-            Format::JaegerJson => "jaeger.json",
-            Format::ChromeJson => "chrome.json",
-            Format::ZipkinJson => "zipkin.json",
-        }
-    }
-
     /// Infers the format from a file extension: [`Format::extension`], or `.jsonl`, `.pb` and
     /// similar. Returns `None` for plain `.json`, which four formats use.
     pub fn from_path(path: &Path) -> Option<Format> {
@@ -84,14 +61,7 @@ impl Format {
 
 impl fmt::Display for Format {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Format::OtlpJsonLines => "OTLP JSON lines",
-            Format::OtlpJson => "OTLP JSON",
-            Format::OtlpProtobuf => "OTLP protobuf",
-            Format::JaegerJson => "Jaeger JSON",
-            Format::ChromeJson => "Chrome trace events",
-            Format::ZipkinJson => "Zipkin JSON",
-        })
+        f.write_str(self.description())
     }
 }
 

@@ -5,55 +5,38 @@ use std::fmt;
 use hyper::StatusCode;
 use tonic::{Code, Status};
 
-/// The reason a request was rejected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Reason {
-    /// The body is not a valid trace export request.
-    Malformed,
-    /// Its content type is neither protobuf nor JSON.
-    ContentType,
-    /// Its compression is unsupported.
-    Encoding,
-    /// It exceeds the size limit.
-    TooLarge,
-    /// It is not for traces. Metrics, logs and profiles are acknowledged and discarded, because an
-    /// SDK would otherwise log an error for each export.
-    NotTraces,
-    /// The body timed out, or the client disconnected.
-    Incomplete,
-    /// No capacity became available in time.
-    Overloaded,
-    /// The file could not be written.
-    NotWritten,
+raftlens_model::enum_table! {
+    /// The reason a request was rejected.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum Reason {
+        /// The body is not a valid trace export request.
+        Malformed = ["malformed", "malformed"],
+        /// Its content type is neither protobuf nor JSON.
+        ContentType = ["content_type", "neither protobuf nor JSON"],
+        /// Its compression is unsupported.
+        Encoding = ["encoding", "unsupported compression"],
+        /// It exceeds the size limit.
+        TooLarge = ["too_large", "too large"],
+        /// It is not for traces. Metrics, logs and profiles are acknowledged and discarded, because an
+        /// SDK would otherwise log an error for each export.
+        NotTraces = ["not_traces", "not for traces"],
+        /// The body timed out, or the client disconnected.
+        Incomplete = ["incomplete", "incomplete"],
+        /// No capacity became available in time.
+        Overloaded = ["overloaded", "overloaded"],
+        /// The file could not be written.
+        NotWritten = ["not_written", "could not be written"],
+    }
+
+    /// All reasons, in reporting order.
+    pub const ALL;
+    /// Machine-readable name in snake case.
+    pub fn name = 0;
+    /// Returns it in words.
+    fn description = 1;
 }
 
 impl Reason {
-    /// All reasons, in reporting order.
-    pub const ALL: [Reason; 8] = [
-        Reason::Malformed,
-        Reason::ContentType,
-        Reason::Encoding,
-        Reason::TooLarge,
-        Reason::NotTraces,
-        Reason::Incomplete,
-        Reason::Overloaded,
-        Reason::NotWritten,
-    ];
-
-    /// Machine-readable name in snake case.
-    pub fn name(self) -> &'static str {
-        match self {
-            Reason::Malformed => "malformed",
-            Reason::ContentType => "content_type",
-            Reason::Encoding => "encoding",
-            Reason::TooLarge => "too_large",
-            Reason::NotTraces => "not_traces",
-            Reason::Incomplete => "incomplete",
-            Reason::Overloaded => "overloaded",
-            Reason::NotWritten => "not_written",
-        }
-    }
-
     /// Whether the same request may be accepted later.
     pub(super) fn is_retryable(self) -> bool {
         matches!(self, Reason::Overloaded | Reason::NotWritten)
@@ -99,16 +82,7 @@ impl Reason {
 
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Reason::Malformed => "malformed",
-            Reason::ContentType => "neither protobuf nor JSON",
-            Reason::Encoding => "unsupported compression",
-            Reason::TooLarge => "too large",
-            Reason::NotTraces => "not for traces",
-            Reason::Incomplete => "incomplete",
-            Reason::Overloaded => "overloaded",
-            Reason::NotWritten => "could not be written",
-        })
+        f.write_str(self.description())
     }
 }
 

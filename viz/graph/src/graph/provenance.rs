@@ -6,30 +6,39 @@
 
 use crate::graph::flow_graph::{ChartKind, EdgeId, FlowGraph, NodeId};
 
-/// The provenance or diff status of a node or edge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum Provenance {
-    /// No provenance is set.
-    #[default]
-    Unsaid,
-    /// Documented, but not executed by the run: dashed.
-    NeverTaken,
-    /// Documented, but no longer in the code: red.
-    Gone,
-    /// Executed, but undocumented: blue.
-    Undocumented,
-    /// In the code alone: neither documented nor executed. Dashed and faint.
-    CodeOnly,
-    /// In a diff, only in the second graph.
-    Added,
-    /// In a diff, only in the first graph: dashed.
-    Removed,
-    /// Slower in the second run.
-    Slower,
-    /// Faster in the second run.
-    Faster,
-    /// Documented, but not mentioned by the merged log: dashed.
-    Silent,
+raftlens_model::enum_table! {
+    /// The provenance or diff status of a node or edge.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+    pub enum Provenance {
+        /// No provenance is set.
+        #[default]
+        Unsaid = ["", ""],
+        /// Documented, but not executed by the run: dashed.
+        NeverTaken = ["never-taken", "documented, not executed"],
+        /// Documented, but no longer in the code: red.
+        Gone = ["gone", "documented, not in the code"],
+        /// Executed, but undocumented: blue.
+        Undocumented = ["undocumented", "executed, not documented"],
+        /// In the code alone: neither documented nor executed. Dashed and faint.
+        CodeOnly = ["code-only", "in the code only"],
+        /// In a diff, only in the second graph.
+        Added = ["added", "new"],
+        /// In a diff, only in the first graph: dashed.
+        Removed = ["removed", "gone"],
+        /// Slower in the second run.
+        Slower = ["slower", "slower than before"],
+        /// Faster in the second run.
+        Faster = ["faster", "faster than before"],
+        /// Documented, but not mentioned by the merged log: dashed.
+        Silent = ["silent", "no data in the log"],
+    }
+
+    /// All variants, in legend order.
+    pub(crate) const ALL;
+    /// Returns the CSS class; empty if no provenance is set.
+    pub(crate) fn class = 0;
+    /// Returns the text for the legend and tooltips.
+    pub(crate) fn description = 1;
 }
 
 /// Presence of a node or edge in each of the three views of a program. `None` means that the view
@@ -80,18 +89,10 @@ impl Presence {
 }
 
 impl Provenance {
-    /// All variants except `Unsaid`, in legend order.
-    pub(crate) const ALL_SET: [Provenance; 9] = [
-        Provenance::NeverTaken,
-        Provenance::Gone,
-        Provenance::Undocumented,
-        Provenance::CodeOnly,
-        Provenance::Added,
-        Provenance::Removed,
-        Provenance::Slower,
-        Provenance::Faster,
-        Provenance::Silent,
-    ];
+    /// Iterates over all variants except `Unsaid`.
+    pub(crate) fn all_set() -> impl Iterator<Item = Provenance> {
+        Provenance::ALL.into_iter().skip(1)
+    }
 
     /// Whether it is drawn in dashes.
     pub(crate) fn is_dashed(self) -> bool {
@@ -102,38 +103,6 @@ impl Provenance {
                 | Provenance::Removed
                 | Provenance::Silent
         )
-    }
-
-    /// Returns the CSS class; empty if no provenance is set.
-    pub(crate) fn class(self) -> &'static str {
-        match self {
-            Provenance::Unsaid => "",
-            Provenance::NeverTaken => "never-taken",
-            Provenance::Gone => "gone",
-            Provenance::Undocumented => "undocumented",
-            Provenance::CodeOnly => "code-only",
-            Provenance::Added => "added",
-            Provenance::Removed => "removed",
-            Provenance::Slower => "slower",
-            Provenance::Faster => "faster",
-            Provenance::Silent => "silent",
-        }
-    }
-
-    /// Returns the text for the legend and tooltips.
-    pub(crate) fn description(self) -> &'static str {
-        match self {
-            Provenance::Unsaid => "",
-            Provenance::NeverTaken => "documented, not executed",
-            Provenance::Gone => "documented, not in the code",
-            Provenance::Undocumented => "executed, not documented",
-            Provenance::CodeOnly => "in the code only",
-            Provenance::Added => "new",
-            Provenance::Removed => "gone",
-            Provenance::Slower => "slower than before",
-            Provenance::Faster => "faster than before",
-            Provenance::Silent => "no data in the log",
-        }
     }
 }
 

@@ -153,7 +153,7 @@ fn write_styles(graph: &FlowGraph, out: &mut String) {
             out.push_str(&format!("  class {ids} {}\n", style.class));
         }
     }
-    for provenance in Provenance::ALL_SET {
+    for provenance in Provenance::all_set() {
         let ids = list(&|node| node.provenance == provenance);
         if ids.is_empty() {
             continue;

@@ -38,85 +38,42 @@ use serde::{Serialize, Serializer};
 /// Most distinct defects that are counted.
 const DEFECTS_MAX: usize = 1_000;
 
-/// A kind of instrumentation defect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum DefectKind {
-    /// A span ends before it starts, or one of its times is not set.
-    InvalidDuration,
-    /// A receive span includes the time in which there was no message.
-    IdlePoll,
-    /// The work of other requests is recorded under a span that had long ended.
-    LeakedContext,
-    /// Nested calls all name the same parent.
-    FlatHierarchy,
-    /// A parent span has not ended, and so has not been exported.
-    OpenParent,
-    /// A root span without children encloses the request of another trace.
-    DuplicateRoot,
-    /// A watch or another call that stays open by design.
-    Stream,
-    /// The spans of worker threads do not name the span that waits for them.
-    WorkerThread,
+raftlens_model::enum_table! {
+    /// A kind of instrumentation defect.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+    #[serde(rename_all = "snake_case")]
+    #[non_exhaustive]
+    pub enum DefectKind {
+        /// A span ends before it starts, or one of its times is not set.
+        InvalidDuration = ["invalid duration", "set both times of a span, and measure its duration with a monotonic clock"],
+        /// A receive span includes the time in which there was no message.
+        IdlePoll = ["idle poll", "start the span when the poll returns, or link it to the producer instead of making it a child"],
+        /// The work of other requests is recorded under a span that had long ended.
+        LeakedContext = ["leaked context", "close the scope in a finally block, and start pool threads and timers with an empty context"],
+        /// Nested calls all name the same parent.
+        FlatHierarchy = ["flat hierarchy", "make each span the current one while it runs, so that the next one becomes its child"],
+        /// A parent span has not ended, and so has not been exported.
+        OpenParent = ["open parent", "a span is exported when it ends: fetch the trace again later, or link the steps of a long job"],
+        /// A root span without children encloses the request of another trace.
+        DuplicateRoot = ["duplicate root", "start the server span first, or end the outer span before the next handler runs"],
+        /// A watch or another call that stays open by design.
+        Stream = ["stream", "record a span per message to see the latency of a stream"],
+        /// The spans of worker threads do not name the span that waits for them.
+        WorkerThread = ["worker thread", "pass the current span to each worker as its parent"],
+    }
+
+    /// Every kind.
+    pub(crate) const ALL;
+    /// Returns the term used in reports.
+    pub fn label = 0;
+    /// Returns the usual fix.
+    pub fn help = 1;
 }
 
 impl DefectKind {
-    /// Every kind.
-    pub(crate) const ALL: [DefectKind; 8] = [
-        DefectKind::InvalidDuration,
-        DefectKind::IdlePoll,
-        DefectKind::LeakedContext,
-        DefectKind::FlatHierarchy,
-        DefectKind::OpenParent,
-        DefectKind::DuplicateRoot,
-        DefectKind::Stream,
-        DefectKind::WorkerThread,
-    ];
-
-    /// Returns the term used in reports.
-    pub fn label(self) -> &'static str {
-        match self {
-            DefectKind::InvalidDuration => "invalid duration",
-            DefectKind::IdlePoll => "idle poll",
-            DefectKind::LeakedContext => "leaked context",
-            DefectKind::FlatHierarchy => "flat hierarchy",
-            DefectKind::OpenParent => "open parent",
-            DefectKind::DuplicateRoot => "duplicate root",
-            DefectKind::Stream => "stream",
-            DefectKind::WorkerThread => "worker thread",
-        }
-    }
-
     /// Whether such spans are sound, and merely no requests.
     pub(crate) fn is_benign(self) -> bool {
         matches!(self, DefectKind::DuplicateRoot | DefectKind::Stream | DefectKind::WorkerThread)
-    }
-
-    /// Returns the usual fix.
-    pub fn help(self) -> &'static str {
-        match self {
-            DefectKind::InvalidDuration => {
-                "set both times of a span, and measure its duration with a monotonic clock"
-            }
-            DefectKind::IdlePoll => {
-                "start the span when the poll returns, or link it to the producer instead of making it a child"
-            }
-            DefectKind::LeakedContext => {
-                "close the scope in a finally block, and start pool threads and timers with an empty context"
-            }
-            DefectKind::FlatHierarchy => {
-                "make each span the current one while it runs, so that the next one becomes its child"
-            }
-            DefectKind::OpenParent => {
-                "a span is exported when it ends: fetch the trace again later, or link the steps of a long job"
-            }
-            DefectKind::DuplicateRoot => {
-                "start the server span first, or end the outer span before the next handler runs"
-            }
-            DefectKind::Stream => "record a span per message to see the latency of a stream",
-            DefectKind::WorkerThread => "pass the current span to each worker as its parent",
-        }
     }
 }
 

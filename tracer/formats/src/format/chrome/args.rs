@@ -6,7 +6,7 @@ use serde::ser::{SerializeMap, Serializer};
 use super::value::PlainMap;
 use super::write::Times;
 use super::*;
-use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status};
+use raftlens_model::{Attribute, Link, Span, SpanEvent, Status};
 
 /// A serializable trace event of any phase.
 #[derive(Serialize)]
@@ -69,7 +69,7 @@ impl Serialize for SpanArgs<'_> {
         if let Some(parent) = span.parent_span_id {
             map.serialize_entry(PARENT_SPAN_ID, &parent.to_string())?;
         }
-        text(&mut map, KIND, kind_name(span.kind))?;
+        text(&mut map, KIND, span.kind.name())?;
         match &span.status {
             Status::Unset => {}
             Status::Ok => text(&mut map, STATUS, "ok")?,
@@ -163,18 +163,6 @@ impl Serialize for SingleField {
         let mut map = serializer.serialize_map(Some(1))?;
         map.serialize_entry(self.0, &self.1)?;
         map.end()
-    }
-}
-
-/// Returns a span kind's name in `args`; empty if unspecified.
-pub(super) fn kind_name(kind: SpanKind) -> &'static str {
-    match kind {
-        SpanKind::Unspecified => "",
-        SpanKind::Internal => "internal",
-        SpanKind::Server => "server",
-        SpanKind::Client => "client",
-        SpanKind::Producer => "producer",
-        SpanKind::Consumer => "consumer",
     }
 }
 

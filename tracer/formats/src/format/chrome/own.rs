@@ -1,7 +1,6 @@
 //! Restores the span data that our writer stores in `args` because trace events have no field for
 //! it.
 
-use super::args::kind_name;
 use super::event::Event;
 use super::*;
 use crate::format::builder::span_parts::{new_link, new_span};
@@ -146,10 +145,7 @@ pub(super) fn event(event: Box<Event>, interner: &mut Interner) -> Point {
 }
 
 fn kind(name: &str) -> SpanKind {
-    [SpanKind::Internal, SpanKind::Server, SpanKind::Client, SpanKind::Producer, SpanKind::Consumer]
-        .into_iter()
-        .find(|kind| kind_name(*kind) == name)
-        .unwrap_or_default()
+    SpanKind::ALL.into_iter().find(|kind| kind.name() == name).unwrap_or_default()
 }
 
 /// Parses a non-zero id of exactly `length` digits.

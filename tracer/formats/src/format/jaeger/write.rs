@@ -19,7 +19,7 @@ use crate::format::otlp::json_write::LinksJson;
 use crate::format::parse::number::non_finite_name;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::parents::Parents;
-use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet, Value, find};
+use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value, find};
 
 /// The integers that a JavaScript number holds exactly; larger ones are written in quotes.
 const MAX_EXACT: u64 = 1 << 53;
@@ -185,7 +185,7 @@ fn reference(kind: &str, trace_id: impl ToString, span_id: impl ToString) -> Jso
 
 fn tags(span: &Span, shown_links: usize) -> Vec<Json> {
     let mut tags = Vec::new();
-    push_text(&mut tags, KIND, kind(span.kind));
+    push_text(&mut tags, KIND, span.kind.name());
     match &span.status {
         Status::Unset => {}
         Status::Ok => push_text(&mut tags, STATUS_CODE, "OK"),
@@ -309,15 +309,4 @@ fn push_count(tags: &mut Vec<Json>, key: &str, count: u32) {
 
 fn to_text(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("our own types have text keys and write to memory")
-}
-
-fn kind(kind: SpanKind) -> &'static str {
-    match kind {
-        SpanKind::Unspecified => "",
-        SpanKind::Internal => "internal",
-        SpanKind::Server => "server",
-        SpanKind::Client => "client",
-        SpanKind::Producer => "producer",
-        SpanKind::Consumer => "consumer",
-    }
 }

@@ -316,8 +316,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     }
     let heat = Sample::Heat(shading.heat_map.scale);
     entries.extend(shading.heat_map.legend_text().map(|caption| Entry::new(heat, &caption)));
-    for provenance in Provenance::ALL_SET.into_iter().filter(|provenance| !graph.mutes(*provenance))
-    {
+    for provenance in Provenance::all_set().filter(|provenance| !graph.mutes(*provenance)) {
         let nodes = graph.nodes().any(|(_, item)| item.provenance == provenance);
         if nodes || graph.edges().any(|(.., item)| item.provenance == provenance) {
             entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));

@@ -123,7 +123,7 @@ fn override_rules(provenances: &[Provenance]) -> Vec<String> {
     let mut names: Vec<(String, String)> =
         (0..STEPS).map(|step| (format!("heat{step}"), format!("heat{step}"))).collect();
     names.push(("undocumented".to_owned(), "undocumented".to_owned()));
-    for provenance in Provenance::ALL_SET {
+    for provenance in Provenance::all_set() {
         let style = style::provenance_style(provenance);
         if let Some(style) = style
             .filter(|_| provenance != Provenance::Undocumented && provenances.contains(&provenance))
