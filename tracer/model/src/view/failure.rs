@@ -39,8 +39,9 @@ const GENERIC_WORDS: [&str; 22] = [
 const MESSAGE_KEYS: [&str; 5] =
     ["error.message", "exception.message", "error.msg", "error.type", "exception.type"];
 
-/// The status codes of gRPC from 1 on.
-const GRPC_ERRORS: [&str; 16] = [
+/// The names of the gRPC status codes, by number.
+pub const GRPC_CODES: [&str; 17] = [
+    "OK",
     "CANCELLED",
     "UNKNOWN",
     "INVALID_ARGUMENT",
@@ -97,7 +98,7 @@ fn status_code(span: &Span) -> Option<String> {
     }
 
     let code = usize::try_from(number("rpc.grpc.status_code")?).ok()?;
-    Some(format!("gRPC {}", GRPC_ERRORS.get(code.checked_sub(1)?)?))
+    Some(format!("gRPC {}", GRPC_CODES[1..].get(code.checked_sub(1)?)?))
 }
 
 fn message(span: &Span) -> Option<String> {

@@ -15,7 +15,7 @@ mod streams;
 pub mod targets;
 
 #[doc(hidden)]
-pub use failure::failure_of;
+pub use failure::{GRPC_CODES, failure_of};
 pub use gaps::Gap;
 #[doc(hidden)]
 pub use gaps::longest_gap;

@@ -5,6 +5,7 @@ use std::fmt;
 use axum::extract::MatchedPath;
 use http::header::CONTENT_TYPE;
 use http::{Request, Response, Uri};
+use raftlens_model::view::GRPC_CODES;
 use tracing::field::{Empty, display};
 use tracing::{Span, info_span};
 
@@ -13,26 +14,6 @@ const KNOWN_METHODS: [&str; 10] =
     ["CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE"];
 /// The value of the conventions for an unknown method or error.
 const OTHER: &str = "_OTHER";
-/// The names of the gRPC status codes, by number.
-const GRPC_CODES: [&str; 17] = [
-    "OK",
-    "CANCELLED",
-    "UNKNOWN",
-    "INVALID_ARGUMENT",
-    "DEADLINE_EXCEEDED",
-    "NOT_FOUND",
-    "ALREADY_EXISTS",
-    "PERMISSION_DENIED",
-    "RESOURCE_EXHAUSTED",
-    "FAILED_PRECONDITION",
-    "ABORTED",
-    "OUT_OF_RANGE",
-    "UNIMPLEMENTED",
-    "INTERNAL",
-    "UNAVAILABLE",
-    "DATA_LOSS",
-    "UNAUTHENTICATED",
-];
 /// The gRPC status codes that the conventions count as errors of the server.
 const GRPC_SERVER_ERRORS: [&str; 6] =
     ["UNKNOWN", "DEADLINE_EXCEEDED", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS"];

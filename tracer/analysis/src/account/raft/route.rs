@@ -73,6 +73,16 @@ impl Attribution {
         self.facts.asked_leader() && self.in_state_ns(WaitState::AskLeader) == 0
     }
 
+    /// Returns the leader and the start of the request's round, if it has one of its own. A batched read
+    /// has the acks of a round that began before it.
+    pub(crate) fn own_round(&self) -> Option<(i64, u64)> {
+        let facts = &self.facts;
+        if facts.acks.is_empty() || facts.carrier.is_some() || facts.joined_renewal {
+            return None;
+        }
+        facts.leader.or(facts.store).zip(self.round_start_ns())
+    }
+
     /// Returns when the leader began the round of the last attempt, if that is known.
     pub(crate) fn round_start_ns(&self) -> Option<u64> {
         if self.has_unsplit_hop() {

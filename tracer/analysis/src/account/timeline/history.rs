@@ -123,16 +123,7 @@ impl History {
 
     /// Adds the heartbeat or append round of a request, unless it shares that of another.
     pub(crate) fn add_round(&mut self, request: &Attribution) {
-        let facts = &request.facts;
-        if facts.acks.is_empty() || facts.carrier.is_some() || facts.joined_renewal {
-            return;
-        }
-        let (Some(leader), Some(start_ns)) =
-            (facts.leader.or(facts.store), request.round_start_ns())
-        else {
-            return;
-        };
-
+        let Some((leader, start_ns)) = request.own_round() else { return };
         for ack in request.first_acks(start_ns) {
             self.add_round_trip(leader, ack.store, &(start_ns..ack.at_ns));
         }

@@ -88,16 +88,7 @@ impl Links {
             }
         }
 
-        // A batched read has the acks of a round that began before it.
-        if facts.acks.is_empty() || facts.carrier.is_some() || facts.joined_renewal {
-            return;
-        }
-        let (Some(leader), Some(start_ns)) =
-            (facts.leader.or(facts.store), request.round_start_ns())
-        else {
-            return;
-        };
-
+        let Some((leader, start_ns)) = request.own_round() else { return };
         for ack in request.first_acks(start_ns) {
             self.add_follower((leader, facts.region), ack.store);
             if let Some(link) = self.entry((leader, ack.store)) {

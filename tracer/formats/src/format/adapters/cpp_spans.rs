@@ -15,14 +15,11 @@
 //!
 //! [`flat`]: crate::format::generic
 
-use super::printed_spans::{each_line, plain};
-use crate::fault::Parsed;
+use super::printed_lines::LineReader;
 use crate::format::builder::Builder;
 use crate::format::generic::add_span;
-use crate::format::parse::chunk::Chunk;
 use crate::format::parse::interner::Interner;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
 use raftlens_model::{Attribute, Value};
 
 /// Column of the colon after a field name.
@@ -88,23 +85,7 @@ impl Object {
     }
 }
 
-impl Reader for CppSpans {
-    fn advance(
-        &mut self,
-        chunk: Chunk<'_>,
-        builder: &mut Builder,
-        max_spans: usize,
-    ) -> (usize, Parsed<()>) {
-        each_line(chunk, (builder, max_spans), |line, builder| self.line(line, builder))
-    }
-
-    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        self.line(&plain(rest.bytes), builder);
-        Ok(())
-    }
-}
-
-impl CppSpans {
+impl LineReader for CppSpans {
     fn line(&mut self, line: &str, builder: &mut Builder) {
         let text = line.trim();
         if text == "{" && self.open.len() < MAX_DEPTH {

@@ -1,13 +1,10 @@
 //! Reads spans printed with one field per line, such as `span_id = 01` or `Span ID: 01`. A span
 //! ends at a line without letters, or when one of its fields repeats.
 
-use super::printed_spans::{each_line, plain};
-use crate::fault::Parsed;
+use super::printed_lines::{LineReader, plain};
 use crate::format::builder::Builder;
 use crate::format::generic::add_span;
-use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
 use raftlens_model::{Attribute, Value, find};
 
 /// Upper bound on the fields of one span.
@@ -22,7 +19,7 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
     for line in input.text.split(|byte| *byte == b'\n').take(MAX_FIELDS) {
         lines.line(&plain(line), &mut builder);
     }
-    lines.finish(&mut builder);
+    lines.flush(&mut builder);
     !builder.traces.spans.is_empty()
 }
 
@@ -32,10 +29,10 @@ pub(crate) struct FieldLines {
     fields: Vec<Attribute>,
 }
 
-impl FieldLines {
+impl LineReader for FieldLines {
     fn line(&mut self, line: &str, builder: &mut Builder) {
         if !line.contains(char::is_alphanumeric) {
-            return self.finish(builder);
+            return self.flush(builder);
         }
         let Some((key, value)) = line.split_once(['=', ':']) else { return };
         let (key, value) = (key.trim(), value.trim());
@@ -44,29 +41,13 @@ impl FieldLines {
             return;
         }
         if find(&self.fields, key).is_some() || self.fields.len() == MAX_FIELDS {
-            self.finish(builder);
+            self.flush(builder);
         }
         let value = Value::Str(builder.interner.text(value.trim_matches('"')));
         self.fields.push(Attribute { key: builder.interner.text(key), value });
     }
-}
 
-impl Reader for FieldLines {
-    fn advance(
-        &mut self,
-        chunk: Chunk<'_>,
-        builder: &mut Builder,
-        max_spans: usize,
-    ) -> (usize, Parsed<()>) {
-        each_line(chunk, (builder, max_spans), |line, builder| self.line(line, builder))
-    }
-
-    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        self.line(&plain(rest.bytes), builder);
-        Ok(())
-    }
-
-    fn finish(&mut self, builder: &mut Builder) {
+    fn flush(&mut self, builder: &mut Builder) {
         let is_missed = !self.fields.is_empty() && !add_span(&self.fields, builder);
         builder.notices.no_spans += usize::from(is_missed);
         self.fields.clear();

@@ -11,6 +11,7 @@ pub(crate) mod logfmt;
 pub(crate) mod normalized_log;
 pub(super) mod panel_table;
 pub(crate) mod playwright;
+mod printed_lines;
 pub(crate) mod printed_spans;
 pub(crate) mod ruby_spans;
 pub(super) mod saved_metrics;

@@ -16,14 +16,10 @@
 //!
 //! [`flat`]: crate::format::generic
 
-use std::borrow::Cow;
-
-use crate::fault::{Fault, Parsed};
+use super::printed_lines::LineReader;
 use crate::format::builder::Builder;
 use crate::format::generic::add_span;
-use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
 use raftlens_model::{Attribute, Value};
 
 /// Returns whether the input has a span in this format.
@@ -34,54 +30,6 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
             || has("Span #")
                 && (has("Trace ID ") || has("TraceId "))
                 && (has("Start time") || has("StartTime")))
-}
-
-/// Reads complete lines until there are `max_spans` spans, and returns the bytes consumed.
-pub(crate) fn each_line(
-    chunk: Chunk<'_>,
-    (builder, max_spans): (&mut Builder, usize),
-    mut read: impl FnMut(&str, &mut Builder),
-) -> (usize, Parsed<()>) {
-    let mut at = 0;
-    while builder.traces.spans.len() < max_spans {
-        // A single `\r` ends a line, too; the last byte may be one half of `\r\n`.
-        let rest = &chunk.bytes[at..];
-        let end = memchr::memchr2(b'\n', b'\r', rest).filter(|end| !rest[*end..].eq(b"\r"));
-        let Some(end) = end else { return (at, Err(Fault::cut(chunk.bytes.len()))) };
-        let next = end + if rest[end..].starts_with(b"\r\n") { 2 } else { 1 };
-        builder.notices.check_utf8(&rest[..end]);
-        read(&plain(&rest[..end]), builder);
-        at += next;
-    }
-    (at, Ok(()))
-}
-
-/// Restores a line to the text that the program printed.
-pub(crate) fn plain(line: &[u8]) -> String {
-    // Text copied from a web page may have non-breaking spaces.
-    let line = String::from_utf8_lossy(line).replace('\u{a0}', " ");
-    after_prefix(&strip_ansi(&line)).to_owned()
-}
-
-/// Strips ANSI colour codes: `\x1b[32mSpan #0\x1b[0m`.
-fn strip_ansi(line: &str) -> Cow<'_, str> {
-    let Some((first, rest)) = line.split_once("\x1b[") else { return Cow::Borrowed(line) };
-    let mut plain = first.to_owned();
-    for part in rest.split("\x1b[") {
-        let code = part.find(|character: char| character.is_ascii_alphabetic());
-        plain.push_str(code.map_or("", |end| &part[end + 1..]));
-    }
-    Cow::Owned(plain)
-}
-
-/// Strips the container name that `docker compose logs` adds: `shop-1  | Span #0`.
-fn after_prefix(line: &str) -> &str {
-    match line.split_once('|') {
-        Some((name, rest)) if name.ends_with(' ') && !name.trim_end().contains([' ', '\t']) => {
-            rest.strip_prefix(' ').unwrap_or(rest)
-        }
-        _ => line,
-    }
 }
 
 /// The section that the following lines belong to.
@@ -107,27 +55,7 @@ pub(crate) struct PrintedSpans {
     resource: Vec<Attribute>,
 }
 
-impl Reader for PrintedSpans {
-    fn advance(
-        &mut self,
-        chunk: Chunk<'_>,
-        builder: &mut Builder,
-        max_spans: usize,
-    ) -> (usize, Parsed<()>) {
-        each_line(chunk, (builder, max_spans), |line, builder| self.line(line, builder))
-    }
-
-    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        self.line(&plain(rest.bytes), builder);
-        Ok(())
-    }
-
-    fn finish(&mut self, builder: &mut Builder) {
-        self.end_span(builder);
-    }
-}
-
-impl PrintedSpans {
+impl LineReader for PrintedSpans {
     fn line(&mut self, line: &str, builder: &mut Builder) {
         let text = line.trim();
         if text.is_empty() && self.part == Part::Other {
@@ -183,6 +111,12 @@ impl PrintedSpans {
         }
     }
 
+    fn flush(&mut self, builder: &mut Builder) {
+        self.end_span(builder);
+    }
+}
+
+impl PrintedSpans {
     /// An attribute: `http.status: Int(200)`, `service.name=String(Static("shop"))`, `key: value`.
     fn detail(&mut self, text: &str, builder: &mut Builder) {
         let Some(at) = text.find([':', '=']) else { return };

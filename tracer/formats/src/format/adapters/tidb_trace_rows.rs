@@ -11,15 +11,12 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::printed_spans::each_line;
+use super::printed_lines::LineReader;
 use super::tidb_trace::{SERVICE, name_of};
-use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
-use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
 use crate::format::time::values::{duration_ns, timestamp};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value};
@@ -65,24 +62,6 @@ impl TidbTraceRows {
         }
     }
 
-    fn take_line(&mut self, line: &str, builder: &mut Builder) {
-        let inner = line.trim_end().strip_prefix("| ").and_then(|text| text.strip_suffix('|'));
-        let separator = if inner.is_some() { '|' } else { '\t' };
-        let cells: Vec<&str> = inner.unwrap_or(line).split(separator).collect();
-        if let [operation, start, duration] = cells[..] {
-            return self.take([operation, start.trim(), duration.trim()], builder);
-        }
-        // With `\G`, each column has a line of its own.
-        let Some((name, value)) = line.split_once(": ") else { return };
-        let name = name.trim().to_ascii_lowercase();
-        let Some(column) = COLUMNS.iter().position(|alias| *alias == name) else { return };
-        value.clone_into(&mut self.row[column]);
-        if column + 1 == COLUMNS.len() {
-            let row = std::mem::take(&mut self.row);
-            self.take([&row[0], &row[1], &row[2]], builder);
-        }
-    }
-
     fn take(&mut self, [operation, start, duration]: [&str; 3], builder: &mut Builder) {
         let is_line = |character: char| matches!(character, ' ' | '│' | '├' | '└' | '─');
         let name = operation.trim_start_matches(is_line).trim_end();
@@ -114,19 +93,26 @@ impl TidbTraceRows {
     }
 }
 
-impl Reader for TidbTraceRows {
-    fn advance(
-        &mut self,
-        chunk: Chunk<'_>,
-        builder: &mut Builder,
-        max_spans: usize,
-    ) -> (usize, Parsed<()>) {
-        each_line(chunk, (builder, max_spans), |line, builder| self.take_line(line, builder))
+impl LineReader for TidbTraceRows {
+    fn line(&mut self, line: &str, builder: &mut Builder) {
+        let inner = line.trim_end().strip_prefix("| ").and_then(|text| text.strip_suffix('|'));
+        let separator = if inner.is_some() { '|' } else { '\t' };
+        let cells: Vec<&str> = inner.unwrap_or(line).split(separator).collect();
+        if let [operation, start, duration] = cells[..] {
+            return self.take([operation, start.trim(), duration.trim()], builder);
+        }
+        // With `\G`, each column has a line of its own.
+        let Some((name, value)) = line.split_once(": ") else { return };
+        let name = name.trim().to_ascii_lowercase();
+        let Some(column) = COLUMNS.iter().position(|alias| *alias == name) else { return };
+        value.clone_into(&mut self.row[column]);
+        if column + 1 == COLUMNS.len() {
+            let row = std::mem::take(&mut self.row);
+            self.take([&row[0], &row[1], &row[2]], builder);
+        }
     }
 
-    /// The last row may lack its line end.
-    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        self.take_line(&String::from_utf8_lossy(rest.bytes), builder);
-        Ok(())
+    fn last_line(bytes: &[u8]) -> String {
+        String::from_utf8_lossy(bytes).into_owned()
     }
 }

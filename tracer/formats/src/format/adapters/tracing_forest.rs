@@ -9,15 +9,12 @@
 //! A duration is the time for which the span was entered, without the time that a future was idle.
 //! Children are therefore laid out sequentially, from the start of their parent.
 
-use super::printed_spans::each_line;
+use super::printed_lines::LineReader;
 use super::tracing_line::{Line, Time, plain};
-use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
-use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
 use crate::format::time::values::duration_ns;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value};
 
@@ -84,23 +81,7 @@ pub(crate) struct TracingForest {
     spans: u64,
 }
 
-impl Reader for TracingForest {
-    fn advance(
-        &mut self,
-        chunk: Chunk<'_>,
-        builder: &mut Builder,
-        max_spans: usize,
-    ) -> (usize, Parsed<()>) {
-        each_line(chunk, (builder, max_spans), |line, builder| self.line(line, builder))
-    }
-
-    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        self.line(&plain(rest.bytes), builder);
-        Ok(())
-    }
-}
-
-impl TracingForest {
+impl LineReader for TracingForest {
     fn line(&mut self, text: &str, builder: &mut Builder) {
         let Some(line) = SpanLine::parse(text) else {
             builder.notices.no_spans += usize::from(!text.trim().is_empty());
@@ -142,6 +123,10 @@ impl TracingForest {
         let ids = (span.trace_id, span.span_id);
         self.ancestors.push(Ancestor { depth: line.depth, ids, next_ns: span.start_ns });
         builder.traces.spans.push(span);
+    }
+
+    fn last_line(bytes: &[u8]) -> String {
+        plain(bytes)
     }
 }
 
