@@ -45,7 +45,7 @@
 //! adds the pictures of a report: the [`incident_timeline`], [`CallFlow`], [`sequence`] diagrams, and
 //! the web [`page`] of `raftlens view`.
 //!
-//! The crate is independent of Raft and of how spans are recorded.
+//! The crate does not depend on how spans are recorded. Only its charts of a store's reads know Raft.
 //!
 //! # The SVG, for scripts and style sheets
 //! IDs and classes are stable across releases. IDs are derived from names only.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, Chart, DotOptions, DrawOptions, Engine, FlowGraph, Format, Heat,
@@ -13,17 +14,6 @@ use raftlens_viz::{
 
 use crate::input::charts;
 use crate::output::{self, paths};
-
-/// The functions of the overview: identity, the chart that it links to, and a note.
-const STAGES: [(&str, &str, &str); 7] = [
-    ("RaftKv::async_snapshot", "async_snapshot", "Accepts the read."),
-    ("RaftRouter::send", "router_send", "To the region's mailbox."),
-    ("Peer::propose", "inspect", "On the Raft thread."),
-    ("Peer::inspect", "inspect", "Lease or ReadIndex?"),
-    ("Peer::read_local", "read_local", "Serves under the lease."),
-    ("Peer::read_index", "read_index", "Confirms leadership."),
-    ("Peer::apply_reads", "apply_reads", "Serves the read."),
-];
 
 /// Why the chart of `apply_reads` has another count for it than the overview.
 const APPLY_READS_COUNT: &str = "counts calls, one per Ready; the overview counts reads";
@@ -98,16 +88,17 @@ fn overview(traces: &TraceSet, analysis: &Analysis, out: &Path) -> Result<FlowGr
     let mut options = CallFlowOptions::default();
     options.title =
         Some("A read, from request to response: click a stage for its chart".to_owned());
-    options.stage_notes =
-        STAGES.map(|(identity, _, note)| (identity.to_owned(), note.to_owned())).into();
+    for stage in STAGES {
+        options.stage_notes.push((stage.function.to_owned(), stage.note.to_owned()));
+    }
 
     let mut flow = CallFlow::from_spans(analysis, traces, &[], &options)
         .context("cannot build the overview chart")?;
     link_source(&mut flow.graph, out);
-    for (identity, chart, _) in STAGES {
-        flow.link(identity, format!("{chart}.svg"), "");
+    for stage in STAGES {
+        flow.link(stage.function, format!("{}.svg", stage.chart));
     }
-    flow.link("LocalReader::inspect", "async_snapshot.svg".to_owned(), "");
+    flow.link("LocalReader::inspect", "async_snapshot.svg".to_owned());
 
     // The page has the latency over time. Here, it would make all text smaller.
     if let Some(report) = &mut flow.graph.annotations.report {

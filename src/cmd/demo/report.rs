@@ -8,6 +8,7 @@ use raftlens_tracer::analysis::figures::Sketch;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{count, duration};
 use raftlens_tracer::document::{self, Document, DocumentOptions};
+use raftlens_tracer::model::read_stages::StageRole;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 
@@ -40,7 +41,7 @@ pub(crate) struct Table {
 impl Table {
     pub(crate) fn from_traces(traces: &TraceSet) -> Table {
         let mut table = Table::default();
-        for span in traces.spans.iter().filter(|span| &*span.name == "async_snapshot") {
+        for span in traces.spans.iter().filter(|span| &*span.name == StageRole::Request.name()) {
             let row = table.rows.entry(row_name(span)).or_default();
             row.durations_ns.push(span.duration_ns());
             for (total, (key, _)) in row.waits_ns.iter_mut().zip(WAITS) {

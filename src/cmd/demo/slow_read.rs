@@ -4,13 +4,11 @@ use std::cmp::Reverse;
 
 use raftlens_tracer::analysis::{Analysis, Population, Request};
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::read_stages::StageRole::{self, ApplyReads, Inspect, Propose, Route};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::sequence::Sequence;
 
 use super::faults::Fault;
-
-/// The stages of a read, as the diagram names them.
-const STAGES: [&str; 5] = ["async_snapshot", "route", "propose", "inspect", "apply_reads"];
 
 /// Returns the diagram of a slow read that names every stage and has Raft messages, or else the
 /// default one.
@@ -50,5 +48,6 @@ fn names_all_stages(diagram: &Sequence) -> bool {
     let lines: Vec<&String> =
         labels.flat_map(|label| [&label.text].into_iter().chain(&label.details)).collect();
 
-    STAGES.iter().all(|stage| lines.iter().any(|line| line.starts_with(stage)))
+    let roles = [StageRole::Request, Route, Propose, Inspect, ApplyReads];
+    roles.iter().all(|role| lines.iter().any(|line| line.starts_with(role.name())))
 }

@@ -19,10 +19,7 @@ use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::selection::Selection;
-use raftlens_viz::{
-    CallFlow, CallFlowOptions, Chart, CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options,
-    Previous,
-};
+use raftlens_viz::{CallFlow, CallFlowOptions, Chart, FlowGraph, Heat, Options, Previous};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
@@ -206,6 +203,15 @@ impl DrawArgs {
         Options { title, trace_id, root: self.root.first().cloned(), boxes: None }
     }
 
+    fn call_flow_options(&self, spans: Options) -> CallFlowOptions {
+        let mut options = CallFlowOptions::default();
+        options.spans = spans;
+        options.title.clone_from(&self.picture.appearance.title);
+        (options.max_nodes, options.max_depth) = (self.max_nodes, self.depth);
+        options.expand.clone_from(&self.expand);
+        options
+    }
+
     fn select(&self, mut traces: TraceSet) -> Result<TraceSet> {
         join(&mut traces);
         if self.service.is_empty() {
@@ -297,11 +303,7 @@ fn draw_call_flow(args: &DrawArgs, mut analysis: Analysis, spans: Options) -> Re
         to_paste(args.inputs())
     );
 
-    let mut options = CallFlowOptions::default();
-    options.spans = spans;
-    options.title.clone_from(&args.picture.appearance.title);
-    (options.max_nodes, options.max_depth) = (args.max_nodes, args.depth);
-    options.expand.clone_from(&args.expand);
+    let options = args.call_flow_options(spans);
     if args.picture.is_dir() {
         return operations::draw_each(args, &traces, &analysis, &options);
     }
@@ -331,30 +333,14 @@ fn draw_documented(
         None => FlowGraph::from_trace(traces, &options),
     };
     let graph = graph.with_context(|| source_name(args.input()))?;
-    // An explicit chart is drawn with all of its nodes.
-    write_chart(args, &collapse(args, graph, usize::MAX)?)
+    write_chart(args, &collapse(graph, &args.call_flow_options(options))?)
 }
 
-/// Collapses the graph to `--max-nodes`, or `default_max_nodes` by default, and reports what was collapsed.
-pub(crate) fn collapse(
-    args: &DrawArgs,
-    mut graph: FlowGraph,
-    default_max_nodes: usize,
-) -> Result<FlowGraph> {
+/// Collapses a graph as far as `options` ask, and reports what was collapsed.
+fn collapse(mut graph: FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph> {
     graph.add_wait_nodes();
-    let mut options = CollapseOptions::default();
-    options.boxes_max = args.max_nodes.unwrap_or(default_max_nodes);
-    options.depth_max = args.depth;
-    options.open.clone_from(&args.expand);
-    // With an explicit node limit or filter, do not collapse further for legibility.
-    let is_chosen = args.max_nodes.is_some() || !args.root.is_empty() || args.trace_id.is_some();
-    // The same goes for an authored chart.
-    let is_chosen = is_chosen || options.boxes_max == usize::MAX;
-    let collapsed = match is_chosen {
-        true => graph.collapsed(&options),
-        false => graph.collapsed_until_legible(&options),
-    };
-    let collapsed = collapsed.map_err(|error| Usage(format!("--expand: {error}")))?;
+    let collapsed =
+        options.collapse(&graph).map_err(|error| Usage(format!("--expand: {error}")))?;
     note_collapsed(&collapsed, graph.node_count());
     Ok(collapsed)
 }
@@ -416,11 +402,11 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     if let Some(title) = &args.picture.appearance.title {
         graph.title.clone_from(title);
     }
-    let is_large = graph.node_count() > MAX_DOT_NODES;
-    write_chart(
-        args,
-        &collapse(args, graph, if is_large { DEFAULT_MAX_NODES } else { usize::MAX })?,
-    )
+
+    // Naming nodes makes it an explicit chart, which is drawn whole.
+    let boxes = (graph.node_count() <= MAX_DOT_NODES).then(Vec::new);
+    let options = args.call_flow_options(Options { boxes, ..Options::default() });
+    write_chart(args, &collapse(graph, &options)?)
 }
 
 /// Draws charts overlaid with the source and a trace.

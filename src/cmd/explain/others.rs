@@ -11,6 +11,7 @@ use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{duration, short_id};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::TraceId;
+use raftlens_tracer::model::read_stages::StageRole;
 use serde_json::{Value, json};
 
 /// Maximum number of other traces listed.
@@ -91,7 +92,7 @@ impl Choice {
 /// Returns the name of a root span, or what it stands for in a Raft store.
 fn operation(name: &str) -> &str {
     match name {
-        "async_snapshot" | "raft.read" => "read",
+        _ if name == "raft.read" || name == StageRole::Request.name() => "read",
         "async_write" | "raft.write" => "write",
         _ => name,
     }

@@ -7,6 +7,7 @@ mod imports;
 mod log_steps;
 mod nested_imports;
 mod one_build;
+mod read_stages;
 mod stages;
 #[path = "../../../core/tests/walk/mod.rs"]
 mod walk;

@@ -26,6 +26,8 @@ pub mod operation_names;
 pub mod parents;
 #[doc(hidden)]
 pub mod profile;
+#[doc(hidden)]
+pub mod read_stages;
 #[cfg(feature = "redact")]
 pub mod redact;
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::model::TraceSet;
 
 use super::requests::by_operation;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, collapse, distribution, finding};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
 use crate::call_flow::{Waits, retained_waits};
 
 impl CallFlow {
@@ -42,7 +42,7 @@ impl CallFlow {
         let mut graph = with_emphasis(difference, &after);
         finding::describe(&mut graph, Some(finding), options, distribution);
         let full_node_count = graph.node_count();
-        Ok(CallFlow { graph: collapse(&graph, options)?, drawn: Drawn::All, full_node_count })
+        Ok(CallFlow { graph: options.collapse(&graph)?, drawn: Drawn::All, full_node_count })
     }
 }
 

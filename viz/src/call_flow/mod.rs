@@ -12,6 +12,7 @@ mod distribution;
 mod finding;
 pub(crate) mod read_budget;
 mod read_stages;
+mod read_walk;
 mod reads;
 mod requests;
 mod streamed;
@@ -215,7 +216,7 @@ impl CallFlow {
             finding::describe(&mut graph, finding, options, None);
             let full_node_count = graph.node_count();
             return Ok(CallFlow {
-                graph: collapse(&graph, options)?,
+                graph: options.collapse(&graph)?,
                 drawn: Drawn::All,
                 full_node_count,
             });
@@ -235,15 +236,12 @@ impl CallFlow {
         flow.finish(options, || if is_selection { Vec::new() } else { root_operations(traces) })
     }
 
-    /// Links the node with this identity to `file`, and adds a line to its note.
+    /// Links the node with this identity to `file`.
     #[doc(hidden)]
-    pub fn link(&mut self, identity: &str, file: String, note: &str) {
+    pub fn link(&mut self, identity: &str, file: String) {
         if let Some(id) = self.graph.find_identity(identity) {
             let node = self.graph.node_mut(id);
             (node.file, node.line) = (Some(file), None);
-            if !note.is_empty() {
-                node.add_note(note.to_owned());
-            }
         }
     }
 }
@@ -269,18 +267,21 @@ fn draws_reads(
     !reads.is_empty() && is_about_reads
 }
 
-/// Collapses a graph to the node limit or, without one, until it is legible.
-fn collapse(graph: &FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph, ExpandError> {
-    // An explicit chart is drawn with all of its nodes.
-    let default_max = if options.spans.boxes.is_some() { usize::MAX } else { DEFAULT_MAX_NODES };
-    let mut limits = CollapseOptions::default();
-    limits.boxes_max = options.max_nodes.unwrap_or(default_max);
-    limits.depth_max = options.max_depth;
-    limits.open = options.expand.clone();
+impl CallFlowOptions {
+    /// Collapses a graph to the node limit or, without one, until it is legible.
+    #[doc(hidden)]
+    pub fn collapse(&self, graph: &FlowGraph) -> Result<FlowGraph, ExpandError> {
+        // An explicit chart is drawn with all of its nodes.
+        let Options { root, trace_id, boxes, .. } = &self.spans;
+        let default_max = if boxes.is_some() { usize::MAX } else { DEFAULT_MAX_NODES };
+        let mut limits = CollapseOptions::default();
+        limits.boxes_max = self.max_nodes.unwrap_or(default_max);
+        limits.depth_max = self.max_depth;
+        limits.open = self.expand.clone();
 
-    let Options { root, trace_id, boxes, .. } = &options.spans;
-    if options.max_nodes.is_some() || root.is_some() || trace_id.is_some() || boxes.is_some() {
-        return graph.collapsed(&limits);
+        if self.max_nodes.is_some() || root.is_some() || trace_id.is_some() || boxes.is_some() {
+            return graph.collapsed(&limits);
+        }
+        graph.collapsed_until_legible(&limits)
     }
-    graph.collapsed_until_legible(&limits)
 }

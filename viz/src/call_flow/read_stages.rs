@@ -14,30 +14,22 @@ use raftlens_tracer::analysis::WaitState;
 use raftlens_tracer::analysis::spans::{Attribution, is_read};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::Span;
+use raftlens_tracer::model::read_stages::StageRole::{self, *};
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
+use super::read_walk::{Stages, Walk};
 use super::reads::StateTimes;
 
-/// The span names of stages: TiKV's, and those of the span convention.
-const STAGES: [&str; 9] = [
-    "route",
-    "propose",
-    "inspect",
-    "read_local",
-    "read_index",
-    "apply_reads",
-    "raft.read_index",
-    "raft.apply_wait",
-    "raft.storage_read",
-];
+/// The position of waits and messages among the callees of a node. No read has as many stages.
+pub(super) const AFTER_STAGES: usize = 9;
 /// The waits that are drawn whenever they occur.
 const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];
 /// The waits before `propose`.
-const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
+pub(super) const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
 /// The waits for a confirmed and applied read index, in their order.
-const FOR_READ_INDEX: [WaitState; 7] = [
+pub(super) const FOR_READ_INDEX: [WaitState; 7] = [
     WaitState::AskLeader,
     WaitState::HopMailbox,
     WaitState::Quorum,
@@ -46,7 +38,7 @@ const FOR_READ_INDEX: [WaitState; 7] = [
     WaitState::Install,
     WaitState::HeadOfLine,
 ];
-const LEASE_VALID: &str = "lease valid";
+pub(super) const LEASE_VALID: &str = "lease valid";
 /// Maximum number of conditions on one edge: the four that a healthy store has.
 const MAX_CONDITIONS: usize = 4;
 /// The cluster of the steps.
@@ -60,34 +52,35 @@ const MAX_KINDS: usize = 8;
 
 /// Whether a span is a read or one of its stages.
 pub(super) fn is_stage(span: &Span) -> bool {
-    is_read(span) || STAGES.contains(&&*span.name)
+    is_read(span) || StageRole::of(&span.name).is_some()
 }
 
-/// Returns the condition on which `inspect` sent a read to a stage.
-fn condition(read: &Attribution, stage: &str) -> String {
-    match read.facts.reject.as_deref() {
-        _ if stage == "read_local" => LEASE_VALID.to_owned(),
-        Some("replica_read") => "follower read".to_owned(),
-        Some("read_quorum") => "quorum read".to_owned(),
-        Some("suspect") => "lease suspect".to_owned(),
-        Some("lease_expire") => "lease expired".to_owned(),
-        Some(other) if stage == "route" => other.replace('_', " "),
-        _ => "no valid lease".to_owned(),
+/// The time of one read in each wait state that has no node yet, in nanoseconds.
+pub(super) type UndrawnWaits = BTreeMap<WaitState, u64>;
+
+/// What a node stands for.
+enum Step {
+    Stage(StageRole),
+    Wait(WaitState),
+    /// The recorded type of a message.
+    Message(String),
+}
+
+impl Step {
+    /// Whether the next step shares its column. The twelve of a ReadIndex read would not fit a screen.
+    fn is_stacked_on(&self, next: &Step) -> bool {
+        match (self, next) {
+            (Step::Stage(Request | Propose), Step::Stage(Inspect))
+            | (Step::Stage(Route), Step::Wait(WaitState::Mailbox))
+            | (Step::Wait(WaitState::AskLeader), Step::Wait(WaitState::HopMailbox))
+            | (Step::Wait(WaitState::ApplyLag), Step::Stage(ApplyReads)) => true,
+            (Step::Message(first), Step::Message(next)) => matches!(
+                (first.as_str(), next.as_str()),
+                ("MsgReadIndex", "MsgHeartbeat") | ("MsgHeartbeatResponse", "MsgReadIndexResp")
+            ),
+            _ => false,
+        }
     }
-}
-
-/// The drawn stages of one read, by span name.
-#[derive(Default)]
-struct Stages<'a> {
-    nodes: HashMap<&'a str, NodeId>,
-    /// The stage that started last, other than a message.
-    last: Option<(u64, NodeId)>,
-    /// The last `inspect`, until the stage that it chose is drawn.
-    decision: Option<NodeId>,
-    /// The `inspect` of the Raft thread.
-    peer_decision: Option<NodeId>,
-    /// The number of stages and messages so far.
-    count: usize,
 }
 
 /// The name of a stage or wait, and the type of a message.
@@ -116,8 +109,10 @@ impl NamedNodes {
 }
 
 /// The graph of the reads so far, for one choice of waits.
+#[derive(Default)]
 pub(super) struct Builder {
-    graph: FlowGraph,
+    pub(super) graph: FlowGraph,
+    steps: HashMap<NodeId, Step>,
     /// The wait states that get a node.
     pub(super) drawn: HashSet<WaitState>,
     /// The node that holds the time of each wait state.
@@ -136,7 +131,6 @@ pub(super) struct Builder {
 
 impl Builder {
     pub(super) fn new(totals_ns: &StateTimes, marked: Option<WaitState>, min_share: f64) -> Self {
-        let graph = FlowGraph::new("");
         let total_ns: u128 = totals_ns.values().sum();
 
         let is_drawn = |(state, ns): &(WaitState, u128)| {
@@ -146,17 +140,7 @@ impl Builder {
         };
         let drawn =
             totals_ns.clone().into_iter().filter(is_drawn).map(|(state, _)| state).collect();
-        let (state_nodes, named) = (BTreeMap::new(), NamedNodes::default());
-        Builder {
-            graph,
-            drawn,
-            state_nodes,
-            undrawn_ns: 0,
-            named,
-            kinds: 0,
-            conditions: HashMap::default(),
-            functions: None,
-        }
+        Builder { drawn, ..Builder::default() }
     }
 
     /// Also draws the functions around the stages. They have no share, so all figures stay the same.
@@ -176,37 +160,42 @@ impl Builder {
         self.add_legend();
         self.label_conditions();
         self.drop_rare_edges();
+        self.stack_steps();
         (self.graph, self.state_nodes)
     }
 
     pub(super) fn add_read(&mut self, assembly: &Assembly<'_>, read: &Attribution) {
         let spans = &assembly.traces().spans;
         let root = self.add_span(assembly, &spans[read.root]);
-        let mut left: BTreeMap<WaitState, u64> =
-            read.by_state().filter(|(_, ns)| *ns > 0).collect();
+        let mut left: UndrawnWaits = read.by_state().filter(|(_, ns)| *ns > 0).collect();
         self.graph.annotations.total_ns += left.values().map(|ns| u128::from(*ns)).sum::<u128>();
-        let stages = match read.facts.logged {
-            Some(_) => Stages::default(),
-            None => self.add_stages(assembly, read, root, &mut left),
-        };
-        let stage = |name: &str| stages.nodes.get(name).copied();
-        let mut last = stages.last.map_or(root, |(_, id)| id);
-        // The stages of TiKV follow each other, and those of the span convention are calls of the root.
-        let is_chain = &*spans[read.root].name == "async_snapshot" && read.facts.logged.is_none();
-        if let Some(attempt) = stage("raft.read_index") {
-            let states = [WaitState::Mailbox].into_iter().chain(FOR_READ_INDEX.into_iter().take(4));
-            self.add_chain(attempt, states, read, &mut left);
+
+        // A logged request has only waits.
+        let mut stages = Stages::default();
+        if read.facts.logged.is_none() {
+            stages = Walk { builder: self, assembly, read, root, waits: &mut left, stages }.run();
         }
+        let stage = |role| stages.nodes.get(&role).copied();
+        let mut last = stages.last.map_or(root, |(_, id)| id);
+
+        // The stages of TiKV follow each other, and those of the span convention are calls of the root.
+        let is_chain =
+            StageRole::of(&spans[read.root].name) == Some(Request) && read.facts.logged.is_none();
+        if let Some(attempt) = stage(Attempt) {
+            let states = [&[WaitState::Mailbox], &FOR_READ_INDEX[..4]].concat();
+            self.add_chain(attempt, &states, read, &mut left);
+        }
+
         let mut states: Vec<WaitState> = left.keys().copied().collect();
         states.order_by_key(|state| read.shares.iter().position(|share| share.state == *state));
         for state in states {
             let ns = left[&state];
             let own = match state {
                 WaitState::LocalReader => Some(root),
-                WaitState::Propose => stage("propose"),
-                WaitState::Answer => stage("apply_reads").or(stage("raft.read_index")),
-                WaitState::ApplyLag => stage("raft.apply_wait"),
-                WaitState::EngineRead => stage("raft.storage_read"),
+                WaitState::Propose => stage(Propose),
+                WaitState::Answer => stage(ApplyReads).or(stage(Attempt)),
+                WaitState::ApplyLag => stage(ApplyWait),
+                WaitState::EngineRead => stage(StorageRead),
                 _ => None,
             };
             match own {
@@ -216,10 +205,10 @@ impl Builder {
                         state,
                         WaitState::Unattributed | WaitState::Backoff | WaitState::Wake
                     );
-                    let from = stage("raft.read_index").unwrap_or(last);
+                    let from = stage(Attempt).unwrap_or(last);
                     let wait = self.add_wait(state, ns, Vec::new());
                     let position = read.shares.iter().position(|share| share.state == state);
-                    let position = STAGES.len() + position.unwrap_or(0);
+                    let position = AFTER_STAGES + position.unwrap_or(0);
                     self.connect(
                         if is_of_root && !is_chain { root } else { from },
                         wait,
@@ -253,14 +242,14 @@ impl Builder {
         self.graph.node_mut(id).calls += 1;
         self.graph.add_failures(id, failures);
 
-        let edge = self.connect(last, id, EdgeKind::Data, 2 * STAGES.len());
+        let edge = self.connect(last, id, EdgeKind::Data, 2 * AFTER_STAGES);
         self.graph.add_edge_failures(edge, failures);
         if is_decision && failures == 0 {
             self.add_condition(edge, LEASE_VALID.to_owned());
         }
     }
 
-    fn add_condition(&mut self, edge: EdgeId, condition: String) {
+    pub(super) fn add_condition(&mut self, edge: EdgeId, condition: String) {
         *self.conditions.entry(edge).or_default().entry(condition).or_default() += 1;
     }
 
@@ -274,113 +263,16 @@ impl Builder {
         }
     }
 
-    /// Adds the stages and messages that a read caused, each below the nearest one that led to it,
-    /// and removes the waits between them from `left`.
-    fn add_stages<'a>(
-        &mut self,
-        assembly: &Assembly<'a>,
-        read: &Attribution,
-        root: NodeId,
-        left: &mut BTreeMap<WaitState, u64>,
-    ) -> Stages<'a> {
-        let spans = &assembly.traces().spans;
-        let mut stages = Stages::default();
-        let mut seen = HashSet::from_iter([read.root]);
-        // By start time, so that `read_index` precedes what follows from it. Each entry has its
-        // start, its span, the nearest stage, the nearest drawn node, and the kind of the edge from there.
-        let mut open =
-            std::collections::BTreeSet::from([(0, read.root, root, root, EdgeKind::Call)]);
-        while let Some((_, at, mut stage, mut from, mut kind)) = open.pop_first() {
-            let span = &spans[at];
-            let is_step = matches!(&*span.name, "step" | "raft.step") && span.has(Key::MessageType);
-            let is_from_propose = stages.nodes.get("propose") == Some(&stage);
-            // Functions of raft-rs, of the lease and of a whole batch have the names of stages too.
-            let is_drawn = match &*span.name {
-                "inspect" | "read_index" | "read_local" => is_from_propose || stage == root,
-                "apply_reads" => span.has(Key::AppliedIndex),
-                name => is_step || STAGES.contains(&name),
-            };
-            if at != read.root && is_drawn {
-                let id = self.add_span(assembly, span);
-                let policy =
-                    ["read_index", "read_local"].iter().find_map(|name| stages.nodes.get(name));
-                // A recording of only the stages has no span for the policy that `inspect` chose.
-                let requester = policy
-                    .copied()
-                    .or(stages.peer_decision)
-                    .or(stages.nodes.get("propose").copied());
-                match &*span.name {
-                    "propose" => {
-                        from = self.add_chain(from, BEFORE_PROPOSE.into_iter(), read, left)
-                    }
-                    "apply_reads" => {
-                        from = self.add_chain(
-                            requester.unwrap_or(from),
-                            FOR_READ_INDEX.into_iter(),
-                            read,
-                            left,
-                        );
-                    }
-                    _ if is_step && is_from_propose => from = requester.unwrap_or(from),
-                    _ => {}
-                }
-                let decision = stages
-                    .decision
-                    .take_if(|_| !is_step)
-                    .filter(|_| matches!(&*span.name, "route" | "read_index" | "read_local"));
-                let kind_of_edge = if is_step { EdgeKind::Data } else { kind };
-                // Messages come after the waits that they end.
-                let position = stages.count + if is_step { STAGES.len() } else { 0 };
-                stages.count += 1;
-                let edge = self.connect(decision.unwrap_or(from), id, kind_of_edge, position);
-                if decision.is_some() {
-                    self.add_condition(edge, condition(read, &span.name));
-                }
-                if &*span.name == "inspect" {
-                    self.graph.node_mut(id).kind = NodeKind::Case;
-                    stages.decision = Some(id);
-                    stages.peer_decision = is_from_propose.then_some(id);
-                }
-                if !is_step {
-                    stages.nodes.insert(&span.name, id);
-                    if stages.last.is_none_or(|(last_ns, _)| last_ns <= span.start_ns) {
-                        stages.last = Some((span.start_ns, id));
-                    }
-                }
-                (stage, from, kind) = (id, id, EdgeKind::Call);
-            } else if at != read.root
-                && let Some(id) = self.add_function(assembly, span)
-            {
-                self.connect(from, id, kind, stages.count);
-                (from, kind) = (id, EdgeKind::Call);
-            }
-            let called = assembly.children(at).iter().map(|child| (*child, kind));
-            let followers = assembly.followers(at).iter().map(|link| (link.to, EdgeKind::Data));
-            for (next, kind) in called.chain(followers) {
-                if spans[next].trace_id == read.trace_id && seen.insert(next) {
-                    // Clock skew must not put a message before the stage that sent it.
-                    let start_ns = if kind == EdgeKind::Data {
-                        spans[next].start_ns.max(span.end_ns)
-                    } else {
-                        spans[next].start_ns
-                    };
-                    open.insert((start_ns, next, stage, from, kind));
-                }
-            }
-        }
-        stages
-    }
-
     /// Adds the drawn ones of `states` after `from`, and returns the last node of that chain.
-    fn add_chain(
+    pub(super) fn add_chain(
         &mut self,
         mut from: NodeId,
-        states: impl Iterator<Item = WaitState>,
+        states: &[WaitState],
         read: &Attribution,
-        left: &mut BTreeMap<WaitState, u64>,
+        left: &mut UndrawnWaits,
     ) -> NodeId {
-        let owner = self.graph.node(from).owner.clone();
-        for state in states {
+        let first = from;
+        for &state in states {
             let is_passed = match state {
                 WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
                     read.facts.asked_leader()
@@ -391,10 +283,11 @@ impl Builder {
                 _ => true,
             };
             if self.drawn.contains(&state) && (is_passed || left.contains_key(&state)) {
+                let is_owned = !BEFORE_PROPOSE.contains(&state);
                 let owner =
-                    if BEFORE_PROPOSE.contains(&state) { Vec::new() } else { owner.clone() };
+                    if is_owned { self.graph.node(first).owner.clone() } else { Vec::new() };
                 let wait = self.add_wait(state, left.remove(&state).unwrap_or(0), owner);
-                self.connect(from, wait, EdgeKind::Data, STAGES.len());
+                self.connect(from, wait, EdgeKind::Data, AFTER_STAGES);
                 from = wait;
             }
         }
@@ -402,7 +295,7 @@ impl Builder {
     }
 
     /// Counts a read, a stage or a message in its node.
-    fn add_span(&mut self, assembly: &Assembly<'_>, span: &Span) -> NodeId {
+    pub(super) fn add_span(&mut self, assembly: &Assembly<'_>, span: &Span) -> NodeId {
         let function = span.text(raftlens_tracer::conventions::FUNCTION);
         let message = span.text(Key::MessageType.as_str()).filter(|_| !is_stage(span));
         let is_varied = message.is_some() || span.has(Key::LogRequest);
@@ -425,33 +318,38 @@ impl Builder {
                 (node.identity, node.title) = (format!("{} {message}", key.0), message.to_owned());
                 node.owner = vec![MESSAGES.to_owned()];
             }
-            self.graph.add_node(node)
+
+            let id = self.graph.add_node(node);
+            let message = key.1.map(|message| Step::Message(message.to_owned()));
+            let step = message.or(StageRole::of(&span.name).map(Step::Stage));
+            self.steps.extend(step.map(|step| (id, step)));
+            id
         });
+        self.count_span(id, span);
+        id
+    }
+
+    fn count_span(&mut self, id: NodeId, span: &Span) {
         let node = self.graph.node_mut(id);
         node.calls += 1;
         node.latency.record(span.duration_ns());
         self.graph.add_failures(id, u64::from(span.has_failed()));
-        id
     }
 
     /// Counts a span that is no stage in the node of its function, if functions are drawn.
-    fn add_function(&mut self, assembly: &Assembly<'_>, span: &Span) -> Option<NodeId> {
+    pub(super) fn add_function(&mut self, assembly: &Assembly<'_>, span: &Span) -> Option<NodeId> {
         let functions = self.functions.as_mut()?;
         let name = span.text(raftlens_tracer::conventions::FUNCTION).unwrap_or(&span.name);
 
         let id = functions.get(name).copied().unwrap_or_else(|| {
             let mut node = span_to_node(assembly.traces(), span, name, None);
             // A stage keeps its figures when its function also runs for something else.
-            if STAGES.contains(&&*span.name) || is_read(span) {
+            if is_stage(span) {
                 node.identity.push_str(", other calls");
             }
             *functions.entry(name.to_owned()).or_insert(self.graph.add_node(node))
         });
-
-        let node = self.graph.node_mut(id);
-        node.calls += 1;
-        node.latency.record(span.duration_ns());
-        self.graph.add_failures(id, u64::from(span.has_failed()));
+        self.count_span(id, span);
         Some(id)
     }
 
@@ -461,12 +359,10 @@ impl Builder {
         let id = self.named.get_or_add((title, Some("")), || {
             let identity = format!("{title} of a read");
             self.graph.annotations.marks.insert(identity.clone(), Mark::Wait);
-            self.graph.add_node(FlowNode {
-                identity,
-                title: title.to_owned(),
-                owner,
-                ..FlowNode::default()
-            })
+            let node = FlowNode { identity, title: title.to_owned(), owner, ..FlowNode::default() };
+            let id = self.graph.add_node(node);
+            self.steps.insert(id, Step::Wait(state));
+            id
         });
         let node = self.graph.node_mut(id);
         node.calls += 1;
@@ -481,7 +377,13 @@ impl Builder {
     }
 
     /// Counts one traversal of an edge whose head is at `position` in the order of the read.
-    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, position: usize) -> EdgeId {
+    pub(super) fn connect(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        kind: EdgeKind,
+        position: usize,
+    ) -> EdgeId {
         let id = self.graph.add_edge(from, to, FlowEdge { count: 1, ..FlowEdge::new(kind) });
         *self.graph.timings.call_positions.entry(id).or_default() += position as u128;
         id
@@ -524,6 +426,16 @@ impl Builder {
             }
         }
         self.graph = graph;
+    }
+
+    fn stack_steps(&mut self) {
+        let edges = self.graph.edges().filter(|(_, from, to, _)| {
+            let steps = self.steps.get(from).zip(self.steps.get(to));
+            steps.is_some_and(|(step, next)| step.is_stacked_on(next))
+        });
+        for edge in edges.map(|(id, ..)| id).collect::<Vec<_>>() {
+            self.graph.emphasis.keep_in_rank(edge);
+        }
     }
 
     fn add_legend(&mut self) {

@@ -12,21 +12,11 @@ use raftlens_tracer::assemble::Assembly;
 use super::blocking_work::BlockingWork;
 use super::read_stages::Builder;
 use super::requests::in_time_order;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, collapse, distribution, finding};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
 
 /// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
 /// adds a rank, which makes all text smaller.
 const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
-/// Successive steps that share a column. The twelve of a ReadIndex read would not fit a screen.
-const STACKED: [(&str, &str); 7] = [
-    ("async_snapshot", "inspect"),
-    ("route", "mailbox wait"),
-    ("propose", "inspect"),
-    ("apply wait", "apply_reads"),
-    ("MsgReadIndex", "MsgHeartbeat"),
-    ("MsgHeartbeatResponse", "MsgReadIndexResp"),
-    ("ReadIndex request in transit", "ReadIndex message queued"),
-];
 
 /// The time of reads in each wait state, in nanoseconds.
 pub(super) type StateTimes = BTreeMap<WaitState, u128>;
@@ -125,7 +115,7 @@ impl<'a> ReadFlow<'a> {
         finding::describe(&mut graph, self.finding, options, self.distribution());
 
         let full_node_count = graph.node_count();
-        Ok(CallFlow { graph: collapse(&graph, options)?, drawn: Drawn::All, full_node_count })
+        Ok(CallFlow { graph: options.collapse(&graph)?, drawn: Drawn::All, full_node_count })
     }
 
     /// Returns the graph with as many of the minor waits as are legible.
@@ -158,7 +148,6 @@ impl<'a> ReadFlow<'a> {
                 work.draw(&mut graph, id);
             }
         }
-        stack_pairs(&mut graph);
         in_time_order(&graph)
     }
 
@@ -181,16 +170,6 @@ impl<'a> ReadFlow<'a> {
 
 fn names_functions(options: &CallFlowOptions) -> bool {
     options.max_depth.is_some() || !options.expand.is_empty()
-}
-
-/// Puts the [`STACKED`] steps above each other.
-fn stack_pairs(graph: &mut FlowGraph) {
-    let edges = graph.edges().filter(|(_, from, to, _)| {
-        STACKED.contains(&(&graph.node(*from).title, &graph.node(*to).title))
-    });
-    for edge in edges.map(|(id, ..)| id).collect::<Vec<_>>() {
-        graph.emphasis.keep_in_rank(edge);
-    }
 }
 
 /// Returns the wait state to mark: the one that the finding names or, if these reads never entered

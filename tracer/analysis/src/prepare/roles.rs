@@ -1,8 +1,9 @@
 //! The span convention for Raft reads and writes: the role that a span name stands for.
 //!
-//! `docs/spans.md` documents it. Besides the neutral `raft.*` names, the stage names of TiKV's
-//! read path, which `raftlens-core` records, are valid.
+//! `docs/spans.md` documents it. Besides the neutral `raft.*` names, those of the
+//! [stages](raftlens_model::read_stages) of TiKV's read path, which `raftlens-core` records, are valid.
 
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::view::{Key, SpanView};
 
 /// The role of a span in a Raft store.
@@ -71,20 +72,26 @@ impl Role {
     /// Returns the role of a span. TiKV's names are common words, so they count only inside a read
     /// or together with `raft.store_id`.
     pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<Role> {
+        match StageRole::of(span.name()) {
+            Some(StageRole::Request) => return Some(Role::Read),
+            Some(StageRole::Route) => return Some(Role::Route),
+            Some(StageRole::Propose) => return Some(Role::Propose),
+            Some(StageRole::Inspect) => return Some(Role::Inspect),
+            // The function of the same name, which serves a batch of reads, has no applied index.
+            Some(StageRole::ApplyReads) if span.has(Key::AppliedIndex) => {
+                return Some(Role::ApplyReads);
+            }
+            _ => {}
+        }
+
         match &**span.name() {
-            "async_snapshot" => Some(Role::Read),
             // An admin command has the same span, without keys.
             "async_write" if span.has(Key::WrittenKeys) && span.has(Key::Store) => {
                 Some(Role::Write)
             }
             "on_persisted" if span.has(Key::Disk) => Some(Role::Persisted),
             "answer_write" if span.has(Key::Apply) => Some(Role::ApplyReads),
-            "route" => Some(Role::Route),
-            "propose" => Some(Role::Propose),
             "step" => Some(Role::Step),
-            "inspect" => Some(Role::Inspect),
-            // The function of the same name, which serves a batch of reads, has no applied index.
-            "apply_reads" if span.has(Key::AppliedIndex) => Some(Role::ApplyReads),
             "collect_ready" => Some(Role::ReadyRound),
             name => neutral_role(name),
         }

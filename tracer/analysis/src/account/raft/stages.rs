@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use foldhash::fast::RandomState;
 use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::read_stages::{STAGES, StageRole};
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use crate::account::raft::errors::{is_cancellation, known_error};
@@ -23,6 +24,8 @@ pub(crate) struct Stages<V> {
     /// Handled messages, by start time.
     pub(crate) steps: Vec<Step<V>>,
     pub(crate) read_index: Option<usize>,
+    /// The indices of the stages that are calls within another.
+    pub(crate) calls: Vec<usize>,
     pub(crate) lease_of_leader: Option<V>,
     pub(crate) last: Option<V>,
     /// The distinct traces of the reads that joined its ReadIndex batch.
@@ -79,6 +82,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
             phases: Vec::new(),
             steps: Vec::new(),
             read_index: None,
+            calls: Vec::new(),
             lease_of_leader: None,
             last: None,
             joined_by: Vec::new(),
@@ -134,20 +138,30 @@ impl<'a, V: SpanView<'a>> Stages<V> {
             Some(Role::Inspect) if span.has(Key::LeaseState) => {
                 keep_first(&mut self.lease_of_leader, span)
             }
-            None if **span.name() == *"read_index" => {
-                let is_stage = span
-                    .text(Key::Function)
-                    .is_some_and(|function| **function == *"Peer::read_index");
-                if is_stage {
-                    self.read_index = Some(at);
-                }
-                is_stage
-            }
+            None => self.take_without_role(at, span),
             _ => false,
         };
         if is_stage && self.last.is_none_or(|last| last.start_ns() < span.start_ns()) {
             self.last = Some(span);
         }
+    }
+
+    /// Takes a stage that delimits no wait. Returns whether it is a step of the read's way.
+    fn take_without_role(&mut self, at: usize, span: V) -> bool {
+        let Some(stage) = STAGES.iter().find(|stage| stage.name == &**span.name()) else {
+            return false;
+        };
+        if stage.role == StageRole::Call {
+            self.calls.push(at);
+        }
+
+        // raft-rs has a function of that name too.
+        let is_read_index = stage.role == StageRole::ReadIndex
+            && span.text(Key::Function).is_some_and(|function| **function == *stage.function);
+        if is_read_index {
+            self.read_index = Some(at);
+        }
+        is_read_index
     }
 
     /// Returns the last span with this role.

@@ -42,7 +42,6 @@ use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
-use stages::ReadStages;
 
 use crate::account::raft::attribution::{is_read, is_store_span, is_write};
 use crate::analysis::options::{Options, Retain};
@@ -177,12 +176,7 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
 
         let root = read::root(span, request, &waits, events);
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
-        read::draw(
-            &mut builder,
-            &waits,
-            &ReadStages::new(&assembly, at),
-            read::explanation(request),
-        );
+        read::draw(&mut builder, &waits, &stages::find(&assembly, at), read::explanation(request));
         if is_write(span) {
             view.requests += 1;
         } else {

@@ -1,10 +1,10 @@
 //! Span names and attributes of the reader's view.
 
 use raftlens_model::duration::write_duration;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Attribute, Span, Value, WaitState};
 
 use super::builder::text;
-use super::stages;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
 use crate::analysis::{Explanation, Place};
@@ -18,11 +18,11 @@ pub use crate::results::wait_labels::wait_label;
 /// A viewer's trace list shows little but the name, and groups traces by it. The name therefore has
 /// the cause but no durations; the sentence of the verdict is in an attribute.
 pub(super) fn root_name(recorded: &Span, facts: &Facts, fault: Option<&str>) -> String {
-    let is_stage = &*recorded.name == stages::ROOT;
+    let is_stage = StageRole::of(&recorded.name) == Some(StageRole::Request);
     let what = match facts.asked {
         _ if facts.is_write() => "write",
-        ReadKind::Scan if is_stage => "async_snapshot scan",
-        _ if is_stage => stages::ROOT,
+        ReadKind::Scan if is_stage => &format!("{} scan", recorded.name),
+        _ if is_stage => &recorded.name,
         ReadKind::Scan => "scan",
         _ => "read",
     };

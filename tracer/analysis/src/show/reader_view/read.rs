@@ -7,7 +7,7 @@ use raftlens_model::{
 };
 
 use super::builder::{Bar, TraceBuilder, US, text};
-use super::stages::{self, ReadStages, Row};
+use super::stages::{self, ReadStage, Row};
 use super::{names, round};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
@@ -121,19 +121,18 @@ pub(super) fn root(
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     read: &Attribution,
-    stages: &ReadStages<'_>,
+    stages: &[ReadStage<'_>],
     explanation: Option<&Explanation>,
 ) {
     let (root, store) = (builder.root(), read.facts.store);
     let whole = (read.start_ns, read.end_ns());
     let rows = stages::rows(intervals(read), stages);
 
-    // The local reader decides within its own interval, if that is long enough to be drawn.
-    let mut local_inspect = stages.local_inspect;
-    let has_local_bar = read.in_state_ns(WaitState::LocalReader) >= 2 * US;
-    if let Some(span) = local_inspect.take_if(|_| !has_local_bar) {
-        stages::draw_inspect(builder, root, span, store, whole);
-    }
+    let nested_in = |row: Option<usize>| -> Vec<&Span> {
+        let own = stages.iter().filter(|stage| !stage.is_row() && stage.host(&rows, read) == row);
+        own.map(|stage| stage.span).collect()
+    };
+    stages::draw_nested(builder, root, &nested_in(None), store, whole);
 
     for (at, row) in rows.iter().enumerate() {
         // Clock skew must not move a stage out of its read.
@@ -142,28 +141,26 @@ pub(super) fn draw(
         // wait takes the free microsecond before it.
         let just_before = from.saturating_sub(US).max(whole.0);
         let end_of = |share: &Share| end_before(share.to_ns, at + 1 < rows.len());
+        let nested = nested_in(Some(at));
 
         match row {
             Row::Interval(share) => {
                 let within = (from, end_of(share));
                 let drawn = draw_interval(builder, root, read, (share, within), explanation);
-                if let Some(span) = local_inspect.take_if(|_| share.state == WaitState::LocalReader)
-                {
-                    stages::draw_inspect(builder, drawn.unwrap_or(root), span, store, within);
-                }
+                stages::draw_nested(builder, drawn.unwrap_or(root), &nested, store, within);
             }
             Row::Route { span, mailbox } => {
                 // It ends before the wait does, or it would take the critical path from it.
                 let to = mailbox.map_or(whole.1, |wait| end_of(&wait).saturating_sub(US));
-                stages::draw(builder, root, (span, None), store, (just_before, to));
+                let route = stages::draw(builder, root, (span, None), store, (just_before, to));
+                stages::draw_nested(builder, route, &nested, store, (just_before, to));
             }
             Row::Stage { span, shares } => {
                 let within = match shares.iter().map(end_of).max() {
                     Some(to) => (from, to),
                     None => (just_before, span.end_ns.min(whole.1).saturating_sub(US)),
                 };
-                let inspect = stages.inspect.filter(|_| stages.propose == Some(span));
-                draw_stage(builder, read, (span, inspect), (shares, within), explanation);
+                draw_stage(builder, read, (span, &nested), (shares, within), explanation);
             }
         }
     }
@@ -175,11 +172,11 @@ fn end_before(end_ns: u64, has_successor: bool) -> u64 {
     if has_successor { end_ns.saturating_sub(US) } else { end_ns }
 }
 
-/// Draws a stage, with its `inspect` and its engine calls as children.
+/// Draws a stage, with its nested stages and its engine calls as children.
 fn draw_stage(
     builder: &mut TraceBuilder<'_, '_>,
     read: &Attribution,
-    (span, inspect): (&Span, Option<&Span>),
+    (span, nested): (&Span, &[&Span]),
     (shares, within): (&[Share], (u64, u64)),
     explanation: Option<&Explanation>,
 ) {
@@ -188,9 +185,7 @@ fn draw_stage(
     let own = shares.iter().find(is_own);
     let stage = stages::draw(builder, root, (span, own.map(|own| own.state)), store, within);
 
-    if let Some(inspect) = inspect {
-        stages::draw_inspect(builder, stage, inspect, store, within);
-    }
+    stages::draw_nested(builder, stage, nested, store, within);
     for share in shares {
         let within = (share.from_ns, share.to_ns.min(within.1));
         if is_own(&share) {

@@ -3,6 +3,7 @@
 //! A stage is the work between two handoffs: the functions that one thread ran for the request.
 
 use raftlens_model::assemble::Assembly;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanEvent, SpanKind};
 
@@ -69,7 +70,7 @@ pub(super) fn draw(
             None if stage == root => continue,
             None => name_of(stage).to_owned(),
         };
-        is_proposed |= name_of(stage) == "propose";
+        is_proposed |= StageRole::of(name_of(stage)) == Some(StageRole::Propose);
         let mut bar = Bar::new(name, store(stage).or(own), (from, to));
         let message = spans.get(stage).and_then(|span| span.text(Key::MessageType.as_str()));
         bar.attributes.extend(message.map(|kind| text(Key::MessageType.as_str(), kind)));

@@ -1,61 +1,86 @@
-//! Draws the stages of TiKV's read path, `route`, `propose`, `inspect` and `apply_reads`, among the
-//! waits of a read. The root span is the fifth, `async_snapshot`.
+//! Places the [stages](raftlens_model::read_stages) of TiKV's read path among the waits of a read.
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
+use raftlens_model::read_stages::StageRole::{self, *};
+use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Span, SpanId, WaitState};
 
 use super::builder::{Bar, TraceBuilder, US, text};
 use super::names;
-use crate::account::raft::attribution::Share;
+use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::stages::Stages;
-
-/// The name of the root span of TiKV's read path.
-pub(super) const ROOT: &str = "async_snapshot";
+use crate::stats::periods::overlap;
 
 /// The states in which the Raft thread works on a read.
 const WORK: [WaitState; 4] =
     [WaitState::Propose, WaitState::Answer, WaitState::EngineSnapshot, WaitState::EngineRead];
 
-/// The recorded stages of one read. A read of any other store has none.
-#[derive(Default)]
-pub(super) struct ReadStages<'a> {
-    /// The decision of the local reader. It is drawn only if the Raft thread made none.
-    pub(super) local_inspect: Option<&'a Span>,
-    pub(super) route: Option<&'a Span>,
-    pub(super) propose: Option<&'a Span>,
-    pub(super) inspect: Option<&'a Span>,
-    pub(super) apply_reads: Option<&'a Span>,
+/// A recorded stage of one read.
+pub(super) struct ReadStage<'a> {
+    role: StageRole,
+    pub(super) span: &'a Span,
+    /// The stage that it runs in, unless that is the root span.
+    caller: Option<&'a Span>,
 }
 
-impl<'a> ReadStages<'a> {
-    /// Finds the stages of the read whose span has the index `root`.
-    pub(super) fn new(assembly: &Assembly<'a>, root: usize) -> Self {
-        let spans = &assembly.traces().spans;
-        if &*spans[root].name != ROOT {
-            return ReadStages::default();
-        }
-
-        let stages = Stages::new(assembly, root);
-        let first_inspect = |candidates: &[usize]| {
-            let candidates = candidates.iter().map(|at| &spans[*at]);
-            candidates.filter(|span| &*span.name == "inspect").min_by_key(|span| span.start_ns)
-        };
-
-        // Deeper spans of that name inspect the lease, and not the request.
-        let propose = stages.propose.and_then(|span| assembly.find(span.trace_id, span.span_id));
-        let inspect = propose.and_then(|at| first_inspect(assembly.children(at)));
-        let local_inspect =
-            if inspect.is_some() { None } else { first_inspect(&assembly.descendants(root)) };
-
-        ReadStages {
-            local_inspect,
-            route: stages.route,
-            propose: stages.propose,
-            inspect,
-            apply_reads: stages.apply_reads.map(|(_, span)| span),
-        }
+impl ReadStage<'_> {
+    /// Whether it is a [`Row`]. Any other stage is drawn below one.
+    pub(super) fn is_row(&self) -> bool {
+        matches!(self.role, Route | Propose | ApplyReads)
     }
+
+    /// Returns the index of the row that it is drawn below, or `None` for the root span.
+    pub(super) fn host(&self, rows: &[Row<'_>], read: &Attribution) -> Option<usize> {
+        let own = self.span.start_ns..self.span.end_ns;
+        let fit = |row: &Row<'_>| match (row, self.caller) {
+            (Row::Route { span, .. } | Row::Stage { span, .. }, Some(caller)) => {
+                u64::from(*span == caller)
+            }
+            // The local reader decides within its own interval, if that is long enough to be drawn.
+            (Row::Interval(share), None) if self.role == Inspect => u64::from(
+                share.state == WaitState::LocalReader && read.in_state_ns(share.state) >= 2 * US,
+            ),
+            (Row::Interval(share), None) => overlap(&own, &(share.from_ns..share.to_ns)),
+            _ => 0,
+        };
+        (0..rows.len()).rev().filter(|at| fit(&rows[*at]) > 0).max_by_key(|at| fit(&rows[*at]))
+    }
+}
+
+/// Finds the stages of the read whose span has the index `root`. A read of any other store has none.
+pub(super) fn find<'a>(assembly: &Assembly<'a>, root: usize) -> Vec<ReadStage<'a>> {
+    let spans = &assembly.traces().spans;
+    if StageRole::of(&spans[root].name) != Some(Request) {
+        return Vec::new();
+    }
+
+    let stages = Stages::new(assembly, root);
+    let apply_reads = stages.apply_reads.map(|(_, span)| span);
+    let rows = [(Route, stages.route), (Propose, stages.propose), (ApplyReads, apply_reads)];
+    let mut found = Vec::new();
+    for (role, span) in rows {
+        found.extend(span.map(|span| ReadStage { role, span, caller: None }));
+    }
+
+    // Deeper spans of that name inspect the lease, and not the request.
+    let first_inspect = |candidates: &[usize], caller| {
+        let candidates = candidates.iter().map(|at| &spans[*at]);
+        let named = candidates.filter(|span| StageRole::of(&span.name) == Some(Inspect));
+        Some(ReadStage { role: Inspect, span: named.min_by_key(|span| span.start_ns)?, caller })
+    };
+    // The decision of the local reader is drawn only if the Raft thread made none.
+    let propose = stages.propose.and_then(|span| assembly.find(span.trace_id, span.span_id));
+    let of_peer = propose.and_then(|at| first_inspect(assembly.children(at), stages.propose));
+    found.extend(of_peer.or_else(|| first_inspect(&assembly.descendants(root), None)));
+
+    for at in stages.calls {
+        let ancestors = std::iter::successors(Some(at), |at| assembly.parent(*at));
+        let mut ancestors = ancestors.map(|at| &spans[at]);
+        let caller = ancestors.find(|span| rows.iter().any(|(_, row)| *row == Some(span)));
+        found.push(ReadStage { role: Call, span: &spans[at], caller });
+    }
+    found
 }
 
 /// One child of the root span.
@@ -81,11 +106,16 @@ impl Row<'_> {
 
 /// Returns the intervals and stages of a read, in order of time. The two stages on the Raft thread
 /// take the place of their intervals, so that no time is drawn twice.
-pub(super) fn rows<'a>(mut intervals: Vec<Share>, stages: &ReadStages<'a>) -> Vec<Row<'a>> {
+pub(super) fn rows<'a>(mut intervals: Vec<Share>, stages: &[ReadStage<'a>]) -> Vec<Row<'a>> {
     let mailbox = intervals.iter().find(|share| share.state == WaitState::Mailbox).copied();
-    let mut rows = Vec::from_iter(stages.route.map(|span| Row::Route { span, mailbox }));
+    let mut rows = Vec::new();
 
-    for span in stages.propose.into_iter().chain(stages.apply_reads) {
+    for &ReadStage { role, span, .. } in stages.iter().filter(|stage| stage.is_row()) {
+        if role == Route {
+            rows.push(Row::Route { span, mailbox });
+            continue;
+        }
+
         // The Raft thread may serve other reads of a Ready before it gets to this `apply_reads`.
         let earlier = intervals.iter_mut().find(|share| {
             share.state == WaitState::Answer
@@ -133,13 +163,16 @@ pub(super) fn draw(
     builder.draw_stage(parent, bar)
 }
 
-/// Draws an `inspect` under the bar `parent`, which lasts from `from` to `to`.
-pub(super) fn draw_inspect(
+/// Draws stages that are no rows under the bar `parent`, which lasts from `from` to `to`.
+pub(super) fn draw_nested(
     builder: &mut TraceBuilder<'_, '_>,
     parent: SpanId,
-    span: &Span,
+    nested: &[&Span],
     store: Option<i64>,
     (from, to): (u64, u64),
 ) {
-    draw(builder, parent, (span, None), store, (span.start_ns.min(to).max(from), to));
+    for span in nested {
+        let store = span.number(Key::Store).or(store);
+        draw(builder, parent, (span, None), store, (span.start_ns.min(to).max(from), to));
+    }
 }

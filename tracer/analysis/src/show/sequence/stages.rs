@@ -3,6 +3,7 @@
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, WaitState};
 
@@ -144,8 +145,11 @@ impl<'a> Callers<'a> {
         }
 
         let first = self.root.start_ns..self.handed_over(stores).start;
-        let policy = self.task.is_none().then(|| match &*self.root.name {
-            "async_snapshot" => "inspect: lease read, served by the local reader".to_owned(),
+        let inspect = StageRole::Inspect.name();
+        let policy = self.task.is_none().then(|| match StageRole::of(&self.root.name) {
+            Some(StageRole::Request) => {
+                format!("{inspect}: lease read, served by the local reader")
+            }
             _ => "served by the local reader".to_owned(),
         });
         name_stage(
@@ -163,7 +167,7 @@ impl<'a> Callers<'a> {
         };
         let is_inspected = !read.facts.is_write()
             && (read.facts.mode.is_some() || self.stages.read_index.is_some());
-        let decision = is_inspected.then(|| format!("inspect: {outcome}"));
+        let decision = is_inspected.then(|| format!("{inspect}: {outcome}"));
         for (span, detail) in
             [(self.stages.propose, decision), (self.stages.apply_reads.map(|(_, span)| span), None)]
         {
