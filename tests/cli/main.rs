@@ -21,6 +21,7 @@ mod large_inputs;
 mod ledger;
 mod log_facts;
 mod log_reports;
+mod new_rows;
 mod on_call;
 mod operators;
 mod pictures;

@@ -73,7 +73,7 @@ fn alternatives(diagnosis: &Diagnosis) -> Value {
 fn finding(finding: &LogFinding, top: usize) -> Value {
     let diagnosis = &finding.diagnosis;
     json!({
-        "cause": diagnosis.cause.as_str(),
+        "cause": diagnosis.id.counted_as().as_str(),
         "confidence": diagnosis.confidence,
         "alternatives": alternatives(diagnosis),
         "summary": diagnosis.summary,
@@ -91,7 +91,7 @@ fn digest(totals: &DigestTotals) -> Value {
     json!({
         "name": &*totals.digest,
         "statement": totals.statement,
-        "cause": totals.cause.as_str(),
+        "cause": totals.id.as_str(),
         "count": durations.count(),
         "total_ns": u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX),
         "p50_ns": durations.quantile_ns(0.5),

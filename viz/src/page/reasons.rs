@@ -1,10 +1,9 @@
 //! The text of the cause in the row of a slow or failed request.
 
 use raftlens_tracer::analysis::spans::{Lead, TimeReason, assemble, first_failure};
-use raftlens_tracer::analysis::{Cause, Class, Place, Request};
+use raftlens_tracer::analysis::{Class, Place, Request};
 use raftlens_tracer::model::{Span, Status};
 use raftlens_tracer::operation_names::shape;
-use raftlens_tracer::reader_view::cause_label;
 use raftlens_tracer::view::SpanView as _;
 
 use super::requests::Batch;
@@ -32,7 +31,7 @@ pub(super) fn reason(batch: &Batch, request: &Request, root: &Span) -> Option<Re
             title: if request.is_tail() {
                 "Latency tail".to_owned()
             } else {
-                title(explanation.cause)
+                title(explanation.id.name())
             },
             sentence: explanation.headline.clone(),
             evidence: explanation.evidence.clone(),
@@ -108,9 +107,9 @@ fn latency_reason(batch: &Batch, request: &Request, root: &Span) -> Reason {
     }
 }
 
-/// Converts a cause such as `lease_expired` to a title.
-fn title(cause: Cause) -> String {
-    let mut title = cause_label(cause);
+/// Converts the name of a cause to a title.
+fn title(name: &str) -> String {
+    let mut title = name.to_owned();
     if let Some(first) = title.get_mut(..1) {
         first.make_ascii_uppercase();
     }

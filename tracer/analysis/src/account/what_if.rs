@@ -14,7 +14,7 @@ use raftlens_model::WaitState;
 use raftlens_model::duration::{parse_duration, write_duration};
 use raftlens_model::sketch::Sketch;
 
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::wait_labels::wait_label;
 
 /// A hypothetical change to the duration of a wait state or operation.
@@ -45,7 +45,7 @@ impl FromStr for WhatIf {
 
     fn from_str(text: &str) -> Result<Self, WhatIfError> {
         let error = || WhatIfError(text.to_owned());
-        if Cause::ALL.iter().any(|cause| cause.as_str() == text) {
+        if CauseId::parse(text).is_some_and(|cause| cause.counted_as() == cause) {
             return Ok(WhatIf { name: text.to_owned(), change: Change::Percent(-100.0) });
         }
 
@@ -110,11 +110,11 @@ impl WhatIf {
     }
 
     /// Returns the cause that the change names, unless a wait state has that name.
-    pub(crate) fn cause(&self) -> Option<Cause> {
-        Cause::ALL
+    pub(crate) fn cause(&self) -> Option<CauseId> {
+        CauseId::ALL
             .iter()
             .copied()
-            .find(|cause| self.is_of(cause.as_str()))
+            .find(|cause| cause.counted_as() == *cause && self.is_of(cause.as_str()))
             .filter(|_| self.wait_state().is_none())
     }
 

@@ -14,7 +14,7 @@ use crate::prepare::clocks::Clocks;
 use crate::prepare::defects::Defect;
 use crate::prepare::window::open_traces::Overflow;
 use crate::results::budget::Population;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::evidence::NodeName;
 use crate::results::logs::{Diagnosis, LogReport, Occurrence, ReadBranch};
 use crate::results::reason::Reason;
@@ -148,7 +148,7 @@ pub struct SlowRequest {
     /// Its duration, in nanoseconds.
     pub duration_ns: u64,
     /// Why it was slow or failed.
-    pub cause: Cause,
+    pub cause: CauseId,
     /// The cause in one sentence.
     pub headline: String,
     /// Supporting facts, one line each.

@@ -59,8 +59,8 @@ pub use crate::requests::explanation::Explanation;
 pub(crate) use crate::requests::explanation::Subject;
 pub use crate::requests::request::{Class, Request};
 pub use crate::results::budget::{Budget, BudgetRow, Population};
-pub use crate::results::cause::Cause;
-pub use crate::results::changes::{Change, MetricCause, Unit};
+pub use crate::results::cause::{Cause, MetricCause};
+pub use crate::results::changes::{Change, Unit};
 pub use crate::results::confidence::Confidence;
 pub use crate::results::estimate::Estimate;
 pub use crate::results::finding::{

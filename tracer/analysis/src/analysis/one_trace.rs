@@ -117,12 +117,11 @@ impl Analysis {
         let explanation = slow.find_map(Request::explanation)?;
 
         Some(Finding {
-            label: explanation.label,
             wait_state: explanation.wait_state,
             at_fault: explanation.at_fault.clone(),
             requests: vec![trace],
             ..Finding::from_cause(
-                explanation.cause,
+                explanation.id,
                 explanation.headline.clone(),
                 explanation.confidence,
             )

@@ -13,7 +13,7 @@ use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::services::reason::Reasons;
 use crate::detect::store::read_totals::{Group, JudgedRead, Limit, ReadTotals};
 use crate::detect::totals::Totals;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 
 /// Returns the figures of a finished analysis. The clocks move into them.
 pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
@@ -70,7 +70,7 @@ fn threshold(limit: &Limit) -> StoreThreshold {
 }
 
 fn slow_group(name: &str, group: &Group, logs: &Logs) -> SlowGroup {
-    let cause = Cause::ALL.iter().find(|cause| cause.as_str() == name);
+    let cause = CauseId::parse(name);
 
     SlowGroup {
         name: name.to_owned(),
@@ -79,20 +79,20 @@ fn slow_group(name: &str, group: &Group, logs: &Logs) -> SlowGroup {
         stands_out: group.stands_out(),
         headlines: owned(group.sentences()),
         places: owned(group.places()),
-        slowest: group.slowest.iter().map(slow_request).collect(),
+        slowest: group.slowest.iter().zip(&group.causes).map(slow_request).collect(),
         traces: group.slowest_traces(usize::MAX),
-        diagnosis: cause.and_then(|cause| logs.diagnosis(*cause)).cloned(),
+        diagnosis: cause.and_then(|cause| logs.diagnosis_of(cause)).cloned(),
     }
 }
 
-fn slow_request(judged: &JudgedRead) -> SlowRequest {
+fn slow_request((judged, cause): (&JudgedRead, &CauseId)) -> SlowRequest {
     SlowRequest {
         trace_id: judged.read.trace_id,
         duration_ns: judged.read.duration_ns,
-        cause: judged.verdict.cause,
+        cause: *cause,
         headline: judged.verdict.sentence.clone(),
         evidence: judged.verdict.evidence.clone(),
-        help: judged.next_step(),
+        help: judged.read.facts.advice(*cause),
     }
 }
 

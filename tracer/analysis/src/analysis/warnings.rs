@@ -83,7 +83,7 @@ impl Analysis {
                 totals.paths.operations().iter().any(|operation| what_if.is_of(&operation.name));
             if let Some(cause) = what_if.cause().filter(|_| has_store && !is_operation) {
                 let mut causes = totals.reads.causes.keys().chain(totals.writes.causes.keys());
-                if !causes.any(|found| found.cause == cause) {
+                if !causes.any(|found| found.cause.counted_as() == cause) {
                     lines.push(format!("--what-if {}: no request has that cause", what_if.name));
                 }
             } else if !(is_operation || has_store && what_if.wait_state().is_some()) {

@@ -3,7 +3,7 @@
 use crate::account::raft::attribution::Attribution;
 use crate::detect::raft::failures::CANCELLED;
 use crate::detect::raft::verdict::{ReadBaseline, explain_traced};
-use crate::results::label::FindingLabel;
+use crate::results::cause::CauseId;
 use crate::results::verdict::Verdict;
 
 /// Explains the latency or the failure of a read or write.
@@ -18,10 +18,6 @@ impl Verdict {
     /// Returns the label for reports: that of the cause, or `cancelled` if the client went away.
     pub fn label(&self) -> &'static str {
         // Users construct this type, so it cannot get the field that `Explanation` has.
-        if self.sentence == CANCELLED {
-            FindingLabel::Cancelled.as_str()
-        } else {
-            self.cause.as_str()
-        }
+        if self.sentence == CANCELLED { CauseId::Cancelled.as_str() } else { self.cause.as_str() }
     }
 }

@@ -106,7 +106,7 @@ fn is_part(entry: &Entry, measured: &Finding, incident: &MeasuredIncident) -> bo
         Some(_) => {
             !windows_ns.is_empty() && windows_ns.iter().all(|own_ns| is_during(measured, own_ns))
         }
-        None => entry.details.diagnosis.cause == incident.cause,
+        None => entry.details.diagnosis.cause == incident.id.nearest(),
     }
 }
 
@@ -128,7 +128,7 @@ fn attach(
         let is_timed = incident.period_ns.is_some();
         let is_concurrent =
             !is_timed || finding.windows_ns.iter().any(|own_ns| is_during(measured, own_ns));
-        let is_same_cause = !is_timed && finding.cause == Some(incident.cause);
+        let is_same_cause = !is_timed && finding.cause == Some(incident.id.nearest());
 
         // A symptom that explains requests yields only to a cause that is as sure.
         let is_related = match parts.is_empty() {

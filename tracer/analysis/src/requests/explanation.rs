@@ -6,24 +6,23 @@ use raftlens_model::{ArcStr, WaitState};
 use crate::account::raft::facts::Facts;
 use crate::account::timeline::store::Activity;
 use crate::prepare::stored::stored_places;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
+use crate::results::cause_id::Flag;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
-use crate::results::label::FindingLabel;
 use crate::results::place::Place;
 use crate::results::verdict::Verdict;
-
-/// The advice for a request whose client went away before it was slow.
-pub(crate) const CANCELLED_ADVICE: &str =
-    "check the client: it disconnected or dropped the request";
 
 /// The cause of one slow or failed request of a store, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explanation {
     /// The cause.
     pub cause: Cause,
-    /// The label in reports: that of the cause, or `cancelled`.
+    /// The label in reports: that of the cause, or a more specific one such as `cancelled`.
     pub label: &'static str,
+    /// The row that has both.
+    #[doc(hidden)]
+    pub id: CauseId,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// The places at fault, the most suspect first; empty if the input does not show any.
@@ -71,17 +70,20 @@ impl Explanation {
     /// Replaces it with the verdict that an export stored, which was made with more context.
     pub(crate) fn replaced_by(self, stored: StoredVerdict, facts: &Facts) -> Explanation {
         // A later version may have written a cause that this one does not know.
-        let Some(&cause) = Cause::ALL.iter().find(|known| known.as_str() == stored.cause) else {
+        let Some(cause) = CauseId::parse(&stored.cause).map(CauseId::counted_as) else {
             return self;
         };
 
+        let id = facts.specific_cause(cause);
+        let is_same = cause == self.id.counted_as();
         Explanation {
-            cause,
-            label: label(cause, facts),
-            confidence: if cause == self.cause { self.confidence } else { confidence(cause) },
-            at_fault: stored_places(&stored, cause),
-            help: facts.next_step(cause),
-            subject: if cause == self.cause { self.subject } else { None },
+            cause: id.nearest(),
+            label: id.as_str(),
+            id,
+            confidence: if is_same { self.confidence } else { confidence(id) },
+            at_fault: stored_places(&stored, id.nearest()),
+            help: facts.advice(id),
+            subject: if is_same { self.subject } else { None },
             headline: stored.sentence,
             evidence: stored.evidence,
             ..self
@@ -100,26 +102,18 @@ impl Explanation {
     }
 }
 
-/// Returns the label of a cause, which tells a cancellation from other refused requests.
-pub(crate) fn label(cause: Cause, facts: &Facts) -> &'static str {
-    if cause == Cause::Refused && facts.is_cancelled() {
-        FindingLabel::Cancelled.as_str()
-    } else {
-        cause.as_str()
+impl Facts {
+    /// Tells a cancellation from other refused requests.
+    pub(crate) fn specific_cause(&self, cause: CauseId) -> CauseId {
+        if cause == CauseId::Refused && self.is_cancelled() { CauseId::Cancelled } else { cause }
     }
 }
 
 /// Returns the confidence of a cause in traces.
-///
-/// A span or an error shows most causes directly. The others are inferred from a gap between spans.
-pub(crate) fn confidence(cause: Cause) -> Confidence {
+pub(crate) fn confidence(cause: CauseId) -> Confidence {
     match cause {
         _ if cause.is_coarse() => Confidence::Possible,
-        Cause::QuorumNetwork
-        | Cause::QuorumVoter
-        | Cause::ReadIndexLate
-        | Cause::RuntimeStall
-        | Cause::StillWaits => Confidence::Likely,
+        _ if cause.has(Flag::Inferred) => Confidence::Likely,
         _ => Confidence::Confirmed,
     }
 }

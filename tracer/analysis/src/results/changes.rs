@@ -80,58 +80,6 @@ fn bytes(value: f64) -> String {
     format!("{} {unit}", rounded(value / size))
 }
 
-/// A cause in a Raft store that metrics show, and for which [`Cause`](super::cause::Cause) has no
-/// variant. The finding's `cause` is the nearest one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum MetricCause {
-    /// A member was down, frozen or restarted.
-    MemberDown,
-    /// A running member was cut off from its peers.
-    Partition,
-    /// Packets between members were lost.
-    PacketLoss,
-    /// Another process used the disk.
-    DiskContention,
-    /// Clients sent many more requests.
-    RequestRate,
-    /// Many more watchers had to get events.
-    WatchLoad,
-    /// Many leases expired at once.
-    LeaseExpiry,
-    /// A client downloaded a snapshot of the database.
-    Backup,
-    /// A member lacked memory, and read its data from disk again and again.
-    MemoryPressure,
-    /// The members restarted one at a time.
-    RollingRestart,
-    /// Clients sent many more transactions, most of which wrote nothing.
-    TxnConflicts,
-    /// Far more requests than usual got a status code that blames the client.
-    RequestsRefused,
-}
-
-impl MetricCause {
-    /// Returns the name used in reports and JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            MetricCause::MemberDown => "member_down",
-            MetricCause::Partition => "partition",
-            MetricCause::PacketLoss => "packet_loss",
-            MetricCause::DiskContention => "disk_contention",
-            MetricCause::RequestRate => "request_rate",
-            MetricCause::WatchLoad => "watch_load",
-            MetricCause::LeaseExpiry => "lease_expiry",
-            MetricCause::Backup => "backup",
-            MetricCause::MemoryPressure => "memory_pressure",
-            MetricCause::RollingRestart => "rolling_restart",
-            MetricCause::TxnConflicts => "txn_conflicts",
-            MetricCause::RequestsRefused => "requests_refused",
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,8 +9,8 @@ use raftlens_model::{TraceId, WaitState};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::finding_json::{by_name, hexadecimal, label};
-use crate::results::cause::Cause;
-use crate::results::changes::{Change, MetricCause};
+use crate::results::cause::{Cause, CauseId, MetricCause};
+use crate::results::changes::Change;
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::evidence::Evidence;
@@ -47,7 +47,7 @@ pub struct Finding {
     /// A short term for reports, such as `regression`, `N+1` or `errors`.
     #[serde(deserialize_with = "label")]
     pub label: Label,
-    /// The cause, for a finding on a Raft store.
+    /// The cause, for a finding on a Raft store. `label` may name a more specific one.
     #[serde(with = "by_name")]
     pub cause: Option<Cause>,
     /// The wait state in which the affected reads or writes lost the most time.
@@ -205,9 +205,15 @@ impl Finding {
     }
 
     /// Returns a finding on a Raft store, without figures.
-    pub(crate) fn from_cause(cause: Cause, headline: String, confidence: Confidence) -> Finding {
-        let (kind, label) = (ReasonKind::Cause(cause), cause.as_str());
-        Finding { kind, label, cause: Some(cause), headline, confidence, ..Finding::empty() }
+    pub(crate) fn from_cause(id: CauseId, headline: String, confidence: Confidence) -> Finding {
+        let (kind, cause) = (ReasonKind::Cause(id.nearest()), Some(id.nearest()));
+        Finding { kind, label: id.as_str(), cause, headline, confidence, ..Finding::empty() }
+    }
+
+    /// Returns the row of its cause. An export stores only the label and the released cause.
+    pub(crate) fn cause_id(&self) -> Option<CauseId> {
+        let cause = self.cause?;
+        Some(CauseId::parse(self.label).filter(|id| id.nearest() == cause).unwrap_or(cause.into()))
     }
 
     /// Whether it rests only on a metric above its guideline, and so shows no slow request.
@@ -518,95 +524,49 @@ impl Serialize for ReasonKind {
     }
 }
 
-/// A way of losing time that the shape of traces shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Pattern {
-    /// N+1: the same call many times in sequence.
-    RepeatedCalls,
-    /// Failed calls that were retried.
-    Retries,
-    /// A straggler among parallel calls.
-    OneSlowOfMany,
-    /// Calls in sequence that could run in parallel.
-    CallsInSequence,
-    /// Transit time between two services.
-    OnTheWay,
-    /// A message that waited for its consumer.
-    Queue,
-    /// A slow first call, which opens a connection or fills a cache.
-    FirstCall,
-    /// A gap between two log events of a span.
-    BetweenMessages,
-    /// A gap before the first query, typically a connection-pool wait.
-    BeforeFirstCall,
-    /// A stall of a whole process, such as a GC pause.
-    Standstill,
-    /// A database call that waited for another request's lock.
-    HeldLock,
-    /// A TCP delayed ACK, which interacts with Nagle's algorithm.
-    DelayedAcknowledgement,
-    /// A wait for one of a limited number of slots: a mutex, a worker pool or a connection pool.
-    ConcurrencyLimit,
+raftlens_model::enum_table! {
+    /// A way of losing time that the shape of traces shows.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    #[non_exhaustive]
+    pub enum Pattern {
+        /// N+1: the same call many times in sequence.
+        RepeatedCalls = ["repeated_calls", "N+1"],
+        /// Failed calls that were retried.
+        Retries = ["retries", "retries"],
+        /// A straggler among parallel calls.
+        OneSlowOfMany = ["one_slow_of_many", "straggler"],
+        /// Calls in sequence that could run in parallel.
+        CallsInSequence = ["calls_in_sequence", "sequential calls"],
+        /// Transit time between two services.
+        OnTheWay = ["on_the_way", "transit time"],
+        /// A message that waited for its consumer.
+        Queue = ["queue", "queue wait"],
+        /// A slow first call, which opens a connection or fills a cache.
+        FirstCall = ["first_call", "cold start"],
+        /// A gap between two log events of a span.
+        BetweenMessages = ["between_messages", "wait"],
+        /// A gap before the first query, typically a connection-pool wait.
+        BeforeFirstCall = ["before_first_call", "pool wait"],
+        /// A stall of a whole process, such as a GC pause.
+        Standstill = ["standstill", "stall"],
+        /// A database call that waited for another request's lock.
+        HeldLock = ["held_lock", "lock wait"],
+        /// A TCP delayed ACK, which interacts with Nagle's algorithm.
+        DelayedAcknowledgement = ["delayed_acknowledgement", "delayed ACK"],
+        /// A wait for one of a limited number of slots: a mutex, a worker pool or a connection pool.
+        ConcurrencyLimit = ["concurrency_limit", "concurrency limit"],
+    }
+
+    /// Every pattern.
+    pub(crate) const ALL;
+    /// Returns the name used in JSON.
+    pub fn as_str = 0;
+    /// Returns the term used in reports.
+    pub fn label = 1;
 }
 
 impl Pattern {
-    /// Every pattern.
-    pub(crate) const ALL: [Pattern; 13] = [
-        Pattern::RepeatedCalls,
-        Pattern::Retries,
-        Pattern::OneSlowOfMany,
-        Pattern::CallsInSequence,
-        Pattern::OnTheWay,
-        Pattern::Queue,
-        Pattern::FirstCall,
-        Pattern::BetweenMessages,
-        Pattern::BeforeFirstCall,
-        Pattern::Standstill,
-        Pattern::HeldLock,
-        Pattern::DelayedAcknowledgement,
-        Pattern::ConcurrencyLimit,
-    ];
-
-    /// Returns the name used in JSON.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Pattern::RepeatedCalls => "repeated_calls",
-            Pattern::Retries => "retries",
-            Pattern::OneSlowOfMany => "one_slow_of_many",
-            Pattern::CallsInSequence => "calls_in_sequence",
-            Pattern::OnTheWay => "on_the_way",
-            Pattern::Queue => "queue",
-            Pattern::FirstCall => "first_call",
-            Pattern::BetweenMessages => "between_messages",
-            Pattern::BeforeFirstCall => "before_first_call",
-            Pattern::Standstill => "standstill",
-            Pattern::HeldLock => "held_lock",
-            Pattern::DelayedAcknowledgement => "delayed_acknowledgement",
-            Pattern::ConcurrencyLimit => "concurrency_limit",
-        }
-    }
-
-    /// Returns the term used in reports.
-    pub fn label(self) -> &'static str {
-        match self {
-            Pattern::RepeatedCalls => "N+1",
-            Pattern::Retries => "retries",
-            Pattern::OneSlowOfMany => "straggler",
-            Pattern::CallsInSequence => "sequential calls",
-            Pattern::OnTheWay => "transit time",
-            Pattern::Queue => "queue wait",
-            Pattern::FirstCall => "cold start",
-            Pattern::BetweenMessages => "wait",
-            Pattern::BeforeFirstCall => "pool wait",
-            Pattern::Standstill => "stall",
-            Pattern::HeldLock => "lock wait",
-            Pattern::DelayedAcknowledgement => "delayed ACK",
-            Pattern::ConcurrencyLimit => "concurrency limit",
-        }
-    }
-
     /// Whether the detector has evidence besides a long duration. The other patterns only describe
     /// time that a comparison has found to be excess, unless they dominate all requests.
     pub(crate) fn is_structural(self) -> bool {

@@ -9,8 +9,7 @@ use serde::de::value::{Error, StrDeserializer};
 use serde::{Deserialize, Deserializer, Serializer};
 
 use super::finding::{Pattern, ReasonKind};
-use crate::results::cause::Cause;
-use crate::results::changes::MetricCause;
+use crate::results::cause::{Cause, CauseId, MetricCause};
 
 /// Trace ids as hexadecimal strings.
 pub(super) mod hexadecimal {
@@ -97,6 +96,15 @@ pub(super) fn label<'de, D: Deserializer<'de>>(input: D) -> Result<&'static str,
     Ok(label)
 }
 
+impl<'de> Deserialize<'de> for CauseId {
+    /// Reads a label in a table of rules.
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        let label = String::deserialize(input)?;
+        let unknown = || serde::de::Error::custom(format!("no cause `{label}`"));
+        CauseId::parse(&label).ok_or_else(unknown)
+    }
+}
+
 impl<'de> Deserialize<'de> for ReasonKind {
     /// Reads the name of a kind. That of a later version's kind is read as `SlowOperation`.
     fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
@@ -104,8 +112,7 @@ impl<'de> Deserialize<'de> for ReasonKind {
         let name = String::deserialize(input)?;
         let as_pattern: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
         let patterns = Pattern::deserialize(as_pattern).map(ReasonKind::Pattern);
-        let as_cause: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
-        let of_metrics = MetricCause::deserialize(as_cause).map(ReasonKind::MetricCause);
+        let of_metrics = MetricCause::ALL.iter().copied().map(ReasonKind::MetricCause);
         let causes = Cause::ALL.iter().copied().map(ReasonKind::Cause);
         let plain = [Attribute, OtherCalls, Failures, Changed, Traffic, Pause];
         let mut kinds = plain.into_iter().chain(patterns).chain(of_metrics).chain(causes);

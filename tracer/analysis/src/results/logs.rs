@@ -7,7 +7,7 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, Happening, TraceId, WaitState};
 
 use crate::results::causality::{Outcomes, Rejected};
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::{Evidence, NodeName};
 use crate::results::log_facts::LogFacts;
@@ -101,6 +101,9 @@ pub struct WarningGroup {
 pub struct Diagnosis {
     /// The best supported cause.
     pub cause: Cause,
+    /// Its row, which may be more specific.
+    #[doc(hidden)]
+    pub id: CauseId,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// The cause in one sentence.
@@ -155,6 +158,9 @@ pub struct DigestTotals {
     pub wait_ns: u64,
     /// The cause that accounts for most of their time.
     pub cause: Cause,
+    /// Its row, which may be more specific.
+    #[doc(hidden)]
+    pub id: CauseId,
 }
 
 /// The slowest request with a cause.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use raftlens_model::ArcStr;
 
 use crate::results::causality::{Outcomes, Rejected};
-use crate::results::cause::Cause;
-use crate::results::changes::{Change, MetricCause, Unit};
+use crate::results::cause::CauseId;
+use crate::results::changes::{Change, Unit};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Alternative;
@@ -99,9 +99,7 @@ pub(crate) struct MeasuredIncident {
     pub(crate) store: ArcStr,
 
     // What.
-    pub(crate) cause: Cause,
-    pub(crate) kind: Option<MetricCause>,
-    pub(crate) label: &'static str,
+    pub(crate) id: CauseId,
     pub(crate) headline: String,
     /// The headline without its figures, for a list.
     pub(crate) title: String,
@@ -154,8 +152,8 @@ pub(crate) struct MeasuredIncident {
     /// The changes that show the cause, as text.
     pub(crate) evidence: Vec<Evidence>,
     pub(crate) notes: Vec<String>,
-    /// The key of the store's advice, which applies if `help` is empty.
-    pub(crate) topic: &'static str,
+    /// The key of the store's advice, if that is not the cause. It applies if `help` is empty.
+    pub(crate) topic: Option<&'static str>,
     pub(crate) help: Vec<String>,
     /// The store whose logs that advice asks for.
     pub(crate) asks_for_logs_of: Option<ArcStr>,
@@ -173,8 +171,10 @@ impl MeasuredIncident {
 
     /// Says how its cause fared in the tests, and why each more upstream candidate was rejected.
     pub(crate) fn tests(&self) -> impl Iterator<Item = String> {
-        let own =
-            self.outcomes.iter().map(|outcomes| format!("tests of {}: {outcomes}", self.label));
+        let own = self
+            .outcomes
+            .iter()
+            .map(|outcomes| format!("tests of {}: {outcomes}", self.id.as_str()));
         own.chain(self.rejected.iter().map(ToString::to_string))
     }
 

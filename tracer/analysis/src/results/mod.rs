@@ -6,6 +6,7 @@ pub(crate) mod backend_finding;
 pub(crate) mod budget;
 pub(crate) mod causality;
 pub(crate) mod cause;
+pub(crate) mod cause_id;
 pub(crate) mod changes;
 pub(crate) mod confidence;
 pub(crate) mod estimate;

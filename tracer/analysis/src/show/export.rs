@@ -89,7 +89,7 @@ fn verdict(request: &Request) -> Vec<Attribute> {
 
     let mut attributes = vec![
         text(stored::CLASS, if request.reaches_threshold { "slow" } else { "failed" }),
-        text(stored::CAUSE, explanation.cause.as_str()),
+        text(stored::CAUSE, explanation.id.counted_as().as_str()),
     ];
     let at_fault = serde_json::json!(explanation.at_fault).to_string();
     attributes.extend(parts::split(stored::AT_FAULT, &at_fault));

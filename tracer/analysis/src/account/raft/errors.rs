@@ -1,51 +1,51 @@
 //! The errors with which a Raft read or write can fail.
 
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 
 /// Known errors: the `error.type`, parts of the message for traces that record no type, the cause,
 /// and the sentence.
-const ERRORS: &[(&str, &[&str], Cause, &str)] = &[
+const ERRORS: &[(&str, &[&str], CauseId, &str)] = &[
     (
         "new_leader",
         &["has not committed an entry of its term"],
-        Cause::NewLeader,
+        CauseId::NewLeader,
         "the new leader had not yet committed an entry of its term",
     ),
-    ("no_leader", &["none is known"], Cause::NoLeader, "no known leader"),
+    ("no_leader", &["none is known"], CauseId::NoLeader, "no known leader"),
     (
         "leader_changed",
         &["leader or term changed", "led when the read arrived"],
-        Cause::LeaderChange,
+        CauseId::LeaderChange,
         "leader election during the read",
     ),
-    ("not_leader", &["not the leader"], Cause::LeaderChange, "sent to a former leader"),
-    ("stale_command", &[], Cause::LeaderChange, "the leader changed before the response"),
+    ("not_leader", &["not the leader"], CauseId::LeaderChange, "sent to a former leader"),
+    ("stale_command", &[], CauseId::LeaderChange, "the leader changed before the response"),
     (
         "proposal_refused",
         &[],
-        Cause::LeaseSuspect,
+        CauseId::LeaseSuspect,
         "proposal dropped (leader transfer, or too many uncommitted entries)",
     ),
-    ("region_splitting", &["being split"], Cause::SplitOrMerge, "region split in progress"),
-    ("region_merging", &["being merged"], Cause::SplitOrMerge, "region merge in progress"),
-    ("epoch_not_match", &["is at epoch"], Cause::EpochChange, "stale region epoch"),
-    ("server_is_busy", &["busy"], Cause::MailboxFull, "the region's mailbox was full"),
+    ("region_splitting", &["being split"], CauseId::SplitOrMerge, "region split in progress"),
+    ("region_merging", &["being merged"], CauseId::SplitOrMerge, "region merge in progress"),
+    ("epoch_not_match", &["is at epoch"], CauseId::EpochChange, "stale region epoch"),
+    ("server_is_busy", &["busy"], CauseId::MailboxFull, "the region's mailbox was full"),
     (
         "waits_for_snapshot",
         &["waits for a snapshot"],
-        Cause::SnapshotInstall,
+        CauseId::SnapshotInstall,
         "the replica was installing a snapshot",
     ),
     (
         "waits_for_data",
         &["waits for its data"],
-        Cause::SnapshotInstall,
+        CauseId::SnapshotInstall,
         "the replica had no data yet",
     ),
     (
         "replica_lags",
         &["lags too far behind"],
-        Cause::ApplyLagReplica,
+        CauseId::ApplyLagReplica,
         "the replica lagged too far behind",
     ),
 ];
@@ -64,8 +64,8 @@ pub(crate) fn is_cancellation(error_type: &str) -> bool {
 pub(crate) fn known_error(
     error_type: Option<&str>,
     message: &str,
-) -> Option<(Cause, &'static str)> {
-    let matches = |(known, parts, ..): &&(&str, &[&str], Cause, &str)| match error_type {
+) -> Option<(CauseId, &'static str)> {
+    let matches = |(known, parts, ..): &&(&str, &[&str], CauseId, &str)| match error_type {
         Some(error_type) => error_type == *known,
         None => parts.iter().any(|part| message.contains(part)),
     };

@@ -1,18 +1,16 @@
 //! The structured verdict on a logged request: cause, confidence, cited lines and alternatives.
 
-use raftlens_formats::logs::details::UNIDENTIFIED_MEMBER;
-
 use std::fmt;
 use std::sync::Arc;
 
-use raftlens_formats::logs::details::AUTHORIZATION;
+use raftlens_formats::logs::details::UNIDENTIFIED_MEMBER;
 
 use super::cluster::Logs;
 use super::ground::Ground;
 use super::tables;
 use crate::account::raft::facts::Facts;
 use crate::requests::explanation::Explanation;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::{Alternative, Diagnosis};
@@ -37,9 +35,10 @@ impl fmt::Display for Alternative {
 }
 
 impl Diagnosis {
-    fn bare(cause: Cause, confidence: Confidence, summary: impl Into<String>) -> Self {
+    fn bare(id: CauseId, confidence: Confidence, summary: impl Into<String>) -> Self {
         Diagnosis {
-            cause,
+            cause: id.nearest(),
+            id,
             confidence,
             summary: summary.into(),
             evidence: Vec::new(),
@@ -58,8 +57,12 @@ impl Diagnosis {
     }
 
     /// A cause. It is `confirmed`, unless one of its tests could not be checked.
-    pub(super) fn new(ground: Ground, cause: Cause, summary: impl Into<String>) -> Self {
-        let diagnosis = Diagnosis::bare(cause, Confidence::Confirmed, summary);
+    pub(super) fn new(
+        ground: Ground,
+        cause: impl Into<CauseId>,
+        summary: impl Into<String>,
+    ) -> Self {
+        let diagnosis = Diagnosis::bare(cause.into(), Confidence::Confirmed, summary);
         match ground {
             Ground::Step(_) => diagnosis,
             Ground::Stated(line) => diagnosis.cite([line]),
@@ -75,7 +78,11 @@ impl Diagnosis {
     }
 
     /// A cause whose ground is indirect, as when a line only coincides with the request.
-    pub(super) fn likely(ground: Ground, cause: Cause, summary: impl Into<String>) -> Self {
+    pub(super) fn likely(
+        ground: Ground,
+        cause: impl Into<CauseId>,
+        summary: impl Into<String>,
+    ) -> Self {
         Diagnosis::new(ground, cause, summary).at_most_likely()
     }
 
@@ -94,7 +101,7 @@ impl Diagnosis {
             help: incident.help.clone(),
             members: incident.members.clone(),
             incident: Some(Arc::clone(incident)),
-            ..Diagnosis::bare(incident.cause, incident.confidence, incident.headline.clone())
+            ..Diagnosis::bare(incident.id, incident.confidence, incident.headline.clone())
         }
     }
 
@@ -104,20 +111,12 @@ impl Diagnosis {
         let summary = format!("{fact}, and the log does not show why");
         let alternatives =
             candidates.iter().map(|cause| Alternative { cause: *cause, check: None }).collect();
-        Diagnosis { alternatives, ..Diagnosis::bare(wait, Confidence::Possible, summary) }
+        Diagnosis { alternatives, ..Diagnosis::bare(wait.into(), Confidence::Possible, summary) }
     }
 
     /// No cause: the request is part of the latency tail of a healthy cluster.
     pub(super) fn ordinary(reason: &str) -> Self {
-        Diagnosis::bare(Cause::Unknown, Confidence::Possible, reason).with_topic(ORDINARY)
-    }
-
-    /// Returns the term in reports. `Cause` is exhaustive, and has one variant for both access checks.
-    pub(crate) fn label(&self) -> &'static str {
-        if let Some(incident) = &self.incident {
-            return incident.label;
-        }
-        self.topic.filter(|topic| *topic == AUTHORIZATION).unwrap_or(self.cause.as_str())
+        Diagnosis::bare(CauseId::Unknown, Confidence::Possible, reason).with_topic(ORDINARY)
     }
 
     pub(super) fn is_ordinary(&self) -> bool {
@@ -207,8 +206,9 @@ impl Diagnosis {
     fn advice(&self, store: &str, version: &str) -> Vec<String> {
         let help = |name| Some(tables::help(store, version, name)?.lines.clone());
         let own = self.topic.and_then(help).or_else(|| self.deciding_measurement(store));
-        own.or_else(|| help(self.cause.as_str()))
-            .unwrap_or_else(|| vec![self.cause.next_step().to_owned()])
+        own.or_else(|| help(self.id.as_str()))
+            .or_else(|| help(self.id.counted_as().as_str()))
+            .unwrap_or_else(|| vec![self.id.next_step().to_owned()])
     }
 
     /// Returns the one measurement that tells the candidates apart, if the log does not.
@@ -231,8 +231,10 @@ impl Diagnosis {
 
     /// Says how its cause fared in the tests, and why other candidates were rejected.
     pub(crate) fn tests(&self) -> impl Iterator<Item = String> {
-        let own =
-            self.outcomes.iter().map(|outcomes| format!("tests of {}: {outcomes}", self.label()));
+        let own = self
+            .outcomes
+            .iter()
+            .map(|outcomes| format!("tests of {}: {outcomes}", self.id.as_str()));
         own.chain(self.rejected.iter().map(ToString::to_string))
     }
 
@@ -268,7 +270,8 @@ impl Diagnosis {
     pub(crate) fn to_explanation(&self, facts: &Facts) -> Explanation {
         Explanation {
             cause: self.cause,
-            label: self.label(),
+            label: self.id.as_str(),
+            id: self.id,
             confidence: self.confidence,
             at_fault: self.places(),
             wait_state: self.longest_wait.map(|(state, _)| state),
@@ -276,7 +279,7 @@ impl Diagnosis {
             headline: self.summary.clone(),
             evidence: self.lines(),
             cited: self.evidence.clone(),
-            help: facts.next_step(self.cause),
+            help: facts.advice(self.id),
             subject: None,
             blocker: None,
         }

@@ -12,9 +12,7 @@ use crate::stats::significance::Counts;
 pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
     let diagnosis = &found.diagnosis;
     let mut finding =
-        Finding::from_cause(diagnosis.cause, diagnosis.summary.clone(), diagnosis.confidence);
-
-    finding.label = diagnosis.label();
+        Finding::from_cause(diagnosis.id, diagnosis.summary.clone(), diagnosis.confidence);
 
     // Where it happened.
     finding.at_fault = diagnosis.places();

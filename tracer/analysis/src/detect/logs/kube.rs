@@ -12,7 +12,7 @@ use super::{event_findings, verdict};
 use crate::account::logs::details::Detail;
 use crate::account::logs::{KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
@@ -130,11 +130,13 @@ fn in_own_layer(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<D
         );
     }
 
-    let slow = |summary| Diagnosis::new(own_line(request, logged), Cause::Authentication, summary);
+    let slow = |cause, summary| Diagnosis::new(own_line(request, logged), cause, summary);
     match logs.details.get(request.trace_id)?.tag.as_deref()? {
-        AUTHENTICATION => Some(slow("slow authentication").with_topic("token_review")),
+        AUTHENTICATION => {
+            Some(slow(CauseId::Authentication, "slow authentication").with_topic("token_review"))
+        }
         AUTHORIZATION => measured(request, logs, &[Cause::Authentication])
-            .or_else(|| Some(slow("slow authorization").with_topic(AUTHORIZATION))),
+            .or_else(|| Some(slow(CauseId::Authorization, "slow authorization"))),
         _ => None,
     }
 }
@@ -178,7 +180,7 @@ fn without_connection(request: &Attribution, logged: &Logged, logs: &Logs) -> Op
 fn measured(request: &Attribution, logs: &Logs, layers: &[Cause]) -> Option<Diagnosis> {
     let mut incidents = logs.incidents_during(request);
     let incident =
-        incidents.find(|own| *own.store == *KUBERNETES && layers.contains(&own.cause))?;
+        incidents.find(|own| *own.store == *KUBERNETES && layers.contains(&own.id.nearest()))?;
     Some(Diagnosis::of_incident(incident))
 }
 

@@ -44,7 +44,7 @@ impl Logs {
         };
 
         let mut diagnosis = Diagnosis::of_incident(incident);
-        if own.cause == incident.cause {
+        if own.cause == incident.id.nearest() {
             diagnosis.confidence = diagnosis.confidence.max(own.confidence);
         }
         let measured = std::mem::replace(&mut diagnosis.evidence, own.evidence);
@@ -104,7 +104,7 @@ impl Logs {
 
 /// Returns whether an incident says more about a request than its `own` diagnosis.
 fn replaces(incident: &MeasuredIncident, own: &Diagnosis, logged: &Logged) -> bool {
-    if incident.cause.is_coarse() {
+    if incident.id.is_coarse() {
         return false;
     }
     let is_own_store =
@@ -116,7 +116,7 @@ fn replaces(incident: &MeasuredIncident, own: &Diagnosis, logged: &Logged) -> bo
         let is_surer =
             own.confidence == Confidence::Confirmed && incident.confidence < own.confidence;
         return match is_own_store && !incident.is_symptom {
-            true => !is_surer || own.cause == incident.cause,
+            true => !is_surer || own.cause == incident.id.nearest(),
             false => is_weak,
         };
     }
@@ -124,7 +124,7 @@ fn replaces(incident: &MeasuredIncident, own: &Diagnosis, logged: &Logged) -> bo
     // Without a time, a change outweighs any wait, and a guideline only one without a name.
     let is_needed = is_own_store || is_api_server(&logged.store) && *incident.store == *ETCD;
     match incident.is_root_cause() {
-        true => is_needed && (is_weak || own.cause == incident.cause),
+        true => is_needed && (is_weak || own.cause == incident.id.nearest()),
         false => is_needed && own.cause.is_coarse() && !own.is_ordinary(),
     }
 }

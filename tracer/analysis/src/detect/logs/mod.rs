@@ -50,7 +50,7 @@ use crate::account::logs::{ETCD, HASHICORP, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::detect::logs::cluster::Logs;
 use crate::requests::explanation::Explanation;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::logs::Diagnosis;
 
 /// Finds the cause in metrics, or else in logs. The result may lack evidence and advice.
@@ -98,12 +98,12 @@ impl Logs {
     pub(super) fn judge_and_count(
         &mut self,
         request: &Attribution,
-        is_kept: impl FnOnce(Cause) -> bool,
+        is_kept: impl FnOnce(CauseId) -> bool,
     ) -> Option<Explanation> {
         let logged = request.facts.logged.as_deref()?;
         let mut diagnosis = find_cause(request, logged, self);
 
-        if self.summary.is_slowest(request, &diagnosis) || is_kept(diagnosis.cause) {
+        if self.summary.is_slowest(request, &diagnosis) || is_kept(diagnosis.id.counted_as()) {
             diagnosis = complete(diagnosis, request, logged);
         }
         let explanation = diagnosis.to_explanation(&request.facts);

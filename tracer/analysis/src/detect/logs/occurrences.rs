@@ -32,7 +32,7 @@ impl Logs {
                     count: events.len(),
                     longest_ns: longest.took_ns,
                     place: node.cite(longest, "").location(),
-                    next: Some(next_step_of(&node.store, node.version(), cause)),
+                    next: Some(next_step_of(&node.store, node.version(), cause.into())),
                 });
             }
         }

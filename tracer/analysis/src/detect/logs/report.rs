@@ -14,7 +14,7 @@ use super::events::Window;
 use super::summary::{CauseKey, CauseTotals, key_of};
 use super::{event_findings, hashicorp, routine, tables};
 use crate::account::logs::HASHICORP;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::figures::dated_time_range;
@@ -274,7 +274,12 @@ impl LogFinding {
 impl Logs {
     /// Returns the diagnosis of the slowest request with this cause.
     pub fn diagnosis(&self, cause: Cause) -> Option<&Diagnosis> {
-        let totals = self.summary.causes.values().filter(|totals| totals.diagnosis.cause == cause);
+        self.diagnosis_of(cause.into())
+    }
+
+    pub(crate) fn diagnosis_of(&self, cause: CauseId) -> Option<&Diagnosis> {
+        let all = self.summary.causes.values();
+        let totals = all.filter(|totals| totals.diagnosis.id.counted_as() == cause);
         totals.max_by_key(|totals| totals.example.duration_ns).map(|totals| &totals.diagnosis)
     }
 }

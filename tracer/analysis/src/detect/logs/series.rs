@@ -96,10 +96,11 @@ impl Logs {
     /// Completes an incident with the advice of its store that fits the input.
     fn add_advice(&self, incident: &mut MeasuredIncident) {
         if incident.help.is_empty() {
-            match tables::help(&incident.store, "", incident.topic) {
+            let topic = incident.topic.unwrap_or(incident.id.counted_as().as_str());
+            match tables::help(&incident.store, "", topic) {
                 Some(help) => incident.help.extend_from_slice(&help.lines),
-                None if incident.cause.is_coarse() => {}
-                None => incident.help.push(incident.cause.next_step().to_owned()),
+                None if incident.id.is_coarse() => {}
+                None => incident.help.push(incident.id.next_step().to_owned()),
             }
         }
         for alternative in &mut incident.alternatives {

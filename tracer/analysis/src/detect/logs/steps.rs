@@ -16,7 +16,7 @@ use crate::account::logs::Logged;
 use crate::account::logs::details::Detail;
 use crate::account::logs::waits::{LoggedWait, LoggedWaits};
 use crate::account::raft::attribution::Attribution;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::evidence::Evidence;
 use crate::results::logs::Diagnosis;
 
@@ -122,12 +122,12 @@ impl Case<'_> {
     }
 
     /// A cause that the step itself is.
-    fn measured(&self, cause: Cause, summary: impl Into<String>) -> Diagnosis {
+    fn measured(&self, cause: impl Into<CauseId>, summary: impl Into<String>) -> Diagnosis {
         Diagnosis::new(Ground::logged_wait(self.wait), cause, summary)
     }
 
     /// A cause that is most of what the step, or one of its counters, measures.
-    fn likely(&self, cause: Cause, summary: impl Into<String>) -> Diagnosis {
+    fn likely(&self, cause: impl Into<CauseId>, summary: impl Into<String>) -> Diagnosis {
         self.measured(cause, summary).at_most_likely()
     }
 

@@ -11,7 +11,7 @@ use raftlens_model::{ArcStr, WaitState};
 use crate::account::logs::details::Detail;
 use crate::account::logs::{APPLY, EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::logs::{Diagnosis, DigestTotals, Example, RecordKind};
 use crate::stats::bursts::Bursts;
 
@@ -39,10 +39,10 @@ pub(super) struct CauseTotals {
 }
 
 /// A cause, with the number of its finding in the metrics if it is from there.
-pub(super) type CauseKey = (Cause, Option<usize>);
+pub(super) type CauseKey = (CauseId, Option<usize>);
 
 pub(super) fn key_of(diagnosis: &Diagnosis) -> CauseKey {
-    (diagnosis.cause, diagnosis.incident.as_ref().map(|incident| incident.finding))
+    (diagnosis.id.counted_as(), diagnosis.incident.as_ref().map(|incident| incident.finding))
 }
 
 /// The slow requests of a log.
@@ -50,7 +50,7 @@ pub(super) fn key_of(diagnosis: &Diagnosis) -> CauseKey {
 pub(super) struct Summary {
     pub(super) causes: BTreeMap<CauseKey, CauseTotals>,
     /// When the store's own requests had each cause, and its surest diagnosis.
-    of_store: BTreeMap<Cause, (Bursts, Diagnosis)>,
+    of_store: BTreeMap<CauseId, (Bursts, Diagnosis)>,
     pub(super) failed: u64,
     /// The durations of the requests that are part of the ordinary latency tail.
     pub(super) ordinary: BTreeMap<RecordKind, Sketch>,
@@ -69,7 +69,7 @@ impl Summary {
 
         let (bursts, surest) = self
             .of_store
-            .entry(diagnosis.cause)
+            .entry(diagnosis.id.counted_as())
             .or_insert_with(|| (Bursts::default(), diagnosis.clone()));
         bursts.add(request.start_ns..request.end_ns());
         if diagnosis.confidence > surest.confidence {
@@ -181,6 +181,7 @@ impl CauseTotals {
             durations: Sketch::default(),
             wait_ns: 0,
             cause: self.diagnosis.cause,
+            id: self.diagnosis.id.counted_as(),
         })
     }
 }

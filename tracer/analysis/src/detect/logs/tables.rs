@@ -4,14 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use raftlens_formats::logs::EventKind;
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 
 use super::ground::Ground;
 use crate::account::logs::Logged;
 use crate::account::raft::facts::Facts;
-use crate::requests::explanation::CANCELLED_ADVICE;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::logs::Diagnosis;
 
 /// The advice files. Where several list a store, the first one with an entry wins.
@@ -29,18 +27,6 @@ const ADVICE: [&str; 11] = [
     include_str!("stores/libraries.toml"),
 ];
 const EVENTS: &str = include_str!("stores/events.toml");
-
-/// A [`Cause`], written as its name.
-#[derive(Clone, Copy, PartialEq)]
-struct CauseName(Cause);
-
-impl<'de> Deserialize<'de> for CauseName {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let name = String::deserialize(deserializer)?;
-        let cause = Cause::ALL.iter().find(|cause| cause.as_str() == name);
-        cause.copied().map(CauseName).ok_or_else(|| D::Error::custom(format!("no cause `{name}`")))
-    }
-}
 
 /// The role of an event in findings; `stores/events.toml` describes the roles.
 #[derive(Clone, Copy, Default, PartialEq, Deserialize)]
@@ -72,11 +58,11 @@ pub(super) struct Meaning {
     event: String,
     kinds: Vec<String>,
     pub(super) role: Role,
-    cause: Option<CauseName>,
+    cause: Option<CauseId>,
     is_confirmed: bool,
-    or: Vec<CauseName>,
+    or: Vec<CauseId>,
     /// The causes between which the line does not decide. With any, `cause` is only the wait.
-    candidates: Vec<CauseName>,
+    candidates: Vec<CauseId>,
     pub(super) summary: String,
     label: Option<String>,
     /// The label of the event's peer in evidence.
@@ -102,7 +88,7 @@ impl Meaning {
     }
 
     pub(super) fn cause(&self) -> Option<Cause> {
-        self.cause.map(|name| name.0)
+        self.cause.map(CauseId::nearest)
     }
 
     /// Returns the event's description in evidence.
@@ -127,10 +113,10 @@ impl Meaning {
 
     /// Returns a diagnosis with this meaning, given the summary with its placeholders filled.
     pub(super) fn diagnosis(&'static self, ground: Ground, summary: String) -> Diagnosis {
-        let cause = self.cause().unwrap_or(Cause::Unknown);
-        let candidates: Vec<Cause> = self.candidates.iter().map(|name| name.0).collect();
+        let cause = self.cause.unwrap_or(CauseId::Unknown);
+        let candidates: Vec<Cause> = self.candidates.iter().map(|cause| cause.nearest()).collect();
         let mut diagnosis = if !candidates.is_empty() {
-            Diagnosis::not_shown(cause, &summary, &candidates)
+            Diagnosis::not_shown(cause.nearest(), &summary, &candidates)
         } else if self.is_confirmed {
             Diagnosis::new(ground, cause, summary)
         } else {
@@ -139,7 +125,7 @@ impl Meaning {
 
         diagnosis.topic = self.topic.as_deref();
         diagnosis.notes.extend(self.note.clone());
-        diagnosis.or(self.or.iter().map(|name| name.0))
+        diagnosis.or(self.or.iter().map(|cause| cause.nearest()))
     }
 }
 
@@ -189,7 +175,7 @@ impl From<Vec<String>> for Help {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Versioned {
-    cause: CauseName,
+    cause: CauseId,
     /// The first and last minor version.
     minor: [u32; 2],
     help: Help,
@@ -199,7 +185,7 @@ struct Versioned {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct MissingLog {
-    causes: Vec<CauseName>,
+    causes: Vec<CauseId>,
     /// The program whose log it is. The store's own name means another member.
     pub(super) program: String,
     pub(super) help: String,
@@ -251,7 +237,7 @@ pub(super) fn help(store: &str, version: &str, name: &str) -> Option<&'static He
     let minor = minor.and_then(|minor| minor.parse::<u32>().ok());
     let applies = |row: &&Versioned| {
         let versions = row.minor[0]..=row.minor[1];
-        row.cause.0.as_str() == name && minor.is_some_and(|minor| versions.contains(&minor))
+        row.cause.as_str() == name && minor.is_some_and(|minor| versions.contains(&minor))
     };
     advice_files(store).find_map(|file| {
         file.versioned.iter().find(applies).map(|row| &row.help).or_else(|| file.advice.get(name))
@@ -261,7 +247,7 @@ pub(super) fn help(store: &str, version: &str, name: &str) -> Option<&'static He
 /// Returns the log that would say more about a cause in this store.
 pub(super) fn missing_log(store: &str, cause: Cause) -> Option<&'static MissingLog> {
     let rows = &advice_files(store).next()?.missing_logs;
-    rows.iter().find(|row| row.causes.contains(&CauseName(cause)))
+    rows.iter().find(|row| row.causes.contains(&cause.into()))
 }
 
 /// Returns the metric that confirms or rules out `cause` in this store.
@@ -276,19 +262,24 @@ pub(crate) fn is_server_error(store: &str, error: &str) -> bool {
 
 /// Returns the advice for the cause of a logged request, in the terms of its store.
 pub fn next_step(logged: &Logged, cause: Cause) -> &'static str {
-    next_step_of(&logged.store, "", cause)
+    next_step_of(&logged.store, "", cause.into())
 }
 
 /// Returns the advice for a cause in a store, whose version may be empty.
-pub(crate) fn next_step_of(store: &str, version: &str, cause: Cause) -> &'static str {
+pub(crate) fn next_step_of(store: &str, version: &str, cause: CauseId) -> &'static str {
     help(store, version, cause.as_str()).map_or(cause.next_step(), |help| &help.joined)
 }
 
 impl Facts {
     /// Returns the advice for `cause`. For a read from a log, it is specific to the store and its version.
     pub fn next_step(&self, cause: Cause) -> &'static str {
-        if cause == Cause::Refused && self.is_cancelled() {
-            return CANCELLED_ADVICE;
+        self.advice(cause.into())
+    }
+
+    pub(crate) fn advice(&self, cause: CauseId) -> &'static str {
+        let cause = cause.counted_as();
+        if self.specific_cause(cause) == CauseId::Cancelled {
+            return CauseId::Cancelled.next_step();
         }
         let version = self.version.as_deref().unwrap_or_default();
         let logged = self.logged.as_deref();
@@ -335,7 +326,7 @@ mod tests {
 
     #[test]
     fn flags_are_those_of_the_version() {
-        let flag = |version| next_step_of("etcd", version, Cause::Compaction);
+        let flag = |version| next_step_of("etcd", version, CauseId::Compaction);
         assert!(flag("3.5.16").contains("--experimental-compaction-batch-limit"));
         assert!(flag("3.7.1").contains(" --compaction-batch-limit"));
         assert!(!flag("3.7.1").contains("experimental"));

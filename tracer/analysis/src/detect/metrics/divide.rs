@@ -14,7 +14,7 @@ use super::incident;
 use super::signals::{Blame, FAILURES, Rule, Tier};
 use super::trial::{self, Trial};
 use crate::results::causality::{Outcome, Rejected};
-use crate::results::changes::MetricCause;
+use crate::results::cause::CauseId;
 use crate::results::measured::MeasuredIncident;
 use crate::stats::periods::{self, Period, length};
 
@@ -81,13 +81,13 @@ fn divide(whole: &Comparison<'_>, depth: usize) -> Vec<Judged> {
     if part.is_none() {
         let is_recovery = total_length(&rest_ns) <= total_length(&own_ns) || rule.is_symptom;
         others.retain(|(other, _)| match other {
-            Some(other) if other.finding_label() == rule.finding_label() => false,
+            Some(other) if other.cause == rule.cause => false,
             other => !is_recovery || other.is_some_and(Rule::is_root),
         });
     }
 
     // Refused requests are their own harm, so a slight rise in latency around them is no part of it.
-    let is_exact = rule.kind == Some(MetricCause::RequestsRefused) && can_divide;
+    let is_exact = rule.cause() == CauseId::RequestsRefused && can_divide;
     let narrowed = part.or_else(|| (is_exact || !others.is_empty()).then(|| whole.during(own_ns)));
     let retried =
         narrowed.as_ref().and_then(|own| Some((own, passed(rule, own, &BTreeSet::new())?)));
@@ -140,7 +140,7 @@ fn first_cause<'a>(whole: &Comparison<'a>, rejected: &mut Vec<Rejected>) -> Opti
             return Some(accepted);
         }
 
-        let label = rule.finding_label().unwrap_or_default();
+        let label = rule.cause().as_str();
         if rejected.iter().all(|known| known.label != label) {
             rejected.push(Rejected { label, test, reason: reason.to_owned() });
         }

@@ -33,10 +33,9 @@ pub(crate) fn findings(clusters: &[MeasuredCluster]) -> Vec<Finding> {
 
 #[allow(deprecated, reason = "fills a released field")]
 fn finding(incident: &Arc<MeasuredIncident>) -> Finding {
-    let MeasuredIncident { cause, confidence, members, .. } = &**incident;
-    let mut finding = Finding::from_cause(*cause, incident.headline.clone(), *confidence);
-    finding.label = incident.label;
-    finding.kind = incident.kind.map_or(finding.kind, ReasonKind::MetricCause);
+    let MeasuredIncident { id, confidence, members, .. } = &**incident;
+    let mut finding = Finding::from_cause(*id, incident.headline.clone(), *confidence);
+    finding.kind = id.metric_cause().map_or(finding.kind, ReasonKind::MetricCause);
 
     // Where, when and how much.
     finding.at_fault.clone_from(&incident.at_fault);

@@ -14,8 +14,8 @@ use super::signals::{
 use super::trial::Trial;
 use super::{budget, guidelines, harm, plot, promql, summary};
 use crate::results::causality::Rejected;
-use crate::results::cause::Cause;
-use crate::results::changes::{Change, MetricCause, Unit};
+use crate::results::cause::{Cause, CauseId};
+use crate::results::changes::{Change, Unit};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::figures::duration;
@@ -45,7 +45,7 @@ pub(super) fn explained(
     rejected: Vec<Rejected>,
 ) -> MeasuredIncident {
     let Trial { candidate, acting_ns, outcomes } = trial;
-    let (rule, cause) = (candidate.rule, candidate.rule.cause.unwrap_or(Cause::Unknown));
+    let rule = candidate.rule;
 
     // The incident goes on while a worse one hides it.
     let compared_ns = comparison.period_ns();
@@ -59,9 +59,7 @@ pub(super) fn explained(
         && rule.help.iter().any(|line| line.contains("etcd") || line.contains("--"));
 
     let mut incident = MeasuredIncident {
-        cause,
-        kind: rule.kind,
-        label: rule.finding_label().unwrap_or_default(),
+        id: rule.cause(),
         headline: fill(&rule.headline, comparison, candidate),
         title: fill(&title(candidate), comparison, candidate),
         is_symptom: rule.is_symptom,
@@ -69,7 +67,7 @@ pub(super) fn explained(
         members: suspects(comparison, candidate),
         confidence: outcomes.confidence(),
         outcomes: Some(outcomes.clone()),
-        topic: rule.topic.as_deref().unwrap_or(cause.as_str()),
+        topic: rule.topic.as_deref(),
         help: if is_embedded { Vec::new() } else { rule.help.clone() },
         // For PD, the logs of its embedded etcd are its own.
         asks_for_logs_of: rule
@@ -92,7 +90,7 @@ pub(super) fn explained(
     if incident.confidence < Confidence::Confirmed {
         incident.notes = summary::missing_sources(comparison.curves);
         let causes =
-            Cause::ALL.iter().filter(|cause| rule.or.iter().any(|name| name == cause.as_str()));
+            Cause::ALL.iter().filter(|cause| rule.or.iter().any(|id| id.nearest() == **cause));
         incident.alternatives =
             causes.map(|cause| Alternative { cause: *cause, check: None }).collect();
     }
@@ -105,7 +103,7 @@ pub(super) fn explained(
             incident.recency == Recency::Ongoing || !comparison.has_changed(FAILURES);
         incident.harmed_ns = harmed_ns(comparison, &period_ns);
     }
-    if rule.kind == Some(MetricCause::MemberDown) {
+    if incident.id == CauseId::MemberDown {
         add_consequence(&mut incident, comparison);
     }
     if is_undated {
@@ -192,9 +190,7 @@ fn outline(
     MeasuredIncident {
         finding: 0,
         store: cluster.store.clone(),
-        cause: Cause::Unknown,
-        kind: None,
-        label: Cause::Unknown.as_str(),
+        id: CauseId::Unknown,
         headline: String::new(),
         title: String::new(),
         is_symptom: true,
@@ -222,7 +218,7 @@ fn outline(
         changes: Vec::new(),
         evidence: Vec::new(),
         notes: Vec::new(),
-        topic: Cause::Unknown.as_str(),
+        topic: None,
         help: Vec::new(),
         plot: None,
     }
@@ -379,14 +375,14 @@ fn add_consequence(incident: &mut MeasuredIncident, comparison: &Comparison<'_>)
         !incident.at_fault.contains(&Place::Node(change.curve.member.name.name.to_string()))
     };
     let consequences = [
-        (NO_LEADER, Cause::NoLeader, ", and the others had no quorum"),
-        (ELECTIONS, Cause::LeaderChange, ", which caused an election"),
+        (NO_LEADER, CauseId::MemberDownNoQuorum, ", and the others had no quorum"),
+        (ELECTIONS, CauseId::MemberDownElection, ", which caused an election"),
     ];
 
     // A member that has started counts the leader that it finds as a change.
     let found = consequences.into_iter().find(|(id, ..)| comparison.changes_of(id).any(is_running));
     if let Some((_, cause, text)) = found {
-        (incident.cause, incident.topic) = (cause, cause.as_str());
+        incident.id = cause;
         incident.headline += text;
     }
 }

@@ -49,7 +49,7 @@ use std::sync::Arc;
 
 use raftlens_model::sorting::Order as _;
 
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::figures::{count, dated_time_range, time_of_day};
 use crate::results::measured::{MeasuredCluster, MeasuredIncident, Recency};
 use crate::stats::periods::{Period, overlap};
@@ -59,8 +59,6 @@ use episodes::Episode;
 pub(crate) use findings::findings;
 use member::Cluster;
 pub(crate) use read_branches::read_branches;
-#[cfg(test)]
-pub(crate) use signals::labels;
 pub(crate) use signals::{advice, store_of_panel};
 
 /// Maximum number of episodes per cluster that are explained; the last and the largest are kept.
@@ -96,7 +94,7 @@ fn judge_with_callers(
     selected_ns: &Period,
     callers: Vec<&mut MeasuredCluster>,
 ) -> MeasuredCluster {
-    let is_wait = |incident: &MeasuredIncident| incident.cause == Cause::QuorumSlow;
+    let is_wait = |incident: &MeasuredIncident| incident.id == CauseId::QuorumSlow;
     let incidents = callers.iter().flat_map(|caller| &caller.incidents);
     let waits = incidents.filter(|incident| is_wait(incident) && cluster.is_timed);
     let waits_ns: Vec<Period> = waits.filter_map(|incident| incident.period_ns.clone()).collect();
@@ -242,7 +240,7 @@ fn number_findings(clusters: &mut [MeasuredCluster]) {
         for index in 0..incidents.len() {
             let own = &incidents[index];
             let is_same = |other: &Arc<MeasuredIncident>| {
-                (other.cause, other.label, &other.at_fault) == (own.cause, own.label, &own.at_fault)
+                (other.id, &other.at_fault) == (own.id, &own.at_fault)
             };
             let number = first + incidents.iter().position(is_same).unwrap_or(index);
             Arc::make_mut(&mut incidents[index]).finding = number;

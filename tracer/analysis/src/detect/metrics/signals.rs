@@ -8,9 +8,8 @@ use serde::Deserialize;
 
 use crate::account::logs::{ETCD, PD};
 use crate::results::causality::CauseTest;
-use crate::results::cause::Cause;
-use crate::results::changes::{MetricCause, Unit};
-use crate::results::finding_json::by_name;
+use crate::results::cause::CauseId;
+use crate::results::changes::Unit;
 use crate::results::read_budget::ReadStage;
 
 const TABLES: [&str; 5] = [
@@ -239,16 +238,12 @@ pub(super) struct Rule {
     pub(super) reach: Option<f64>,
     /// The stages of a read that it delays. They must be the ones that grew, if reads slowed.
     pub(super) stages: Vec<ReadStage>,
-    #[serde(with = "by_name")]
-    pub(super) cause: Option<Cause>,
-    pub(super) kind: Option<MetricCause>,
-    /// The label of its findings, if it is neither the kind nor the cause.
-    pub(super) label: Option<String>,
+    pub(super) cause: Option<CauseId>,
     /// The tests that its signal can fail but not pass. A stage that a process times itself cannot
     /// show the place, and a volume of work cannot show how much time it takes.
     pub(super) unchecked: Vec<CauseTest>,
-    /// Other causes that look the same, by name.
-    pub(super) or: Vec<String>,
+    /// Other causes that look the same.
+    pub(super) or: Vec<CauseId>,
     /// Whether it explains only failures, and leaves any latency to another cause.
     pub(super) is_rejection: bool,
     /// Whether its signal is the incident itself, which then needs no test. So is any in the first tier.
@@ -319,12 +314,8 @@ fn tables() -> &'static [Table] {
 }
 
 impl Rule {
-    /// Returns the label of the findings of this rule.
-    pub(super) fn finding_label(&'static self) -> Option<&'static str> {
-        self.label
-            .as_deref()
-            .or(self.kind.map(MetricCause::as_str))
-            .or(self.cause.map(Cause::as_str))
+    pub(super) fn cause(&self) -> CauseId {
+        self.cause.unwrap_or(CauseId::Unknown)
     }
 
     pub(super) fn needs_no_test(&self) -> bool {
@@ -333,14 +324,14 @@ impl Rule {
 
     /// Returns whether nothing in the cluster itself is upstream of it.
     pub(super) fn is_root(&self) -> bool {
-        self.tier <= Tier::Workload && self.cause != Some(Cause::SnapshotInstall)
+        self.tier <= Tier::Workload && self.cause != Some(CauseId::SnapshotInstall)
     }
 }
 
 /// Returns the help lines of the rules for a label, each after its store, unless all stores have it.
 pub(crate) fn advice(label: &str) -> Vec<(Option<&'static str>, &'static str)> {
     let lines = |table: &'static Table| {
-        let rules = table.causes.iter().filter(|rule| rule.finding_label() == Some(label));
+        let rules = table.causes.iter().filter(|rule| rule.cause().as_str() == label);
         rules.flat_map(|rule| &rule.help).map(String::as_str)
     };
 
@@ -352,12 +343,6 @@ pub(crate) fn advice(label: &str) -> Vec<(Option<&'static str>, &'static str)> {
         }
     }
     advice
-}
-
-/// Returns the label of each rule.
-#[cfg(test)]
-pub(crate) fn labels() -> impl Iterator<Item = &'static str> {
-    tables().iter().flat_map(|table| &table.causes).filter_map(Rule::finding_label)
 }
 
 /// Returns the store whose metrics a program exports: PD has those of the etcd that it embeds.
@@ -427,9 +412,6 @@ mod tests {
                 let mut ids = lists.into_iter().flatten().chain(&rule.without).chain(&rule.plot);
                 assert!(ids.all(is_signal) && is_signal(&rule.signal), "{rule:?}");
                 assert!(rule.cause.is_some(), "{rule:?}");
-                let is_cause =
-                    |name: &String| Cause::ALL.iter().any(|cause| cause.as_str() == name);
-                assert!(rule.or.iter().all(is_cause), "{rule:?}");
             }
         }
     }

@@ -5,14 +5,14 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::requests::explanation::{Subject, confidence};
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 
 /// What one rule concludes. Requests are grouped by its typed fields; the sentence is only printed.
 #[derive(Clone)]
 pub(crate) struct Blame {
-    pub(super) cause: Cause,
+    pub(super) cause: CauseId,
     pub(super) at_fault: Option<Place>,
     pub(super) subject: Option<Subject>,
     pub(super) sentence: String,
@@ -30,7 +30,7 @@ pub(crate) struct Blame {
 
 impl Blame {
     /// A cause without a place.
-    pub(super) fn new(cause: Cause, sentence: impl Into<String>) -> Blame {
+    pub(super) fn new(cause: CauseId, sentence: impl Into<String>) -> Blame {
         Blame {
             cause,
             at_fault: None,
@@ -47,7 +47,7 @@ impl Blame {
 
     pub(super) fn slow_fsync(store: impl Into<Option<i64>>) -> Blame {
         let store = store.into();
-        Blame::new(Cause::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
+        Blame::new(CauseId::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
     }
 
     /// Blames the applies of the store that served a request.
@@ -61,14 +61,14 @@ impl Blame {
             }
             None => facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica")),
         };
-        let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
+        let cause = if is_replica { CauseId::ApplyLagReplica } else { CauseId::ApplyLagLeader };
         Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
     }
 
     /// Whether it is a wait for a thread that no activity explains. A busy machine adds a little of
     /// that to every step of every request.
     pub(super) fn is_scheduling(&self) -> bool {
-        matches!(self.cause, Cause::RuntimeStall | Cause::PollerBusy | Cause::QuorumVoter)
+        matches!(self.cause, CauseId::RuntimeStall | CauseId::PollerBusy | CauseId::QuorumVoter)
             && self.evidence.is_empty()
     }
 

@@ -13,7 +13,7 @@ use crate::detect::raft::threads::mailbox_cause;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::explanation::Subject;
 use crate::requests::request::Leaders;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::overlap;
 
@@ -30,22 +30,22 @@ pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
 pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBaseline) -> Blame {
     let error_type = read.facts.error_type.as_deref();
     match known_error(error_type, message) {
-        Some((Cause::LeaderChange, _))
+        Some((CauseId::LeaderChange, _))
             if read.facts.is_traced_write() && error_type == Some("leader_changed") =>
         {
-            Blame::new(Cause::LeaderChange, "leader election during the write")
+            Blame::new(CauseId::LeaderChange, "leader election during the write")
         }
         // Its epoch was current when it was proposed.
-        Some((Cause::EpochChange, _))
+        Some((CauseId::EpochChange, _))
             if read.facts.is_traced_write() && read.facts.role.is_some() =>
         {
-            Blame::new(Cause::SplitOrMerge, "region split or merge during the write")
+            Blame::new(CauseId::SplitOrMerge, "region split or merge during the write")
         }
-        Some((cause @ (Cause::NoLeader | Cause::LeaderChange), sentence)) => {
+        Some((cause @ (CauseId::NoLeader | CauseId::LeaderChange), sentence)) => {
             leaderless_cause(read, cause, context).unwrap_or_else(|| Blame::new(cause, sentence))
         }
         Some((
-            cause @ (Cause::MailboxFull | Cause::SnapshotInstall | Cause::ApplyLagReplica),
+            cause @ (CauseId::MailboxFull | CauseId::SnapshotInstall | CauseId::ApplyLagReplica),
             sentence,
         )) => {
             let store = read.facts.store;
@@ -53,7 +53,7 @@ pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBas
         }
         Some((cause, sentence)) => Blame::new(cause, sentence),
         None if is_timeout(error_type, message) => timeout_cause(read, context),
-        None => Blame::new(Cause::Refused, "the request was rejected"),
+        None => Blame::new(CauseId::Refused, "the request was rejected"),
     }
 }
 
@@ -66,7 +66,7 @@ pub(super) fn vanished_leader(read: &Attribution, context: &ReadBaseline) -> Opt
     };
     let leader = context.around.spans.timelines.vanished.iter().find(is_during)?;
 
-    let blame = Blame::new(Cause::LeaderChange, leader.describe()).on(leader.store);
+    let blame = Blame::new(CauseId::LeaderChange, leader.describe()).on(leader.store);
     Some(blame.at_most(Confidence::Likely).advising(VanishedLeader::HELP))
 }
 
@@ -77,7 +77,7 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
     {
         let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
         return Blame::new(
-            Cause::Deadline,
+            CauseId::Deadline,
             format!("timed out after {waited}, below the p50 of {median}"),
         );
     }
@@ -90,7 +90,7 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
         let leader = facts.leader.or(previous).filter(|store| Some(*store) != facts.store);
         let request = format!("ReadIndex from {} timed out", store_or(facts.store, "a follower"));
         if context.around.may_lack_steps(read) {
-            return Blame::new(Cause::QuorumSlow, request).naming(facts.store);
+            return Blame::new(CauseId::QuorumSlow, request).naming(facts.store);
         }
 
         let sign = if facts.questions_ns.is_empty() {
@@ -99,21 +99,21 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
             "no response from"
         };
         let blame =
-            Blame::new(Cause::ReadIndexLate, format!("{request}; {sign} {}", the_leader(leader)));
+            Blame::new(CauseId::ReadIndexLate, format!("{request}; {sign} {}", the_leader(leader)));
         return match facts.store.zip(leader) {
             Some(link) => blame.on_link(link),
             None => blame.naming(facts.store),
         };
     }
     if facts.role.is_some() && facts.acks.is_empty() {
-        return Blame::new(Cause::QuorumSlow, "timed out waiting for a quorum");
+        return Blame::new(CauseId::QuorumSlow, "timed out waiting for a quorum");
     }
-    Blame::new(Cause::Deadline, "deadline exceeded")
+    Blame::new(CauseId::Deadline, "deadline exceeded")
 }
 
 /// Distinguishes an election, a long period without a leader and a replica that was cut off. The
 /// read's own error cannot; the reads around it can.
-fn leaderless_cause(read: &Attribution, cause: Cause, context: &ReadBaseline) -> Option<Blame> {
+fn leaderless_cause(read: &Attribution, cause: CauseId, context: &ReadBaseline) -> Option<Blame> {
     let (region, store) = (read.facts.region?, read.facts.store?);
     // A deposed leader fails its writes only once the next leader has overwritten their entries.
     let (at_ns, requests) = match read.facts.is_traced_write() {
@@ -127,7 +127,7 @@ fn leaderless_cause(read: &Attribution, cause: Cause, context: &ReadBaseline) ->
     {
         let length = write_duration(election.end - election.start);
         let sentence = format!("leader election: store {lost} was lost, {length} without a leader");
-        return Some(Blame::new(Cause::LeaderChange, sentence).on(lost));
+        return Some(Blame::new(CauseId::LeaderChange, sentence).on(lost));
     }
 
     let gap = write_duration(gap_ns);
@@ -135,7 +135,7 @@ fn leaderless_cause(read: &Attribution, cause: Cause, context: &ReadBaseline) ->
         let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };
         return Some(
             Blame::new(
-                Cause::NoLeader,
+                CauseId::NoLeader,
                 format!("no leader (region {region} was leaderless {length})"),
             )
             .about(Subject::Region(region)),
@@ -145,21 +145,21 @@ fn leaderless_cause(read: &Attribution, cause: Cause, context: &ReadBaseline) ->
     if before.is_some_and(|before| before != after) {
         let sentence =
             format!("leader election: store {after} took over, {gap} without {requests}");
-        return Some(Blame::new(Cause::LeaderChange, sentence).on(before).naming(after));
+        return Some(Blame::new(CauseId::LeaderChange, sentence).on(before).naming(after));
     }
     if after == store {
         return None;
     }
     // The leader did not change, so this replica was out of contact.
-    if cause == Cause::NoLeader
+    if cause == CauseId::NoLeader
         && context.around.installs_snapshot_next(region, store, read.end_ns())
     {
         let sentence = format!("store {store} had been cut off and needed a snapshot");
-        return Some(Blame::new(Cause::SnapshotInstall, sentence).on(store));
+        return Some(Blame::new(CauseId::SnapshotInstall, sentence).on(store));
     }
     Some(
         Blame::new(
-            Cause::LeaderChange,
+            CauseId::LeaderChange,
             format!("store {store} did not know the leader (store {after})"),
         )
         .on(store)

@@ -13,7 +13,7 @@ use crate::account::raft::route::{LinkId, Transit};
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::holdups::Mechanism;
 use crate::requests::explanation::Subject;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::{Period, length, widened};
 
@@ -91,7 +91,7 @@ pub(super) fn by_exclusion(wait: &Wait<'_>, transit: &Transit, overdue: &Period)
 
 /// Weakens a verdict on a link, where stalls may be missing.
 pub(super) fn or_starvation(mut blame: Blame) -> Blame {
-    if blame.cause == Cause::QuorumNetwork {
+    if blame.cause == CauseId::QuorumNetwork {
         blame.sentence.push_str(", or CPU starvation");
     }
     blame
@@ -103,7 +103,7 @@ pub(super) fn or_starvation(mut blame: Blame) -> Blame {
 fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
     let link = wait.timelines.links.get((from, to));
     let on_link = |what: &str| {
-        Blame::new(Cause::QuorumNetwork, format!("{what} store {from} -> store {to}"))
+        Blame::new(CauseId::QuorumNetwork, format!("{what} store {from} -> store {to}"))
             .on_link((from, to))
     };
 
@@ -166,7 +166,7 @@ pub(super) fn late_read_index(read: &Attribution, state: WaitState) -> Blame {
         (false, _) => format!("ReadIndex response from {leader} to {follower} lost or late"),
     };
 
-    let blame = Blame::new(Cause::ReadIndexLate, sentence);
+    let blame = Blame::new(CauseId::ReadIndexLate, sentence);
     match read.hop(state, 0..0) {
         Some(transit) => blame.on_link(transit.link),
         None => blame.naming(facts.store),

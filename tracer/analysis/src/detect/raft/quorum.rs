@@ -15,7 +15,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Ack;
 use crate::account::raft::route::Transit;
 use crate::account::timeline::store::ActivityKind;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::periods::{Period, length};
@@ -46,13 +46,13 @@ pub(super) fn needless_quorum(read: &Attribution, context: &ReadBaseline) -> Opt
         context.quorum_ns.is_some_and(|p50_ns| wait_ns > p50_ns.saturating_mul(SLOW_RATIO));
 
     if !is_slow && (reject == Some("suspect") || lease == Some("suspect")) {
-        return Some(Blame::new(Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex"));
+        return Some(Blame::new(CauseId::LeaseSuspect, "lease suspect, fell back to ReadIndex"));
     }
     if !is_slow && matches!(reject, Some("lease_expire" | "no_lease")) {
-        return Some(Blame::new(Cause::LeaseExpired, "lease expired, fell back to ReadIndex"));
+        return Some(Blame::new(CauseId::LeaseExpired, "lease expired, fell back to ReadIndex"));
     }
     (reject == Some("applied_term")).then(|| {
-        Blame::new(Cause::NewLeader, "the new leader had not yet applied an entry of its term")
+        Blame::new(CauseId::NewLeader, "the new leader had not yet applied an entry of its term")
     })
 }
 
@@ -124,7 +124,7 @@ impl Wait<'_> {
         self.charge_store(ack.store, &self.period, &mut rest_ns, ledger);
 
         let late = Blame::new(
-            Cause::QuorumVoter,
+            CauseId::QuorumVoter,
             format!("late ack from store {} (link or voter)", ack.store),
         );
         ledger.add(late.on(ack.store).at_most(Confidence::Possible), self.state, rest_ns);
@@ -252,7 +252,7 @@ impl Wait<'_> {
             (None, voter) => {
                 let sentence =
                     format!("no timely ack from store {voter}, which usually completes the quorum");
-                Blame::new(Cause::QuorumVoter, sentence).on(voter).at_most(Confidence::Possible)
+                Blame::new(CauseId::QuorumVoter, sentence).on(voter).at_most(Confidence::Possible)
             }
         };
         causes.for_each(|other| blame.share_with(&other.blame));

@@ -21,7 +21,7 @@ use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::quorum::{ack_window, completing_ack};
 use crate::prepare::roles::Role;
 use crate::requests::request::Leaders;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::stats::periods::length;
 
 /// Minimum quorum wait whose last ack is retained, in nanoseconds: the minimum latency of a slow read.
@@ -174,7 +174,7 @@ impl Surroundings {
         }
         let Some(store) = facts.store else { return };
         let cause = error.and_then(|error| known_error(facts.error_type.as_deref(), error));
-        let installs = matches!(cause, Some((Cause::SnapshotInstall, _)))
+        let installs = matches!(cause, Some((CauseId::SnapshotInstall, _)))
             || read.in_state_ns(WaitState::Install) > 0;
         if installs || error.is_none() && facts.asked_leader() {
             let reads = self.follower_reads.entry((region, store)).or_default();

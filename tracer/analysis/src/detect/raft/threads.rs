@@ -10,7 +10,7 @@ use crate::account::raft::facts::{MailboxWait, ThreadActivity};
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::requests::explanation::Subject;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::gap::GapKind;
 use crate::stats::periods::Period;
@@ -22,27 +22,27 @@ const BLOCKED_REACH_NS: u64 = 60_000_000_000;
 /// Explains a mailbox wait by what the Raft thread did during it.
 pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
     let Some(wait) = wait else {
-        return Blame::new(Cause::PollerBusy, "not taken from the Raft mailbox in time");
+        return Blame::new(CauseId::PollerBusy, "not taken from the Raft mailbox in time");
     };
     let on = on_store(wait.store);
     let blame = match (wait.largest().0, wait.region) {
         (ThreadActivity::Disk, _) => Blame::slow_fsync(wait.store),
         (ThreadActivity::Poller, Some(region)) => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
+            Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy with region {region}"))
                 .about(Subject::Region(region))
         }
         (ThreadActivity::Poller, None) => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with other regions"))
+            Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy with other regions"))
         }
         (ThreadActivity::Nobody, _) if wait.with_sender => Blame::new(
-            Cause::ReadIndexLate,
+            CauseId::ReadIndexLate,
             format!("ReadIndex sent late{on} (no known leader, or a retry)"),
         ),
         (ThreadActivity::Nobody, _) => {
-            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
+            Blame::new(CauseId::RuntimeStall, format!("Raft thread{on} off-CPU"))
         }
         (ThreadActivity::Unknown, _) => {
-            Blame::new(Cause::PollerBusy, format!("queued for the Raft thread{on}"))
+            Blame::new(CauseId::PollerBusy, format!("queued for the Raft thread{on}"))
                 .at_most(Confidence::Possible)
         }
     };
@@ -52,16 +52,16 @@ pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
 /// Explains a wait on a store that records what its Raft thread did meanwhile.
 pub(super) fn recorded_cause(wait: &Wait<'_>, recorded: Option<&MailboxWait>) -> Blame {
     let blame = mailbox_cause(recorded);
-    if wait.state != WaitState::Quorum || blame.cause == Cause::DiskSync {
+    if wait.state != WaitState::Quorum || blame.cause == CauseId::DiskSync {
         return blame;
     }
 
     match recorded.and_then(|recorded| recorded.store) {
         Some(voter) if is_voter(wait, voter) => slow_voter(voter),
         // That cause applies only to a follower's request.
-        _ if blame.cause == Cause::ReadIndexLate => {
+        _ if blame.cause == CauseId::ReadIndexLate => {
             let message = if wait.request.facts.is_write() { "append" } else { "heartbeat" };
-            Blame::new(Cause::QuorumSlow, format!("the leader sent its {message} late"))
+            Blame::new(CauseId::QuorumSlow, format!("the leader sent its {message} late"))
         }
         _ => blame,
     }
@@ -73,7 +73,7 @@ fn is_voter(wait: &Wait<'_>, store: i64) -> bool {
 }
 
 fn slow_voter(voter: i64) -> Blame {
-    Blame::new(Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack")).on(voter)
+    Blame::new(CauseId::QuorumVoter, format!("Raft thread on store {voter} slow to ack")).on(voter)
 }
 
 /// Explains a wait during an activity.
@@ -101,9 +101,9 @@ fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
             let cause = if facts.store == Some(store) {
                 Blame::apply_lag(wait.request, wait.timelines).cause
             } else if wait.timelines.leader_of(wait.request) == Some(store) {
-                Cause::ApplyLagLeader
+                CauseId::ApplyLagLeader
             } else {
-                Cause::QuorumVoter
+                CauseId::QuorumVoter
             };
             Blame::new(cause, format!("slow apply blocked the Raft thread on store {store}"))
                 .on(store)
@@ -111,19 +111,20 @@ fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
                     "raft.apply took {length}; store {store} handled no Raft message meanwhile"
                 ))
         }
-        ActivityKind::Blocked(span) => {
-            Blame::new(Cause::RuntimeStall, format!("worker on store {store} blocked by `{span}`"))
-                .on(store)
-                .about(Subject::Span(span.clone()))
-                .citing(format!(
-                    "`{span}` ran for {length}; store {store} handled no Raft message meanwhile"
-                ))
-        }
+        ActivityKind::Blocked(span) => Blame::new(
+            CauseId::RuntimeStall,
+            format!("worker on store {store} blocked by `{span}`"),
+        )
+        .on(store)
+        .about(Subject::Span(span.clone()))
+        .citing(format!(
+            "`{span}` ran for {length}; store {store} handled no Raft message meanwhile"
+        )),
         ActivityKind::Busy => overloaded(wait, activity),
         ActivityKind::Stall | ActivityKind::Backlog => {
             let sentence =
                 format!("store {store} stalled (blocked worker, GC pause or CPU starvation)");
-            let blame = Blame::new(Cause::RuntimeStall, sentence)
+            let blame = Blame::new(CauseId::RuntimeStall, sentence)
                 .on(store)
                 .citing(format!("the Raft loop of store {store} was held up for {length}"));
 
@@ -149,7 +150,7 @@ fn overloaded(wait: &Wait<'_>, activity: &Activity) -> Blame {
     let handled = timeline.map_or(0, |timeline| timeline.handled_count(&period));
     let busy = |reason: &str| {
         let length = write_duration(activity.length_ns());
-        Blame::new(Cause::PollerBusy, format!("Raft thread on store {store} {reason}"))
+        Blame::new(CauseId::PollerBusy, format!("Raft thread on store {store} {reason}"))
             .on(store)
             .at_most(Confidence::Likely)
             .citing(format!(
@@ -190,7 +191,7 @@ pub(super) fn queued(wait: &Wait<'_>, store: i64, period: &Period) -> Blame {
     if is_voter(wait, store) {
         return slow_voter(store).at_most(Confidence::Possible);
     }
-    Blame::new(Cause::PollerBusy, format!("queued for the Raft thread on store {store}"))
+    Blame::new(CauseId::PollerBusy, format!("queued for the Raft thread on store {store}"))
         .on(store)
         .at_most(Confidence::Possible)
 }
@@ -222,7 +223,7 @@ pub(super) fn unobserved(wait: &Wait<'_>, store: i64, period: &Period, causes: &
         _ => ("fsyncs are not in the input", GapKind::NoFsyncs),
     };
 
-    Blame::new(Cause::QuorumSlow, format!("waited for store {store}, whose {missing}: {causes}"))
+    Blame::new(CauseId::QuorumSlow, format!("waited for store {store}, whose {missing}: {causes}"))
         .on(store)
         .advising(gap.help())
 }

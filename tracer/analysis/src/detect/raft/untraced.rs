@@ -13,7 +13,7 @@ use super::{network, threads};
 use crate::account::raft::route::Transit;
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::links::MAX_FOLLOWERS;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::stats::periods::{self, length};
 
 impl Wait<'_> {
@@ -109,7 +109,7 @@ impl Wait<'_> {
                 delays.iter().map(|delay| periods::subtract(&mut open, delay)).sum();
 
             // A slow link delays every message alike, however little they overlap.
-            if blame.cause == Cause::QuorumNetwork {
+            if blame.cause == CauseId::QuorumNetwork {
                 covered_ns = covered_ns.max(length(delay));
             }
             ledger.add(blame, self.state, covered_ns.min(*rest_ns));
@@ -133,7 +133,7 @@ impl Wait<'_> {
         }
 
         let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
-        let blame = Blame::new(Cause::QuorumNetwork, sentence).on_link((leader, voter));
+        let blame = Blame::new(CauseId::QuorumNetwork, sentence).on_link((leader, voter));
         Some(match self.timelines.stalls_observed(voter, &rpc) {
             Observed::Complete => blame,
             _ => network::or_starvation(blame),
@@ -231,7 +231,7 @@ impl Wait<'_> {
                     "slow write{}; no recorded span accounts for the time",
                     on_store(facts.store)
                 );
-                return Blame::new(Cause::Unknown, sentence).naming(facts.store);
+                return Blame::new(CauseId::Unknown, sentence).naming(facts.store);
             }
             (false, Some(voter)) => format!("slow quorum, completed by store {voter}"),
             (false, None) if facts.asked_leader() => {
@@ -239,7 +239,7 @@ impl Wait<'_> {
             }
             (false, None) => format!("slow quorum{on} (the slow voter is unknown)"),
         };
-        Blame::new(Cause::QuorumSlow, sentence)
+        Blame::new(CauseId::QuorumSlow, sentence)
             .naming(voter.filter(|_| !facts.is_write()).or(facts.store))
     }
 }

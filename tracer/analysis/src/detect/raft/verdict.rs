@@ -1,7 +1,7 @@
 //! The verdict on a read or write: its cause in one sentence, with evidence.
 //!
 //! The waits say where to look, and the timelines there say why (`waits.rs`). Every cause
-//! rests on recorded evidence; without any, the verdict is [`Cause::Unknown`]. A lost message leaves
+//! rests on recorded evidence; without any, the verdict is [`CauseId::Unknown`]. A lost message leaves
 //! no span, so it is indistinguishable from a late one.
 
 use std::collections::BTreeMap;
@@ -24,8 +24,8 @@ use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
 use crate::detect::raft::failures::{CANCELLED, failure_cause, vanished_leader, was_slow};
 use crate::detect::raft::surroundings::Surroundings;
-use crate::requests::explanation::{Explanation, Subject, label};
-use crate::results::cause::Cause;
+use crate::requests::explanation::{Explanation, Subject};
+use crate::results::cause::CauseId;
 use crate::stats::median;
 use crate::stats::periods::length;
 
@@ -154,7 +154,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
     let mut blame = match (error, state, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
-            Blame::new(Cause::Refused, CANCELLED)
+            Blame::new(CauseId::Refused, CANCELLED)
         }
         _ if blame.blocker.is_some() && !is_rejected => blame,
         (Some(error), ..) => failure_cause(read, error, context),
@@ -164,27 +164,28 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
 
     // Where the leader's spans are lost, the wait itself shows nothing more specific.
     if blame.cause.is_coarse()
-        || matches!(blame.cause, Cause::StillWaits | Cause::Deadline | Cause::Refused)
+        || matches!(blame.cause, CauseId::StillWaits | CauseId::Deadline | CauseId::Refused)
     {
         blame = vanished_leader(read, context).unwrap_or(blame);
     }
 
-    if blame.cause == Cause::LeaderChange
+    if blame.cause == CauseId::LeaderChange
         && let Some(vanished) = vanished_leader(read, context)
     {
         blame = Blame { confidence: blame.confidence, ..vanished };
     }
 
-    let cause = blame.cause;
+    let id = facts.specific_cause(blame.cause);
     evidence.append(&mut blame.evidence);
     add_facts(facts, &mut evidence);
-    if cause == Cause::Unknown {
+    if id == CauseId::Unknown {
         evidence.clear();
     }
 
     Explanation {
-        cause,
-        label: label(cause, facts),
+        cause: id.nearest(),
+        label: id.as_str(),
+        id,
         confidence: blame.confidence,
         at_fault: blame.at_fault.into_iter().chain(blame.also_at_fault).collect(),
         wait_state: state,
@@ -192,7 +193,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         headline: blame.sentence,
         evidence,
         cited: Vec::new(),
-        help: blame.help.unwrap_or_else(|| facts.next_step(cause)),
+        help: blame.help.unwrap_or_else(|| facts.advice(id)),
         subject: blame.subject,
         blocker: blame.blocker,
     }
@@ -254,7 +255,7 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     // Otherwise, whatever span the state machine runs in, only the disk overrides apply lag.
     let blocked = ledger.largest().filter(|charge| charge.ns > length(&period) / 2);
     match blocked {
-        Some(Charge { blame, .. }) if is_starved || blame.cause == Cause::DiskSync => blame,
+        Some(Charge { blame, .. }) if is_starved || blame.cause == CauseId::DiskSync => blame,
         Some(Charge { blame, .. }) if state != WaitState::ApplyLag && blame.blocker.is_some() => {
             blame
         }
@@ -269,7 +270,7 @@ fn still_waiting(facts: &Facts, open_span: &str) -> Blame {
         None => (open_span, facts.store),
     };
     Blame::new(
-        Cause::StillWaits,
+        CauseId::StillWaits,
         format!("still waiting; last seen in `{stage}`{}", on_store(store)),
     )
     .on(store)
@@ -277,7 +278,7 @@ fn still_waiting(facts: &Facts, open_span: &str) -> Blame {
 }
 
 fn unknown() -> Blame {
-    Blame::new(Cause::Unknown, "no recorded span accounts for the time")
+    Blame::new(CauseId::Unknown, "no recorded span accounts for the time")
 }
 
 fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
@@ -285,11 +286,11 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     let on = on_store(facts.store);
     match state {
         WaitState::EngineSnapshot => {
-            Blame::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
+            Blame::new(CauseId::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
         }
         WaitState::EngineRead => engine_cause(read),
         WaitState::PollBatch => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
+            Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
                 .on(facts.store)
         }
 
@@ -313,17 +314,17 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         }
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
-            Blame::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
+            Blame::new(CauseId::SnapshotInstall, format!("{replica} was installing a snapshot"))
                 .on(facts.store)
         }
         WaitState::HeadOfLine => {
-            Blame::new(Cause::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
+            Blame::new(CauseId::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
         }
         WaitState::LocalReader | WaitState::Wake => {
-            Blame::new(Cause::RuntimeStall, format!("caller thread{on} off-CPU")).on(facts.store)
+            Blame::new(CauseId::RuntimeStall, format!("caller thread{on} off-CPU")).on(facts.store)
         }
         WaitState::Propose | WaitState::Answer => {
-            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)
+            Blame::new(CauseId::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)
         }
         // A failed ReadIndex attempt, and the pause before the next one.
         WaitState::NoAnswer | WaitState::Backoff => {
@@ -331,7 +332,7 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
                 Some((cause, sentence)) => Blame::new(cause, sentence),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
-                    Blame::new(Cause::QuorumSlow, format!("{attempt}{on} failed and was retried"))
+                    Blame::new(CauseId::QuorumSlow, format!("{attempt}{on} failed and was retried"))
                         .naming(facts.store)
                 }
                 None => unknown(),

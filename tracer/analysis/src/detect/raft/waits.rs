@@ -20,7 +20,7 @@ use crate::account::raft::route::Transit;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::store::{ActivityKind, LONG_NS};
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::stats::periods::{Period, intersection, length, overlap};
 
 /// A part of less than 1/N of a request is not followed.
@@ -88,7 +88,7 @@ impl SteadyCost {
 
         // Without pipelining, a message waits for the round trip before it.
         let is_link =
-            |blame: &Blame| matches!(blame.cause, Cause::QuorumNetwork | Cause::ReadIndexLate);
+            |blame: &Blame| matches!(blame.cause, CauseId::QuorumNetwork | CauseId::ReadIndexLate);
         let in_transit_ns =
             Some(ledger.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
         let on_stores_ns = ledger.sum_ns(|blame| {

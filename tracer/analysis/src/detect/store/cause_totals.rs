@@ -11,7 +11,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::detect::store::tail::{Slowdown, TailTest};
 use crate::detect::store::wait_totals::WaitSite;
 use crate::requests::explanation::{Explanation, Subject};
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::bursts::Bursts;
@@ -28,15 +28,13 @@ const MIN_WAIT_FRACTION: u64 = 5;
 /// A cause, as one detector found it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CauseKey {
-    pub(crate) cause: Cause,
-    /// Its label, which tells a cancellation from other refused requests.
-    pub(crate) label: &'static str,
+    pub(crate) cause: CauseId,
     pub(crate) is_logged: bool,
 }
 
 impl CauseKey {
-    pub(crate) fn traced(cause: Cause) -> CauseKey {
-        CauseKey { cause, label: cause.as_str(), is_logged: false }
+    pub(crate) fn traced(cause: CauseId) -> CauseKey {
+        CauseKey { cause, is_logged: false }
     }
 }
 
@@ -154,11 +152,11 @@ impl CauseTotals {
             // CPU scheduling cannot imitate the size of a message.
             _ if explanation.subject == Some(Subject::LargeMessages) => self.tail.decide(),
             Slowdown::Kept { threshold_ns } => {
-                self.tail.add(explanation.cause, read.duration_ns, Some(threshold_ns));
+                self.tail.add(explanation.id, read.duration_ns, Some(threshold_ns));
             }
             Slowdown::Automatic { threshold_ns, distance_ns } => {
                 let latency_ns = read.duration_ns.saturating_sub(distance_ns);
-                self.tail.add(explanation.cause, latency_ns, Some(threshold_ns - distance_ns));
+                self.tail.add(explanation.id, latency_ns, Some(threshold_ns - distance_ns));
                 let Some(state) = explanation.wait_state else { return };
                 let intervals = self.intervals.entry(state).or_default();
                 intervals.extend(

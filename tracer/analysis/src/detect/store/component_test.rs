@@ -17,7 +17,7 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use crate::account::timeline::store::LONG_NS;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::stats::significance::ln_binomial_tail;
 use crate::tuning::TUNING;
 
@@ -103,9 +103,11 @@ impl StoreSpans {
     }
 
     /// Returns the longest wait with this cause that CPU scheduling may explain, in nanoseconds.
-    pub(crate) fn noise_ns(&self, cause: Cause) -> u64 {
-        let is_separate =
-            matches!(cause, Cause::QuorumNetwork | Cause::ApplyLagLeader | Cause::ApplyLagReplica);
+    pub(crate) fn noise_ns(&self, cause: CauseId) -> u64 {
+        let is_separate = matches!(
+            cause,
+            CauseId::QuorumNetwork | CauseId::ApplyLagLeader | CauseId::ApplyLagReplica
+        );
         if self.has_stalls && is_separate { MIN_RECORDED_STALL_NS } else { TUNING.min_stall_ns }
     }
 

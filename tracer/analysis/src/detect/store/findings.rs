@@ -11,7 +11,7 @@ use super::{outages, placement};
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals, PlaceTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::finding::{Component, Finding, Novelty, ReasonKind};
@@ -54,7 +54,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     // A verdict that only says that spans are missing explains less than any other. Many stores
     // trace their reads in full and their writes as one span.
     findings.order_by_key(|finding| {
-        let coarse = finding.cause.filter(|cause| cause.is_coarse());
+        let coarse = finding.cause_id().filter(|cause| cause.is_coarse());
         let of_writes = coarse.and_then(|cause| writes.causes.get(&CauseKey::traced(cause)));
         let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
         let is_vaguer =
@@ -66,7 +66,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
 
     let max_ns = |finding: &Finding| {
         let all = populations.iter().flat_map(|(_, totals)| &totals.causes);
-        let own = all.filter(|(key, _)| key.label == finding.label);
+        let own = all.filter(|(key, _)| key.cause.as_str() == finding.label);
         own.map(|(_, totals)| totals.max_ns).max().unwrap_or(0)
     };
     outages::add(&mut findings, &reads.outages, max_ns);
@@ -137,7 +137,7 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     let counted = counted.collect::<Vec<_>>().join(" and ");
 
     // The estimate is for reads, unless only writes would gain a tenth.
-    let estimates = parts.iter().filter_map(|part| estimate(key.cause, part.all));
+    let estimates = parts.iter().filter_map(|part| estimate(key.cause.counted_as(), part.all));
     let estimate = estimates.min_by_key(|found| found.p99_without_ns > found.p99_ns / 10 * 9);
 
     // The first part provides the example, which should show a caller if the finding names any.
@@ -156,7 +156,6 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     finding.estimate = estimate;
     finding.callers = callers(&totals);
-    finding.label = key.label;
     finding.at_fault = totals.at_fault();
     finding.verdicts = verdicts(&totals, main);
     finding.windows_ns = totals.bursts.windows_ns();
@@ -211,9 +210,9 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
 
 /// Whether several stores have the same fault, so that one headline names them all.
 fn is_shared(totals: &CauseTotals, main: &PlaceTotals) -> bool {
-    let is_alike = match main.explanation.cause {
-        Cause::DiskSync | Cause::QuorumVoter => true,
-        Cause::RuntimeStall => {
+    let is_alike = match main.explanation.id {
+        CauseId::DiskSync | CauseId::QuorumVoter => true,
+        CauseId::RuntimeStall => {
             main.explanation.blocker.is_some() && main.explanation.subject.is_none()
         }
         _ => false,
@@ -229,10 +228,10 @@ fn headline(totals: &CauseTotals, main: &PlaceTotals) -> String {
 
     // One of several places is named only with the number of requests that had it.
     let is_shared = is_shared(totals, main);
-    let cause = match main.explanation.cause {
-        Cause::DiskSync if is_shared => format!("slow Raft log fsync on {names}"),
-        Cause::QuorumVoter if is_shared => format!("{names} slow to ack"),
-        Cause::RuntimeStall if is_shared => {
+    let cause = match main.explanation.id {
+        CauseId::DiskSync if is_shared => format!("slow Raft log fsync on {names}"),
+        CauseId::QuorumVoter if is_shared => format!("{names} slow to ack"),
+        CauseId::RuntimeStall if is_shared => {
             format!("{names} stalled (blocked worker, GC pause or CPU starvation)")
         }
         _ if main.count == totals.count => main.explanation.headline.clone(),
@@ -276,7 +275,7 @@ fn callers(totals: &CauseTotals) -> Vec<String> {
 }
 
 /// Estimates the p99 without a cause, unless the input favours slow requests.
-fn estimate(cause: Cause, totals: &ReadTotals) -> Option<Estimate> {
+fn estimate(cause: CauseId, totals: &ReadTotals) -> Option<Estimate> {
     if totals.is_tail_sampled || totals.logged > 0 {
         return None;
     }

@@ -4,7 +4,7 @@ use raftlens_model::sorting::Order as _;
 
 use crate::account::timeline::outages::{Outages, VanishedLeader};
 use crate::account::timeline::store::Activity;
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::figures::duration;
 use crate::results::finding::Finding;
@@ -47,7 +47,7 @@ fn is_about(finding: &Finding, leader: &VanishedLeader) -> bool {
 
 fn vanished_leader(leader: &VanishedLeader) -> Finding {
     let mut finding =
-        Finding::from_cause(Cause::LeaderChange, leader.describe(), Confidence::Likely);
+        Finding::from_cause(CauseId::LeaderChange, leader.describe(), Confidence::Likely);
     finding.at_fault = vec![Place::Store(leader.store)];
     finding.windows_ns = vec![leader.leaderless.clone()];
     finding.evidence =
@@ -82,7 +82,7 @@ fn stalls(
         "the leader, store {}, stalled {how_long} (blocked worker, GC pause or CPU starvation)",
         longest.store
     );
-    let mut finding = Finding::from_cause(Cause::RuntimeStall, headline, Confidence::Likely);
+    let mut finding = Finding::from_cause(CauseId::RuntimeStall, headline, Confidence::Likely);
     finding.at_fault = vec![Place::Store(longest.store)];
     finding.windows_ns = windows_ns;
     finding.evidence = vec![

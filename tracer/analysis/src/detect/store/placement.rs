@@ -5,7 +5,6 @@
 //! quorum would then take is not in the input, because followers exchange no messages.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
 use raftlens_model::{TraceId, WaitState};
 
@@ -13,11 +12,10 @@ use super::read_totals::ReadTotals;
 use crate::account::raft::attribution::Attribution;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::store::LONG_NS;
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::figures::{count, duration};
 use crate::results::finding::{Finding, Novelty, ShareOf};
-use crate::results::label::FindingLabel;
 use crate::results::place::{Place, list_stores};
 
 /// Minimum number of reads that show where the clients are.
@@ -70,8 +68,7 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let followers: Vec<i64> = remotes().map(|((_, follower), _)| *follower).collect();
     let rtt = duration(main.rtt_ns);
     let headline = format!("the leader, store {leader}, is far from its clients (RTT {rtt})");
-    let mut finding = Finding::from_cause(Cause::QuorumNetwork, headline, Confidence::Likely);
-    finding.label = FindingLabel::LeaderPlacement.as_str();
+    let mut finding = Finding::from_cause(CauseId::LeaderPlacement, headline, Confidence::Likely);
     finding.at_fault = vec![Place::Store(*leader)];
     finding.place = Some(format!("store {leader}"));
     finding.wait_state = Some(WaitState::AskLeader);
@@ -98,16 +95,8 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
         format!("{} on {}", count(reads, "read"), list_stores(&followers)),
         "each of them waits one more round trip for its ReadIndex".to_owned(),
     ];
-    finding.help = vec![advice(&format!("store {busiest}"))];
+    let advice = CauseId::LeaderPlacement.next_step();
+    finding.help =
+        vec![advice.replace("the store that serves most reads", &format!("store {busiest}"))];
     Some(finding)
-}
-
-/// Returns the advice of the finding for any cluster.
-pub(crate) fn general_advice() -> &'static str {
-    static TEXT: LazyLock<String> = LazyLock::new(|| advice("the store that serves most reads"));
-    &TEXT
-}
-
-fn advice(store: &str) -> String {
-    format!("transfer the leadership to {store}; if these stores should be close, check their link")
 }

@@ -28,7 +28,7 @@ use crate::detect::store::wait_totals::WaitTotals;
 use crate::requests::explanation::Explanation;
 use crate::requests::request::Request;
 use crate::results::budget::{Budget, Population};
-use crate::results::cause::Cause;
+use crate::results::cause::CauseId;
 use crate::results::gap::Gap;
 use crate::results::tables::Difference;
 pub use crate::results::tables::{GroupBy, StateTotal};
@@ -67,6 +67,8 @@ pub struct Group {
     pub total_ns: u64,
     /// The slowest reads, in descending order.
     pub slowest: Vec<JudgedRead>,
+    /// The cause of each of those, for which the released [`Verdict`] has no field.
+    pub(crate) causes: Vec<CauseId>,
     /// The number of reads per verdict sentence.
     sentences: BTreeMap<String, usize>,
     /// The number of reads per region and store.
@@ -186,7 +188,7 @@ impl ReadTotals {
     pub(super) fn add_outcomes(
         &mut self,
         read: &Attribution,
-        cause: Option<Cause>,
+        cause: Option<CauseId>,
         excess_ns: u64,
     ) {
         for outcome in &mut self.outcomes {
@@ -219,11 +221,7 @@ impl ReadTotals {
         self.slow.add(read);
         self.waits.add(read, true);
 
-        let key = CauseKey {
-            cause: explanation.cause,
-            label: explanation.label,
-            is_logged: read.facts.logged.is_some(),
-        };
+        let key = CauseKey { cause: explanation.id, is_logged: read.facts.logged.is_some() };
         let cause = self.causes.entry(key).or_default();
         cause.add(read, explanation, excess_ns, self.keeps_requests);
         cause.test(read, explanation, slowdown);
@@ -253,7 +251,7 @@ impl ReadTotals {
     pub(crate) fn finish(&mut self) {
         let mut causes = std::mem::take(&mut self.causes);
         for (CauseKey { cause, .. }, totals) in &mut causes {
-            if *cause == Cause::DiskSync {
+            if cause.counted_as() == CauseId::DiskSync {
                 let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
                 totals.evidence = self.store_spans.slow_fsyncs(before);
                 let blamed = totals.blamed_stores();
@@ -265,7 +263,7 @@ impl ReadTotals {
                     waits_stand_out(
                         waits,
                         all,
-                        (self.normal_wait_ns(state), self.store_spans.noise_ns(*cause)),
+                        (self.normal_wait_ns(state), self.store_spans.noise_ns(cause.counted_as())),
                     )
                 })
             };
@@ -288,7 +286,7 @@ impl ReadTotals {
 
         if self.group_by == GroupBy::Cause {
             for (key, totals) in &self.causes {
-                if let Some(group) = self.groups.get_mut(key.label) {
+                if let Some(group) = self.groups.get_mut(key.cause.as_str()) {
                     group.is_tail = !totals.stands_out();
                 }
             }
@@ -353,7 +351,7 @@ impl ReadTotals {
     }
 
     /// Whether a slow read would be reported as one of the slowest of its group.
-    pub(crate) fn is_among_slowest(&self, read: &Attribution, cause: Cause) -> bool {
+    pub(crate) fn is_among_slowest(&self, read: &Attribution, cause: CauseId) -> bool {
         let group = match self.group_by {
             GroupBy::Cause => self.groups.get(cause.as_str()),
             GroupBy::Region | GroupBy::Store | GroupBy::Mode => None,
@@ -555,6 +553,8 @@ impl Group {
             self.slowest
                 .insert(at, JudgedRead { read: read.clone(), verdict: explanation.to_verdict() });
             self.slowest.truncate(keep);
+            self.causes.insert(at, explanation.id.counted_as());
+            self.causes.truncate(keep);
         }
     }
 

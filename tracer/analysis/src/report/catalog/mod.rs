@@ -14,9 +14,8 @@ use crate::account::logs::HASHICORP;
 use crate::detect::logs::tables;
 use crate::detect::metrics;
 use crate::detect::services::render::advice;
-use crate::detect::store::placement;
 use crate::prepare::defects::DefectKind;
-use crate::requests::explanation::CANCELLED_ADVICE;
+use crate::results::cause::CauseId;
 use crate::results::finding::Pattern;
 use crate::results::label::FindingLabel;
 
@@ -183,12 +182,10 @@ fn general_advice(label: &str) -> Option<&'static str> {
     if let Some(defect) = DefectKind::ALL.iter().find(|defect| defect.label() == label) {
         return Some(defect.help());
     }
-    match FindingLabel::parse(label)? {
-        FindingLabel::Cause(cause) => Some(cause.next_step()),
-        FindingLabel::Cancelled => Some(CANCELLED_ADVICE),
-        FindingLabel::LeaderPlacement => Some(placement::general_advice()),
-        other => advice::for_label(other),
+    if let Some(cause) = CauseId::parse(label) {
+        return cause.own_advice();
     }
+    advice::for_label(FindingLabel::all().find(|known| known.as_str() == label)?)
 }
 
 #[cfg(test)]
@@ -205,11 +202,10 @@ mod tests {
     #[test]
     fn every_label_has_one_entry_and_every_entry_a_label() {
         let defects = DefectKind::ALL.iter().map(|defect| defect.label());
-        let labels: Vec<&str> = FindingLabel::all()
-            .map(FindingLabel::as_str)
-            .chain(defects)
-            .chain(metrics::labels())
-            .collect();
+        let causes = CauseId::ALL.iter().map(|cause| cause.as_str());
+        let causes = causes.filter(|label| *label != "example_cause");
+        let others = FindingLabel::all().map(FindingLabel::as_str);
+        let labels: Vec<&str> = causes.chain(others).chain(defects).collect();
 
         for label in &labels {
             assert_eq!(entries().filter(|entry| entry.label == *label).count(), 1, "{label}");

@@ -210,7 +210,7 @@ impl<'a> Listed<'a> {
             period_ns: measured.period_ns.clone()?,
             is_ongoing: measured.recency == Recency::Ongoing,
             is_condition: measured.is_condition,
-            label: measured.label,
+            label: measured.id.as_str(),
             headline: &measured.headline,
             title: &measured.title,
             confidence: measured.confidence,

@@ -13,7 +13,6 @@ use crate::account::timeline::store::LONG_NS;
 use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
 use crate::results::evidence::Evidence;
 use crate::results::report::Scope;
-use crate::show::reader_view::cause_label;
 use crate::stats::peaks::{Peak, Peaks};
 use crate::stats::periods::{self, Period, hull, intersection, length, widened};
 
@@ -228,9 +227,9 @@ impl Drawing<'_> {
     fn fault(&self, place: Option<&Place>) -> String {
         let Some(finding) = self.finding else { return String::new() };
         let verdict = finding.verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);
-        match (verdict, finding.cause) {
+        match (verdict, finding.cause_id()) {
             (Some((_, verdict)), _) => verdict.clone(),
-            (None, Some(cause)) if self.faulty.len() > 1 => cause_label(cause),
+            (None, Some(cause)) if self.faulty.len() > 1 => cause.name().to_owned(),
             _ => finding.headline.clone(),
         }
     }

@@ -52,7 +52,7 @@ pub(super) fn overview(analysis: &Analysis, index: usize) -> Option<Overview> {
     let mut incidents: Vec<_> =
         list.incidents.iter().map(|listed| (listed.period_ns.clone(), listed.label)).collect();
     incidents.order_by_key(|(period_ns, label)| {
-        (Some(period_ns), *label) != (own.period_ns.as_ref(), own.label)
+        (Some(period_ns), *label) != (own.period_ns.as_ref(), own.id.as_str())
     });
     Some(Overview { time_ns: list.period_ns.clone(), plot: list.plot()?.clone(), incidents })
 }
@@ -112,7 +112,11 @@ fn fault(finding: &Finding, place: &Place) -> String {
     }
 
     // Logs have explained a symptom in the metrics.
-    if finding.measured.as_ref().is_some_and(|incident| Some(incident.cause) != finding.cause) {
+    if finding
+        .measured
+        .as_ref()
+        .is_some_and(|incident| Some(incident.id.nearest()) != finding.cause)
+    {
         return finding.headline.clone();
     }
 

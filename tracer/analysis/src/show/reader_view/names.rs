@@ -8,7 +8,7 @@ use super::builder::text;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
 use crate::analysis::{Explanation, Place};
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::place::list_stores;
 
 pub use crate::results::wait_labels::wait_label;
@@ -42,12 +42,12 @@ pub(super) fn root_name(recorded: &Span, facts: &Facts, fault: Option<&str>) -> 
 /// Returns the cause and the stores at fault. A viewer puts the store that served the request in
 /// front of it, which is often another one.
 pub(super) fn fault(explanation: &Explanation) -> String {
-    let label = cause_label(explanation.cause);
+    let label = explanation.id.name();
     let mut stores: Vec<i64> = explanation.at_fault.iter().filter_map(Place::store_id).collect();
     stores.sort_unstable();
 
     match explanation.at_fault.first() {
-        None => label,
+        None => label.to_owned(),
         Some(Place::Store(_)) => format!("{label} on {}", list_stores(&stores)),
         Some(link @ Place::Link(_)) => format!("{label}, {link}"),
         Some(place) => format!("{label} on {place}"),
@@ -57,28 +57,7 @@ pub(super) fn fault(explanation: &Explanation) -> String {
 /// Returns a cause in a few words, for span names and titles. It may change between releases;
 /// [`Cause::as_str`] does not.
 pub fn cause_label(cause: Cause) -> String {
-    let label = match cause {
-        Cause::EngineSnapshot => "slow engine snapshot",
-        Cause::EngineBlocks => "block cache misses",
-        Cause::EngineTombstones => "tombstone scan",
-        Cause::Engine => "slow engine read",
-        Cause::PollerBusy => "Raft thread busy",
-        Cause::DiskSync => "slow disk (fsync)",
-        Cause::QuorumNetwork => "network delay to the quorum",
-        Cause::QuorumVoter => "slow voter",
-        Cause::QuorumSlow => "slow quorum",
-        Cause::ApplyLagLeader => "apply lag on the leader",
-        Cause::ApplyLagReplica => "apply lag on a replica",
-        Cause::HeadOfLine => "head-of-line blocking",
-        Cause::ReadIndexLate => "ReadIndex lost or delayed",
-        Cause::Deadline => "deadline exceeded",
-        Cause::RuntimeStall => "thread off-CPU",
-        Cause::Refused => "invalid request",
-        Cause::StoreQueue => "store queue wait",
-        Cause::Unknown => "unknown cause",
-        other => return other.as_str().replace('_', " "),
-    };
-    label.to_owned()
+    CauseId::from(cause).name().to_owned()
 }
 
 /// A wakeup runs no code, so one that lasts at least this long is labelled as off-CPU time.

@@ -64,7 +64,7 @@ pub(super) fn fault(request: &Request) -> Option<String> {
 
 fn verdict_attributes(explanation: &Explanation) -> Vec<Attribute> {
     let mut attributes = vec![
-        text(stored_verdicts::CAUSE, explanation.cause.as_str()),
+        text(stored_verdicts::CAUSE, explanation.id.counted_as().as_str()),
         text(stored_verdicts::AT_FAULT, serde_json::json!(explanation.at_fault).to_string()),
         text(stored_verdicts::DETAIL, explanation.headline.as_str()),
     ];

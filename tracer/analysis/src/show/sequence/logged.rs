@@ -17,11 +17,11 @@ use crate::account::logs::Logged;
 use crate::account::logs::is_api_server;
 use crate::account::raft::attribution::Attribution;
 use crate::analysis::{Analysis, Explanation, Request};
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::evidence::Evidence;
 use crate::results::finding::Finding;
 use crate::results::place::Place;
-use crate::show::reader_view::{cause_label, wait_label};
+use crate::show::reader_view::wait_label;
 use crate::show::sequence::wording::NOT_SLOW;
 use crate::stats::periods::{hull, length, overlap};
 
@@ -156,14 +156,14 @@ fn draw_cause(
 
     if sequence.finding_intervals().next().is_none() {
         let details = metrics_of(sequence, place, &explanation.cited);
-        mark(sequence, drawn, place, explanation.cause, details);
+        mark(sequence, drawn, place, explanation.id, details);
     }
 
     let wait = drawn
         .longest_wait
         .map_or(&sequence.time_ns, |at| &sequence.activations[at].time_ns)
         .clone();
-    mark_others(sequence, &explanation.at_fault, (explanation.cause, wait), &explanation.cited);
+    mark_others(sequence, &explanation.at_fault, (explanation.id, wait), &explanation.cited);
 }
 
 /// Draws a finding without a request: the cited events, over the time that they span.
@@ -179,7 +179,7 @@ pub(super) fn draw_finding(analysis: &Analysis, finding: &Finding, work: &NodeWo
     draw_events(&mut sequence, &lines, place, work);
 
     // Where no cited event is the cause itself, a node that is not at fault must not get the accent.
-    let cause = finding.cause.unwrap_or(Cause::Unknown);
+    let cause = finding.cause_id().unwrap_or(CauseId::Unknown);
     if sequence.finding_intervals().next().is_none() {
         let details = metrics_of(&sequence, place, &finding.cited);
         let lifeline = place.unwrap_or_else(|| sequence.lifeline("cluster"));
@@ -212,7 +212,7 @@ fn metrics_of(sequence: &Sequence, lifeline: Option<usize>, cited: &[Evidence]) 
 fn mark_others(
     sequence: &mut Sequence,
     at_fault: &[Place],
-    (cause, time_ns): (Cause, Range<u64>),
+    (cause, time_ns): (CauseId, Range<u64>),
     cited: &[Evidence],
 ) {
     for (rank, place) in at_fault.iter().take(MAX_LIFELINES).enumerate() {
@@ -396,7 +396,7 @@ fn mark(
     sequence: &mut Sequence,
     drawn: &Drawn<'_>,
     place: Option<usize>,
-    cause: Cause,
+    cause: CauseId,
     details: Vec<String>,
 ) {
     let Some(wait) = drawn.longest_wait.and_then(|at| sequence.activations.get_mut(at)) else {
@@ -408,7 +408,7 @@ fn mark(
             draw_inferred(sequence, (place, time_ns), cause, details);
         }
         None => {
-            wait.label.details.extend([cause_label(cause)].into_iter().chain(details));
+            wait.label.details.extend([cause.name().to_owned()].into_iter().chain(details));
             wait.emphasis = Emphasis::Finding;
         }
     }
@@ -418,11 +418,13 @@ fn mark(
 fn draw_inferred(
     sequence: &mut Sequence,
     (lifeline, mut time_ns): (usize, Range<u64>),
-    cause: Cause,
+    cause: CauseId,
     details: Vec<String>,
 ) {
-    let mut name = cause_label(cause);
-    if cause == Cause::LeaderChange && sequence.lifelines[lifeline].role.starts_with("leader") {
+    let mut name = cause.name().to_owned();
+    if cause.nearest() == Cause::LeaderChange
+        && sequence.lifelines[lifeline].role.starts_with("leader")
+    {
         // The cited events are those of the election, and the last of them ends it.
         let events = sequence
             .activations

@@ -227,7 +227,7 @@ fn summary(found: &LogReport) -> Vec<String> {
     fields.extend(slow_requests(found));
     fields.push(match found.findings.first().map(|finding| &finding.diagnosis) {
         Some(first) if first.is_not_shown() => "cause: not shown".to_owned(),
-        Some(first) => format!("cause: {} ({})", first.label(), first.confidence),
+        Some(first) => format!("cause: {} ({})", first.id.as_str(), first.confidence),
         None => no_findings(has_failed).to_owned(),
     });
     fields
@@ -339,7 +339,7 @@ fn digest_table(
     ];
     let titles = columns.iter().filter(|column| column.2).map(|(title, align, _)| (*title, *align));
     let mut table = Table::new(titles);
-    for DigestTotals { digest, statement, durations, wait_ns, cause, .. } in shown {
+    for DigestTotals { digest, statement, durations, wait_ns, id, .. } in shown {
         let cells = [
             digest.chars().take(8).collect(),
             total(durations),
@@ -348,7 +348,7 @@ fn digest_table(
             quantile(durations, 0.5),
             quantile(durations, 0.99),
             duration(durations.most_ns()),
-            if has_cause { cause.as_str().to_owned() } else { duration(*wait_ns) },
+            if has_cause { id.as_str().to_owned() } else { duration(*wait_ns) },
             shortened(statement, max_chars),
         ];
         table.row(

@@ -71,8 +71,9 @@ impl Case<'_> {
     fn measured_snapshot_wait(&self) -> Option<Diagnosis> {
         let store = &self.dump()?.name.name;
         let mut incidents = self.logs.incidents_during(self.request);
-        let incident = incidents
-            .find(|own| own.members.contains(store) && SNAPSHOT_CAUSES.contains(&own.cause))?;
+        let incident = incidents.find(|own| {
+            own.members.contains(store) && SNAPSHOT_CAUSES.contains(&own.id.nearest())
+        })?;
         Some(Diagnosis::of_incident(incident))
     }
 
