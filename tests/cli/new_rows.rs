@@ -125,6 +125,12 @@ fn a_new_cause_is_in_every_output() {
     let page = sandbox.page(&["new.json"])[0].to_string();
     assert!(page.contains(LABEL) && page.contains("An example cause"));
 
+    // A truth file names its nearest cause.
+    let truth = r#"{"runs": [{"trace": "new.json", "causes": ["engine"]}]}"#;
+    sandbox.write_text("truth.json", truth);
+    let score = sandbox.json(&["slow", ".", "--score", "truth.json"]);
+    assert_eq!(score["matrix"]["engine"]["engine"], 1, "{score}");
+
     // An export of the slow requests keeps it.
     sandbox.stdout(&["convert", "new.json", "--slow", "-o", "slow.otlp.jsonl"]);
     let explained = sandbox.stdout(&["explain", "slow.otlp.jsonl", trace]);

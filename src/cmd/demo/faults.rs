@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use raftlens_tracer::analysis::Cause;
+use raftlens_tracer::analysis::figures::CauseId;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::duration;
 use raftlens_tracer::document::{Document, Table};
@@ -63,9 +64,10 @@ impl Fault {
         };
         match self.symptom {
             Symptom::Cause(causes) => {
-                for cause in causes.iter().map(|cause| cause.as_str()) {
-                    add(cause.to_owned(), &|span| {
-                        is_bad(span) && span.text("cause") == Some(cause)
+                for cause in causes {
+                    add(cause.as_str().to_owned(), &|span| {
+                        let verdict = span.text("cause").and_then(CauseId::parse);
+                        is_bad(span) && verdict.is_some_and(|id| id.nearest() == *cause)
                     });
                 }
             }

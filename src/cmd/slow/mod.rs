@@ -318,7 +318,9 @@ fn found_causes(analysis: &Analysis) -> Vec<String> {
     }
 
     let groups = reads.groups.iter();
-    let counted = groups.filter_map(|group| Some((group.slowest.first()?.cause, group.count)));
+    // Truth files name released causes.
+    let counted =
+        groups.filter_map(|group| Some((group.slowest.first()?.cause.nearest(), group.count)));
     let mut causes: Vec<_> = counted.collect();
     causes.order_by_key(|(cause, count)| (Reverse(*count), *cause));
     causes.into_iter().map(|(cause, _)| cause.as_str().to_owned()).collect()

@@ -107,7 +107,7 @@ impl CauseId {
     }
 
     /// Returns the first row with this label.
-    pub(crate) fn parse(label: &str) -> Option<CauseId> {
+    pub fn parse(label: &str) -> Option<CauseId> {
         CauseId::ALL.iter().copied().find(|id| id.as_str() == label)
     }
 
