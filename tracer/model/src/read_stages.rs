@@ -15,7 +15,7 @@ pub enum StageRole {
     Route,
     /// The Raft thread takes the read from its mailbox.
     Propose,
-    /// The lease decides between the next two. The local reader and the Raft thread each have one.
+    /// The choice between a lease read and ReadIndex. The local reader and the Raft thread each make one.
     Inspect,
     /// The Raft thread serves the read under its lease. Recorded only at level TRACE.
     ReadLocal,

@@ -22,7 +22,8 @@ use raftlens_tracer::view::{Key, SpanView as _};
 use super::read_walk::{Stages, Walk};
 use super::reads::StateTimes;
 
-/// The position of waits and messages among the callees of a node. No read has as many stages.
+/// The position of waits and messages among the callees of a node. It is the number of stages below the
+/// root span, without calls, so that those come first.
 pub(super) const AFTER_STAGES: usize = 9;
 /// The waits that are drawn whenever they occur.
 const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];

@@ -95,6 +95,8 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
         format!("{} on {}", count(reads, "read"), list_stores(&followers)),
         "each of them waits one more round trip for its ReadIndex".to_owned(),
     ];
+
+    // The table has the advice for any cluster, and a finding can name the store.
     let advice = CauseId::LeaderPlacement.next_step();
     finding.help =
         vec![advice.replace("the store that serves most reads", &format!("store {busiest}"))];
