@@ -116,7 +116,9 @@ impl Book<'_> {
         for block in &page.blocks {
             let chart = Chart::new(&mut self.loader, page, block);
             let Some(chart) = self.failures.record(chart) else { continue };
-            self.has_local_links |= self.source_url.is_none() && chart.recipe.source_url.is_none();
+            self.has_local_links |= self.source_url.is_none()
+                && chart.recipe.source_url.is_none()
+                && !chart.recipe.is_of_spans();
             let svg = chart.render(
                 &mut self.loader,
                 paths::directory(&page.path),

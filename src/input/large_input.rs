@@ -1,14 +1,17 @@
-//! Analyzes inputs that may exceed the window as a stream, for commands that then read them again.
+//! Reads inputs that may exceed the window as a stream, so that a command can read them again.
 
 use std::fs::{self, File};
 use std::io::Read;
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
-use raftlens_tracer::analysis::inputs::{InputNote, Observer, TraceIds, TraceQuery, Wanted};
+use raftlens_tracer::analysis::inputs::{
+    InputNote, Observer, PassEnd, TraceIds, TraceQuery, Wanted, read_in_chunks,
+};
 use raftlens_tracer::analysis::{Analysis, Input, Options};
-use raftlens_tracer::model::TraceId;
+use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::is_live;
 use crate::input::input_options::InputOptions;
@@ -28,6 +31,46 @@ const COMPRESSED: [[u8; 2]; 3] = [[0x1f, 0x8b], [0x28, 0xb5], *b"PK"];
 /// The notes of a first pass, until it is known whether its result is used.
 static NOTES: Mutex<Vec<InputNote>> = Mutex::new(Vec::new());
 
+/// Whether inputs are files that may exceed the window. A pipe becomes one.
+pub(crate) fn is_large(inputs: &[String], options: &Options) -> Result<bool> {
+    if inputs.iter().any(|input| is_live(input)) {
+        return Ok(false);
+    }
+    Ok(make_repeatable(inputs, options)?.saturating_mul(EXPANSION) >= options.window_bytes as u64)
+}
+
+/// Returns the options of a pass whose notes are held back. Those of an earlier pass are dropped.
+fn with_held_notes(options: &Options) -> Options {
+    NOTES.lock().unwrap_or_else(PoisonError::into_inner).clear();
+
+    let mut options = options.clone();
+    options.observer = Some(Observer {
+        note: |note| NOTES.lock().unwrap_or_else(PoisonError::into_inner).push(note.clone()),
+        ..OBSERVER
+    });
+    options
+}
+
+/// Passes the complete traces of large inputs to `consume`, without an analysis. Returns `None` if the
+/// caller should read them whole.
+pub(crate) fn read_once(
+    inputs: &[String],
+    options: &Options,
+    max_distance: u64,
+    consume: &mut (dyn FnMut(TraceSet) -> ControlFlow<()> + Send),
+) -> Result<Option<PassEnd>> {
+    match read_in_chunks(reopen(inputs)?, &with_held_notes(options), max_distance, consume) {
+        // Read whole, a directory may have a damaged file.
+        Err(_) if inputs.iter().any(|input| Path::new(input).is_dir()) => Ok(None),
+        end => end.map(Some).map_err(input_error),
+    }
+}
+
+/// Prints what the readers of the last pass have skipped or assumed.
+pub(crate) fn report_notes() {
+    NOTES.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(OBSERVER.note);
+}
+
 /// Analyzes large inputs in bounded memory. Returns `None` if the caller should read them whole: they
 /// are small, come from a backend, or cannot be processed in parts.
 pub(crate) fn analyze(
@@ -35,18 +78,12 @@ pub(crate) fn analyze(
     options: &Options,
     wanted: Wanted,
 ) -> Result<Option<Analysis>> {
-    if inputs.iter().any(|input| is_live(input))
-        || make_repeatable(inputs, options)?.saturating_mul(EXPANSION) < options.window_bytes as u64
-    {
+    if !is_large(inputs, options)? {
         return Ok(None);
     }
 
-    let mut options = options.clone();
+    let mut options = with_held_notes(options);
     options.wanted = Some(wanted);
-    options.observer = Some(Observer {
-        note: |note| NOTES.lock().unwrap_or_else(PoisonError::into_inner).push(note.clone()),
-        ..OBSERVER
-    });
 
     let analysis = match input::analyze(inputs, &options) {
         // Read whole, a directory may have a damaged file.
@@ -67,7 +104,7 @@ pub(crate) fn analyze(
 
 /// Prints what was skipped, assumed or repaired in the inputs of [`analyze`].
 pub(crate) fn report(analysis: &Analysis, options: &InputOptions) {
-    NOTES.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(OBSERVER.note);
+    report_notes();
     options.repairs.set(analysis.repairs().clone());
 
     let refused = analysis.refused_options();

@@ -2,6 +2,7 @@
 
 pub(crate) mod analysis_args;
 pub(crate) mod backend;
+pub(crate) mod chart_spans;
 pub(crate) mod charts;
 pub(crate) mod input_options;
 pub(crate) mod large_input;

@@ -50,11 +50,12 @@ fn the_call_flow_of_the_readme_is_up_to_date() {
     let drawn = raftlens("draw run/seed-1.otlp.jsonl");
     raftlens("slow run/seed-1.otlp.jsonl --picture call-flow -o why.svg");
     let why = fs::read_to_string(directory.path().join("why.svg")).unwrap();
-    assert!(why == drawn, "`slow -o` and `draw` draw different charts");
-    assert!(
-        drawn.contains("function wait finding") && drawn.contains(">quorum_network: "),
-        "{drawn}"
-    );
+    let [has_finding, is_named] = ["function wait finding", ">quorum_network: "];
+    assert!(why.contains(has_finding) && why.contains(is_named), "{why}");
+
+    // Only `slow` has the diagnosis.
+    assert!(!drawn.contains(has_finding) && !drawn.contains("quorum_network"), "{drawn}");
+    assert!(drawn.contains(">async_snapshot: 1,008 reads<") && drawn.contains("% of the time"));
     let picture = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/read-path.svg");
     assert_is_current(&picture, &raftlens("draw run/seed-1.otlp.jsonl --no-script"));
 }

@@ -198,7 +198,7 @@ fn each_root_operation_gets_a_chart() {
     }
     fs::write(directory.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
     run_ok(draw(directory.path(), &["trace.json", "-o", "charts/"]));
-    for (name, title) in [("GET_cart", "1 request "), ("POST_order", "2 requests ")] {
+    for (name, title) in [("GET_cart", "1 request "), ("POST_order", "2 requests<")] {
         let svg = fs::read_to_string(directory.path().join(format!("charts/{name}.svg"))).unwrap();
         assert!(svg.contains(title) && node_count(&svg) == 3, "{svg}");
     }

@@ -35,6 +35,7 @@ mod sequence;
 mod service_findings;
 mod shared_options;
 mod sim;
+mod span_charts;
 mod store_writes;
 mod suggestions;
 mod tempo;

@@ -110,7 +110,6 @@ fn a_new_cause_is_in_every_output() {
         ("explain new.json TRACE", &[LABEL, ADVICE]),
         ("explain new.json TRACE --json", &["\"example_cause\"", ADVICE]),
         ("explain new.json TRACE -f svg", &[LABEL]),
-        ("draw new.json -f svg", &[LABEL]),
         ("convert new.json -f jaeger", &["\"example_cause\"", ": an example cause", ADVICE]),
     ] {
         let command = command.replace("TRACE", trace);
@@ -120,8 +119,10 @@ fn a_new_cause_is_in_every_output() {
         }
     }
 
-    sandbox.stdout(&["slow", "new.json", "-o", "timeline.svg"]);
-    assert!(sandbox.read_text("timeline.svg").contains(LABEL));
+    for picture in ["timeline", "call-flow"] {
+        sandbox.stdout(&["slow", "new.json", "--picture", picture, "-o", "why.svg"]);
+        assert!(sandbox.read_text("why.svg").contains(LABEL), "{picture}");
+    }
     let page = sandbox.page(&["new.json"])[0].to_string();
     assert!(page.contains(LABEL) && page.contains("An example cause"));
 

@@ -5,7 +5,7 @@ use raftlens_tracer::analysis::{Analysis, Finding, Options};
 use raftlens_tracer::explain::{Explained, attribute};
 use raftlens_tracer::model::TraceSet;
 
-use crate::call_flow::{CallFlow, CallFlowError, CallFlowOptions};
+use crate::call_flow::{CallFlow, CallFlowError, CallFlowOptions, Waits};
 use crate::page::{CountedRequests, Page};
 
 impl Page {
@@ -22,25 +22,21 @@ impl Page {
 }
 
 impl CallFlow {
-    /// Marks `finding` in `difference`, the graph of [`diff`](crate::diff::diff) for the two `runs`,
-    /// and adds a histogram of the affected calls in each run. A finding on a Raft store is drawn on
-    /// the reads of the later run instead.
+    /// Draws what has changed between two `runs`, marks `finding`, and adds a histogram of the affected
+    /// calls in each run. A finding on a Raft store is drawn on the stages of its reads.
+    ///
+    /// The runs are compared path by path, so the graph of [`diff`](crate::diff::diff) is not needed.
     ///
     /// # Errors
     /// Fails if `options` selects no span, or a name to expand matches nothing.
     pub fn of_difference(
-        difference: &FlowGraph,
+        _difference: &FlowGraph,
         runs: [&TraceSet; 2],
         finding: &Finding,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        CallFlow::build_difference(
-            difference,
-            runs,
-            finding,
-            &|assembly, root| attribute(assembly, root),
-            options,
-        )
+        let waits: Waits<'_> = &|assembly, root| attribute(assembly, root);
+        CallFlow::build_difference(runs, Some(finding), waits, options)
     }
 
     /// Builds the call flow of `traces`, and marks the first of `findings` that is about the

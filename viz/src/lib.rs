@@ -63,7 +63,8 @@
 //! - `wrong`; `target`, `external` and `wait` for those nodes
 //! - `finding` for the nodes, edges and labels that a [`CallFlow`] marks, and `main` for the edges
 //!   that lead there; `plot` for its latency plot
-//! - `inferred` for an edge that only the times of spans suggest
+//! - `inferred` for an edge that only the times of spans suggest, and `concurrent` for a call that
+//!   overlaps another
 //! - `end` for an edge endpoint label
 //! - `faint` for elements that a measured run never executed
 //! - `heat0` to `heat4` ([`Heat`])
@@ -88,6 +89,8 @@ pub mod sequence;
 mod short_names;
 mod waterfall;
 
+#[doc(hidden)]
+pub use call_flow::ProgramFlow;
 #[doc(hidden)]
 pub use call_flow::read_budget::read_budget_chart;
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn, call_flow};

@@ -1,4 +1,4 @@
-//! `raftlens check RECIPE`: tells an author what changed in the source since a chart was drawn.
+//! `raftlens check RECIPE`: tells an author what changed in the source or the trace since a chart was drawn.
 
 use std::path::PathBuf;
 
@@ -17,6 +17,8 @@ pub(super) struct Outcome {
     /// `FILE:LINE` of the recipe.
     place: String,
     picture: Option<PathBuf>,
+    /// What the picture is compared with.
+    subject: &'static str,
     changes: Vec<Change>,
     is_fixed: bool,
 }
@@ -30,6 +32,7 @@ pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Resul
         let mut outcome = Outcome {
             place: page.place(block, 0),
             picture: page.picture(block),
+            subject: "code",
             changes: Vec::new(),
             is_fixed: false,
         };
@@ -63,7 +66,9 @@ impl Outcome {
     ) -> Result<Page> {
         let block = &page.blocks[index];
         let recipe = page.recipe(block)?;
-        let model = loader.model(&recipe).with_context(|| page.place_of_key(block, "source"))?;
+        self.subject = if recipe.is_of_spans() { "trace" } else { "code" };
+        let model = (!recipe.is_of_spans()).then(|| loader.model(&recipe)).transpose();
+        let model = model.with_context(|| page.place_of_key(block, "source"))?;
         let old = self
             .picture
             .as_deref()
@@ -71,12 +76,16 @@ impl Outcome {
             .transpose()
             .with_context(|| self.place.clone())?
             .flatten();
-        let (changes, renames) =
-            old.as_ref().map(|old| old.changes(&model, &recipe.options())).unwrap_or_default();
+
+        let in_source =
+            old.as_ref().zip(model).map(|(old, model)| old.changes(&model, &recipe.options()));
+        let (changes, renames) = in_source.unwrap_or_default();
         self.changes = changes;
 
         let page = page.with_recipe(block, &recipe::renamed(&block.text, &renames));
         let chart = Chart::new(loader, &page, &page.blocks[index])?;
+        self.changes.extend(old.iter().flat_map(|old| old.changes_in_trace(&chart.snapshot)));
+
         if let Some(picture) = self.picture.as_ref().filter(|_| self.changes.is_empty()) {
             let reason = match old {
                 None => Some("does not exist"),
@@ -120,10 +129,15 @@ impl Outcome {
 
         let changes = figures::count(self.changes.len(), "change");
         let summary = match (self.changes.last(), &self.picture) {
-            (None, Some(picture)) => format!("{} matches the code", picture.display()),
-            (None, None) => "all names are in the code; `raftlens draw` adds a picture to compare its steps with".to_owned(),
+            (None, Some(picture)) => format!("{} matches the {}", picture.display(), self.subject),
+            (None, None) => format!(
+                "all names are in the {}; `raftlens draw` adds a picture to compare its steps with",
+                self.subject
+            ),
             (Some(last), _) if last.kind == ChangeKind::Invalid => "needs a manual fix".to_owned(),
-            (Some(_), _) if self.is_fixed => format!("redrawn after {changes}; review the text around it"),
+            (Some(_), _) if self.is_fixed => {
+                format!("redrawn after {changes}; review the text around it")
+            }
             (Some(_), _) => format!("{changes}; --fix updates the recipe and its picture"),
         };
         report.line(format!("{place}: {summary}"));

@@ -151,17 +151,16 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
     let mut difference = diff(&title, &before, &after);
     let compared = runs.as_ref().map(|runs| runs.compare(args.root.as_deref())).unwrap_or_default();
 
-    // The chart marks the first new finding. Without one, unchanged nodes keep their positions.
+    // The chart marks the first new finding. In one whose nodes are given, they keep their positions.
     let finding = compared.many.and_then(|after| after.report().first_finding());
     let traces = runs.as_ref().and_then(|runs| runs.before.traces().zip(runs.after.traces()));
-    if let (Some(picture), Some(finding), Some(traces), Some(later)) =
-        (&picture, finding, traces, compared.many)
-    {
+    if let (Some(picture), Some(runs), Some(traces)) = (&picture, &runs, traces) {
         let mut options = CallFlowOptions::default();
         (options.spans.title, options.title) = (title, args.appearance.title.clone());
-        let flow =
-            CallFlow::from_difference(&difference.graph, traces.into(), finding, later, &options)?;
-        picture.write(&flow.graph, Heat::Share, None)?;
+        options.spans.root.clone_from(&args.root);
+
+        let flow = CallFlow::of_two_runs(traces.into(), &runs.after, finding, &options)?;
+        picture.write(&flow.graph, Heat::None, None)?;
     } else if let Some(picture) = &picture {
         let options = DrawOptions { format: Format::LayoutJson, ..DrawOptions::default() };
         let previous = Previous::parse(&draw(&before, &options)?)?;

@@ -1,5 +1,6 @@
 //! `raftlens draw --source`: a call-flow chart, the plain call graph, or the parts of a source.
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
@@ -90,6 +91,26 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
         loader.add_times(&recipe, &mut graph)?;
         write_chart(args, &graph)?;
     }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Saves the command for a chart of spans as a recipe, and draws that.
+pub(super) fn save_recipe_of_spans(
+    args: &DrawArgs,
+    input_options: &InputOptions,
+    path: &Path,
+) -> Result<ExitCode> {
+    let ([input], None, []) = (args.inputs(), &args.trace_id, &args.service[..]) else {
+        bail!(Usage(
+            "--save-recipe: a recipe draws one file or directory, without --trace-id and --service; \
+             `raftlens convert` saves a selection"
+                .to_owned()
+        ));
+    };
+
+    let mut recipe = recipe(args);
+    recipe.trace = Some(input.clone());
+    recipes::save(args, &mut Loader::new(input_options, args.verbose), recipe, path)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -16,14 +16,15 @@ use clap::Args;
 use raftlens_tracer::analysis::inputs::Wanted;
 use raftlens_tracer::analysis::{self, Analysis, Retain};
 use raftlens_tracer::document::figures;
-use raftlens_tracer::logs::{join, tell_nodes_apart};
+use raftlens_tracer::logs::join;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::selection::Selection;
-use raftlens_viz::{CallFlow, CallFlowOptions, Chart, FlowGraph, Heat, Options, Previous};
+use raftlens_viz::{CallFlowOptions, Chart, FlowGraph, Heat, Options, Previous};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
 use crate::cmd::Usage;
+use crate::input::chart_spans::{self, ChartSpans, Streamed};
 use crate::input::charts;
 use crate::input::input_options::InputOptions;
 use crate::input::large_input;
@@ -69,8 +70,8 @@ pub(crate) struct DrawArgs {
     /// source: a function with its callees, or getters, conversions, logging, metrics, errors, test-doubles or wrappers.
     #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
     expand: Vec<String>,
-    /// Draw only these calls and the paths to them. Names are separated by commas, or the option is repeated.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "source", help_heading = help::IN_SOURCE)]
+    /// Draw only these steps and the paths to them. Names are separated by commas, or the option is repeated.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', help_heading = help::IN_BOTH)]
     show: Vec<String>,
     /// The style of a call flow: steps (default) or map. Steps have one node per call, in order and under
     /// their conditions. A map has one node per function or field, in clusters by owner.
@@ -83,15 +84,15 @@ pub(crate) struct DrawArgs {
     #[arg(long, conflicts_with_all = ["output", "format", "sequence"], help_heading = help::IN_SOURCE)]
     outline: bool,
     /// Save this command as a recipe, FILE.toml. Without -o, its chart is written to FILE.svg.
-    #[arg(long, value_name = "FILE", requires = "source", conflicts_with_all = ["chart", "json", "previous", "outline"], help_heading = help::IN_SOURCE)]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["chart", "json", "previous", "outline", "sequence"], help_heading = help::IN_BOTH)]
     save_recipe: Option<PathBuf>,
-    /// Maximum width of a call flow; 750 by default.
-    #[arg(long, value_name = "PIXELS", value_parser = clap::value_parser!(u32).range(320..=4_000), requires = "source", help_heading = help::IN_SOURCE)]
+    /// Width of the column that a call flow is read in. The default is 750 for a source, and 1440 for a trace.
+    #[arg(long, value_name = "PIXELS", value_parser = clap::value_parser!(u32).range(320..=4_000), help_heading = help::IN_BOTH)]
     width: Option<u32>,
     #[command(flatten)]
     features: FeatureArgs,
-    /// Do not draw this function, type or module; may be repeated.
-    #[arg(long, value_name = "NAME", requires = "source", help_heading = help::IN_SOURCE)]
+    /// Do not draw this span, function, type, module or service; may be repeated. What it calls stays.
+    #[arg(long, value_name = "NAME", help_heading = help::IN_BOTH)]
     hide: Vec<String>,
     /// Comments in the nodes: off, short (default) or full.
     #[arg(long, value_name = "AMOUNT", hide_possible_values = true, requires = "source", help_heading = help::IN_SOURCE)]
@@ -113,7 +114,7 @@ pub(crate) struct DrawArgs {
     service: Vec<String>,
     /// Draw one request as a sequence diagram. It is that of --trace-id, or else the example of the
     /// first finding.
-    #[arg(long, conflicts_with_all = ["source", "trace", "chart", "root", "previous"], help_heading = help::IN_TRACE)]
+    #[arg(long, conflicts_with_all = ["source", "trace", "chart", "root", "previous", "hide", "show", "width"], help_heading = help::IN_TRACE)]
     sequence: bool,
     /// Draw only what starts at spans with this name, or at this function. For a source it may be repeated.
     #[arg(long, value_name = "SPAN_NAME", help_heading = help::IN_BOTH)]
@@ -140,8 +141,8 @@ pub(crate) struct DrawArgs {
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::APPEARANCE)]
     previous: Option<PathBuf>,
-    /// Shade nodes by this measure. The default for a trace is its share of the critical path; p50 and
-    /// p99 are those of self time.
+    /// Shade nodes by this measure. The default for a trace is its share of the time. That, p50 and p99
+    /// are of self time.
     #[arg(long, value_name = "MEASURE", help_heading = help::IN_TRACE)]
     heat: Option<HeatArg>,
     #[command(flatten)]
@@ -168,33 +169,6 @@ impl DrawArgs {
         self.select(read_all(self.inputs(), options)?)
     }
 
-    /// Analyzes a large input, unless the options need all of its spans at once. Also returns the trace of
-    /// `--trace-id`.
-    fn analyze_large(
-        &self,
-        options: &analysis::Options,
-        input_options: &InputOptions,
-    ) -> Result<Option<(Analysis, Option<TraceId>)>> {
-        if !self.service.is_empty() || self.picture.is_dir() {
-            return Ok(None);
-        }
-        if self.trace_id.is_some() {
-            return large_input::with_trace(
-                self.inputs(),
-                self.trace_id.as_deref(),
-                options,
-                input_options,
-            );
-        }
-
-        let wanted = Wanted { trace: None, all_slow: true };
-        let Some(analysis) = large_input::analyze(self.inputs(), options, wanted)? else {
-            return Ok(None);
-        };
-        large_input::report(&analysis, input_options);
-        Ok(Some((analysis, None)))
-    }
-
     fn span_options(&self, trace_id: Option<TraceId>) -> Options {
         let title = match trace_id {
             Some(id) => format!("trace {id} in {}", default_title(self)),
@@ -209,7 +183,25 @@ impl DrawArgs {
         options.title.clone_from(&self.picture.appearance.title);
         (options.max_nodes, options.max_depth) = (self.max_nodes, self.depth);
         options.expand.clone_from(&self.expand);
+
+        options.edits.hide.clone_from(&self.hide);
+        options.edits.show = self.show.iter().map(|name| name.trim().to_owned()).collect();
+        options.edits.width = self.width;
         options
+    }
+
+    /// Fails if an option that chooses steps is given for `drawn`, whose nodes are fixed.
+    fn reject_edits(&self, drawn: &str) -> Result<()> {
+        let options = [
+            ("--hide", !self.hide.is_empty()),
+            ("--show", !self.show.is_empty()),
+            ("--width", self.width.is_some()),
+            ("--save-recipe", self.save_recipe.is_some()),
+        ];
+        match options.iter().find(|(_, is_given)| *is_given) {
+            Some((option, _)) => Err(Usage(format!("{option} does not apply to {drawn}")).into()),
+            None => Ok(()),
+        }
     }
 
     fn select(&self, mut traces: TraceSet) -> Result<TraceSet> {
@@ -253,61 +245,97 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     }
     let charts = overlay::read_charts(&args.chart)?;
     if charts::is_dot(args.input()) {
+        args.reject_edits("a DOT file")?;
         return draw_dot(args);
     }
+    if !charts.is_empty() {
+        args.reject_edits("--chart, which selects the nodes")?;
+    }
+    if let Some(path) = &args.save_recipe {
+        return from_source::save_recipe_of_spans(args, input_options, path);
+    }
+    draw_spans(args, &charts, input_options)
+}
+
+/// Draws the spans of the inputs, or those of the nodes of `charts`.
+fn draw_spans(args: &DrawArgs, charts: &[Chart], input_options: &InputOptions) -> Result<ExitCode> {
     let is_selection = args.trace_id.is_some() || !args.root.is_empty() || args.picture.is_dir();
     let analysis_options =
         input_options.analysis(if is_selection { Retain::Requests } else { Retain::Chart });
     if charts.is_empty()
-        && let Some((analysis, trace_id)) = args.analyze_large(&analysis_options, input_options)?
+        && let Some(code) = draw_large(args, &analysis_options, input_options)?
     {
-        return draw_call_flow(args, analysis, args.span_options(trace_id));
+        return Ok(code);
     }
 
     let traces = args.traces(input_options)?;
     let trace_id = args.trace_id.as_deref().map(|id| trace_id::find(&traces, id)).transpose()?;
     if !charts.is_empty()
-        && let Some(code) = from_log::draw(args, &charts, &traces, trace_id)?
+        && let Some(code) = from_log::draw(args, charts, &traces, trace_id)?
     {
         return Ok(code);
     }
+
     let spans = args.span_options(trace_id);
     if !charts.is_empty() && !args.picture.is_dir() {
-        return draw_documented(args, &charts, &traces, spans);
+        return draw_documented(args, charts, &traces, spans);
     }
     let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
-    draw_call_flow(
-        args,
-        Analysis::from_traces(traces, &analysis_options),
-        Options { boxes, ..spans },
-    )
+    draw_call_flow(args, &ChartSpans::new(traces, &analysis_options), Options { boxes, ..spans })
 }
 
-/// Draws the call flow of an analysis, or one for each root operation.
-fn draw_call_flow(args: &DrawArgs, mut analysis: Analysis, spans: Options) -> Result<ExitCode> {
-    let mut traces = analysis.take_traces();
-    if let Some(trace) = spans.trace_id.filter(|_| analysis.is_streamed()) {
-        CallFlow::load_blocking_work(
-            &analysis,
-            large_input::reopen(args.inputs())?,
-            trace,
-            &mut traces,
-        )?;
+/// Draws an input that exceeds the window. Returns `None` if it is small, or all its spans are needed at once.
+fn draw_large(
+    args: &DrawArgs,
+    options: &analysis::Options,
+    input_options: &InputOptions,
+) -> Result<Option<ExitCode>> {
+    if !args.service.is_empty() || args.picture.is_dir() {
+        return Ok(None);
     }
-    tell_nodes_apart(&mut traces);
+
+    // Only the index of an analysis finds one trace again.
+    if args.trace_id.is_some() {
+        let query = args.trace_id.as_deref();
+        let found = large_input::with_trace(args.inputs(), query, options, input_options)?;
+        let Some((analysis, trace_id)) = found else { return Ok(None) };
+        let spans = ChartSpans::of_analysis(analysis);
+        return draw_call_flow(args, &spans, args.span_options(trace_id)).map(Some);
+    }
+
+    let chart = args.call_flow_options(args.span_options(None));
+    match chart_spans::stream(args.inputs(), options, &chart)? {
+        Streamed::Chart(flow) => {
+            write_chart(args, &operations::report(args, flow.finish(&chart))?).map(Some)
+        }
+        Streamed::NeedsAllSpans => Ok(None),
+        Streamed::NeedsAnalysis => {
+            let wanted = Wanted { trace: None, all_slow: true };
+            let Some(analysis) = large_input::analyze(args.inputs(), options, wanted)? else {
+                return Ok(None);
+            };
+            large_input::report(&analysis, input_options);
+            draw_call_flow(args, &ChartSpans::of_analysis(analysis), chart.spans).map(Some)
+        }
+    }
+}
+
+/// Draws the call flow of some spans, or one for each root operation.
+fn draw_call_flow(args: &DrawArgs, spans: &ChartSpans, selection: Options) -> Result<ExitCode> {
     ensure!(
-        !traces.spans.is_empty() || analysis.is_streamed(),
+        !spans.traces.spans.is_empty()
+            || spans.analysis.as_ref().is_some_and(Analysis::is_streamed),
         "{}: only events and metrics of nodes, and no request to draw; `raftlens slow {}` analyzes them \
          (a log of Rust's `tracing` has requests only with FmtSpan::CLOSE)",
         source_names(args.inputs()),
         to_paste(args.inputs())
     );
 
-    let options = args.call_flow_options(spans);
+    let options = args.call_flow_options(selection);
     if args.picture.is_dir() {
-        return operations::draw_each(args, &traces, &analysis, &options);
+        return operations::draw_each(args, spans, &options);
     }
-    write_chart(args, &operations::call_flow(args, &traces, &analysis, &options)?)
+    write_chart(args, &operations::call_flow(args, spans, &options)?)
 }
 
 /// Draws the nodes of documented charts as the traces recorded them.
@@ -349,7 +377,10 @@ fn collapse(mut graph: FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph
 fn note_collapsed(collapsed: &FlowGraph, node_count: usize) {
     let groups = collapsed.collapsed_groups();
     let retained = collapsed.node_count() - groups.len();
-    match groups.iter().max_by_key(|group| group.members.len()) {
+
+    // A span without a name cannot be typed.
+    let named = groups.iter().filter(|group| !group.name.is_empty());
+    match named.max_by_key(|group| group.members.len()) {
         Some(largest) => note!(
             "drew {retained} of {node_count} nodes and collapsed the rest into {} \
              (--expand {:?} expands one, --max-nodes {node_count} all)",
@@ -422,6 +453,7 @@ fn draw_merged(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode
         return Err(Usage(format!("{option}: {reason}")).into());
     }
     from_source::reject_chart_options(args, "--chart")?;
+    args.reject_edits("--chart, which selects the nodes")?;
     let inputs = overlay::Inputs {
         charts: &args.chart,
         source: &args.source,

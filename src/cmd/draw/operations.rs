@@ -4,15 +4,15 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::document::figures;
-use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{
     CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph, RootOperation, root_operations,
 };
 
 use super::{DrawArgs, note_collapsed};
 use crate::cmd::Usage;
+use crate::input::chart_spans::ChartSpans;
+use crate::input::large_input;
 use crate::output::columns::truncate;
 use crate::output::input_names::source_name;
 use crate::output::picture::file_name;
@@ -25,27 +25,35 @@ const MAX_NAME_WIDTH: usize = 60;
 /// Maximum number of charts written to a directory; operations with the most total time come first.
 const MAX_CHARTS: usize = 100;
 
-/// Builds the call flow, and says what it leaves out.
+/// Builds the call flow.
 pub(super) fn call_flow(
     args: &DrawArgs,
-    traces: &TraceSet,
-    analysis: &Analysis,
+    spans: &ChartSpans,
     options: &CallFlowOptions,
 ) -> Result<FlowGraph> {
-    let flow = match options.spans.trace_id {
-        None if analysis.is_streamed() => {
-            let reopen = || {
-                crate::input::large_input::reopen(args.inputs())
-                    .map_err(|error| error_chain(&error))
-            };
+    let reopen = || large_input::reopen(args.inputs()).map_err(|error| error_chain(&error));
+    let flow = match &spans.analysis {
+        Some(analysis) if analysis.is_streamed() && options.spans.trace_id.is_none() => {
             CallFlow::from_stream(analysis, &reopen, options)
         }
-        trace => CallFlow::from_spans(analysis, traces, &shown_findings(analysis, trace), options),
+        analysis => CallFlow::of_program(&spans.traces, analysis.as_ref(), options),
     };
+    report(args, flow)
+}
+
+/// Returns the graph of a call flow, and says what it leaves out.
+pub(super) fn report(args: &DrawArgs, flow: Result<CallFlow, CallFlowError>) -> Result<FlowGraph> {
     let flow = match flow {
         Err(CallFlowError::Expand(error)) => return Err(Usage(format!("--expand: {error}")).into()),
+        Err(error @ (CallFlowError::Step(_) | CallFlowError::AllHidden)) => {
+            return Err(Usage(error.to_string()).into());
+        }
         flow => flow.with_context(|| source_name(args.input()))?,
     };
+    for warning in flow.graph.warnings() {
+        note!("warning: {warning}");
+    }
+
     match &flow.drawn {
         Drawn::Reads => {
             note!(
@@ -54,8 +62,8 @@ pub(super) fn call_flow(
             return Ok(flow.graph);
         }
         Drawn::Run { name, workers } => note!(
-            "{name} has {} without a parent on other threads or tasks: a dotted edge leads to each \
-             from the span that it ran in",
+            "{name} has {} without a recorded caller: a dotted edge leads to each from the step \
+             that it ran during",
             figures::count(*workers, "span")
         ),
         Drawn::Operations { all, drawn } => {
@@ -74,16 +82,10 @@ pub(super) fn call_flow(
         }
         _ => {}
     }
-    note_collapsed(&flow.graph, flow.full_node_count);
-    Ok(flow.graph)
-}
-
-/// Returns the findings to mark. The chart of one slow read states the cause of that read.
-fn shown_findings(analysis: &Analysis, trace: Option<TraceId>) -> Vec<Finding> {
-    match trace.and_then(|trace| analysis.own_finding(trace)) {
-        Some(finding) => vec![finding],
-        None => analysis.report().findings.clone(),
+    if args.show.is_empty() {
+        note_collapsed(&flow.graph, flow.full_node_count);
     }
+    Ok(flow.graph)
 }
 
 /// Lists the first names. A long one keeps its end, where routes and qualified names differ.
@@ -96,18 +98,17 @@ fn list(operations: &[RootOperation]) -> String {
 /// Writes one chart per operation to the output directory.
 pub(super) fn draw_each(
     args: &DrawArgs,
-    traces: &TraceSet,
-    analysis: &Analysis,
+    spans: &ChartSpans,
     options: &CallFlowOptions,
 ) -> Result<ExitCode> {
     let dir = Path::new(&args.picture.output);
     std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
-    let operations = root_operations(traces);
+    let operations = root_operations(&spans.traces);
     let mut names: Vec<String> = Vec::new();
     for operation in operations.iter().take(MAX_CHARTS) {
         let mut own = options.clone();
         own.operation = Some(operation.clone());
-        let graph = call_flow(args, traces, analysis, &own)?;
+        let graph = call_flow(args, spans, &own)?;
         let name = file_name(&operation.name);
         let same = names.iter().filter(|known| **known == name).count();
         let number = if same > 0 { format!("-{}", same + 1) } else { String::new() };

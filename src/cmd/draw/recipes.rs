@@ -68,10 +68,14 @@ fn reject_options(args: &DrawArgs) -> Result<()> {
     }
     ensure!(
         args.trace_id.is_none()
+            && args.save_recipe.is_none()
             && args.service.is_empty()
             && args.chart.is_empty()
             && args.previous.is_none(),
-        Usage("--trace-id, --service, --chart and --previous do not apply to a recipe".to_owned())
+        Usage(
+            "--trace-id, --service, --chart, --previous and --save-recipe do not apply to a recipe"
+                .to_owned()
+        )
     );
     Ok(())
 }
@@ -131,7 +135,7 @@ pub(super) fn save(
     );
     ensure!(
         recipe.trace.as_ref().is_none_or(|trace| Path::new(trace).exists()),
-        Usage("--save-recipe: --trace must be a file; `raftlens convert` saves the traces of a backend".to_owned())
+        Usage("--save-recipe: the trace must be a file; `raftlens convert` saves the traces of a backend".to_owned())
     );
     if path.exists() {
         let old = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
@@ -150,6 +154,10 @@ pub(super) fn save(
 }
 
 pub(super) fn print_outline(loader: &mut Loader<'_>, recipe: &Recipe) -> Result<()> {
+    ensure!(
+        !recipe.is_of_spans(),
+        "--outline: lists the steps of a source, and this recipe has none"
+    );
     let model = loader.model(recipe)?;
     loader.report(None);
     output::text(&terminal::document(&model.outline(&loader.options(recipe)?)?));

@@ -1,5 +1,6 @@
 //! Takes the place of `from_source` in a build without the feature `source`.
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -15,7 +16,15 @@ pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
     Err(crate::args::without::missing("source"))
 }
 
-/// Accepts everything: the options that it would reject require `--source`.
+pub(super) fn save_recipe_of_spans(
+    args: &DrawArgs,
+    options: &InputOptions,
+    _: &Path,
+) -> Result<ExitCode> {
+    draw(args, options)
+}
+
+/// Accepts everything: most options that it would reject require `--source`.
 pub(super) fn reject_chart_options(_: &DrawArgs, _: &str) -> Result<()> {
     Ok(())
 }

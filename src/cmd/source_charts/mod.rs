@@ -1,4 +1,4 @@
-//! Builds the chart of a recipe, whether it comes from a file or from the options of `draw --source`.
+//! Builds the chart of a recipe, whether it comes from a file or from the options of `draw`.
 
 mod call_graph;
 pub(crate) mod page;
@@ -12,12 +12,15 @@ use std::rc::Rc;
 
 use anyhow::{Context as _, Result, anyhow};
 use clap::ValueEnum;
+use raftlens_tracer::analysis::Retain;
+use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{CallFlowOptions, Features, SourceModel};
-use raftlens_viz::{FlowGraph, Options};
+use raftlens_viz::{CallFlow, CallFlowError, FlowGraph, Options};
 
 use crate::input;
+use crate::input::chart_spans::ChartSpans;
 use crate::input::input_options::InputOptions;
 use crate::input::source;
 use crate::output::input_names::source_name;
@@ -31,6 +34,7 @@ pub(crate) struct Loader<'a> {
     input_options: &'a InputOptions,
     models: HashMap<SourceKey, Rc<SourceModel>>,
     traces: HashMap<String, Rc<TraceSet>>,
+    spans: HashMap<String, ChartSpans>,
     /// The sources that were read since the last report.
     unreported: Vec<Rc<SourceModel>>,
     verbose: bool,
@@ -42,6 +46,7 @@ impl<'a> Loader<'a> {
             input_options,
             models: HashMap::new(),
             traces: HashMap::new(),
+            spans: HashMap::new(),
             unreported: Vec::new(),
             verbose,
         }
@@ -74,6 +79,30 @@ impl<'a> Loader<'a> {
         let traces = Rc::new(input::read(name, self.input_options)?);
         self.traces.insert(name.to_owned(), Rc::clone(&traces));
         Ok(traces)
+    }
+
+    /// Returns the chart of a recipe that has a trace and no source.
+    pub(crate) fn chart_of_spans(
+        &mut self,
+        recipe: &Recipe,
+    ) -> Result<Result<FlowGraph, CallFlowError>> {
+        let name = recipe.trace.clone().unwrap_or_default();
+        if !self.spans.contains_key(&name) {
+            let mut traces = input::read(&name, self.input_options)?;
+            join(&mut traces);
+            let options = self.input_options.analysis(Retain::Requests);
+            self.spans.insert(name.clone(), ChartSpans::new(traces, &options));
+        }
+
+        let mut options = raftlens_viz::CallFlowOptions::default();
+        options.spans.root.clone_from(&recipe.root);
+        options.title.clone_from(&recipe.title);
+        (options.max_nodes, options.max_depth) = (recipe.max_nodes, recipe.depth);
+        options.expand.clone_from(&recipe.expand);
+        options.edits = recipe.edits();
+
+        let ChartSpans { traces, analysis } = &self.spans[&name];
+        Ok(CallFlow::of_program(traces, analysis.as_ref(), &options).map(|flow| flow.graph))
     }
 
     /// Returns the recipe with the root that its trace implies, if it names none.
@@ -109,7 +138,9 @@ impl<'a> Loader<'a> {
 
     /// Adds the times of the recipe's trace to its chart.
     pub(crate) fn add_times(&mut self, recipe: &Recipe, graph: &mut FlowGraph) -> Result<()> {
-        let Some(trace) = &recipe.trace else { return Ok(()) };
+        let Some(trace) = recipe.trace.as_ref().filter(|_| !recipe.is_of_spans()) else {
+            return Ok(());
+        };
 
         let traces = self.trace(trace)?;
         let measured =
@@ -130,6 +161,7 @@ fn title(recipe: &Recipe) -> String {
     let roots = roots.reduce(|all, next| format!("{all}, {next}"));
 
     recipe.title.clone().unwrap_or_else(|| match (roots, &recipe.to) {
+        (None, None) if recipe.is_of_spans() => "Call flow".to_owned(),
         (None, None) => source::short_name(&recipe.source),
         (Some(root), None) => root,
         (None, Some(to)) => format!("Callers of {to}"),

@@ -79,14 +79,18 @@ impl Page {
         has_extension(&self.path, &["toml"])
     }
 
-    /// A TOML file is a recipe, even a broken one, if it has the top-level key `source` or `show`.
+    /// A TOML file is a recipe, even a broken one, if it has the top-level key `source` or `show`, or a
+    /// string as its `trace`.
     fn has_recipes(&self) -> bool {
         if !self.is_toml() {
             return !self.blocks.is_empty();
         }
         let mut top_level = self.text.lines().take_while(|line| !line.starts_with('['));
         top_level.any(|line| {
-            line.split_once('=').is_some_and(|(key, _)| matches!(key.trim(), "source" | "show"))
+            line.split_once('=').is_some_and(|(key, value)| match key.trim() {
+                "trace" => value.trim_start().starts_with(['"', '\'']),
+                key => matches!(key, "source" | "show"),
+            })
         })
     }
 
@@ -104,6 +108,11 @@ impl Page {
         let mut recipe = Recipe::parse(&block.text)
             .map_err(|error| anyhow!("{}: {error}", self.place(block, error.line)))?;
         paths::rebase(&mut recipe, paths::directory(&self.path), Path::new("."));
+
+        // A chart in a page is read in its column of text.
+        if recipe.is_of_spans() && !self.is_toml() {
+            recipe.width = Some(recipe.options().width);
+        }
         Ok(recipe)
     }
 

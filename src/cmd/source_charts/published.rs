@@ -15,7 +15,7 @@ use super::{Loader, choice, paths};
 use crate::output::picture::{HeatArg, PictureArgs, parse_aspect};
 use crate::output::{self, note};
 
-/// A recipe with its chart, which has no times yet.
+/// A recipe with its chart. That of a source has no times yet.
 pub(crate) struct Chart<'a> {
     page: &'a Page,
     block: &'a Block,
@@ -45,34 +45,13 @@ impl<'a> Chart<'a> {
         let aspect = recipe.aspect.map(|aspect| parse_aspect(&aspect.to_string())).transpose();
         appearance.aspect = aspect.map_err(anyhow::Error::msg).with_context(at("aspect"))?;
 
-        let model = loader.model(&recipe).with_context(at("source"))?;
-        loader.report(None);
-        let mut graph = if recipe.is_call_flow() {
-            let chart =
-                model.call_flow_with_snapshot(&loader.options(&recipe).with_context(at("trace"))?);
-            chart.map_err(|error| with_places(page, block, &error))?.graph
-        } else {
-            loader.overview(&recipe).with_context(at(if recipe.by.is_some() {
-                "by"
-            } else {
-                "root"
-            }))?
+        let (graph, snapshot) = match recipe.is_of_spans() {
+            true => chart_of_spans(loader, &recipe, page, block)?,
+            false => chart_of_source(loader, &recipe, page, block)?,
         };
-
-        for warning in graph.warnings() {
-            note!("{}: {warning}", page.place_of_key(block, "notes"));
-        }
-
-        let snapshot = Snapshot::of(&mut graph);
-        Ok(Chart {
-            page,
-            block,
-            recipe,
-            graph,
-            snapshot,
-            heat: heat.map_or(Heat::None, Heat::from),
-            picture,
-        })
+        let default_heat = if recipe.is_of_spans() { Heat::Share } else { Heat::None };
+        let heat = heat.map_or(default_heat, Heat::from);
+        Ok(Chart { page, block, recipe, graph, snapshot, heat, picture })
     }
 
     /// Whether the picture with the snapshot `old` can stand for this chart.
@@ -95,17 +74,24 @@ impl<'a> Chart<'a> {
             .with_context(|| self.page.place_of_key(self.block, "trace"))?;
 
         let template = self.recipe.source_url.as_deref().or(source_url);
-        let ids: Vec<_> = self.graph.nodes().map(|(id, _)| id).collect();
-        for id in ids {
-            if let Some(file) = &mut self.graph.node_mut(id).file {
-                *file = linked_path(Path::new(file), directory, template);
-            }
-        }
         self.picture.appearance.source_url = Some(template.unwrap_or("{file}#L{line}").to_owned());
+
+        // The path in a span is of the machine that built the program. Only a template makes it a link.
+        for id in Vec::from_iter(self.graph.nodes().map(|(id, _)| id)) {
+            let file = &mut self.graph.node_mut(id).file;
+            *file = match file.take() {
+                recorded if self.recipe.is_of_spans() => {
+                    recorded.filter(|file| template.is_some() && Path::new(file).is_relative())
+                }
+                file => file.map(|file| linked_path(Path::new(&file), directory, template)),
+            };
+        }
 
         let bytes = self.picture.encode(&self.picture.output, &self.graph, self.heat, None)?;
         let (limit, widest) = (self.recipe.options().width, self.recipe.max_picture_width());
-        if let Some(width) = svg_width(&bytes).filter(|width| *width > widest) {
+        // A chart of spans grows only while it is legible in its column.
+        let is_too_wide = |width: &f64| *width > widest && !self.recipe.is_of_spans();
+        if let Some(width) = svg_width(&bytes).filter(is_too_wide) {
             note!(
                 "{}: the chart is {width:.0} px wide, so its text shrinks in a column of {limit}; draw fewer levels or nodes",
                 self.page.place(self.block, 0)
@@ -113,6 +99,57 @@ impl<'a> Chart<'a> {
         }
         Ok(bytes)
     }
+}
+
+fn chart_of_source(
+    loader: &mut Loader<'_>,
+    recipe: &Recipe,
+    page: &Page,
+    block: &Block,
+) -> Result<(FlowGraph, Snapshot)> {
+    let at = |key| move || page.place_of_key(block, key);
+    let model = loader.model(recipe).with_context(at("source"))?;
+    loader.report(None);
+
+    let mut graph = if recipe.is_call_flow() {
+        let chart =
+            model.call_flow_with_snapshot(&loader.options(recipe).with_context(at("trace"))?);
+        chart.map_err(|error| with_places(page, block, &error))?.graph
+    } else {
+        loader.overview(recipe).with_context(at(if recipe.by.is_some() { "by" } else { "root" }))?
+    };
+    for warning in graph.warnings() {
+        note!("{}: {warning}", page.place_of_key(block, "notes"));
+    }
+
+    let snapshot = Snapshot::of(&mut graph);
+    Ok((graph, snapshot))
+}
+
+fn chart_of_spans(
+    loader: &mut Loader<'_>,
+    recipe: &Recipe,
+    page: &Page,
+    block: &Block,
+) -> Result<(FlowGraph, Snapshot)> {
+    use raftlens_viz::CallFlowError::{AllHidden, Expand, Step};
+
+    let chart = loader.chart_of_spans(recipe).with_context(|| page.place_of_key(block, "trace"))?;
+    let mut graph = chart.map_err(|error| {
+        let line = match &error {
+            Step(error) => recipe::line_of_name(&block.text, error.name()),
+            Expand(error) => recipe::line_of_name(&block.text, &error.name),
+            AllHidden => recipe::line_of_key(&block.text, "hide"),
+            _ => recipe::line_of_key(&block.text, "root"),
+        };
+        anyhow!("{}: {error}", page.place(block, line))
+    })?;
+    for warning in graph.warnings() {
+        note!("{}: {warning}", page.place_of_key(block, "hide"));
+    }
+
+    let snapshot = Snapshot::of_spans(&mut graph, &block.text);
+    Ok((graph, snapshot))
 }
 
 /// Returns an error with one line for each wrong name of a recipe, each with its place.

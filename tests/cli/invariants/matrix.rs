@@ -166,8 +166,12 @@ impl<'a> Case<'a> {
     fn check_chart_and_exports(&self, kinds: &[Kind]) {
         if total(&self.report, "requests") > 0 {
             let headline = self.report["findings"][0]["headline"].as_str().unwrap();
-            let chart = self.run(&["draw", "-f", "dot", "-o", "-"]);
+            self.run(&["slow", "-o", "why.dot"]);
+            let chart = self.sandbox.read_text("why.dot");
             assert!(letters(&chart).contains(&letters(headline)), "{headline}: {chart}");
+
+            let plain = self.run(&["draw", "-f", "dot", "-o", "-"]);
+            assert!(!letters(&plain).contains(&letters(headline)), "{headline}: {plain}");
         }
         if !kinds.iter().all(|kind| [Kind::Reads, Kind::Writes, Kind::Services].contains(kind)) {
             return;

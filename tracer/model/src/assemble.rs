@@ -413,6 +413,12 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         self.followers.get(span)
     }
 
+    /// Whether any span links to another of the set.
+    #[doc(hidden)]
+    pub fn has_links(&self) -> bool {
+        !self.followers.items.is_empty()
+    }
+
     /// Returns the handoffs to `span`, in the order of its links.
     pub fn follows(&self, span: usize) -> &[HandOver<'a>] {
         self.follows.get(span)

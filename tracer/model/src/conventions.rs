@@ -5,7 +5,7 @@
 //!
 //! | where | key | meaning |
 //! |---|---|---|
-//! | span | `owner` | enclosing clusters, outermost first, joined by `/`: `LocalReader/leader lease` |
+//! | span | `owner` | enclosing clusters, outermost first, joined by `/`: `LocalReader/leader lease`; only beside `code.function.name` |
 //! | span | `code.function.name` | node id: `Peer::inspect` |
 //! | span | `code.file.path`, `code.line.number` | source location of the function |
 //! | event `case` | `title`, `owner`, `from`, `flow` | a branch taken: `LeaseState::Suspect` |
@@ -16,7 +16,7 @@
 //! An event's edge starts at the function of its span, or at the node whose id is `from`.
 //! Its `flow` is `call` or `data`; without it a `case` is `data` and the others are `call`.
 
-use crate::{Resource, Value, find};
+use crate::{Resource, Span, Value, find};
 
 /// The clusters that enclose a node, outermost first, joined by `/`.
 pub const OWNER: &str = "owner";
@@ -54,4 +54,11 @@ pub const SOURCE: &str = "raftlens.source";
 /// Whether the spans of a resource were derived from a node's log.
 pub fn is_of_log(resource: &Resource) -> bool {
     find(&resource.attributes, SOURCE).and_then(Value::as_str) == Some("log")
+}
+
+/// Returns the clusters that a span states. Without a function name, `owner` is just an argument that
+/// `#[instrument]` recorded.
+#[doc(hidden)]
+pub fn owner_of(span: &Span) -> Option<&str> {
+    span.text(OWNER).filter(|_| span.attribute(FUNCTION).is_some())
 }

@@ -7,6 +7,8 @@
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.
 
+#[doc(hidden)]
+pub mod adoption;
 pub mod assemble;
 #[doc(hidden)]
 pub mod client_names;

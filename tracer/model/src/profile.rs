@@ -1,22 +1,24 @@
-//! Joins the root spans of a profile into one run.
+//! Joins the root spans of a profile into one run, for the analysis.
 //!
 //! A profiler records a span's parent only within one thread or task, so each phase of a program and each
-//! job of a worker is read as a trace of its own. [`join`] infers the rest from the times:
+//! job of a worker is read as a trace of its own. [`adoption`] finds the step that a job runs during, and
+//! [`join`] decides whose time that is:
 //!
 //! | root span | becomes |
 //! |---|---|
-//! | on a worker thread, in a span of the main thread that waits for it | a child of that span |
-//! | on a worker thread, in any other span of the main thread | a hand-off from that span, which gets none of its time |
+//! | during a step that waits for it | a child of that step |
+//! | during any other step | a hand-off from that step, which gets none of its time |
 //! | any other | a child of the new root [`RUN`] |
 //!
 //! Each gets a link of the kind [`INFERRED`] to that span, so that no output takes it for a recorded call.
-//! Only the first row applies to the repeated requests of a server, and to the spans of an SDK.
+//! Only the first row applies to repeated requests, which the analysis compares, and to the spans of an SDK.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
 
+use crate::adoption::{self, Adopted};
 use crate::assemble::Assembly;
 use crate::conventions::LINK_KIND;
 use crate::operation_names::shape;
@@ -34,10 +36,6 @@ pub const INFERRED: &str = "inferred";
 
 /// The waiting span ends within 1/N of its duration after its last worker.
 const END_DIVISOR: u64 = 10;
-/// A thread is the main thread if at most 1/N of the time of the others lies outside its spans.
-const OUTSIDE_DIVISOR: u128 = 10;
-/// Maximum depth of the waiting span, which bounds the work per worker.
-const MAX_DEPTH: usize = 64;
 /// The number of root spans from which an operation is repeated: as many as the analysis compares.
 const MIN_REQUESTS: usize = 8;
 /// Beside the requests of a server, its own spans are at most 1/N of all.
@@ -52,7 +50,7 @@ const IDLE_FACTOR: u64 = 10;
 pub struct Awaited {
     /// The root span of the worker.
     pub worker: usize,
-    /// The span of the main thread.
+    /// The span that it runs during.
     pub phase: usize,
 }
 
@@ -104,21 +102,20 @@ pub fn join(traces: &mut TraceSet, is_whole_input: bool) -> Vec<Awaited> {
     }
     let Some(plan) = Plan::new(traces) else { return Vec::new() };
 
-    let mut moves: Vec<Move> = Vec::new();
-    moves.extend(plan.awaited.iter().map(|one| Move::child(one.worker, one.phase)));
+    let awaited = plan.workers.iter().filter(|one| one.is_child);
+    let awaited =
+        Vec::from_iter(awaited.map(|one| Awaited { worker: one.root, phase: one.source }));
 
     // The run comes first, since the workers follow their phases into its trace.
-    if plan.is_one_run && is_whole_input {
-        let steps = add_run(traces, &plan.tops);
-        moves.splice(0..0, steps);
-        moves.extend(plan.unawaited);
-    }
+    let is_one_run = plan.is_one_run && is_whole_input;
+    let mut moves = if is_one_run { add_run(traces, &plan.tops) } else { Vec::new() };
+    moves.extend(plan.workers.into_iter().filter(|one| one.is_child || is_one_run));
 
     if !moves.is_empty() {
         make_ids_unique(traces);
         apply(traces, &moves);
     }
-    plan.awaited
+    awaited
 }
 
 /// A root span, and the span that it goes below.
@@ -136,10 +133,9 @@ impl Move {
 }
 
 /// The place of each root span.
-#[derive(Default)]
 struct Plan {
-    awaited: Vec<Awaited>,
-    unawaited: Vec<Move>,
+    /// Each comes after the worker that it runs during.
+    workers: Vec<Move>,
     /// The roots that are no workers, by start time.
     tops: Vec<usize>,
     is_one_run: bool,
@@ -152,66 +148,37 @@ impl Plan {
         spans.iter().filter(|span| span.parent_span_id.is_none()).nth(1)?;
 
         let (assembly, is_profile) = (Assembly::new(traces), is_profile(traces));
-        let processes = roots_by_process(&assembly);
-        let mut plan = Plan::default();
-        for roots in &processes {
-            plan.add_process(&assembly, roots, is_profile);
-        }
-        plan.tops.sort_by_key(|top| spans[*top].start_ns);
+
+        // The link of an SDK says who waits. The flow of a profile only gives the order of two jobs.
+        let mut adopted = adoption::adopt_if(&assembly, &|_| true);
+        adopted.retain(|one| {
+            one.is_enclosed
+                && !assembly.is_handed_over(one.root)
+                && (is_profile || !has_links(&assembly, one.root))
+        });
+
+        let workers: HashSet<usize> = adopted.iter().map(|one| one.root).collect();
+        let is_top =
+            |root: &usize| spans[*root].parent_span_id.is_none() && !workers.contains(root);
+        let mut plan = Plan {
+            workers: moves_of_workers(&assembly, &adopted),
+            tops: assembly.roots().filter(is_top).collect(),
+            is_one_run: false,
+        };
 
         plan.is_one_run = is_profile
-            && !processes.iter().any(|roots| has_several_runs(spans, roots))
+            && !roots_by_process(&assembly).iter().any(|roots| has_several_runs(spans, roots))
             && !is_mostly_idle(spans, &plan.tops)
-            && !plan.is_server(&assembly);
+            && !plan.has_requests(&assembly);
         Some(plan)
     }
 
-    /// Sorts the roots of one process into workers and others.
-    fn add_process(&mut self, assembly: &Assembly<'_>, roots: &[usize], is_profile: bool) {
+    /// Whether the roots that nothing waits for are mostly repeated requests: they take most of the time
+    /// or, below an idle main function, have nearly all the spans.
+    fn has_requests(&self, assembly: &Assembly<'_>) -> bool {
         let spans = &assembly.traces().spans;
-        let Some(longest) = roots.iter().max_by_key(|root| spans[**root].duration_ns()) else {
-            return;
-        };
-        let (main, others): (Vec<usize>, Vec<usize>) =
-            roots.iter().partition(|root| lane_of(&spans[**root]) == lane_of(&spans[*longest]));
-
-        let (mut phases, mut outside) = (BTreeMap::<usize, Vec<usize>>::new(), Vec::new());
-        for root in &others {
-            // The same operation on another thread is a peer. And the link of an SDK says who waits.
-            let is_linked = !is_profile && has_links(assembly, *root);
-            let top = enclosing(spans, &main, &spans[*root]);
-            match top.filter(|top| spans[*top].name != spans[*root].name && !is_linked) {
-                Some(top) => {
-                    phases.entry(innermost(assembly, top, &spans[*root])).or_default().push(*root)
-                }
-                None => outside.push(*root),
-            }
-        }
-
-        // Where all threads take jobs, as in a build, a long job encloses others by chance.
-        if total_ns(spans, &outside) * OUTSIDE_DIVISOR > total_ns(spans, &others) {
-            self.tops.extend(roots);
-            return;
-        }
-
-        self.tops.extend(main.into_iter().chain(outside));
-        for (phase, workers) in phases {
-            let is_awaited = waits_for(assembly, phase, &workers);
-            for worker in workers {
-                if is_awaited {
-                    self.awaited.push(Awaited { worker, phase });
-                } else {
-                    self.unawaited.push(Move { root: worker, source: phase, is_child: false });
-                }
-            }
-        }
-    }
-
-    /// Whether the roots that nothing waits for are mostly the requests of a server: they take most of
-    /// the time or, below an idle main function, have nearly all the spans.
-    fn is_server(&self, assembly: &Assembly<'_>) -> bool {
-        let spans = &assembly.traces().spans;
-        let roots = || self.tops.iter().copied().chain(self.unawaited.iter().map(|one| one.root));
+        let unawaited = || self.workers.iter().filter(|one| !one.is_child).map(|one| one.root);
+        let roots = || self.tops.iter().copied().chain(unawaited());
 
         let mut operations: HashMap<String, Vec<usize>> = HashMap::new();
         for root in roots() {
@@ -234,6 +201,22 @@ impl Plan {
     }
 }
 
+/// Makes each worker a child of its step if that waits for it, and otherwise a hand-off.
+fn moves_of_workers(assembly: &Assembly<'_>, adopted: &[Adopted]) -> Vec<Move> {
+    let mut phases: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+    for one in adopted {
+        phases.entry(one.step).or_default().push(one.root);
+    }
+    phases.retain(|phase, workers| waits_for(assembly, *phase, workers));
+
+    let moves = adopted.iter().map(|one| Move {
+        root: one.root,
+        source: one.step,
+        is_child: phases.contains_key(&one.step),
+    });
+    moves.collect()
+}
+
 /// Whether the root spans of one operation look like requests.
 fn are_requests(assembly: &Assembly<'_>, roots: &[usize]) -> bool {
     let spans = &assembly.traces().spans;
@@ -248,11 +231,7 @@ fn are_requests(assembly: &Assembly<'_>, roots: &[usize]) -> bool {
         assembly.children(*root).is_empty() && lane_of(&spans[*root]) == lane_of(first)
     });
 
-    // On the threads of tokio, a slice is only one poll of a request.
-    let is_poll = may_be_poll(first)
-        && first.text("thread.name").is_some_and(|name| name.starts_with("tokio-"));
-
-    repeats >= MIN_REQUESTS && !is_loop && !is_poll
+    repeats >= MIN_REQUESTS && !is_loop
 }
 
 /// Returns the root spans of each process, by start time. Batches repeat their resources.
@@ -301,24 +280,6 @@ fn has_links(assembly: &Assembly<'_>, root: usize) -> bool {
     assembly.descendants(root).iter().any(is_linked)
 }
 
-/// Returns the one of `candidates`, which are sorted by start time, that encloses a worker.
-fn enclosing(spans: &[Span], candidates: &[usize], worker: &Span) -> Option<usize> {
-    let started = candidates.partition_point(|at| spans[*at].start_ns <= worker.start_ns);
-    candidates[..started].last().copied().filter(|at| worker.end_ns <= spans[*at].end_ns)
-}
-
-/// Returns the innermost span from `top` down that encloses a worker.
-fn innermost(assembly: &Assembly<'_>, top: usize, worker: &Span) -> usize {
-    let spans = &assembly.traces().spans;
-
-    // The main thread may take jobs too, and one job does not start another.
-    let inner = |at: &usize| {
-        let child = enclosing(spans, assembly.children(*at), worker);
-        child.filter(|child| spans[*child].name != worker.name)
-    };
-    std::iter::successors(Some(top), inner).take(MAX_DEPTH).last().unwrap_or(top)
-}
-
 /// Whether workers cover half of a span where its children do not, and it ends soon after them.
 fn waits_for(assembly: &Assembly<'_>, phase: usize, workers: &[usize]) -> bool {
     let (spans, children) = (&assembly.traces().spans, assembly.children(phase));
@@ -337,10 +298,6 @@ fn covered_ns(spans: &[Span], indices: impl Iterator<Item = usize>) -> u64 {
     let mut periods: Vec<Range<u64>> = indices.map(|at| spans[at].time_ns()).collect();
     periods.sort_unstable_by_key(|period| period.start);
     coverage::covered_ns(0..u64::MAX, periods)
-}
-
-fn total_ns(spans: &[Span], indices: &[usize]) -> u128 {
-    indices.iter().map(|at| u128::from(spans[*at].duration_ns())).sum()
 }
 
 /// Adds the span [`RUN`] around several `tops`, and returns the moves that put them below it.

@@ -15,7 +15,7 @@ const MAX_STORES: usize = 7;
 /// The work of other traces that a finding's cause refers to.
 pub(super) struct BlockingWork {
     /// The name of its spans.
-    pub(super) name: &'static str,
+    name: &'static str,
     title: &'static str,
     by_store: BTreeMap<i64, Latency>,
 }

@@ -1,73 +1,79 @@
-//! Shows a finding in the chart of the difference between two runs.
+//! The call flow of two runs: the chart of the later one, with what has changed and a finding.
 
-use raftlens_graph::FlowGraph;
 use raftlens_graph::internal::{Distribution, PlotKind, Scope};
-use raftlens_tracer::analysis::spans::{assemble, is_read};
+use raftlens_tracer::analysis::spans::{assemble, attribute, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
-use super::requests::by_operation;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
-use crate::call_flow::{Waits, retained_waits};
+use super::reads::ReadFlow;
+use super::requests::RequestFlow;
+use super::{
+    CallFlow, CallFlowError, CallFlowOptions, Waits, distribution, finding, retained_waits,
+};
 
 impl CallFlow {
-    /// Marks `finding` in the `difference` of two `runs`. `later` is the analysis of the second.
+    /// Compares two `runs`, and marks a `finding` of `later`, the analysis of the second.
     #[doc(hidden)]
-    pub fn from_difference(
-        difference: &FlowGraph,
+    pub fn of_two_runs(
         runs: [&TraceSet; 2],
-        finding: &Finding,
         later: &Analysis,
+        finding: Option<&Finding>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        CallFlow::build_difference(difference, runs, finding, &retained_waits(later), options)
+        CallFlow::build_difference(runs, finding, &retained_waits(later), options)
     }
 
     pub(crate) fn build_difference(
-        difference: &FlowGraph,
         runs: [&TraceSet; 2],
-        finding: &Finding,
+        finding: Option<&Finding>,
         waits: Waits<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        let distribution = before_and_after(runs, finding, options);
-        if finding.is_on_store() {
-            let mut flow = CallFlow::build(runs[1], std::slice::from_ref(finding), waits, options)?;
+        let scopes = [options.scope(runs[0])?, options.scope(runs[1])?];
+        let distribution = finding.and_then(|finding| before_and_after(runs, finding, options));
+
+        // A finding on a store is about a wait, which only the stages of reads have.
+        let earlier =
+            stages(runs[0], &scopes[0], &|assembly, root| attribute(assembly, root), options)?;
+        let later = match finding {
+            Some(finding) if finding.is_on_store() => {
+                Some(CallFlow::build(runs[1], std::slice::from_ref(finding), waits, options)?)
+            }
+            None if earlier.is_some() => stages(runs[1], &scopes[1], waits, options)?,
+            _ => None,
+        };
+        if let Some(mut flow) = later {
+            earlier.inspect(|earlier| flow.graph.mark_changes(&earlier.graph));
             flow.graph.annotations.report = None;
-            finding::describe(&mut flow.graph, Some(finding), options, distribution);
+            finding::describe(&mut flow.graph, finding, options, distribution);
             return Ok(flow);
         }
-        let scope = Scope::new(runs[1], &options.spans, |_| true)?;
-        let after = by_operation(&assemble(runs[1]), &scope, &options.spans, Some(finding));
-        let mut graph = with_emphasis(difference, &after);
-        finding::describe(&mut graph, Some(finding), options, distribution);
-        let full_node_count = graph.node_count();
-        Ok(CallFlow { graph: options.collapse(&graph)?, drawn: Drawn::All, full_node_count })
+
+        let mut flow = RequestFlow::new(finding, options);
+        let [before, after] = runs.map(Assembly::new);
+        let contexts = flow.program.tree.add_comparison([&before, &after], scopes.each_ref());
+        flow.find_named(&assemble(runs[1]), &scopes[1], &|at| contexts.get(at));
+        flow.distribution = distribution;
+        flow.finish(options, Vec::new)
     }
 }
 
-/// Returns `difference` with the timings and the emphasis of `after`.
-fn with_emphasis(difference: &FlowGraph, after: &FlowGraph) -> FlowGraph {
-    let mut graph = difference.clone();
-    graph.annotations.total_ns = after.annotations.total_ns;
-    let mut old_ids = Vec::new();
-    for (id, node) in difference.nodes() {
-        let old_id = after.find(&node.owner, &node.identity);
-        old_ids.push(old_id);
-        if let Some(old_id) = old_id {
-            graph.merge_node_data(id, after, old_id);
-            graph.node_mut(id).note = after.node(old_id).note.clone().or_else(|| node.note.clone());
-        }
+/// Returns the chart of the stages of a run, if that is about Raft reads.
+fn stages(
+    traces: &TraceSet,
+    scope: &Scope<'_>,
+    waits: Waits<'_>,
+    options: &CallFlowOptions,
+) -> Result<Option<CallFlow>, CallFlowError> {
+    let mut reads = scope.spans.clone();
+    reads.retain(|at| is_read(&traces.spans[*at]));
+    if reads.is_empty() {
+        return Ok(None);
     }
-    for (id, from, to, edge) in difference.edges() {
-        let Some((from, to)) = old_ids[from.index()].zip(old_ids[to.index()]) else { continue };
-        if let Some(old_id) =
-            after.edges_between(from, to).find(|old| after.edge(*old).kind == edge.kind)
-        {
-            graph.merge_edge_data(id, after, old_id);
-        }
-    }
-    graph
+
+    let flow = ReadFlow::of(&assemble(traces), &reads, waits, None, options);
+    flow.map(|flow| flow.without_diagnosis().finish(options)).transpose()
 }
 
 /// Returns the latencies of the finding's calls in both runs.
@@ -83,7 +89,7 @@ fn before_and_after(
         let assembly = assemble(traces);
         let named = match is_on_store {
             true => scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect(),
-            false => finding::named_spans(finding, &assembly, &scope).1,
+            false => finding::named_spans(finding, &assembly, &scope),
         };
         samples.extend(
             named.iter().map(|at| (distribution::measure(finding, &assembly, *at), is_after)),

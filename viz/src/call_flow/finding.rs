@@ -44,17 +44,16 @@ pub(super) fn is_about(finding: &Finding, assembly: &Assembly<'_>, scope: &Scope
     let known: HashSet<_> = finding.requests.iter().chain(&finding.examples).collect();
     let spans = &assembly.traces().spans;
     let is_affected = scope.spans.iter().any(|at| known.contains(&spans[*at].trace_id));
-    is_affected && (finding.is_on_store() || !named_spans(finding, assembly, scope).1.is_empty())
+    is_affected && (finding.is_on_store() || !named_spans(finding, assembly, scope).is_empty())
 }
 
 /// Returns the spans of a finding's component, by start time: those of its operation, or else the
-/// entry points of its service, the calls to its backend, or the roots of its examples. They come
-/// after the index of the rule that applied.
+/// entry points of its service, the calls to its backend, or the roots of its examples.
 pub(super) fn named_spans(
     finding: &Finding,
     assembly: &Assembly<'_>,
     scope: &Scope<'_>,
-) -> (usize, Vec<usize>) {
+) -> Vec<usize> {
     let traces = assembly.traces();
     let Component { service, operation, part, callee, .. } = &finding.component;
     let service_of = |at: usize| {
@@ -95,8 +94,7 @@ pub(super) fn named_spans(
     let matching = |rule: &&dyn Fn(usize) -> bool| -> Vec<usize> {
         scope.spans.iter().copied().filter(|at| rule(*at)).collect()
     };
-    let found = rules.iter().map(matching).enumerate().find(|(_, spans)| !spans.is_empty());
-    found.unwrap_or((rules.len(), Vec::new()))
+    rules.iter().map(matching).find(|spans| !spans.is_empty()).unwrap_or_default()
 }
 
 /// Whether a span calls a place, if that is a backend.
@@ -179,8 +177,11 @@ pub(super) fn describe(
     let own = graph.annotations.report.take();
     let mut title = options.title.clone();
     if own.is_some() {
-        let requests = std::mem::take(&mut graph.title);
-        input = Some(input.map_or(requests.clone(), |input| format!("{requests} in {input}")));
+        let requests = Some(std::mem::take(&mut graph.title)).filter(|title| !title.is_empty());
+        input = requests
+            .into_iter()
+            .chain(input)
+            .reduce(|requests, input| format!("{requests} in {input}"));
 
         // Readers quote a title without its confidence, so a doubtful finding goes below it.
         if title.is_none()
@@ -230,7 +231,7 @@ fn details(finding: &Finding, plot: Option<&Distribution>) -> Vec<String> {
 }
 
 /// Names the node with the largest share of the time, and makes it the end of the main path.
-fn largest_share(graph: &mut FlowGraph) -> Option<String> {
+pub(super) fn largest_share(graph: &mut FlowGraph) -> Option<String> {
     let shares = graph.nodes().filter_map(|(id, _)| Some((id, graph.time_share(id)?)));
     let (id, _) = shares.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|_| graph.node_count() > 1)?;
     graph.emphasis.main_targets.insert(id);

@@ -1,15 +1,16 @@
-//! The call flow that carries a report: the chart of `draw`, `slow -o`, `diff -o` and the page.
+//! The call flow of an analysis: the chart of `draw`, with the diagnosis of `slow -o`, `diff -o` and the page.
 //!
-//! Its title states the first finding, whose node or edge has the one accent colour and is never
-//! collapsed. Raft reads are drawn by their stages and waits (`reads.rs`), and any other request by
-//! its calling contexts (`requests.rs`). `finding.rs` marks the finding, and `distribution.rs` collects the
-//! latencies that are plotted beside the graph. `streamed.rs` builds it from an input that exceeds the
-//! window.
+//! Raft reads are drawn by their stages and waits (`reads.rs`), and any other request by its calling
+//! contexts (`requests.rs`). A diagnosis adds shares of the time and the first finding, whose node or edge
+//! has the one accent colour and is never collapsed. `finding.rs` marks it, and `distribution.rs` collects
+//! the latencies that are plotted beside the graph. `program.rs` builds the chart without a diagnosis, and
+//! `streamed.rs` does so for the reads of an input that exceeds the window.
 
 mod blocking_work;
 mod difference;
 mod distribution;
 mod finding;
+mod program;
 pub(crate) mod read_budget;
 mod read_stages;
 mod read_walk;
@@ -19,7 +20,8 @@ mod streamed;
 #[cfg(test)]
 mod tests;
 
-use raftlens_graph::internal::{Scope, apply_node_filter};
+pub use program::ProgramFlow;
+use raftlens_graph::internal::{Edits, Scope, StepError, apply_node_filter};
 use raftlens_graph::{
     CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
     RootOperation, root_operations,
@@ -52,6 +54,9 @@ pub struct CallFlowOptions {
     /// Notes on the stages of reads, by identity. They take space, so they precede the choice of waits.
     #[doc(hidden)]
     pub stage_notes: Vec<(String, String)>,
+    /// The steps that an author hides, shows, renames or explains.
+    #[doc(hidden)]
+    pub edits: Edits,
 }
 
 /// The reason that a [`CallFlow`] cannot be built.
@@ -79,6 +84,23 @@ pub enum CallFlowError {
     #[error("{0}")]
     #[doc(hidden)]
     Input(String),
+    /// An author has hidden every step.
+    #[error("every step is hidden; a name also matches a module or a service")]
+    #[doc(hidden)]
+    AllHidden,
+    /// A step that an author names cannot be drawn or hidden.
+    #[error(transparent)]
+    #[doc(hidden)]
+    Step(StepError),
+}
+
+impl From<StepError> for CallFlowError {
+    fn from(error: StepError) -> Self {
+        match error {
+            StepError::Expand(error) => CallFlowError::Expand(error),
+            error => CallFlowError::Step(error),
+        }
+    }
 }
 
 /// The part of the selected spans that a [`CallFlow`] draws.
@@ -182,10 +204,7 @@ impl CallFlow {
         waits: Waits<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        let operation = options.operation.as_ref();
-        let scope = Scope::new(traces, &options.spans, |span| {
-            operation.is_none_or(|operation| operation.traces.contains(&span.trace_id))
-        })?;
+        let scope = options.scope(traces)?;
         let assembly = assemble(traces);
         let mut reads: Vec<usize> =
             scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect();
@@ -222,16 +241,11 @@ impl CallFlow {
             });
         }
 
-        let reads: Vec<Attribution> =
-            reads.into_iter().filter_map(|root| waits(&assembly, root)).collect();
-        if draws_reads(&assembly, &reads, finding, options) {
-            let mut flow =
-                ReadFlow::new(&reads::state_times(reads.iter()), reads.iter(), finding, options);
-            flow.add(&assembly, &reads);
+        if let Some(flow) = ReadFlow::of(&assembly, &reads, waits, finding, options) {
             return flow.finish(options);
         }
 
-        let mut flow = RequestFlow::new(finding, &options.spans);
+        let mut flow = RequestFlow::new(finding, options);
         flow.add(&assembly, &scope);
         flow.finish(options, || if is_selection { Vec::new() } else { root_operations(traces) })
     }
@@ -268,6 +282,14 @@ fn draws_reads(
 }
 
 impl CallFlowOptions {
+    /// Selects the spans to draw.
+    fn scope<'a>(&self, traces: &'a TraceSet) -> Result<Scope<'a>, FromTraceError> {
+        let operation = self.operation.as_ref();
+        Scope::new(traces, &self.spans, |span| {
+            operation.is_none_or(|operation| operation.traces.contains(&span.trace_id))
+        })
+    }
+
     /// Collapses a graph to the node limit or, without one, until it is legible.
     #[doc(hidden)]
     pub fn collapse(&self, graph: &FlowGraph) -> Result<FlowGraph, ExpandError> {

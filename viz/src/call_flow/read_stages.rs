@@ -20,7 +20,7 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::read_walk::{Stages, Walk};
-use super::reads::StateTimes;
+use super::reads::{MIN_WAIT_SHARES, StateTimes};
 
 /// The position of waits and messages among the callees of a node. It is the number of stages below the
 /// root span, without calls, so that those come first.
@@ -118,8 +118,8 @@ pub(super) struct Builder {
     pub(super) drawn: HashSet<WaitState>,
     /// The node that holds the time of each wait state.
     state_nodes: BTreeMap<WaitState, NodeId>,
-    /// The time of wait states without a node, in nanoseconds.
-    undrawn_ns: u128,
+    /// The time of each wait state without a node, in nanoseconds.
+    undrawn_ns: StateTimes,
     /// Stages, messages and logged operations, by name.
     named: NamedNodes,
     /// The number of messages and logged operations among them.
@@ -220,7 +220,7 @@ impl Builder {
                         last = wait;
                     }
                 }
-                None => self.undrawn_ns += u128::from(ns),
+                None => *self.undrawn_ns.entry(state).or_default() += u128::from(ns),
             }
         }
 
@@ -439,14 +439,25 @@ impl Builder {
         }
     }
 
+    /// Says how much time has no node, and names the waits that would have printed their share.
     fn add_legend(&mut self) {
-        let percent =
-            self.undrawn_ns as f64 / self.graph.annotations.total_ns.max(1) as f64 * 100.0;
-        if percent >= 0.5 {
+        let total_ns = self.graph.annotations.total_ns.max(1);
+        let percent = |ns: u128| ns as f64 / total_ns as f64 * 100.0;
+        let (named, minor): (Vec<_>, Vec<_>) =
+            self.undrawn_ns.iter().partition(|(_, ns)| percent(**ns) >= MIN_WAIT_SHARES[0] * 100.0);
+
+        let mut parts = Vec::new();
+        for (state, ns) in named {
+            parts.push(format!("{} {:.0}%", wait_label(*state), percent(*ns)));
+        }
+        if let rest @ 0.5.. = percent(minor.iter().map(|(_, ns)| **ns).sum()) {
+            parts.push(format!("other waits {rest:.0}%"));
+        }
+        if !parts.is_empty() {
             self.graph
                 .annotations
                 .legend
-                .push(format!("not drawn: shorter waits, {percent:.0}% of the time"));
+                .push(format!("not drawn: {} of the time", parts.join(", ")));
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_graph::FlowGraph;
-use raftlens_graph::internal::{Distribution, PlotKind, Sample, is_legible};
+use raftlens_graph::internal::{Distribution, PlotKind, ReportSummary, Sample, is_legible, units};
 use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::analysis::spans::{Attribution, is_read};
 use raftlens_tracer::analysis::{Finding, WaitState};
@@ -12,16 +12,18 @@ use raftlens_tracer::assemble::Assembly;
 use super::blocking_work::BlockingWork;
 use super::read_stages::Builder;
 use super::requests::in_time_order;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
+use super::{
+    CallFlow, CallFlowError, CallFlowOptions, Drawn, Waits, distribution, draws_reads, finding,
+};
 
 /// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
 /// adds a rank, which makes all text smaller.
-const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
+pub(super) const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
 
 /// The time of reads in each wait state, in nanoseconds.
 pub(super) type StateTimes = BTreeMap<WaitState, u128>;
 
-pub(super) fn state_times<'a>(reads: impl Iterator<Item = &'a Attribution>) -> StateTimes {
+fn state_times<'a>(reads: impl Iterator<Item = &'a Attribution>) -> StateTimes {
     let mut totals_ns = StateTimes::new();
     for share in reads.flat_map(|read| &read.shares) {
         *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
@@ -43,9 +45,34 @@ pub(super) struct ReadFlow<'a> {
     samples: Vec<(Sample, bool)>,
     has_logged: bool,
     has_writes: bool,
+    /// Whether the chart says where most of the time goes, and plots the latencies.
+    is_diagnosis: bool,
 }
 
 impl<'a> ReadFlow<'a> {
+    /// Adds the reads or writes at some spans of a whole input. Returns `None` if the chart is about other
+    /// requests.
+    pub(super) fn of(
+        assembly: &Assembly<'_>,
+        roots: &[usize],
+        waits: Waits<'_>,
+        finding: Option<&'a Finding>,
+        options: &CallFlowOptions,
+    ) -> Option<Self> {
+        let reads = Vec::from_iter(roots.iter().filter_map(|root| waits(assembly, *root)));
+        if !draws_reads(assembly, &reads, finding, options) {
+            return None;
+        }
+
+        let mut flow = ReadFlow::new(&state_times(reads.iter()), reads.iter(), finding, options);
+        flow.add(assembly, &reads);
+        Some(flow)
+    }
+
+    pub(super) fn without_diagnosis(self) -> Self {
+        ReadFlow { is_diagnosis: false, ..self }
+    }
+
     /// Prepares for reads with these total times. `known` has at least those that `finding` affects.
     pub(super) fn new<'b>(
         totals_ns: &StateTimes,
@@ -76,6 +103,7 @@ impl<'a> ReadFlow<'a> {
             samples: Vec::new(),
             has_logged: false,
             has_writes: false,
+            is_diagnosis: true,
         }
     }
 
@@ -107,15 +135,16 @@ impl<'a> ReadFlow<'a> {
         else {
             return Ok(CallFlow {
                 full_node_count: stages.node_count(),
-                graph: stages,
+                graph: options.edits.apply(stages)?,
                 drawn: Drawn::Reads,
             });
         };
         let mut graph = self.graph(builder);
-        finding::describe(&mut graph, self.finding, options, self.distribution());
+        self.describe(&mut graph, options);
 
         let full_node_count = graph.node_count();
-        Ok(CallFlow { graph: options.collapse(&graph)?, drawn: Drawn::All, full_node_count })
+        let graph = options.collapse(&options.edits.apply(graph)?)?;
+        Ok(CallFlow { graph, drawn: Drawn::All, full_node_count })
     }
 
     /// Returns the graph with as many of the minor waits as are legible.
@@ -124,7 +153,7 @@ impl<'a> ReadFlow<'a> {
         let mut graph = FlowGraph::default();
         while let Some(builder) = builders.next() {
             graph = self.graph(builder);
-            finding::describe(&mut graph, self.finding, options, self.distribution());
+            self.describe(&mut graph, options);
             for (identity, note) in &options.stage_notes {
                 if let Some(id) = graph.find_identity(identity) {
                     graph.node_mut(id).add_note(note.clone());
@@ -149,6 +178,30 @@ impl<'a> ReadFlow<'a> {
             }
         }
         in_time_order(&graph)
+    }
+
+    /// Sets the title and the subtitle.
+    fn describe(&self, graph: &mut FlowGraph, options: &CallFlowOptions) {
+        if self.is_diagnosis {
+            return finding::describe(graph, self.finding, options, self.distribution());
+        }
+
+        let name = graph.nodes().next().map_or("", |(_, node)| &node.title);
+        let noun = if self.has_logged { "logged request" } else { "read" };
+        let mut title = match self.samples.len() as u64 {
+            1 => format!("{name}: 1 {noun}"),
+            count => format!("{name}: {} {noun}s", units::count(count)),
+        };
+        if let Some(trace) = options.spans.trace_id {
+            title += &format!(", trace {trace}");
+        }
+        graph.title = options.title.clone().unwrap_or(title);
+
+        // The bold path leads to the most time, as in any chart.
+        finding::largest_share(graph);
+        let subtitle = "Each step has its number of calls, and their p50 / p99 latency".to_owned();
+        let subtitle = if self.samples.len() > 1 { subtitle } else { String::new() };
+        graph.annotations.report = Some(Box::new(ReportSummary { subtitle, distribution: None }));
     }
 
     fn distribution(&self) -> Option<Distribution> {

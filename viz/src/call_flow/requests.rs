@@ -1,156 +1,132 @@
-//! The call flow of any program's requests: their calling contexts, with shares of the time and a finding.
+//! The diagnosis of any program's requests: shares of the time and a finding, on their calling contexts.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use raftlens_graph::internal::{
-    ContextId, ContextTree, Distribution, Limits, PlotKind, Scope, TreeChart, graph_of_scope,
+    ContextId, Distribution, PlotKind, Scope, TreeChart, graph_of_scope,
 };
 use raftlens_graph::{FlowGraph, NodeId, Options, RootOperation};
 use raftlens_tracer::analysis::spans::{
-    StepKind, budgeted_time, is_read, is_store_span, request_path,
+    StepKind, budgeted_time, is_one_way_task, is_read, is_store_span, request_path,
 };
 use raftlens_tracer::analysis::{Finding, Part};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::operation_names::is_name_of;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
-use super::read_stages::is_stage;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, distribution, finding};
+use super::program::{ProgramFlow, finished};
+use super::{CallFlow, CallFlowError, CallFlowOptions, distribution, finding};
 
 /// A further node of a finding's operation is marked from 1/N of the time of the first: an order of magnitude.
 const MARKED_DIVISOR: u128 = 10;
 
-/// Builds the call flow from chunks of complete traces.
+/// The calling contexts of a program, with what an analysis adds to them.
 pub(super) struct RequestFlow<'a> {
     finding: Option<&'a Finding>,
-    tree: ContextTree,
+    pub(super) program: ProgramFlow,
     /// Whether the user has chosen the root span.
     is_part: bool,
-    requests: usize,
-    /// The queue waits outside the critical paths, in nanoseconds, by the context of the consumer.
-    late_ns: BTreeMap<Option<ContextId>, u64>,
-    named: Option<NamedCalls>,
+    /// The contexts of the calls that the finding names, and those in which such a call failed.
+    named: BTreeSet<ContextId>,
+    failed: BTreeSet<ContextId>,
+    /// The plot of those calls.
+    pub(super) distribution: Option<Distribution>,
     /// The context of the request that blocked the finding's example.
     culprit: Option<ContextId>,
-    /// The contexts of the stages of Raft reads, with their number of spans, by span name.
-    stages: BTreeMap<String, BTreeMap<ContextId, u64>>,
-}
-
-/// The calls that a finding names.
-#[derive(Default)]
-struct NamedCalls {
-    /// The rule that found them; see [`finding::named_spans`].
-    rule: usize,
-    contexts: BTreeSet<ContextId>,
-    /// Those of them in which a call failed.
-    failed: BTreeSet<ContextId>,
-    calls: Vec<distribution::Call>,
 }
 
 impl<'a> RequestFlow<'a> {
     /// A finding on a Raft store is about a wait of whole reads, which this chart does not have.
-    pub(super) fn new(finding: Option<&'a Finding>, options: &Options) -> Self {
+    pub(super) fn new(finding: Option<&'a Finding>, options: &CallFlowOptions) -> Self {
         RequestFlow {
             finding: finding.filter(|finding| !finding.is_on_store()),
-            tree: ContextTree::default(),
-            is_part: options.root.is_some(),
-            requests: 0,
-            late_ns: BTreeMap::new(),
-            named: None,
+            program: ProgramFlow::new(options),
+            is_part: options.spans.root.is_some(),
+            named: BTreeSet::new(),
+            failed: BTreeSet::new(),
+            distribution: None,
             culprit: None,
-            stages: BTreeMap::new(),
         }
     }
 
+    /// Adds a whole input. `assembly` has the repairs of the analysis, but a chart has the recorded calls.
     pub(super) fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) {
-        let spans = &assembly.traces().spans;
-        let contexts = self.tree.add(assembly, scope);
+        let traces = assembly.traces();
+        let contexts = self.program.tree.add(&Assembly::new(traces), scope);
+        let context_of = |at: usize| contexts.get(at);
+
+        self.add_shares(assembly, scope, &context_of);
+        if scope.spans.iter().any(|at| is_read(&traces.spans[*at])) {
+            self.program.add_stages(traces, scope, &context_of);
+        }
+        self.find_named(assembly, scope, &context_of);
+    }
+
+    /// Adds the critical path of each request.
+    fn add_shares(
+        &mut self,
+        assembly: &Assembly<'_>,
+        scope: &Scope<'_>,
+        context_of: ContextOf<'_>,
+    ) {
+        let tree = &mut self.program.tree;
 
         // A part of a request has its own time alone, without the consumers that link to it.
-        let mut roots = request_roots(assembly, scope, &|at| contexts.get(at).is_some());
+        let mut roots = request_roots(assembly, scope, &|at| context_of(at).is_some());
         if self.is_part {
-            roots.retain(|at| contexts.get(*at).is_some_and(|id| self.tree.is_root(id)));
+            roots.retain(|at| context_of(*at).is_some_and(|id| tree.is_root(id)));
         }
 
-        self.requests += roots.len();
-        for root in roots {
-            let (steps, late) = budgeted_time(assembly, root);
+        for root in &roots {
+            let (steps, late) = budgeted_time(assembly, *root);
             for step in steps {
                 let is_before = step.doing != StepKind::Running;
-                self.tree.add_path_time(contexts.get(step.span), step.duration_ns(), is_before);
+                tree.add_path_time(context_of(step.span), step.duration_ns(), is_before);
             }
-            if let Some(late) = late.filter(|_| !self.is_part) {
-                let sum = self.late_ns.entry(contexts.get(late.consumer)).or_default();
-                *sum = sum.saturating_add(late.ns);
+
+            // The budget of `slow` counts this wait. `explain`, which describes a single request, does not.
+            if let Some(late) = late.filter(|_| !self.is_part && roots.len() > 1) {
+                tree.add_path_time(context_of(late.consumer), late.ns, true);
             }
         }
+    }
 
-        if scope.spans.iter().any(|at| is_read(&spans[*at])) {
-            for at in scope.spans.iter().filter(|at| is_stage(&spans[**at])) {
-                let counts = self.stages.entry(spans[*at].name.to_string()).or_default();
-                *counts.entry(contexts.get(*at).unwrap_or(0)).or_default() += 1;
-            }
-        }
-
+    /// Finds the contexts of the finding.
+    pub(super) fn find_named(
+        &mut self,
+        assembly: &Assembly<'_>,
+        scope: &Scope<'_>,
+        context_of: ContextOf<'_>,
+    ) {
         let Some(finding) = self.finding else { return };
-        self.culprit =
-            self.culprit.or_else(|| contexts.get(finding::culprit(finding, assembly, scope)?));
+        self.culprit = finding::culprit(finding, assembly, scope).and_then(context_of);
 
-        // The first rule that any chunk meets counts.
-        let (rule, found) = finding::named_spans(finding, assembly, scope);
-        self.named.take_if(|named| rule < named.rule);
-        let named = self.named.get_or_insert_with(|| NamedCalls { rule, ..NamedCalls::default() });
-        if rule == named.rule {
-            named.contexts.extend(found.iter().filter_map(|at| contexts.get(*at)));
-            let failed = found.iter().filter(|at| spans[**at].has_failed());
-            named.failed.extend(failed.filter_map(|at| contexts.get(*at)));
-            named.calls.extend(distribution::calls(finding, assembly, &found));
-        }
+        let found = finding::named_spans(finding, assembly, scope);
+        let failed = found.iter().filter(|at| assembly.traces().spans[**at].has_failed());
+        self.failed.extend(failed.filter_map(|at| context_of(*at)));
+        self.named.extend(found.iter().filter_map(|at| context_of(*at)));
+
+        let calls = Vec::from_iter(distribution::calls(finding, assembly, &found));
+        self.distribution = distribution::of_calls(finding, &calls);
     }
 
     /// Grows the chart. `operations` returns all root operations, and is called only if some are not drawn.
     pub(super) fn finish(
-        mut self,
+        self,
         options: &CallFlowOptions,
         operations: impl FnOnce() -> Vec<RootOperation>,
     ) -> Result<CallFlow, CallFlowError> {
-        // The budget of `slow` counts these waits. `explain`, which describes a single request, does not.
-        if self.requests > 1 {
-            self.late_ns.iter().for_each(|(id, ns)| self.tree.add_path_time(*id, *ns, true));
-        }
+        let marked = self.marked();
+        let finding = self.finding.filter(|_| !marked.is_empty());
+        let limits = self.program.limits(options, self.pinned(&marked));
+        let distribution = self.distribution.filter(|_| finding.is_some());
 
-        let named = self.named.take().unwrap_or_default();
-        let finding = self.finding.filter(|_| !named.contexts.is_empty());
-        let distribution =
-            finding.and_then(|finding| distribution::of_calls(finding, &named.calls));
-
-        // An operation may fail below one caller and succeed below another.
-        let is_about_failures =
-            finding.is_some_and(Finding::is_counted) && !named.failed.is_empty();
-        let mut marked =
-            Vec::from_iter(if is_about_failures { named.failed } else { named.contexts });
-        marked.order_by_key(|id| Reverse(self.tree.total_time_ns(*id)));
-        marked.truncate(finding::MAX_MARKED);
-
-        // The same operation may also be fast below another caller.
-        if let Some(first) = marked.first().filter(|_| !is_about_failures) {
-            let least_ns = self.tree.total_time_ns(*first) / MARKED_DIVISOR;
-            marked.retain(|id| self.tree.total_time_ns(*id) >= least_ns);
-        }
-
-        let limits = Limits {
-            max_nodes: options.max_nodes,
-            max_depth: options.max_depth,
-            expand: options.expand.clone(),
-            pinned: self.pinned(&marked),
-        };
         let describe = |chart: &mut TreeChart| {
             if let Some(finding) = finding {
                 let nodes = marked.iter().map(|id| chart.nodes[id]).collect();
                 let culprit = self.culprit.and_then(|id| chart.nodes.get(&id).copied());
-                chart.graph.emphasis.main_targets.clear();
+                chart.graph.emphasis.clear_main_path();
                 finding::mark(&mut chart.graph, finding, nodes, culprit);
             }
 
@@ -163,25 +139,36 @@ impl<'a> RequestFlow<'a> {
             finding::describe(&mut chart.graph, finding, options, distribution.as_ref().map(empty));
         };
 
-        let mut chart = self.tree.chart(&limits, &describe)?;
+        let mut chart = self.program.tree.chart(&limits, &describe)?;
         if let Some(report) = &mut chart.graph.annotations.report {
             report.distribution = distribution;
         }
-
-        let drawn = match &chart.roots[..] {
-            _ if chart.other_roots > 0 && options.spans.root.is_none() => {
-                drawn_operations(&chart, operations())
-            }
-            [(_, name)] if chart.workers > 0 => {
-                Drawn::Run { name: name.clone(), workers: chart.workers as usize }
-            }
-            _ => Drawn::All,
-        };
-        Ok(CallFlow { graph: chart.graph, drawn, full_node_count: self.tree.node_count() })
+        Ok(finished(chart, options, operations))
     }
 
-    /// Returns the contexts that a finding needs, and the most frequent one of each stage.
+    /// Returns the contexts that get the accent.
+    fn marked(&self) -> Vec<ContextId> {
+        let tree = &self.program.tree;
+
+        // An operation may fail below one caller and succeed below another.
+        let is_about_failures =
+            self.finding.is_some_and(Finding::is_counted) && !self.failed.is_empty();
+        let mut marked =
+            Vec::from_iter(if is_about_failures { &self.failed } else { &self.named }.clone());
+        marked.order_by_key(|id| Reverse(tree.total_time_ns(*id)));
+        marked.truncate(finding::MAX_MARKED);
+
+        // The same operation may also be fast below another caller.
+        if let Some(first) = marked.first().filter(|_| !is_about_failures) {
+            let least_ns = tree.total_time_ns(*first) / MARKED_DIVISOR;
+            marked.retain(|id| tree.total_time_ns(*id) >= least_ns);
+        }
+        marked
+    }
+
+    /// Returns the contexts that a finding needs.
     fn pinned(&self, marked: &[ContextId]) -> Vec<ContextId> {
+        let tree = &self.program.tree;
         let mut pinned = marked.to_vec();
         if !marked.is_empty() {
             pinned.extend(self.culprit);
@@ -189,37 +176,18 @@ impl<'a> RequestFlow<'a> {
 
         // Time in transit lies on the edge to the server span.
         if self.finding.is_some_and(|finding| finding.component.part == Part::Transit) {
-            let largest = |id: &ContextId| {
-                self.tree.callees_of(*id).max_by_key(|id| self.tree.total_time_ns(*id))
-            };
+            let largest =
+                |id: &ContextId| tree.callees_of(*id).max_by_key(|id| tree.total_time_ns(*id));
             pinned.extend(marked.iter().filter_map(largest));
-        }
-
-        for counts in self.stages.values() {
-            pinned.extend(counts.iter().max_by_key(|(_, count)| **count).map(|(id, _)| *id));
         }
         pinned
     }
 }
 
-/// Lists the root operations, the drawn ones first.
-fn drawn_operations(chart: &TreeChart, all: Vec<RootOperation>) -> Drawn {
-    let is_drawn = |operation: &RootOperation| {
-        chart.roots.iter().any(|(service, name)| {
-            *service == operation.service && is_name_of(name, &operation.name)
-        })
-    };
+/// Returns the context of a span, if that is selected.
+type ContextOf<'a> = &'a dyn Fn(usize) -> Option<ContextId>;
 
-    let (mut all, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_drawn);
-    let drawn = all.len();
-    if drawn == 0 || others.is_empty() {
-        return Drawn::All;
-    }
-    all.extend(others);
-    Drawn::Operations { all, drawn }
-}
-
-/// Builds the graph with one node per operation, for charts that name their nodes or compare two runs.
+/// Builds the graph with one node per operation, for charts that name their nodes.
 pub(super) fn by_operation(
     assembly: &Assembly<'_>,
     scope: &Scope<'_>,
@@ -239,7 +207,7 @@ pub(super) fn by_operation(
     }
 
     if let Some(finding) = finding.filter(|finding| !finding.is_on_store()) {
-        let named = finding::named_spans(finding, assembly, scope).1;
+        let named = finding::named_spans(finding, assembly, scope);
         let named = named.into_iter().filter_map(|at| nodes.span_node(at)).collect();
         let culprit = finding::culprit(finding, assembly, scope).and_then(|at| nodes.span_node(at));
         finding::mark(&mut graph, finding, named, culprit);
@@ -257,7 +225,7 @@ fn request_roots(
     let is_root = |at: &&usize| match assembly.parent(**at) {
         Some(parent) => !is_selected(parent),
         None => {
-            !assembly.is_handed_over(**at)
+            !(assembly.is_handed_over(**at) || is_one_way_task(assembly, **at))
                 || !assembly.follows(**at).iter().any(|link| is_selected(link.from))
         }
     };

@@ -250,8 +250,8 @@ fn a_small_chart_has_its_short_roots_and_the_name_of_the_largest() {
     ];
     let graph = flow(&TraceSet { resources: vec![service("hook")], spans }, None);
 
-    assert_eq!(titles(&graph), ["scan", "stat", "filter", "run"]);
-    assert_eq!(graph.title, "run and 2 other root operations: 3 requests");
+    assert_eq!(titles(&graph), ["whole run", "scan", "stat", "filter", "run"]);
+    assert_eq!(graph.title, "run and 2 other steps: 1 run of 150 ms");
 }
 
 #[test]
@@ -456,7 +456,12 @@ fn spans_beyond_the_limits_of_the_tree_are_no_operation() {
     spans.extend((0..30_000).map(|step| span(0, (2 + step, 1), &name(step), (0, 1_000))));
     spans.push(span(1, (1, 0), "test", (0, 90_000)));
 
-    let traces = TraceSet { resources: vec![service("ci")], spans };
+    // As steps of one run, the late root has a caller.
+    let mut traces = TraceSet { resources: vec![service("ci")], spans };
+    let run = svg(&CallFlow::new(&traces, &[], &CallFlowOptions::default()).unwrap().graph);
+    assert!(!run.contains("largest share"), "{run}");
+
+    traces.spans.iter_mut().for_each(|span| span.kind = SpanKind::Server);
     let svg = svg(&CallFlow::new(&traces, &[], &CallFlowOptions::default()).unwrap().graph);
     assert!(svg.contains("build: 1 request of 1.00 ms"), "{svg}");
     assert!(svg.contains("not drawn: at least 1 other root operation"), "{svg}");

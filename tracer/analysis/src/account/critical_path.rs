@@ -39,6 +39,7 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use super::awaited::{Awaited, Candidates};
 use super::ledger::Ledger;
+use super::one_way_tasks::last_task_end_ns;
 
 /// A root span that lasted at most 1/N of the work it caused only triggered that work.
 const TRIGGER_DIVISOR: u64 = 100;
@@ -214,10 +215,10 @@ pub(super) fn recorded_path<S: SpanSet>(
     let last = assembly.traces().view(last_caused(assembly, root));
     let last = last.filter(|last| !(last.has(Key::Store) && last.has(Key::MessageType)));
     let last_ns = last.map_or(0, SpanView::end_ns).max(end_ns);
-    if last_ns > end_ns && is_trigger(assembly, root, last_ns - span.start_ns()) {
-        return (path_until(assembly, root, last_ns), 0);
-    }
-    (path_until(assembly, root, end_ns), last_ns - end_ns)
+    let is_trigger = last_ns > end_ns && is_trigger(assembly, root, last_ns - span.start_ns());
+
+    let until_ns = if is_trigger { last_ns } else { end_ns };
+    (path_until(assembly, root, until_ns), last_ns.max(last_task_end_ns(assembly, root)) - until_ns)
 }
 
 /// Whether a root span only started work that took `work_ns` nanoseconds.

@@ -26,6 +26,7 @@ pub(crate) mod options;
 pub(crate) mod pipeline;
 mod replay;
 mod rounds;
+mod single_pass;
 #[doc(hidden)]
 pub mod spans;
 mod summarize;

@@ -108,26 +108,6 @@ impl RequestReasons<'_> {
 }
 
 impl Analysis {
-    /// Returns the cause of the slow or failed Raft request of a trace as a finding. Its place and
-    /// confidence may not be those of the report, which sums up many requests.
-    #[doc(hidden)]
-    pub fn own_finding(&self, trace: TraceId) -> Option<Finding> {
-        let mut slow =
-            self.requests_in(trace).iter().filter(|request| request.class >= Class::Slow);
-        let explanation = slow.find_map(Request::explanation)?;
-
-        Some(Finding {
-            wait_state: explanation.wait_state,
-            at_fault: explanation.at_fault.clone(),
-            requests: vec![trace],
-            ..Finding::from_cause(
-                explanation.id,
-                explanation.headline.clone(),
-                explanation.confidence,
-            )
-        })
-    }
-
     /// Returns the segments of a request in time order; they add up to its latency. Those of a request
     /// other than a read or write take one pass over [the spans](Self::traces), and are empty without.
     pub fn segments(&self, request: &Request) -> Vec<Segment> {

@@ -21,7 +21,7 @@ use crate::prepare::window::chunks::Chunks;
 
 /// An input is out of order if more than 1/N of its spans came after their trace had left the window.
 /// Fewer change no figure of three digits.
-const LATE_DIVISOR: u64 = 1_000;
+pub(super) const LATE_DIVISOR: u64 = 1_000;
 
 /// The spans that a replay yields.
 #[derive(Clone, Copy, Debug, Default)]

@@ -19,6 +19,7 @@ use crate::account::ledger::repair::inferred_parents;
 use crate::account::logs::details::Details;
 use crate::account::logs::joined::{self, Joined, Record};
 use crate::account::logs::{ETCD, is_part};
+use crate::account::one_way_tasks::is_one_way_task;
 use crate::account::raft::attribution::{
     Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
 };
@@ -611,6 +612,7 @@ fn walk_due(
 ) -> Vec<WalkedRequest> {
     let roots = assembly.roots().filter(|root| assembly.traces().is_among(due, *root));
     let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
+    let roots = roots.filter(|root| !is_one_way_task(assembly, *root));
     let roots = roots.filter(|root| is_selected(assembly, || *root));
     let weight = |root: usize| assembly.traces().view(root).map_or(1.0, CompactSpanView::weight);
     roots.map(|root| walk(assembly, root, weight(root))).collect()

@@ -88,3 +88,21 @@ fn a_converted_profile_in_many_batches_is_the_same_run() {
     format::write(&traces, &mut converted, Format::OtlpJsonLines).unwrap();
     assert_eq!(budget(&analysis_of(converted)), (1, 3_100, "compile".to_owned()));
 }
+
+#[test]
+fn the_name_of_a_thread_does_not_decide_what_a_request_is() {
+    let requests = ["tokio-runtime-worker", "shop-worker"].map(|thread| {
+        let name =
+            json!({"name": "thread_name", "ph": "M", "pid": 1, "tid": 1, "args": {"name": thread}});
+        let mut events = vec![name];
+        for start in (0..20).map(|request| 10 * request) {
+            events.extend([("serve", start), ("lookup", start + 1)].map(|(name, from)| {
+                let mut event = slice(name, (1, 1), (from, start + 8));
+                event["cat"] = json!("shop::api");
+                event
+            }));
+        }
+        budget_of(&events).0
+    });
+    assert_eq!(requests, [20, 20]);
+}

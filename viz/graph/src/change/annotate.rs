@@ -50,7 +50,9 @@ pub(crate) fn documented_identity(reference: &FlowGraph, id: NodeId) -> &str {
     let node = reference.node(id);
     node.authored
         .as_ref()
-        .and_then(|authored| value(&authored.attributes, "id"))
+        .and_then(|authored| {
+            ["identity", "id"].into_iter().find_map(|key| value(&authored.attributes, key))
+        })
         .unwrap_or(&node.identity)
 }
 

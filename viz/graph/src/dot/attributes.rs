@@ -1,6 +1,6 @@
 //! DOT attributes of nodes, clusters and edges, with the same colours as the SVG output.
 
-use super::escape::{quoted, quoted_lines, record_field};
+use super::escape::{quoted, quoted_lines, quoted_url, record_field};
 use super::names::port_names;
 use super::syntax::Attributes;
 use crate::graph::annotations::Mark;
@@ -9,6 +9,9 @@ use crate::graph::flow_graph::{ChartKind, EdgeId, EdgeKind, FlowGraph, NodeId, N
 use crate::graph::heat::HeatMap;
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, CLUSTER_SIZE, EDGE_LABEL_SIZE, FONT, TITLE_SIZE};
+
+/// The width of a dotted edge, in points. Graphviz leaves five points between dots, so thin ones vanish.
+const DOTTED_WIDTH: &str = "2.2";
 
 /// Graph-level default attributes.
 pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
@@ -32,6 +35,9 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
         ("label", quoted_lines(&heading)),
         ("tooltip", quoted(title)),
     ];
+    if graph.annotations.is_context_tree {
+        attributes.push(("ordering", quoted("out")));
+    }
     if let Some(tree) = graph.annotations.call_tree {
         attributes.extend([
             // Asks Graphviz to keep callees in source order. It ignores the other attributes.
@@ -85,7 +91,7 @@ pub(super) fn for_cluster(title: &[String], path: &[String], is_group: bool) -> 
 /// A node's attributes: identity, link, and style by kind.
 pub(super) fn for_node(
     graph: &FlowGraph,
-    id: NodeId,
+    (id, name): (NodeId, &str),
     source_url: Option<&str>,
     heat_map: &HeatMap,
 ) -> Attributes {
@@ -108,7 +114,7 @@ pub(super) fn for_node(
     };
     let step = if graph.annotations.call_tree.is_some() { " step" } else { "" };
     let mut attributes = vec![
-        ("id", quoted(&node.identity)),
+        ("id", quoted(name)),
         ("label", label(graph, id)),
         ("class", quoted(&format!("{class}{step}"))),
         ("shape", quoted(shape)),
@@ -117,10 +123,14 @@ pub(super) fn for_node(
         ("fillcolor", quoted(appearance.fill.light)),
         ("tooltip", quoted_lines(&describe::node_tooltip(graph, id))),
     ];
+    if name != node.identity {
+        // An `id` must be unique, but the nodes of two owners may have one identity.
+        attributes.push(("identity", quoted(&node.identity)));
+    }
     // Graphviz makes `URL` a link in its SVG, as our own SVG has it.
     let has_line = node.line.is_some() && !graph.is_from_spans();
     if let Some(link) = source_link(node, source_url.or(has_line.then_some("{file}#L{line}"))) {
-        attributes.push(("URL", quoted(&link)));
+        attributes.push(("URL", quoted_url(&link)));
     }
     if graph.annotations.call_tree.is_some() {
         // Clusters reorder the statements, so each node states its position.
@@ -216,6 +226,15 @@ pub(super) fn for_edge(
         ("penwidth", quoted(&format!("{:.1}", style::effective_edge_width(edge, share)))),
         ("tooltip", quoted_lines(&describe::edge_tooltip(edge, ends))),
     ];
+    if is_inferred {
+        set(&mut attributes, "color", style::SECONDARY_TEXT.light);
+        set(&mut attributes, "penwidth", DOTTED_WIDTH);
+    }
+    if graph.emphasis.concurrent_edges.contains(&id) {
+        set(&mut attributes, "class", &format!("{class} concurrent"));
+        attributes.push(("arrowhead", quoted("normalteetee")));
+    }
+
     let lines = describe::edge_label(graph, id, to);
     if !lines.is_empty() {
         attributes.push(("label", quoted_lines(&lines)));

@@ -5,9 +5,28 @@
 
 use crate::graph::text::printable;
 
+/// Maximum length of a quoted string, in bytes. Graphviz's scanner refuses one over 16,384.
+const MAX_BYTES: usize = 16_000;
+
 /// Escapes and quotes an attribute value.
 pub(crate) fn quoted(text: &str) -> String {
-    format!("\"{}\"", escape_text(text))
+    in_quotes(escape_text(text))
+}
+
+/// Quotes a link. Graphviz copies it into its SVG as it is, so each ampersand must be an entity.
+pub(super) fn quoted_url(link: &str) -> String {
+    raw(&link.replace('&', "&amp;"))
+}
+
+/// Quotes escaped text, and cuts it to the length that Graphviz accepts.
+fn in_quotes(mut escaped: String) -> String {
+    if escaped.len() > MAX_BYTES {
+        let end = (0..MAX_BYTES - "…".len()).rfind(|at| escaped.is_char_boundary(*at)).unwrap_or(0);
+
+        // Half an escape would cancel the closing quote.
+        escaped = format!("{}…", escaped[..end].trim_end_matches('\\'));
+    }
+    format!("\"{escaped}\"")
 }
 
 /// Quotes text that is already DOT-escaped, preserving its backslashes.
@@ -30,7 +49,7 @@ pub(super) fn raw(text: &str) -> String {
 /// Lines for a label, with its quotes; Graphviz centres them.
 pub(super) fn quoted_lines(lines: &[String]) -> String {
     let lines: Vec<String> = lines.iter().map(|line| escape_text(line)).collect();
-    format!("\"{}\"", lines.join("\\n"))
+    in_quotes(lines.join("\\n"))
 }
 
 /// Escapes one record field, without quotes.

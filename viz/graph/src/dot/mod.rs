@@ -11,6 +11,7 @@ pub(crate) mod preprocess;
 pub(crate) mod syntax;
 
 use crate::graph::flow_graph::{Cluster, ClusterMembers, EdgeId, FlowEdge, FlowGraph, NodeId};
+use crate::graph::geometry::Direction;
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::style;
 
@@ -57,8 +58,10 @@ impl Writer<'_> {
     ) -> Vec<syntax::tree::Stmt> {
         let mut stmts = Vec::new();
         for id in &members[parent].nodes {
-            let attributes = attributes::for_node(self.graph, *id, self.source_url, &self.heat_map);
-            stmts.push(syntax::node(&self.names[id.index()], attributes));
+            let name = self.names[id.index()].as_str();
+            let attributes =
+                attributes::for_node(self.graph, (*id, name), self.source_url, &self.heat_map);
+            stmts.push(syntax::node(name, attributes));
         }
         for index in &members[parent].clusters {
             let path = &clusters[*index].path;
@@ -73,7 +76,8 @@ impl Writer<'_> {
         stmts
     }
 
-    /// Numbers the calls of each node in a tree of contexts, since Graphviz does not keep their order.
+    /// Numbers the calls of each node in a tree of contexts, since Graphviz cannot keep their order across
+    /// clusters.
     fn call_numbers(&self) -> Vec<Option<String>> {
         let graph = self.graph;
         let mut calls = vec![Vec::new(); graph.node_count()];
@@ -102,8 +106,7 @@ impl Writer<'_> {
             let from_port = names::port_name(tail, edge.from_port.as_deref());
             let to_port = names::port_name(head, edge.to_port.as_deref());
 
-            // Other bold edges would hide the main path.
-            let share = if self.graph.emphasis.has_main_path() { 0.0 } else { shares[id.index()] };
+            let share = if self.graph.has_edge_widths() { shares[id.index()] } else { 0.0 };
             let mut attributes = attributes::for_edge(self.graph, id, (from, to), share);
             if let Some(step) = self.heat_map.edge_step(id.index()) {
                 attributes::set(&mut attributes, "color", self.heat_map.scale[step].1.light);
@@ -130,6 +133,37 @@ impl Writer<'_> {
                 attributes,
             )
         };
-        self.graph.edges().map(edge).collect()
+        let all = Vec::from_iter(self.graph.edges());
+        self.edge_order().into_iter().map(|index| edge(all[index])).collect()
+    }
+
+    /// Returns the indices of the edges in the order in which they are written.
+    ///
+    /// `ordering=out` keeps callees in the order of their edges. But from left to right, Graphviz (2.43 and
+    /// 14.1) reverses the ranks within a cluster, so successive calls within one are written backwards.
+    fn edge_order(&self) -> Vec<usize> {
+        let graph = self.graph;
+        let mut order = Vec::from_iter(0..graph.edge_count());
+        if !graph.annotations.is_context_tree
+            || graph.direction().unwrap_or_default() != Direction::LeftRight
+        {
+            return order;
+        }
+
+        let clusters = graph.clusters().1;
+        let mut calls = vec![Vec::new(); graph.node_count()];
+        for (id, from, to, _) in graph.edges() {
+            let is_within =
+                clusters[from.index()].is_some() && clusters[from.index()] == clusters[to.index()];
+            calls[from.index()].push((id.index(), is_within));
+        }
+
+        let runs = calls.iter().flat_map(|calls| calls.chunk_by(|one, next| one.1 && next.1));
+        for run in runs {
+            for ((place, _), (index, _)) in run.iter().zip(run.iter().rev()) {
+                order[*place] = *index;
+            }
+        }
+        order
     }
 }

@@ -7,6 +7,14 @@ use crate::graph::flow_graph::{Cluster, FlowGraph, FlowNode, NodeKind};
 /// Compass point names. A port with such a name would be parsed as a compass point.
 const COMPASS: &[&str] = &["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"];
 
+/// Maximum length of a name, in characters. Two of them, escaped, still fit a string of Graphviz.
+const MAX_NAME: usize = 1_000;
+
+/// Cuts a long name, such as an SQL statement. It is made unique afterwards.
+fn start_of(name: &str) -> &str {
+    name.char_indices().nth(MAX_NAME).map_or(name, |(end, _)| &name[..end])
+}
+
 /// Returns a unique name for each node: its identity, prefixed with its owner on a collision.
 pub(crate) fn node_names(graph: &FlowGraph) -> Vec<String> {
     let mut taken = HashSet::new();
@@ -15,7 +23,10 @@ pub(crate) fn node_names(graph: &FlowGraph) -> Vec<String> {
         // A name from a DOT file is preserved, even if empty.
         let is_unnamed = node.identity.is_empty() && node.authored.is_none();
         let identity = if is_unnamed { "unnamed" } else { &node.identity };
-        let owner = node.owner.join("/");
+        let (identity, owner) = match node.authored {
+            Some(_) => (identity, node.owner.join("/")),
+            None => (start_of(identity), start_of(&node.owner.join("/")).to_owned()),
+        };
         let mut name = identity.to_owned();
         let mut attempt = 1;
         while taken.contains(&name) {
@@ -35,7 +46,7 @@ pub(super) fn cluster_names(clusters: &[Cluster]) -> Vec<String> {
     let mut taken = HashSet::new();
     let mut names = Vec::with_capacity(clusters.len());
     for cluster in clusters {
-        let mut name = cluster.path.join("/");
+        let mut name = start_of(&cluster.path.join("/")).to_owned();
         while !taken.insert(name.clone()) {
             name.push('_');
         }

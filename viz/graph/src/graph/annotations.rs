@@ -1,6 +1,6 @@
 //! Presentation hints from a graph's producer to the layout engine and the writers.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::graph::emphasis::ReportSummary;
 
@@ -17,8 +17,13 @@ pub struct Annotations {
     pub(crate) head_labels: HashMap<(String, String), String>,
     /// Set if the graph is drawn as a call tree.
     pub(crate) call_tree: Option<CallTree>,
-    /// Whether the nodes are calling contexts in pre-order, each with one edge from its caller.
+    /// Whether the nodes are calling contexts in pre-order. The first edge into each is from its caller, and
+    /// shared code has more.
     pub(crate) is_context_tree: bool,
+    /// For a chart of spans: the width that it is read at, in points, if that is not a laptop's.
+    pub(crate) screen_width: Option<u32>,
+    /// For a tree of contexts: what `check` compares.
+    pub(crate) calls: Option<Box<DrawnCalls>>,
     /// For a map of source code: the width of the column that it is read in, in points.
     pub(crate) map_width: Option<u32>,
     /// For a map: each numbered call, with its number.
@@ -38,6 +43,19 @@ pub struct Annotations {
     pub report: Option<Box<ReportSummary>>,
     /// The total duration of the drawn requests, in nanoseconds; zero if it is not known.
     pub total_ns: u128,
+}
+
+/// The names of a caller and its callee. The first is empty for a step without a recorded caller.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "source", derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct NamedCall(pub(crate) String, pub(crate) String);
+
+/// The calls in a chart of spans, and all those in its input.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[cfg_attr(feature = "source", derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct DrawnCalls {
+    pub(crate) drawn: BTreeSet<NamedCall>,
+    pub(crate) recorded: BTreeSet<NamedCall>,
 }
 
 /// A tree in which siblings keep their order. A node's first edge from an earlier node comes from its

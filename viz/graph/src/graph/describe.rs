@@ -61,7 +61,10 @@ pub(crate) fn edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -> Vec<Str
 pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -> Vec<String> {
     let (edge, head) = (graph.edge(id), graph.node(head));
     let mut lines: Vec<String> = edge.words.iter().map(|line| truncate(line)).collect();
-    if edge.count > 0 && edge.count != head.calls {
+
+    // An entry point that calls shared code once has that count itself.
+    let is_on_tail = graph.annotations.is_context_tree && edge.count == graph.tail(id).calls;
+    if edge.count > 0 && edge.count != head.calls && !is_on_tail {
         lines.push(format!("{}×", units::count(edge.count)));
     }
     let is_on_head = graph.annotations.is_context_tree

@@ -25,10 +25,12 @@ pub struct Emphasis {
     pub pinned: HashSet<NodeId>,
     /// The nodes at which the main path ends.
     pub main_targets: BTreeSet<NodeId>,
-    /// The edges that a documented chart puts on the main path.
+    /// The edges that a documented chart or a tree of contexts puts on the main path.
     pub(crate) main_edges: HashSet<EdgeId>,
     /// The edges that only the times of spans suggest.
     pub(crate) inferred_edges: HashSet<EdgeId>,
+    /// The calls that overlap others of their caller.
+    pub(crate) concurrent_edges: HashSet<EdgeId>,
     /// The routing hints of a documented chart.
     pub(crate) routing: HashMap<EdgeId, EdgeHints>,
 }
@@ -46,6 +48,7 @@ impl Emphasis {
         self.finding_edges.extend(other.finding_edges.contains(&from).then_some(to));
         self.main_edges.extend(other.main_edges.contains(&from).then_some(to));
         self.inferred_edges.extend(other.inferred_edges.contains(&from).then_some(to));
+        self.concurrent_edges.extend(other.concurrent_edges.contains(&from).then_some(to));
         self.routing.extend(other.routing.get(&from).map(|hints| (to, *hints)));
     }
 
@@ -56,6 +59,12 @@ impl Emphasis {
             (false, true) => "slow path, to the most time",
             (false, false) => "path to the finding",
         }
+    }
+
+    /// Removes the main path, so that it can lead to a finding.
+    pub fn clear_main_path(&mut self) {
+        self.main_targets.clear();
+        self.main_edges.clear();
     }
 
     /// Lets the head of an edge stay in the rank of its tail, which shortens a long chain.
@@ -78,6 +87,12 @@ impl FlowGraph {
     #[doc(hidden)]
     pub fn is_report(&self) -> bool {
         self.annotations.report.is_some()
+    }
+
+    /// Whether the width of an edge shows its share of the time. Other bold edges would hide a main path,
+    /// and a tree of contexts has its times in its nodes.
+    pub(crate) fn has_edge_widths(&self) -> bool {
+        !self.emphasis.has_main_path() && !self.annotations.is_context_tree
     }
 
     /// Whether a provenance has no colour here. In a report, labels say what is slower, and the only

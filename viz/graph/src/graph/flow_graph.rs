@@ -120,18 +120,16 @@ impl FlowGraph {
             .filter(|_| self.direction().unwrap_or_default() == Direction::LeftRight)
     }
 
-    /// Returns the caller of each node, if the graph is a tree of calling contexts. A user may have added
-    /// edges to one.
+    /// Returns the first caller of each node, if the graph is a tree of calling contexts. A user may have
+    /// added nodes to one.
     pub(crate) fn context_callers(&self) -> Option<Vec<Option<NodeId>>> {
         if !self.annotations.is_context_tree {
             return None;
         }
 
         let mut callers = vec![None; self.node_count()];
-        for (_, from, to, _) in self.edges() {
-            if callers[to.index()].replace(from).is_some() {
-                return None;
-            }
+        for (_, from, to, _) in self.edges().filter(|(_, from, to, _)| from < to) {
+            callers[to.index()].get_or_insert(from);
         }
 
         // In pre-order, the caller of a node is on the path to the previous one.
@@ -303,6 +301,11 @@ impl FlowGraph {
         &self.graph[id]
     }
 
+    /// Returns the node at which an edge starts.
+    pub(crate) fn tail(&self, id: EdgeId) -> &FlowNode {
+        &self.graph[self.graph.edge_endpoints(id).unwrap_or_default().0]
+    }
+
     /// Iterates over all edges from one node to another, in unspecified order.
     pub fn edges_between(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = EdgeId> {
         let newest = self.newest_between.get(&(from, to)).copied();
@@ -393,7 +396,11 @@ impl FlowGraph {
             first_owners: self.first_owners.clone(),
             left_out: self.left_out,
             authored: self.authored.clone(),
-            annotations: Annotations { is_context_tree: false, ..self.annotations.clone() },
+            annotations: Annotations {
+                is_context_tree: false,
+                calls: None,
+                ..self.annotations.clone()
+            },
             direction: self.direction,
             ..FlowGraph::default()
         }

@@ -1,6 +1,7 @@
 //! Heat map: maps one metric of nodes and edges to a five-step colour scale.
 
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
+use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::graph::latency::Latency;
 use crate::graph::style::Color;
 use crate::graph::units;
@@ -76,21 +77,30 @@ impl HeatMap {
     pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> HeatMap {
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
         let is_path_share = heat == Heat::Share && graph.annotations.total_ns > 0;
+        let is_tree_share = heat == Heat::Share && graph.annotations.is_context_tree;
         let node_value = |(id, node): (NodeId, &FlowNode)| match is_path_share {
             true => graph.time_share(id).filter(|share| *share >= MIN_SHADED_SHARE).unwrap_or(0.0),
+            false if is_tree_share => {
+                graph.timings.contexts.get(&id).map_or(0.0, |context| context.self_ns as f64)
+            }
             false => value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency)),
         };
         // The callee's colour already shows a call's time, so the edge shows transit time.
         let edge_value = |(id, _, _, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| match edge.kind {
-            _ if is_path_share => 0.0,
+            _ if is_path_share || is_tree_share => 0.0,
             EdgeKind::Call if is_self_time => {
                 graph.transit_time(id).map_or(0.0, |transit| value(heat, edge.count, transit))
             }
             EdgeKind::Call | EdgeKind::Data => value(heat, edge.count, &edge.latency),
         };
-        let nodes: Vec<f64> = graph.nodes().map(node_value).collect();
+        let mut nodes: Vec<f64> = graph.nodes().map(node_value).collect();
         let edges: Vec<f64> = graph.edges().map(edge_value).collect();
         let max = nodes.iter().chain(&edges).copied().fold(0.0, f64::max);
+
+        // A chart of spans has many small steps, which would all get the first shade.
+        if is_tree_share && !is_path_share {
+            nodes.iter_mut().filter(|it| **it < max * MIN_PRINTED_SHARE).for_each(|it| *it = 0.0);
+        }
         let measured = nodes.iter().chain(&edges).copied().filter(|value| *value > 0.0);
         // Keep small differences small: the coolest step is well below the hottest value.
         let min = measured.fold(max / MIN_DYNAMIC_RANGE, f64::min);

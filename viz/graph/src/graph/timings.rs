@@ -19,6 +19,8 @@ pub(crate) struct ContextNode {
     /// The line below its title.
     pub(crate) measurement: Option<String>,
     pub(crate) tooltip: Vec<String>,
+    /// The part of its time that no callee covers, in nanoseconds.
+    pub(crate) self_ns: u128,
     /// The critical-path time of its operation in all contexts, in nanoseconds.
     pub(crate) in_all_ns: u128,
 }

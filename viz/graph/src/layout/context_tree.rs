@@ -7,13 +7,18 @@
 //! Nodes come in pre-order, and each takes the highest place below all earlier ones: a skyline, as in the
 //! contours of Reingold and Tilford (1981). A cluster is connected, and its callees in other clusters stand
 //! to the right of it or, after its last node, below it.
+//!
+//! Shared code stands below its first caller. The edges from the others are routed around the finished tree.
+//! A tall forest stands in two columns.
 
 use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph};
-use super::{LayoutError, validate};
+use super::{LayoutError, channels, validate};
 
 /// Gaps in points: between two nodes above each other, and before the only callee straight below a node.
 const ROW_GAP: f64 = 7.0;
 const CHAIN_GAP: f64 = 16.0;
+/// The gap below either end of a further edge into shared code, in points: room for two tracks.
+const TRACK_GAP: f64 = 20.0;
 /// Length of an edge before its vertical part, and after it, in points.
 const STUB: f64 = 10.0;
 const BRANCH: f64 = 17.0;
@@ -29,39 +34,37 @@ const OUTLINE_COST: f64 = 0.004;
 const OVERFLOW_COST: f64 = 0.01;
 
 /// Lays out a forest whose nodes are in pre-order, so that it is as large as possible in `viewport`.
-pub(crate) fn place_tree(graph: &SizedGraph, viewport: Size) -> Result<Placed, LayoutError> {
+/// Returns `None` if a further edge into a node cannot be routed.
+pub(crate) fn place_tree(
+    graph: &SizedGraph,
+    viewport: Size,
+) -> Result<Option<Placed>, LayoutError> {
     validate(graph)?;
-    let tree = Tree::new(graph);
+    let mut tree = Tree::new(graph);
 
-    let mut is_below = vec![false; graph.boxes.len()];
-    let mut best = tree.place(&is_below);
-    let mut least = tree.cost(&best, &is_below, viewport);
-
-    while graph.boxes.len() <= MAX_CLIMBED && best.size.width > viewport.width {
-        let mut chosen = None;
-        for node in (0..is_below.len()).filter(|node| !tree.callees[*node].is_empty()) {
-            is_below[node] ^= true;
-            let placed = tree.place(&is_below);
-            let cost = tree.cost(&placed, &is_below, viewport);
-            if cost < least {
-                (best, least, chosen) = (placed, cost, Some(node));
-            }
-            is_below[node] ^= true;
+    let (mut best, least) = tree.climb(viewport);
+    if best.size.height > viewport.height {
+        tree.second_column = tree.middle_root(&best);
+        let columns = tree.second_column.map(|_| tree.climb(viewport));
+        if let Some((placed, _)) = columns.filter(|(_, cost)| *cost < least) {
+            best = placed;
         }
-
-        let Some(node) = chosen else { break };
-        is_below[node] ^= true;
     }
-    Ok(best)
+    Ok(channels::add_edges(graph, best, &tree.further_edges))
 }
 
 struct Tree<'a> {
     graph: &'a SizedGraph,
-    /// The edge into each node.
+    /// The first edge into each node, and all others.
     edges: Vec<Option<usize>>,
+    further_edges: Vec<usize>,
+    /// The room that each node needs below it besides the usual gap, in points.
+    margins: Vec<f64>,
     callees: Vec<Vec<usize>>,
     /// The nodes of each cluster, in order.
     members: Vec<Vec<usize>>,
+    /// The root with which a second column begins.
+    second_column: Option<usize>,
 }
 
 /// The lowest occupied point at each x, as ranges of x that may overlap, each with its y.
@@ -86,11 +89,20 @@ impl<'a> Tree<'a> {
         let mut tree = Tree {
             graph,
             edges: vec![None; count],
+            further_edges: Vec::new(),
+            margins: vec![0.0; count],
             callees: vec![Vec::new(); count],
             members: vec![Vec::new(); graph.clusters.len()],
+            second_column: None,
         };
 
         for (index, edge) in graph.arrows.iter().enumerate() {
+            if edge.from >= edge.to || tree.edges[edge.to].is_some() {
+                tree.further_edges.push(index);
+                tree.margins[edge.to] = TRACK_GAP - ROW_GAP;
+                tree.margins[edge.from] = TRACK_GAP - ROW_GAP;
+                continue;
+            }
             tree.edges[edge.to] = Some(index);
             tree.callees[edge.from].push(edge.to);
         }
@@ -98,6 +110,76 @@ impl<'a> Tree<'a> {
             sized.cluster.inspect(|cluster| tree.members[*cluster].push(node));
         }
         tree
+    }
+
+    /// Returns the best layout that hill climbing finds, with its cost.
+    fn climb(&self, viewport: Size) -> (Placed, f64) {
+        let mut is_below = vec![false; self.graph.boxes.len()];
+        let mut best = self.place(&is_below);
+        let mut least = self.cost(&best, &is_below, viewport);
+
+        // Shared code stays beside its first caller, where the edges of the others can reach it.
+        let is_shared =
+            |node: &usize| self.further_edges.iter().any(|at| self.graph.arrows[*at].to == *node);
+        let mut movable = Vec::from_iter(0..is_below.len());
+        movable.retain(|node| {
+            let callees = &self.callees[*node];
+            !callees.is_empty() && !is_shared(node) && !callees.iter().any(is_shared)
+        });
+
+        while is_below.len() <= MAX_CLIMBED && best.size.width > viewport.width {
+            let mut chosen = None;
+            for node in movable.iter().copied() {
+                is_below[node] ^= true;
+                let placed = self.place(&is_below);
+                let cost = self.cost(&placed, &is_below, viewport);
+                if cost < least {
+                    (best, least, chosen) = (placed, cost, Some(node));
+                }
+                is_below[node] ^= true;
+            }
+
+            let Some(node) = chosen else { break };
+            is_below[node] ^= true;
+        }
+        (best, least)
+    }
+
+    /// Returns the root nearest to the middle of a layout at which that can be cut in two: no edge crosses
+    /// there, and no cluster unless it holds all nodes.
+    fn middle_root(&self, placed: &Placed) -> Option<usize> {
+        let count = self.graph.boxes.len();
+        let is_cut = |root: &usize| {
+            let mut further = self.further_edges.iter().map(|at| &self.graph.arrows[*at]);
+            let mut clusters = self.members.iter().filter(|members| members.len() < count);
+
+            self.caller(*root).is_none()
+                && further.all(|edge| (edge.from < *root) == (edge.to < *root))
+                && clusters.all(|members| members[0] >= *root || members[members.len() - 1] < *root)
+        };
+
+        let off_middle = |root: &usize| (placed.boxes[*root].y - placed.size.height / 2.0).abs();
+        (1..count).filter(is_cut).min_by(|one, other| off_middle(one).total_cmp(&off_middle(other)))
+    }
+
+    /// Moves the nodes from `first` on, with their clusters, to the right of all others.
+    fn move_column(&self, first: usize, trunks: &mut [f64], placed: &mut Placed) {
+        let earlier = self.members.iter().zip(&placed.clusters);
+        let frames = earlier.filter(|(members, _)| members[members.len() - 1] < first);
+        let rects = placed.boxes[..first].iter().chain(frames.map(|(_, frame)| frame));
+        let offset = rects.map(Rect::right).fold(0.0, f64::max) + STUB + BRANCH;
+
+        placed.boxes[first..].iter_mut().for_each(|rect| rect.x += offset);
+        trunks[first..].iter_mut().for_each(|x| *x += offset);
+
+        let right = placed.boxes.iter().map(Rect::right).fold(0.0, f64::max) + PADDING;
+        for (members, frame) in self.members.iter().zip(&mut placed.clusters) {
+            if members[0] >= first {
+                frame.x += offset;
+            } else if members[members.len() - 1] >= first {
+                frame.width = frame.width.max(right - frame.x);
+            }
+        }
     }
 
     fn caller(&self, node: usize) -> Option<usize> {
@@ -138,7 +220,11 @@ impl<'a> Tree<'a> {
             size: Size::default(),
         };
 
-        let trunks = self.place_columns(is_below, &mut placed);
+        let mut trunks = self.place_columns(is_below, &mut placed);
+        if let Some(first) = self.second_column {
+            self.move_column(first, &mut trunks, &mut placed);
+        }
+
         let mut skyline = Skyline::default();
         for node in 0..is_below.len() {
             self.place_row(node, is_below, &trunks, &mut skyline, &mut placed);
@@ -198,8 +284,13 @@ impl<'a> Tree<'a> {
             return placed.boxes[caller].x;
         }
 
+        // Shared code stands to the right of the entry points that call it.
+        let further = self.further_edges.iter().map(|index| &self.graph.arrows[*index]);
+        let roots = further.filter(|edge| edge.to == node && self.caller(edge.from).is_none());
+        let widths = roots.map(|edge| self.graph.boxes[edge.from].size.width + PADDING + STUB);
+        let mut start = widths.fold(trunks[caller], f64::max);
+
         // A callee leaves the cluster of its caller on the right, unless that has ended above it.
-        let mut start = trunks[caller];
         if let Some(outer) = self.cluster(caller).filter(|outer| self.cluster(node) != Some(*outer))
         {
             let has_ended = is_below[caller] && self.members[outer].last() < Some(&node);
@@ -247,14 +338,15 @@ impl<'a> Tree<'a> {
         }
 
         // Later nodes of a cluster stay below its title.
+        let lowest = rect.bottom() + self.margins[node];
         let Some(cluster) = self.cluster(node) else {
-            return skyline.add(rect.x - PADDING, rect.right() + PADDING / 2.0, rect.bottom());
+            return skyline.add(rect.x - PADDING, rect.right() + PADDING / 2.0, lowest);
         };
         let (members, frame) = (&self.members[cluster], placed.clusters[cluster]);
         if members[0] == node {
             skyline.add(frame.x, frame.right(), rect.y - ROW_GAP);
         }
-        skyline.add(rect.x, rect.right() + PADDING / 2.0, rect.bottom());
+        skyline.add(rect.x, rect.right() + PADDING / 2.0, lowest);
 
         if members.last() == Some(&node) {
             let rects = || members.iter().map(|member| &placed.boxes[*member]);

@@ -10,7 +10,7 @@ use crate::layout::{
 };
 use crate::output::column::place_in_column;
 use crate::output::measure::measure;
-use crate::output::svg::{self, SCREEN};
+use crate::output::svg;
 
 /// Minimum legible font size, in points.
 const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
@@ -34,7 +34,7 @@ pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
         (None, Some(_)) => Embedded.place(&scene.sized)?,
         (None, None) => place_on_screen(graph, &mut scene.sized)?,
     };
-    Ok(TITLE_SIZE * svg::size(graph, &placed).scale_to_fit(SCREEN))
+    Ok(TITLE_SIZE * svg::size(graph, &placed).scale_to_fit(svg::screen(graph)))
 }
 
 /// Whether all text of a report's chart is legible on a laptop.
@@ -54,10 +54,14 @@ pub(super) fn place_on_screen(
     if sized.hints.aspect.is_none() && graph.context_callers().is_some() {
         let mut all = Vec::new();
         for viewport in svg::viewports(graph) {
-            let placed = place_tree(sized, viewport)?;
-            all.push((svg::screen_scale(svg::size(graph, &placed)), placed));
+            let Some(placed) = place_tree(sized, viewport)? else { continue };
+            all.push((svg::screen_scale(graph, svg::size(graph, &placed)), placed));
         }
-        return Ok(all.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)).unwrap_or_default().1);
+
+        // The layered engine can route any edge.
+        if let Some((_, placed)) = all.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)) {
+            return Ok(placed);
+        }
     }
     if !graph.is_report()
         || sized.hints.aspect.is_some()
@@ -65,7 +69,7 @@ pub(super) fn place_on_screen(
     {
         return place_to_fit(&Embedded, sized);
     }
-    let scale = |placed: &Placed| svg::screen_scale(svg::size(graph, placed));
+    let scale = |placed: &Placed| svg::screen_scale(graph, svg::size(graph, placed));
     let mut best = Embedded.place(sized)?;
     let mut vertical = sized.clone();
     vertical.hints.direction = Direction::TopDown;

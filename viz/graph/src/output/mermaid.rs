@@ -111,8 +111,11 @@ fn edge_statement(graph: &FlowGraph, id: EdgeId, from: NodeId, to: NodeId) -> St
     let is_dotted = edge.kind == EdgeKind::Data || edge.provenance.is_dashed() || is_inferred;
     let shaft = if is_dotted { "-.->" } else { "-->" };
     let mut lines = describe::edge_label(graph, id, to);
-    if is_inferred {
+    if is_inferred && (lines.is_empty() || !graph.annotations.is_context_tree) {
         lines.push("inferred".to_owned());
+    }
+    if graph.emphasis.concurrent_edges.contains(&id) {
+        lines.push("concurrent".to_owned());
     }
     let label = match lines.is_empty() {
         true => String::new(),

@@ -1,26 +1,23 @@
 //! Grows the chart of a calling context tree until it fills a screen.
 
+use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
-use raftlens_model::{TraceSet, profile};
 
 use super::contexts::ContextTree;
+use super::edits::{StepError, unused_hide};
 use super::growth::{Growth, Limits, TreeChart};
-use crate::change::collapse::{DEFAULT_MAX_NODES, ExpandError};
+use crate::change::collapse::DEFAULT_MAX_NODES;
 use crate::graph::flow_graph::FlowGraph;
-use crate::input::from_trace::{FromTraceError, Options, Scope, apply_node_filter};
+use crate::input::from_trace::{FromTraceError, Options, Scope};
 use crate::output::legible::is_legible;
 
-/// Steps with less than 1% of the time are added up to this number of nodes: a small documented chart.
-const MAX_WITH_MINOR: usize = 12;
-/// A tree of up to this size is drawn whole, if that is legible.
-const MAX_WHOLE: usize = 24;
-
 impl FlowGraph {
-    /// Builds the call flow of `traces`, as `raftlens draw` does: it grows from the root spans for as long
-    /// as it is legible on a laptop. A node is an operation below one caller, so each path happened.
+    /// Builds the call flow of `traces`: the chart of `raftlens draw` for any program but a Raft store. It
+    /// grows from the root spans for as long as it is legible on a laptop. A node is an operation below one
+    /// caller, or code that several share.
     ///
-    /// Unlike that command, it runs no analysis. It has no findings, and goes by total time where the
-    /// command goes by the critical path. [`FlowGraph::from_trace`] has one node per operation instead.
+    /// [`FlowGraph::from_trace`] has one node per operation instead, and so has this if `options` names
+    /// its nodes.
     ///
     /// ```
     /// # use {raftlens_formats as raftlens_tracer, raftlens_graph as raftlens_viz};
@@ -37,26 +34,23 @@ impl FlowGraph {
     /// # Errors
     /// Fails if there are no spans, or `options` excludes all of them.
     pub fn call_flow(traces: &TraceSet, options: &Options) -> Result<FlowGraph, FromTraceError> {
-        // A selected trace must keep its ID.
-        let mut joined = None;
-        if options.trace_id.is_none() && profile::has_only_threads(traces) {
-            profile::join(joined.insert(traces.clone()), true);
+        // Named nodes are operations, whoever calls them.
+        if options.boxes.is_some() {
+            return FlowGraph::from_trace(traces, options);
         }
-        let traces = joined.as_ref().unwrap_or(traces);
 
         let mut tree = ContextTree::default();
         tree.add(&Assembly::new(traces), &Scope::new(traces, options, |_| true)?);
 
-        let max_nodes = options.boxes.as_ref().map(|_| usize::MAX);
         let set_title = |chart: &mut TreeChart| {
             if !options.title.is_empty() {
                 chart.graph.title.clone_from(&options.title);
             }
         };
 
-        // Only a name to expand can fail.
-        let chart = tree.chart(&Limits { max_nodes, ..Limits::default() }, &set_title);
-        apply_node_filter(chart.map_err(|_| FromTraceError::Empty)?.graph, options)
+        // Only a named step can fail.
+        let chart = tree.chart(&Limits::default(), &set_title);
+        Ok(chart.map_err(|_| FromTraceError::Empty)?.graph)
     }
 }
 
@@ -64,14 +58,15 @@ impl ContextTree {
     /// Builds the largest chart within `limits`. `describe` adds what takes room beside the nodes.
     ///
     /// # Errors
-    /// Fails if a name to expand matches nothing.
+    /// Fails if a name of a step matches nothing.
     pub fn chart(
         &self,
         limits: &Limits,
         describe: &dyn Fn(&mut TreeChart),
-    ) -> Result<TreeChart, ExpandError> {
+    ) -> Result<TreeChart, StepError> {
         // What is expanded is added to the chart that would be drawn without it.
-        let growth = Growth::new(self, &Limits { expand: Vec::new(), ..limits.clone() })?;
+        let unexpanded = Limits { expand: Vec::new(), ..limits.clone() };
+        let growth = Growth::new(self, &unexpanded)?;
         let build = |growth: &Growth<'_>, (count, has_chains): (usize, bool)| {
             let mut chart = growth.chart(count, has_chains);
             describe(&mut chart);
@@ -85,20 +80,18 @@ impl ContextTree {
                 None => graph.node_count() <= DEFAULT_MAX_NODES && is_legible(&graph),
             }
         };
-        let most = match limits.max_nodes {
-            Some(max) => max,
-            None if growth.len() <= MAX_WITH_MINOR => growth.len(),
-            None if growth.connected <= MAX_WHOLE => growth.connected,
-            // Pass-throughs may share their nodes.
-            None => growth.major.clamp(MAX_WITH_MINOR, 2 * DEFAULT_MAX_NODES),
-        };
+
+        // Pass-throughs and further calls of a shared step need no node of their own.
+        let most = limits.max_nodes.unwrap_or(DEFAULT_MAX_NODES).saturating_mul(2);
         let most = most.clamp(growth.required, growth.len());
 
-        // Pass-throughs give up their own nodes only for steps that matter.
+        // Pass-throughs give up their own nodes only for steps that matter or that an author chose, or
+        // in a narrow column.
+        let is_chosen = limits.edits.width.is_some() || !limits.edits.show.is_empty();
+        let wanted = if is_chosen { most } else { growth.major.min(most) };
         let plain = largest(growth.required, most, &|count| fits((count, false)));
         let mut size = (plain.unwrap_or(growth.required), false);
-        let is_cramped =
-            plain.is_none() || limits.max_nodes.is_none() && size.0 < growth.major.min(most);
+        let is_cramped = plain.is_none() || limits.max_nodes.is_none() && size.0 < wanted;
         if is_cramped {
             let chained = largest(size.0, most, &|count| fits((count, true)));
             if plain.is_none() || chained > plain {
@@ -106,10 +99,19 @@ impl ContextTree {
             }
         }
 
-        if limits.expand.is_empty() {
-            return Ok(build(&growth, size));
+        let mut chart = match limits.expand.is_empty() {
+            true => build(&growth, size),
+            false => build(&Growth::new(self, limits)?, (size.0, false)),
+        };
+        chart.graph.annotations.calls = Some(Box::new(self.drawn_calls(&chart)));
+        chart.graph.annotations.warnings.extend(self.unused_hide().map(|name| unused_hide(name)));
+        if !limits.edits.show.is_empty() && size.0 < growth.len() {
+            chart.graph.annotations.warnings.push(
+                "some paths to the steps to show do not fit; hide a step, or raise max-nodes"
+                    .into(),
+            );
         }
-        Ok(build(&Growth::new(self, limits)?, (size.0, false)))
+        Ok(chart)
     }
 }
 

@@ -1,17 +1,25 @@
 //! The chart of spans: [`FlowGraph::call_flow`](crate::FlowGraph::call_flow), and `raftlens draw` for any
-//! program but a Raft store.
+//! program but a Raft store. It has only what the spans record, and needs no analysis.
 //!
 //! | step | where |
 //! |---|---|
-//! | add the spans up by caller | `contexts/` |
-//! | order the contexts, and build the graph of the first ones | `growth/` |
+//! | find the caller of each span, hide some, and add the others up by caller | `contexts/` |
+//! | merge the contexts of shared code | `steps.rs` |
+//! | order the calls, and build the graph of the first ones | `growth/` |
 //! | choose how many fit a screen | `fit.rs` |
+//! | add an author's notes, names and groups | `edits.rs` |
+//! | list the drawn calls, for `check` | `drawn_calls.rs` |
 //!
 //! `layout/context_tree.rs` then places its nodes. The tests are in `tests/drawing/span_chart/`.
 
 mod contexts;
+mod drawn_calls;
+mod edits;
 mod fit;
 mod growth;
+mod names;
+mod steps;
 
 pub use contexts::{ContextId, ContextTree};
+pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};

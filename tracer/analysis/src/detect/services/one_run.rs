@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
+use raftlens_model::operation_names::is_name_of;
+use raftlens_model::profile::TASK;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, TraceSet, Value};
@@ -40,6 +42,41 @@ pub(crate) fn explain_profile(traces: &TraceSet, reasons: &mut Reasons) {
 
     findings.extend(largest_operation(&assemble(traces), reasons));
     reasons.set_findings(findings);
+}
+
+/// Removes the findings that rest on the durations of single slices which cannot be paired. Their sum, and
+/// the time in which any is open, are the same for every pairing.
+pub(crate) fn remove_unpaired(traces: &TraceSet, reasons: &mut Reasons) {
+    let names = unpaired_names(traces);
+    if names.is_empty() {
+        return;
+    }
+
+    let mut findings = std::mem::take(&mut reasons.findings);
+    findings.retain_mut(|finding| {
+        if !names.iter().any(|name| is_name_of(&finding.component.operation, name)) {
+            return true;
+        }
+        finding.evidence.clear();
+        finding.basis == Basis::OneTrace && finding.pattern.is_none()
+    });
+    reasons.set_findings(findings);
+}
+
+/// Returns the names of the async slices that overlap another of their name and ID. Nothing says which
+/// end belongs to which start.
+fn unpaired_names(traces: &TraceSet) -> BTreeSet<&str> {
+    let mut slices = Vec::new();
+    for span in &traces.spans {
+        if let Some(task) = span.text(TASK) {
+            slices.push(((span.resource, task, &*span.name), span.start_ns, span.end_ns));
+        }
+    }
+    slices.sort_unstable();
+
+    let overlapping =
+        slices.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[1].1 < pair[0].2);
+    overlapping.map(|pair| pair[0].0.2).collect()
 }
 
 /// Returns the finding on the operation with the most self time, if it has several calls.

@@ -9,7 +9,7 @@
 //! | open parent | spans long apart share one missing parent | none |
 //! | duplicate root | childless roots of one name each enclose a server span of another trace | they are no requests |
 //! | stream | a watch, an upgrade or a subscription far longer than the requests | it is no request |
-//! | worker thread | the roots of other threads fill an idle span of the main thread | they are its children |
+//! | worker thread | the roots of other threads fill an idle span that they run during | they are its children |
 //!
 //! Repairs come before clock correction, which would take an idle poll for clock skew. Spans of Raft
 //! stores follow a convention of their own, and are left alone.

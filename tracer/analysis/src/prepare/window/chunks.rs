@@ -75,6 +75,11 @@ impl Chunks {
         (self.spans.len() >= self.next_len).then(|| self.take_complete())
     }
 
+    /// Whether it holds far more spans than the distance and the links can explain.
+    pub(crate) fn is_overfull(&self) -> bool {
+        self.spans.len() as u64 / 4 > self.max_distance.max(MAX_LINKED_SPANS as u64)
+    }
+
     /// Returns the last chunk.
     pub(crate) fn finish(self) -> TraceSet {
         TraceSet {

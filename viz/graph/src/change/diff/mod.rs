@@ -6,6 +6,7 @@
 //! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;
+mod stages;
 
 use std::collections::HashMap;
 
@@ -19,9 +20,9 @@ pub use self::ChangeKind as How;
 pub use shift::{Shift, shift};
 
 /// Minimum reported change, as a fraction of the previous median.
-const MIN_RELATIVE_CHANGE: f64 = 0.10;
+pub(crate) const MIN_RELATIVE_CHANGE: f64 = 0.10;
 /// Family-wise false-positive rate for a whole chart.
-const FAMILY_WISE_ERROR_RATE: f64 = 0.01;
+pub(crate) const FAMILY_WISE_ERROR_RATE: f64 = 0.01;
 
 /// The diff of two graphs.
 #[derive(Clone, Debug)]
@@ -76,7 +77,7 @@ impl ChangeKind {
         }
     }
 
-    fn provenance(self) -> Provenance {
+    pub(crate) fn provenance(self) -> Provenance {
         match self {
             ChangeKind::Added => Provenance::Added,
             ChangeKind::Removed => Provenance::Removed,
@@ -119,7 +120,7 @@ impl DiffBuilder {
         for (_, old) in before.nodes() {
             let new = after.find(&old.owner, &old.identity).map(|id| after.node(id));
             let kind = match new {
-                Some(new) => self.classify([&old.latency, &new.latency]),
+                Some(new) => classify([&old.latency, &new.latency], self.alpha),
                 None => Some(ChangeKind::Removed),
             };
             self.record(
@@ -181,7 +182,7 @@ impl DiffBuilder {
                 is_matched[id.index()] = true;
             }
             let kind = match new {
-                Some(new) => self.classify([&old.latency, &new.latency]),
+                Some(new) => classify([&old.latency, &new.latency], self.alpha),
                 None => Some(ChangeKind::Removed),
             };
             self.add_edge(ends, [Some(old), new], kind);
@@ -228,16 +229,16 @@ impl DiffBuilder {
             None => self.difference.same += 1,
         }
     }
+}
 
-    /// Classifies a latency change, if it is significant.
-    fn classify(&self, [old, new]: [&Latency; 2]) -> Option<ChangeKind> {
-        let shift = shift(old, new)?;
-        let is_noise = shift.chance > self.alpha || (shift.ratio - 1.0).abs() < MIN_RELATIVE_CHANGE;
-        match shift.ratio > 1.0 {
-            _ if is_noise => None,
-            true => Some(ChangeKind::Slower),
-            false => Some(ChangeKind::Faster),
-        }
+/// Classifies a latency change, if its p-value is at most `alpha`.
+pub(crate) fn classify([old, new]: [&Latency; 2], alpha: f64) -> Option<ChangeKind> {
+    let shift = shift(old, new)?;
+    let is_noise = shift.chance > alpha || (shift.ratio - 1.0).abs() < MIN_RELATIVE_CHANGE;
+    match shift.ratio > 1.0 {
+        _ if is_noise => None,
+        true => Some(ChangeKind::Slower),
+        false => Some(ChangeKind::Faster),
     }
 }
 

@@ -68,7 +68,7 @@ fn chart_node(
     let fields = rows.iter().skip(1).map(|(_, field)| field.clone()).collect();
     let chart_node = ChartNode {
         name: node.name.to_string(),
-        id: value("id").unwrap_or_else(|| node.name.to_string()),
+        id: value("identity").or_else(|| value("id")).unwrap_or_else(|| node.name.to_string()),
         code: value("code"),
         title: label,
         owner: clusters.ancestors(document, index).iter().map(title).collect(),

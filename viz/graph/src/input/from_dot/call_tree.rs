@@ -16,8 +16,8 @@ use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 
 /// The attributes that hold the content of a chart; all others are styles.
-const CONTENT: [&str; 9] =
-    ["id", "code", "label", "xlabel", "tooltip", "URL", "sortv", "class", "legend"];
+const CONTENT: [&str; 10] =
+    ["id", "identity", "code", "label", "xlabel", "tooltip", "URL", "sortv", "class", "legend"];
 
 /// Returns `authored`, the graph of `document`, as a call tree if it was saved from one.
 pub(super) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph {

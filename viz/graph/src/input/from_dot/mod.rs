@@ -185,6 +185,7 @@ fn flow_node(
         NodeKind::Function
     };
     let url = get("URL").or_else(|| get("href")).filter(|url| !url.is_empty());
+    let url = url.map(|url| url.replace("&amp;", "&"));
     let (file, line) = match url {
         // Split only file paths; a URL keeps its line fragment.
         Some(url) if !url.contains("://") => match url.split_once("#L") {

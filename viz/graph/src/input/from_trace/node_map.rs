@@ -6,7 +6,7 @@
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::conventions::{
-    EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE, FIELDS, FILE, FUNCTION, LINE, OWNER, TITLE,
+    EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE, FIELDS, FILE, FUNCTION, LINE, OWNER, TITLE, owner_of,
 };
 use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::view::SpanView as _;
@@ -155,7 +155,7 @@ impl SpanNames {
         };
         for index in &scope.spans {
             let span = &traces.spans[*index];
-            let (owner, function) = (span.text(OWNER), span.text(FUNCTION));
+            let (owner, function) = (owner_of(span), span.text(FUNCTION));
             let resource = traces.resources.get(span.resource as usize);
             let service = || resource.and_then(|resource| resource.service_name());
             let mut intern = |identity: &str| {
@@ -255,7 +255,7 @@ pub fn span_to_node(
         let resource = traces.resources.get(span.resource as usize);
         resource.and_then(|resource| resource.service_name()).map(|name| vec![name.to_owned()])
     };
-    let owner = span.text(OWNER).map(split_owner).or_else(service).unwrap_or_default();
+    let owner = owner_of(span).map(split_owner).or_else(service).unwrap_or_default();
     // Names of operations (`GET /users::all`) are taken as they are, only functions are shortened.
     let is_function = span.attribute(FUNCTION).is_some();
     let discriminator = shared.and_then(|name| identity.strip_prefix(name)).map(str::trim_start);

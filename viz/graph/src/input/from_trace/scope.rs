@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::BuildHasher as _;
+use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashMapExt as _};
@@ -20,10 +21,12 @@ pub struct Scope<'a> {
     /// Indices of the selected spans by start time, so that the chart does not depend on input
     /// order.
     pub spans: Vec<usize>,
+    /// Whether the user has chosen one trace.
+    pub(crate) is_one_trace: bool,
     all: &'a [Span],
     // Stores only indices. The IDs are in the spans, and a million-entry table with IDs would
-    // exceed the CPU caches.
-    by_id: HashTable<u32>,
+    // exceed the CPU caches. It is built on first use.
+    by_id: OnceLock<HashTable<u32>>,
     state: RandomState,
 }
 
@@ -46,11 +49,11 @@ impl<'a> Scope<'a> {
         }
         let mut scope = Scope {
             spans,
+            is_one_trace: options.trace_id.is_some(),
             all: &traces.spans,
-            by_id: HashTable::with_capacity(traces.spans.len()),
+            by_id: OnceLock::new(),
             state: RandomState::default(),
         };
-        scope.index();
         if let Some(root) = &options.root {
             scope.spans = scope.reachable(traces, root)?;
         }
@@ -58,7 +61,8 @@ impl<'a> Scope<'a> {
         Ok(scope)
     }
 
-    fn index(&mut self) {
+    fn index(&self) -> HashTable<u32> {
+        let mut by_id = HashTable::with_capacity(self.all.len());
         let (all, state) = (self.all, &self.state);
         let hash = |index: &u32| state.hash_one(span_key(all, *index));
         // More spans than a `u32` can index would not fit in memory.
@@ -66,15 +70,16 @@ impl<'a> Scope<'a> {
             let id = (span.trace_id, span.span_id);
             // For duplicate IDs the first span wins; a duplicate is drawn but is never a parent.
             let same = |known: &u32| span_key(all, *known) == id;
-            self.by_id.entry(state.hash_one(id), same, hash).or_insert(index);
+            by_id.entry(state.hash_one(id), same, hash).or_insert(index);
         }
+        by_id
     }
 
     /// The span with this id, if it is in the input.
     pub(super) fn index_of(&self, trace_id: TraceId, span_id: SpanId) -> Option<usize> {
         let id = (trace_id, span_id);
-        let found =
-            self.by_id.find(self.state.hash_one(id), |known| span_key(self.all, *known) == id);
+        let by_id = self.by_id.get_or_init(|| self.index());
+        let found = by_id.find(self.state.hash_one(id), |known| span_key(self.all, *known) == id);
         found.map(|known| *known as usize)
     }
 

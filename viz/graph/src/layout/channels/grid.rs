@@ -121,6 +121,11 @@ impl Grid {
         });
     }
 
+    /// Keeps edges off a text.
+    pub(super) fn avoid(&mut self, text: &Rect) {
+        self.add_cost(&grown(text, CLEARANCE / 2.0), [TITLE_COST; 2]);
+    }
+
     /// Adds an edge with a `change` of 1, or removes it with -1.
     pub(super) fn occupy(&mut self, path: &[Point], change: i16) {
         for segment in path.windows(2) {

@@ -30,11 +30,19 @@ struct Surroundings<'a> {
     lines: Vec<Vec<Point>>,
 }
 
-pub(super) fn place(graph: &SizedGraph, placed: &mut Placed) {
+/// Places the labels of some edges. Those of the others stay.
+pub(super) fn place(graph: &SizedGraph, placed: &mut Placed, mut order: Vec<usize>) {
+    let others = placed.arrows.iter().enumerate().filter(|(index, _)| !order.contains(index));
     let titles = placed.clusters.iter().zip(&graph.clusters);
     let titles = titles.map(|(rect, cluster)| title_rect(rect, cluster.title));
     let mut around = Surroundings {
-        texts: placed.boxes.iter().copied().chain(titles).collect(),
+        texts: placed
+            .boxes
+            .iter()
+            .copied()
+            .chain(titles)
+            .chain(others.filter_map(|(_, edge)| edge.label))
+            .collect(),
         clusters: &placed.clusters,
         lines: placed
             .arrows
@@ -44,7 +52,6 @@ pub(super) fn place(graph: &SizedGraph, placed: &mut Placed) {
     };
 
     // A short edge has the fewest positions to choose from.
-    let mut order: Vec<usize> = (0..graph.arrows.len()).collect();
     order.order_by_key(|index| around.lines[*index].len());
     for index in order {
         let Some(size) = graph.arrows[index].label else { continue };

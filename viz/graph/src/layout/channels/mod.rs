@@ -144,8 +144,36 @@ pub(crate) fn separate_edges(graph: &SizedGraph, placed: &mut Placed) {
         }
     }
 
-    labels::place(graph, placed);
+    labels::place(graph, placed, (0..graph.arrows.len()).collect());
     placed.normalize();
+}
+
+/// Routes the `missing` edges around a layout that has all others, and places their labels. Returns `None`
+/// if one has no path.
+pub(crate) fn add_edges(
+    graph: &SizedGraph,
+    mut placed: Placed,
+    missing: &[usize],
+) -> Option<Placed> {
+    if missing.is_empty() {
+        return Some(placed);
+    }
+
+    let mut grid = Grid::new(graph, &placed).filter(|_| missing.len() <= MAX_EDGES)?;
+    for edge in &placed.arrows {
+        grid.occupy(&edge.points, 1);
+        edge.label.inspect(|label| grid.avoid(label));
+    }
+
+    let mut router = Router::new(graph, &grid);
+    for index in missing {
+        placed.arrows[*index].points = router.route(&grid, &placed, *index)?;
+        grid.occupy(&placed.arrows[*index].points, 1);
+    }
+
+    labels::place(graph, &mut placed, missing.to_vec());
+    placed.normalize();
+    Some(placed)
 }
 
 /// Returns the edges that cannot keep their path, the shortest first.

@@ -21,6 +21,10 @@ use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 /// Length and half-width of an arrowhead, in points.
 pub(super) const ARROWHEAD: (f64, f64) = (8.0, 3.4);
 
+/// The distances of the two bars of a concurrent call from its arrowhead, and half their length, in points.
+const BARS: [f64; 2] = [1.5, 4.7];
+const BAR_REACH: f64 = 5.5;
+
 /// The dashes of an inferred edge.
 pub(super) const DOTTED: &str = "1.5 3";
 
@@ -67,7 +71,10 @@ pub(super) fn write(
         };
         let is_inferred = graph.emphasis.inferred_edges.contains(&id);
         let inferred = if is_inferred { " inferred" } else { "" };
-        let class = format!("arrow {}{extra_classes}{emphasis}{inferred}", class(edge.kind));
+        let is_concurrent = graph.emphasis.concurrent_edges.contains(&id);
+        let concurrent = if is_concurrent { " concurrent" } else { "" };
+        let class =
+            format!("arrow {}{extra_classes}{emphasis}{inferred}{concurrent}", class(edge.kind));
         let ends = [from, to].map(|end| ids.node(end.index()));
         let count = edge.count.to_string();
         let times = super::latency_attributes(&edge.latency);
@@ -107,15 +114,17 @@ pub(super) fn write(
             _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some("6 3"),
             _ => None,
         };
-        let width = match (is_finding || is_main, !graph.emphasis.has_main_path()) {
+        let width = match (is_finding || is_main, graph.has_edge_widths()) {
             (true, _) => style::BOLD_WIDTH,
             (false, true) => style::effective_edge_width(edge, shares[id.index()]),
-            // Other bold edges would hide the main path.
             (false, false) => style::effective_edge_width(edge, 0.0),
         };
         match &edge.authored {
             Some(authored) => authored_line(out, points, authored, color, width),
             None => line(out, points, color, dashed, width),
+        }
+        if is_concurrent {
+            parallel_bars(out, points, color);
         }
         if link.is_some() {
             out.close("a");
@@ -146,6 +155,22 @@ pub(super) fn line(
     out.empty("path", &attributes);
     let head = arrowhead_path(tip, &base);
     out.empty("path", &[("class", "head"), ("d", &head), ("fill", color)]);
+}
+
+/// Writes the mark of a concurrent call, also for the legend: two bars across a line, before its head.
+pub(super) fn parallel_bars(out: &mut Markup, points: &[Point], color: &str) {
+    let (Some(tip), Some(base)) = (points.last(), arrowhead_base(points)) else { return };
+    let (dx, dy) = ((tip.x - base.x) / ARROWHEAD.0, (tip.y - base.y) / ARROWHEAD.0);
+
+    let mut path = String::new();
+    for distance in BARS {
+        let (x, y) = (base.x - dx * distance, base.y - dy * distance);
+        for (command, side) in [("M", BAR_REACH), ("L", -BAR_REACH)] {
+            path += &format!("{command}{} {}", number(x - dy * side), number(y + dx * side));
+        }
+    }
+    let attributes = [("class", "line"), ("d", &path), ("stroke", color), ("stroke-width", "1.3")];
+    out.empty("path", &attributes);
 }
 
 /// Writes a line with authored arrowheads and colours.

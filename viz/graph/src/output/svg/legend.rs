@@ -39,6 +39,7 @@ enum Sample {
     Provenance(Provenance),
     Faint,
     Inferred(EdgeKind),
+    Concurrent,
     Heat(&'static [(Color, Color); STEPS]),
     Finding,
     MainPath,
@@ -185,6 +186,14 @@ impl Entry {
                 edges::line(out, &ends, color, Some(edges::DOTTED), style::edge_width(0.1));
                 out.close("g");
             }
+            Sample::Concurrent => {
+                let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
+                out.open("g", &[("class", "arrow call concurrent")]);
+                let color = style::edge_color(EdgeKind::Call).light;
+                edges::line(out, &ends, color, None, style::edge_width(0.1));
+                edges::parallel_bars(out, &ends, color);
+                out.close("g");
+            }
             Sample::Finding => {
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", "accent"), ("stroke-width", "2")]);
@@ -264,7 +273,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         ChartKind::Flow
             if is_tree && graph.nodes().all(|(_, node)| node.kind == NodeKind::Function) =>
         {
-            [(EdgeKind::Call, "call"), (EdgeKind::Data, "to another task, thread or process")]
+            [(EdgeKind::Call, "call"), (EdgeKind::Data, "runs elsewhere, or outlives its caller")]
         }
         ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data or hand-off")],
         ChartKind::Time => {
@@ -273,8 +282,8 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     };
     for (kind, caption) in edges {
         let is_plain = |edge: &FlowEdge| edge.kind == kind && edge.tone == Tone::Plain;
-        let is_stated = |id| is_map && graph.emphasis.inferred_edges.contains(&id);
-        if graph.edges().any(|(id, .., edge)| is_plain(edge) && !is_stated(id)) {
+        let is_dotted = |id| (is_map || is_tree) && graph.emphasis.inferred_edges.contains(&id);
+        if graph.edges().any(|(id, .., edge)| is_plain(edge) && !is_dotted(id)) {
             let sample = Sample::Edge((kind, Tone::Plain), style::edge_width(0.1));
             entries.push(Entry::new(sample, caption));
         }
@@ -283,9 +292,12 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         entries.push(match is_map {
             true => Entry::new(Sample::Inferred(EdgeKind::Data), "stated by the author"),
             false => {
-                Entry::new(Sample::Inferred(EdgeKind::Call), "dotted: inferred from the times")
+                Entry::new(Sample::Inferred(EdgeKind::Call), "runs during it; no call is recorded")
             }
         });
+    }
+    if !graph.emphasis.concurrent_edges.is_empty() {
+        entries.push(Entry::new(Sample::Concurrent, "concurrent"));
     }
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
         let caption = match graph.reading {
@@ -295,7 +307,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         entries.push(Entry::new(Sample::Error, caption));
     }
     if graph.main_path().contains(&true) {
-        entries.push(Entry::new(Sample::MainPath, graph.emphasis.main_path_name()));
+        let is_by_time = is_tree && graph.emphasis.finding_nodes.is_empty();
+        let caption = if is_by_time { "the most time" } else { graph.emphasis.main_path_name() };
+        entries.push(Entry::new(Sample::MainPath, caption));
     } else if !is_tree && graph.edges().any(|(.., edge)| edge.latency.count() > 0) {
         let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "edge width: share of time"));

@@ -31,7 +31,7 @@ use crate::output::measure::{CLUSTER_LINE, Scene, embolden};
 use ids::Ids;
 use markup::{Markup, TextStyle, number};
 use page_layout::PageLayout;
-pub(crate) use page_layout::{SCREEN, screen_scale, viewports};
+pub(crate) use page_layout::{screen, screen_scale, viewports};
 
 const CLUSTER_TITLE_STYLE: TextStyle =
     TextStyle { class: "title", size: CLUSTER_SIZE, fill: SECONDARY_TEXT.light };
@@ -100,7 +100,8 @@ pub(crate) fn write(
 /// Writes the root element with the description for screen readers.
 fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f64, f64)) {
     // A small report opens enlarged, so that it fills a window.
-    let zoom = if graph.is_report() { screen_scale(Size { width, height }).max(1.0) } else { 1.0 };
+    let zoom =
+        if graph.is_report() { screen_scale(graph, Size { width, height }).max(1.0) } else { 1.0 };
     let view_box = format!("0 0 {} {}", number(width), number(height));
     let (width, height) = (number(width * zoom), number(height * zoom));
     out.open(

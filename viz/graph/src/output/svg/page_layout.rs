@@ -12,7 +12,7 @@ use crate::layout::{Placed, Point, Rect, Size};
 use crate::output::measure::embolden;
 
 /// Size of a laptop window, in points.
-pub(crate) const SCREEN: Size = Size { width: 1440.0, height: 800.0 };
+const SCREEN: Size = Size { width: 1440.0, height: 800.0 };
 /// Maximum enlargement of a small report; its names then have 18 points.
 const MAX_ZOOM: f64 = 1.5;
 
@@ -47,16 +47,22 @@ const HEADING_STYLE: TextStyle =
 const SUBTITLE_STYLE: TextStyle =
     TextStyle { class: "subheading", size: SUBTITLE.0, fill: SECONDARY_TEXT.light };
 
-/// Returns the scale at which a report of this size opens in a laptop window.
-pub(crate) fn screen_scale(size: Size) -> f64 {
-    (SCREEN.width / size.width).min(SCREEN.height / size.height).min(MAX_ZOOM)
+/// Returns the window that a chart is read in: that of a laptop, or an author's column of text.
+pub(crate) fn screen(graph: &FlowGraph) -> Size {
+    Size { width: graph.annotations.screen_width.map_or(SCREEN.width, f64::from), ..SCREEN }
+}
+
+/// Returns the scale at which a report of this size opens in its window.
+pub(crate) fn screen_scale(graph: &FlowGraph, size: Size) -> f64 {
+    let screen = screen(graph);
+    (screen.width / size.width).min(screen.height / size.height).min(MAX_ZOOM)
 }
 
 /// Returns the room that a window has for the graph of a report: beside its plot, and above it.
 pub(crate) fn viewports(graph: &FlowGraph) -> Vec<Size> {
     // The title and the legend take about this much height.
     let (width, height) =
-        (SCREEN.width - 2.0 * MARGIN, SCREEN.height - 2.0 * MARGIN - 3.0 * HEADING);
+        (screen(graph).width - 2.0 * MARGIN, SCREEN.height - 2.0 * MARGIN - 3.0 * HEADING);
     if distribution(graph).is_none() {
         return vec![Size { width, height }];
     }
@@ -104,7 +110,11 @@ impl PageLayout {
             return below;
         }
         let beside = PageLayout::report(graph, placed, shading, true);
-        if screen_scale(beside.size) > screen_scale(below.size) { beside } else { below }
+        if screen_scale(graph, beside.size) > screen_scale(graph, below.size) {
+            beside
+        } else {
+            below
+        }
     }
 
     /// Lays out a call tree or a map, whose title and legend wrap at its width.
@@ -196,7 +206,8 @@ impl PageLayout {
             let window_width = placed.size.height * SCREEN.width / SCREEN.height;
             text_width.clamp(MIN_WIDTH, MAX_REPORT_HEADING.max(window_width))
         };
-        let mut inner = (placed.size.width + beside_width).max(min_width);
+        let column = graph.annotations.screen_width.map_or(f64::INFINITY, f64::from) - 2.0 * MARGIN;
+        let mut inner = (placed.size.width + beside_width).max(min_width.min(column));
         if is_beside {
             // The title and the legend take about this much height.
             let height = placed.size.height + 2.0 * MARGIN + 3.0 * HEADING;

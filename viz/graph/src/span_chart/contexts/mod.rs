@@ -5,30 +5,31 @@
 //! took. In the tree, every path from a root happened, and the figures of a node do not depend on which
 //! others are drawn. As in that paper, a recursive call returns to the context of its ancestor.
 
+mod figures;
+mod forest;
 mod operations;
 mod order;
+mod overlaps;
 mod walk;
 
-use std::ops::Range;
-
 use foldhash::HashMap;
-use raftlens_model::Span;
 use raftlens_model::assemble::Assembly;
-use raftlens_model::profile::RUN;
 
+use super::names;
 use crate::graph::flow_graph::Omitted;
-use crate::graph::latency::Latency;
 use crate::input::from_trace::Scope;
+pub(crate) use figures::{Arrivals, Figures};
 pub(crate) use operations::Operation;
 use operations::Operations;
 use order::CallOrder;
+use overlaps::Overlaps;
+use walk::Chunk;
 
 /// The index of a context. A context comes after its caller.
 pub type ContextId = usize;
 
-/// From this number of contexts, small spans get no new one, and from twice as many no span does. With
-/// their sketches, those take about 20 MB, a tenth of the memory of the analysis.
-const MANY_CONTEXTS: usize = 15_000;
+/// Maximum number of contexts. With their sketches, those take about 20 MB.
+const MAX_CONTEXTS: usize = 30_000;
 /// Maximum depth of a context. No chart is legible at a tenth of it.
 const MAX_DEPTH: usize = 500;
 
@@ -38,30 +39,15 @@ pub(crate) struct Context {
     pub(crate) caller: Option<ContextId>,
     pub(crate) operation: usize,
     pub(crate) depth: usize,
-    pub(crate) calls: u64,
-    /// The number of those calls that came from its own spans or their descendants.
-    pub(crate) recursive_calls: u64,
-    pub(crate) failures: u64,
-    /// The number of requests that have such a span.
-    pub(crate) requests: u64,
-    /// The durations of its spans. A recursive call that starts within the outer one is part of that.
-    pub(crate) latency: Latency,
-    pub(crate) self_times: Latency,
-    /// From the first start of its spans to their last end, in nanoseconds since the Unix epoch.
-    pub(crate) period_ns: Option<Range<u64>>,
-    /// The time that its calls spent between two processes.
-    pub(crate) transits: Latency,
-    /// The critical-path time in its spans, and in the queues or pauses before them, in nanoseconds.
-    pub(crate) own_ns: u128,
-    pub(crate) queued_ns: u128,
-    /// The number of its spans that ran on another task, thread or process than their caller.
-    pub(crate) hand_offs: u64,
-    /// Whether only the times connect any of its spans to the caller.
-    pub(crate) is_inferred: bool,
-    /// The kind of the link that leads here, or the record field that an event names.
-    pub(crate) via: Option<String>,
-    /// The context of an ancestor that its spans call again.
-    pub(crate) recursion: Option<ContextId>,
+    /// Whether a link leads to its spans, in place of a parent.
+    pub(crate) is_link: bool,
+    pub(crate) figures: Figures,
+    /// In a comparison, the figures of the earlier run.
+    pub(crate) before: Figures,
+    pub(crate) arrivals: Arrivals,
+    /// The first start of its spans, in nanoseconds since the Unix epoch.
+    pub(crate) start_ns: u64,
+    pub(crate) recursion: Option<Recursion>,
     /// The operation that its spans link to, besides their caller.
     pub(crate) follows: Option<usize>,
     /// The least depth from which a span came here without recursion.
@@ -72,16 +58,12 @@ pub(crate) struct Context {
     last_request: u64,
 }
 
-impl Context {
-    fn extend_to(&mut self, span: &Span) {
-        let period_ns = self.period_ns.get_or_insert(span.start_ns..span.end_ns);
-        *period_ns = period_ns.start.min(span.start_ns)..period_ns.end.max(span.end_ns);
-    }
-
-    /// Returns the length of its period, in nanoseconds.
-    pub(crate) fn elapsed_ns(&self) -> u64 {
-        self.period_ns.as_ref().map_or(0, |period| period.end.saturating_sub(period.start))
-    }
+/// The way from a context back to itself or to an ancestor.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Recursion {
+    pub(crate) to: ContextId,
+    /// Whether it is a call, and not a link or a task that goes on after its parent.
+    pub(crate) is_call: bool,
 }
 
 /// The calling contexts of the chunks so far.
@@ -91,9 +73,14 @@ pub struct ContextTree {
     operations: Operations,
     /// The context that each call leads to.
     callees: HashMap<Call, ContextId>,
-    order: CallOrder,
+    pub(super) order: CallOrder,
+    pub(super) overlaps: Overlaps,
+    /// The names of the operations, modules and services whose spans are skipped.
+    hide: Vec<String>,
     /// The number of root spans.
     requests: u64,
+    is_streamed: bool,
+    pub(crate) is_comparison: bool,
     /// Whether a root span has a parent, so that it is only a part of a request.
     pub(crate) has_inner_roots: bool,
     /// The length of all critical paths, in nanoseconds; zero without an analysis.
@@ -109,6 +96,12 @@ struct Call {
     is_link: bool,
 }
 
+impl Call {
+    fn new(caller: Option<ContextId>, operation: usize) -> Call {
+        Call { caller, operation, is_link: false }
+    }
+}
+
 /// The context of each span of a chunk.
 pub struct SpanContexts(Vec<u32>);
 
@@ -122,9 +115,53 @@ impl SpanContexts {
 }
 
 impl ContextTree {
-    /// Adds the spans in `scope`, which must be complete traces.
+    /// Returns an empty tree that skips the spans of the named operations, modules and services.
+    pub fn new(hide: &[String]) -> ContextTree {
+        ContextTree { hide: hide.to_vec(), ..ContextTree::default() }
+    }
+
+    /// Adds the spans in `scope` of a whole input. `assembly` must have the recorded parents.
     pub fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) -> SpanContexts {
-        walk::add(self, assembly, scope)
+        let chunk = Chunk::new(self, assembly, scope);
+        let has_run = chunk.is_one_run();
+        chunk.add_to(self, has_run)
+    }
+
+    /// Adds some complete traces of a stream. Their spans without a parent are all roots.
+    pub fn add_chunk(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) -> SpanContexts {
+        self.is_streamed = true;
+        Chunk::new(self, assembly, scope).add_to(self, false)
+    }
+
+    /// Adds two runs, whose contexts are matched by their paths. Returns the contexts of the later one.
+    pub fn add_comparison(
+        &mut self,
+        assemblies: [&Assembly<'_>; 2],
+        scopes: [&Scope<'_>; 2],
+    ) -> SpanContexts {
+        self.is_comparison = true;
+        self.operations.ignore_line_numbers();
+        let [before, after] = [0, 1].map(|run| Chunk::new(self, assemblies[run], scopes[run]));
+
+        // Both runs need the same root, or no path would match.
+        let has_run = before.is_one_run() || after.is_one_run();
+        before.add_to(self, has_run);
+        for context in &mut self.contexts {
+            context.before = std::mem::take(&mut context.figures);
+        }
+        after.add_to(self, has_run)
+    }
+
+    /// Returns, for each operation, whether it is hidden.
+    fn hidden_operations(&self) -> Vec<bool> {
+        let is_hidden = |one| self.hide.iter().any(|name| names::is_part(one, name));
+        self.operations.all.iter().map(is_hidden).collect()
+    }
+
+    /// Returns the names to hide that match no span.
+    pub(super) fn unused_hide(&self) -> impl Iterator<Item = &String> {
+        let all = &self.operations.all;
+        self.hide.iter().filter(|name| !all.iter().any(|one| names::is_part(one, name)))
     }
 
     /// Adds nanoseconds of a critical path, which lie in the spans of a context or else before them.
@@ -133,9 +170,9 @@ impl ContextTree {
 
         let Some(context) = id.map(|id| &mut self.contexts[id]) else { return };
         if is_before {
-            context.queued_ns += u128::from(ns);
+            context.figures.queued_ns += u128::from(ns);
         } else {
-            context.own_ns += u128::from(ns);
+            context.figures.own_ns += u128::from(ns);
         }
     }
 
@@ -154,20 +191,9 @@ impl ContextTree {
         (0..self.contexts.len()).any(|id| self.is_root(id) && self.operation(id).is_rest)
     }
 
-    /// Whether the spans of a context are several polls, as are those of its callers. In one run, they then
-    /// probably are one future, which lasts from the first to the last.
-    pub(crate) fn is_polled(&self, id: ContextId) -> bool {
-        let path = std::iter::successors(Some(id), |id| self.contexts[*id].caller);
-        let mut below_run = path.filter(|id| self.operation(*id).node.identity != RUN).peekable();
-
-        self.requests == 1
-            && below_run.peek().is_some()
-            && below_run.all(|id| self.operation(id).may_be_poll && self.contexts[id].calls > 1)
-    }
-
-    /// Returns the total duration of the spans of a context, in nanoseconds.
+    /// Returns the time in which any span of a context is open, in nanoseconds, over all requests.
     pub fn total_time_ns(&self, id: ContextId) -> u128 {
-        self.contexts[id].latency.sum_ns()
+        self.contexts[id].figures.open_ns
     }
 
     /// Returns the callees of a context.
@@ -183,36 +209,37 @@ impl ContextTree {
         &self.operations.all
     }
 
-    /// Returns the callees of each context, in the order in which they start.
-    pub(crate) fn ordered_callees(&self) -> Vec<Vec<ContextId>> {
-        self.order.sort(&self.contexts)
-    }
-
     /// Returns the context that a call leads to, which is new if it is the first. Beyond the limits, all
     /// further callees of a context share one.
-    fn callee(&mut self, mut call: Call, is_large: bool) -> ContextId {
+    fn callee(&mut self, mut call: Call, may_recur: bool) -> ContextId {
         if let Some(known) = self.callees.get(&call) {
             return *known;
         }
 
         let depth = call.caller.map_or(0, |caller| self.contexts[caller].depth + 1);
-        let limit = if is_large { 2 * MANY_CONTEXTS } else { MANY_CONTEXTS };
         let in_rest = call.caller.filter(|caller| self.operation(*caller).is_rest);
         if let Some(rest) = in_rest {
             return rest;
         }
-        if depth >= MAX_DEPTH || self.contexts.len() >= limit {
+        if depth >= MAX_DEPTH || self.contexts.len() >= MAX_CONTEXTS {
             call.operation = self.operations.rest();
             if let Some(known) = self.callees.get(&call) {
                 return *known;
             }
         }
 
-        let id = self.ancestor(call).unwrap_or_else(|| {
-            let Call { caller, operation, .. } = call;
-            let context =
-                Context { caller, operation, depth, direct_from: depth, ..Context::default() };
-            self.contexts.push(context);
+        let ancestor = if may_recur { self.ancestor(call) } else { None };
+        let id = ancestor.unwrap_or_else(|| {
+            let Call { caller, operation, is_link } = call;
+            self.contexts.push(Context {
+                caller,
+                operation,
+                is_link,
+                depth,
+                direct_from: depth,
+                start_ns: u64::MAX,
+                ..Context::default()
+            });
             self.contexts.len() - 1
         });
         self.callees.insert(call, id);
@@ -228,9 +255,11 @@ impl ContextTree {
             .take_while(|id| call.is_link || self.operation(*id).service == operation.service)
             .filter(|id| self.contexts[*id].operation == call.operation);
 
-        // Two layers of instrumentation often give one request two spans of one name.
+        // Two layers of instrumentation often give one request two spans of one name, and a function that
+        // others lie between has often another job. Only the third span then shows a loop.
         let nearest = namesakes.next()?;
         let is_function = operation.is_slice || !operation.module.is_empty();
-        (is_function || namesakes.next().is_some()).then_some(nearest)
+        let calls_itself = is_function && call.caller == Some(nearest);
+        (calls_itself || namesakes.next().is_some()).then_some(nearest)
     }
 }

@@ -1,7 +1,10 @@
 //! Decides which spans are one operation. Names that differ only in IDs are; functions of one name in
 //! different places are not.
 
+use std::collections::BTreeSet;
+
 use foldhash::HashMap;
+use raftlens_model::adoption::is_request;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::{FILE, FUNCTION, LINE, OWNER, TITLE};
 use raftlens_model::operation_names::{OperationName, shape};
@@ -31,8 +34,14 @@ pub(crate) struct Operation {
     /// Whether it is from a profile, and whether its spans may be the polls of a future.
     pub(crate) is_slice: bool,
     pub(crate) may_be_poll: bool,
+    /// Whether its spans are async slices, whose parents and ends the reader has matched by their times.
+    pub(crate) is_async_slice: bool,
+    /// Whether its spans are the start of a request: a server's, a consumer's or a Raft store's.
+    pub(crate) is_request: bool,
     /// Whether it stands for all that exceeds the limits of the tree.
     pub(crate) is_rest: bool,
+    /// Whether it stands for a whole run, whose steps have no common parent.
+    pub(crate) is_run: bool,
     /// Its name with the IDs that do not vary, if it has any IDs.
     pattern: Option<OperationName>,
 }
@@ -51,6 +60,7 @@ enum Key {
         name: String,
     },
     Rest,
+    Run,
 }
 
 /// Where a span was created.
@@ -69,6 +79,7 @@ pub(super) struct Operations {
     indices: HashMap<Key, usize>,
     /// Chosen by the first chunk, so that all chunks group their spans alike.
     discriminators: Option<Discriminators>,
+    ignores_line_numbers: bool,
 }
 
 impl Operations {
@@ -78,12 +89,26 @@ impl Operations {
         let discriminators = self
             .discriminators
             .get_or_insert_with(|| Discriminators::find(traces, scope, &|at| assembly.parent(at)));
-        Namer {
+        let mut namer = Namer {
             traces,
             discriminators: discriminators.clone(),
             spans: HashMap::default(),
             events: HashMap::default(),
+            lines: HashMap::default(),
+        };
+
+        if self.ignores_line_numbers {
+            for span in &traces.spans {
+                let SpanKey { name, place, .. } = namer.key(span);
+                namer.lines.entry((name, place.module)).or_default().extend(place.line);
+            }
         }
+        namer
+    }
+
+    /// Tells functions of one name apart by their order in their module, as two versions of a program need.
+    pub(super) fn ignore_line_numbers(&mut self) {
+        self.ignores_line_numbers = true;
     }
 
     /// Returns the wait `name` of an operation.
@@ -102,6 +127,13 @@ impl Operations {
         let name = "all further spans".to_owned();
         let node = FlowNode { identity: name.clone(), title: name, ..FlowNode::default() };
         self.index(Key::Rest, |_| Operation { node, is_rest: true, ..Operation::default() })
+    }
+
+    /// Returns the operation of a whole run.
+    pub(super) fn run(&mut self) -> usize {
+        let name = profile::RUN.to_owned();
+        let node = FlowNode { identity: name.clone(), title: name, ..FlowNode::default() };
+        self.index(Key::Run, |_| Operation { node, is_run: true, ..Operation::default() })
     }
 
     /// Returns an event or a wait, which has the owner of its span unless it states one.
@@ -140,6 +172,8 @@ pub(super) struct Namer<'a> {
     discriminators: Discriminators,
     spans: HashMap<SpanKey<'a>, usize>,
     events: HashMap<(usize, &'a str), usize>,
+    /// The lines of each name in each module, if only their order counts.
+    lines: HashMap<(ArcStr, Option<&'a str>), BTreeSet<i64>>,
 }
 
 impl<'a> Namer<'a> {
@@ -158,7 +192,10 @@ impl<'a> Namer<'a> {
         let resource = self.traces.resources.get(span.resource as usize);
         let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
 
-        let Place { owner, module, line, is_client } = key.place;
+        let Place { owner, module, mut line, is_client } = key.place;
+        if let Some(lines) = self.lines.get(&(key.name.clone(), module)) {
+            line = line.map(|line| lines.range(..line).count() as i64);
+        }
         let global = Key::Span {
             service: service.to_owned(),
             place: Place {
@@ -176,6 +213,9 @@ impl<'a> Namer<'a> {
             is_client,
             is_slice: profile::is_slice(span),
             may_be_poll: span.may_be_poll(),
+            is_async_slice: span.attribute(profile::TASK).is_some(),
+            is_request: is_request(span),
+            is_run: span.name == profile::RUN,
             pattern: without_ids.map(|_| OperationName::new(name.as_str().into())),
             ..Operation::default()
         });
@@ -239,10 +279,13 @@ impl<'a> Namer<'a> {
         place.module =
             place.module.or_else(|| Some(&*span.scope_name).filter(|scope| scope.contains("::")));
 
+        // Without a function name, `owner` is just an argument.
+        place.owner = place.owner.filter(|_| function.is_some());
+
         // A span such as `GET /orders` may also name its handler, but reports use its own name.
         let function =
             function.filter(|function| place.owner.is_some() || function.ends_with(&*span.name));
-        place.line = place.line.filter(|_| place.module.is_some() && function.is_none());
+        place.line = place.line.filter(|_| place.owner.is_none());
 
         SpanKey {
             resource: span.resource,

@@ -13,7 +13,7 @@ use super::{Context, ContextId};
 
 /// The first calls of each context, request by request.
 #[derive(Default)]
-pub(super) struct CallOrder {
+pub(crate) struct CallOrder {
     /// How often the first of two contexts came directly before the second.
     votes: HashMap<(ContextId, ContextId), u64>,
     /// By context.
@@ -64,27 +64,34 @@ impl CallOrder {
         current.clear();
     }
 
-    /// Returns the callees of each context in their order.
-    pub(super) fn sort(&self, contexts: &[Context]) -> Vec<Vec<ContextId>> {
-        let mut later = vec![Vec::new(); contexts.len()];
-        let mut earlier = vec![0_usize; contexts.len()];
-        for (&(first, second), votes) in &self.votes {
-            if *votes > self.votes.get(&(second, first)).copied().unwrap_or(0) {
+    /// Returns `count` calls in their order, each of which merges some contexts. `calls` has the call of
+    /// each context that has a place among its siblings.
+    pub(crate) fn sort(&self, calls: &[Option<usize>], count: usize) -> Vec<usize> {
+        let mut votes: HashMap<(usize, usize), u64> = HashMap::default();
+        for ((first, second), own) in &self.votes {
+            if let Some(pair) = calls[*first].zip(calls[*second]) {
+                *votes.entry(pair).or_default() += own;
+            }
+        }
+
+        let mut later = vec![Vec::new(); count];
+        let mut earlier = vec![0_usize; count];
+        for (&(first, second), own) in &votes {
+            if *own > votes.get(&(second, first)).copied().unwrap_or(0) {
                 later[first].push(second);
                 earlier[second] += 1;
             }
         }
 
-        // Contexts without a predecessor come first. In a cycle of votes there is none, and the lowest
+        // Calls without a predecessor come first. In a cycle of votes there is none, and the lowest
         // position breaks it.
-        let key = |id: ContextId, earlier: &[usize]| (earlier[id] > 0, self.mean_position(id), id);
-        let mut waiting: BTreeSet<_> = (0..contexts.len()).map(|id| key(id, &earlier)).collect();
+        let positions = self.mean_positions(calls, count);
+        let key = |id: usize, earlier: &[usize]| (earlier[id] > 0, positions[id], id);
+        let mut waiting: BTreeSet<_> = (0..count).map(|id| key(id, &earlier)).collect();
 
-        let mut callees = vec![Vec::new(); contexts.len()];
+        let mut order = Vec::with_capacity(count);
         while let Some((.., id)) = waiting.pop_first() {
-            if let Some(caller) = contexts[id].caller {
-                callees[caller].push(id);
-            }
+            order.push(id);
             for next in &later[id] {
                 let is_waiting = waiting.remove(&key(*next, &earlier));
                 earlier[*next] -= 1;
@@ -93,12 +100,21 @@ impl CallOrder {
                 }
             }
         }
-        callees
+        order
     }
 
-    /// Returns the mean position of a context among the callees of its caller, in thousandths.
-    fn mean_position(&self, id: ContextId) -> u128 {
-        let Positions { sum, count, .. } = self.positions.get(id).copied().unwrap_or_default();
-        (u128::from(sum) * 1_000).checked_div(count.into()).unwrap_or(0)
+    /// Returns the mean position of each call among those of its caller, in thousandths.
+    fn mean_positions(&self, calls: &[Option<usize>], count: usize) -> Vec<u128> {
+        let mut totals = vec![Positions::default(); count];
+        for (call, own) in calls.iter().zip(&self.positions) {
+            if let Some(total) = call.map(|call| &mut totals[call]) {
+                total.sum += own.sum;
+                total.count += own.count;
+            }
+        }
+
+        let mean =
+            |total: Positions| u128::from(total.sum) * 1_000 / u128::from(total.count.max(1));
+        totals.into_iter().map(mean).collect()
     }
 }

@@ -1,19 +1,24 @@
 //! Walks the spans of one chunk from their roots, and counts each in its calling context.
 
-use raftlens_model::assemble::{Assembly, HandOver, Place};
-use raftlens_model::conventions::{FROM, PORT};
-use raftlens_model::view::SpanView as _;
-use raftlens_model::{Link, Resource, Span, SpanKind, profile};
+use std::ops::Range;
 
+use foldhash::HashMap;
+use raftlens_model::adoption::is_request;
+use raftlens_model::assemble::{Assembly, Place};
+use raftlens_model::conventions::{FROM, PORT};
+use raftlens_model::coverage::Coverage;
+use raftlens_model::view::SpanView as _;
+use raftlens_model::{Link, Span, SpanKind, profile};
+
+use super::forest::{Callee, Forest, Relation};
 use super::operations::Namer;
-use super::{Call, ContextId, ContextTree, SpanContexts};
+use super::{Call, ContextId, ContextTree, Recursion, SpanContexts};
 use crate::input::from_trace::node_map::event_text;
 use crate::input::from_trace::{Scope, times};
 
-/// A span is large from 1/N of its request.
-const LARGE_DIVISOR: u64 = 1_000;
-/// A span that was entered for this percentage of its time did not move between threads.
-const SYNCHRONOUS_PERCENT: u8 = 99;
+/// Roots are one run if 1/N of their time is in operations that happen once. A linter has its set-up
+/// there, and the rest in steps for each file.
+const ONCE_DIVISOR: u128 = 4;
 
 /// An entry of the depth-first search. Recursion would overflow the stack on deeply nested spans.
 enum Visit {
@@ -23,103 +28,169 @@ enum Visit {
     Leave(ContextId, u64),
 }
 
-struct Walk<'a, 'b> {
-    tree: &'a mut ContextTree,
-    assembly: &'a Assembly<'b>,
+/// The spans of a chunk with their callers and operations, ready to be counted.
+pub(super) struct Chunk<'a, 'b> {
+    forest: Forest<'a, 'b>,
     namer: Namer<'b>,
-    is_selected: Vec<bool>,
+    /// By span.
+    operations: Vec<u32>,
+    tops: Vec<Callee>,
+}
+
+impl<'a, 'b> Chunk<'a, 'b> {
+    pub(super) fn new(
+        tree: &mut ContextTree,
+        assembly: &'a Assembly<'b>,
+        scope: &Scope<'_>,
+    ) -> Self {
+        let mut forest = Forest::new(assembly, scope, !tree.is_streamed);
+        let mut namer = tree.operations.namer(assembly, scope);
+
+        let mut operations = vec![0; assembly.traces().spans.len()];
+        for at in &forest.spans {
+            operations[*at] = namer.of_span(&mut tree.operations, forest.span(*at)) as u32;
+        }
+
+        if !tree.hide.is_empty() {
+            let is_hidden = tree.hidden_operations();
+            forest.hide(|at| is_hidden[operations[at] as usize]);
+        }
+        Chunk { tops: forest.tops(), forest, namer, operations }
+    }
+
+    /// Whether its roots are several steps of one run: they are of a profile, or of one process in which
+    /// much of the time is in operations that happen once.
+    pub(super) fn is_one_run(&self) -> bool {
+        let Chunk { forest, operations, tops, .. } = self;
+        let spans = || tops.iter().map(|top| forest.span(top.span));
+
+        // A selection is not the whole run, and an orphan is part of something else.
+        let is_part = forest.spans.len() < forest.assembly.traces().spans.len()
+            || tops.iter().any(|top| forest.assembly.place(top.span) == Place::Orphan);
+        if is_part || spans().any(is_request) {
+            return false;
+        }
+
+        let mut totals: HashMap<u32, (u128, u64)> = HashMap::default();
+        for (top, span) in tops.iter().zip(spans()) {
+            let (time_ns, count) = totals.entry(operations[top.span]).or_default();
+            *time_ns += u128::from(span.duration_ns());
+            *count += 1;
+        }
+
+        let is_one_process = spans().all(|span| !forest.is_remote(forest.span(tops[0].span), span));
+        let longest_is_once = totals.values().max().is_some_and(|(_, count)| *count == 1);
+
+        // One or two short operations that happen once are rather rare kinds of request.
+        let all_ns: u128 = totals.values().map(|(time_ns, _)| time_ns).sum();
+        let once = Vec::from_iter(totals.values().filter(|(_, count)| *count == 1).map(|it| it.0));
+        let has_set_up = once.len() > 2 && once.iter().sum::<u128>() * ONCE_DIVISOR >= all_ns;
+
+        let is_once = longest_is_once || has_set_up;
+        totals.len() > 1 && (spans().all(profile::is_slice) || is_one_process && is_once)
+    }
+
+    /// Counts its spans. With `has_run`, all its roots go below one context.
+    pub(super) fn add_to(self, tree: &mut ContextTree, has_run: bool) -> SpanContexts {
+        let Chunk { forest, namer, operations, tops } = self;
+        let mut walk = Walk {
+            tree,
+            contexts: SpanContexts(vec![SpanContexts::NONE; operations.len()]),
+            forest,
+            namer,
+            operations,
+            stack: Vec::new(),
+            visited: Vec::new(),
+            callees: Vec::new(),
+        };
+
+        if has_run {
+            walk.run(&tops);
+        } else {
+            tops.iter().for_each(|top| walk.request(top.span));
+        }
+        walk.contexts
+    }
+}
+
+struct Walk<'a, 'b, 'c> {
+    tree: &'c mut ContextTree,
+    forest: Forest<'a, 'b>,
+    namer: Namer<'b>,
+    operations: Vec<u32>,
     contexts: SpanContexts,
     stack: Vec<Visit>,
-    /// The duration from which a span of the current request is large, in nanoseconds.
-    large_ns: u64,
+    /// The contexts of the current request, each with the index of its first period there.
+    visited: Vec<(ContextId, usize)>,
+    /// Only a buffer.
+    callees: Vec<Callee>,
 }
 
-pub(super) fn add(
-    tree: &mut ContextTree,
-    assembly: &Assembly<'_>,
-    scope: &Scope<'_>,
-) -> SpanContexts {
-    let count = assembly.traces().spans.len();
-    let mut is_selected = vec![false; count];
-    scope.spans.iter().for_each(|at| is_selected[*at] = true);
-
-    let namer = tree.operations.namer(assembly, scope);
-    let contexts = SpanContexts(vec![SpanContexts::NONE; count]);
-    let mut walk =
-        Walk { tree, assembly, namer, is_selected, contexts, stack: Vec::new(), large_ns: 0 };
-
-    for at in &scope.spans {
-        if walk.parent(*at).is_none() && walk.source(*at).is_none() {
-            walk.request(*at);
-        }
-    }
-
-    // What remains is on a cycle of links.
-    for at in &scope.spans {
-        if walk.contexts.get(*at).is_none() && walk.parent(*at).is_none() {
-            walk.request(*at);
-        }
-    }
-    walk.contexts
-}
-
-impl<'a, 'b> Walk<'a, 'b> {
-    fn span(&self, at: usize) -> &'b Span {
-        &self.assembly.traces().spans[at]
-    }
-
-    fn parent(&self, at: usize) -> Option<usize> {
-        self.assembly.parent(at).filter(|parent| self.is_selected[*parent])
-    }
-
-    /// Returns the first link to a selected span that started no later. A link to a later one names
-    /// work that this span waited for.
-    fn source(&self, at: usize) -> Option<&'a HandOver<'b>> {
-        self.assembly.follows(at).iter().find(|link| {
-            link.from != at
-                && self.is_selected[link.from]
-                && self.span(link.from).start_ns <= self.span(at).start_ns
-        })
-    }
-
+impl Walk<'_, '_, '_> {
     fn request(&mut self, root: usize) {
+        let place = self.forest.assembly.place(root);
         self.tree.requests += 1;
-        self.tree.has_inner_roots |= self.assembly.parent(root).is_some();
-        self.large_ns = self.span(root).duration_ns() / LARGE_DIVISOR;
-        self.tree.left_out.unknown_parents += u64::from(self.assembly.place(root) == Place::Orphan);
+        self.tree.has_inner_roots |= matches!(place, Place::Child(_));
+        self.tree.left_out.unknown_parents += u64::from(place == Place::Orphan);
 
-        let span = self.span(root);
-        let operation = self.namer.of_span(&mut self.tree.operations, span);
-        let id = self.tree.callee(Call { caller: None, operation, is_link: false }, true);
+        let id = self.tree.callee(Call::new(None, self.operations[root] as usize), false);
+        self.tree.contexts[id].arrivals.count += 1;
         self.contexts.0[root] = id as u32;
-
         self.stack.push(Visit::Enter { span: root, direct_from: 0 });
-        let mut callees = Vec::new();
+        self.finish_request();
+    }
+
+    /// Counts the roots of one run as the callees of a context that has no span.
+    fn run(&mut self, tops: &[Callee]) {
+        let spans = || tops.iter().map(|top| self.forest.span(top.span));
+        let start_ns = spans().map(|span| span.start_ns).min().unwrap_or(0);
+        let end_ns = spans().map(|span| span.end_ns).max().unwrap_or(0).max(start_ns);
+
+        self.tree.requests += 1;
+        let operation = self.tree.operations.run();
+        let id = self.tree.callee(Call::new(None, operation), false);
+        self.tree.contexts[id].arrivals.count += 1;
+        self.count(id, Some(start_ns..end_ns), 0);
+
+        self.add_callees(id, &Span { start_ns, end_ns, ..Span::default() }, tops, 0);
+        self.finish_request();
+    }
+
+    /// Counts all spans that are queued or below those, and then the open times of the request.
+    fn finish_request(&mut self) {
         while let Some(visit) = self.stack.pop() {
             match visit {
-                Visit::Enter { span, direct_from } => self.enter(span, direct_from, &mut callees),
+                Visit::Enter { span, direct_from } => self.enter(span, direct_from),
                 Visit::Leave(id, until_ns) => self.tree.contexts[id].open_until_ns = until_ns,
+            }
+        }
+
+        for (id, from) in self.visited.drain(..) {
+            let figures = &mut self.tree.contexts[id].figures;
+            figures.end_request(from);
+            if self.tree.is_streamed {
+                figures.periods.clear();
             }
         }
         self.tree.order.end_request(&self.tree.contexts);
     }
 
-    /// Counts a span, and queues its callees. `callees` is only a buffer.
-    fn enter(&mut self, at: usize, direct_from: usize, callees: &mut Vec<usize>) {
-        let (span, id) = (self.span(at), self.contexts.0[at] as ContextId);
+    /// Counts a span, and queues its callees.
+    fn enter(&mut self, at: usize, direct_from: usize) {
+        let (span, id) = (self.forest.span(at), self.contexts.0[at] as ContextId);
 
         // A job that schedules its own successor is the parent of that, but has ended before it.
         let until_ns = self.tree.contexts[id].open_until_ns;
-        self.count(id, (span.start_ns >= until_ns).then(|| span.duration_ns()), direct_from);
+        let time_ns = span.start_ns..span.end_ns.max(span.start_ns);
+        self.count(id, (span.start_ns >= until_ns).then_some(time_ns), direct_from);
 
         let context = &mut self.tree.contexts[id];
-        context.failures += u64::from(span.has_failed());
-        context.self_times.record(self.assembly.self_ns(at));
+        context.figures.failures += u64::from(span.has_failed());
         context.open_until_ns = until_ns.max(span.end_ns);
-        context.extend_to(span);
         self.stack.push(Visit::Leave(id, until_ns));
 
-        let is_unknown = |link: &&Link| self.assembly.find(link.trace_id, link.span_id).is_none();
+        let assembly = self.forest.assembly;
+        let is_unknown = |link: &&Link| assembly.find(link.trace_id, link.span_id).is_none();
         self.tree.left_out.unknown_links += span.links.iter().filter(is_unknown).count() as u64;
 
         self.add_waits(at, id, direct_from);
@@ -129,135 +200,130 @@ impl<'a, 'b> Walk<'a, 'b> {
             self.add_event(at, position, direct_from, &mut events);
         }
 
-        self.find_callees(at, callees);
-        for callee in callees.iter() {
-            self.add_call(at, *callee, direct_from);
-        }
+        let mut callees = std::mem::take(&mut self.callees);
+        self.forest.find_callees(at, &mut callees);
+        self.add_callees(id, span, &callees, direct_from);
+        self.callees = callees;
     }
 
-    fn count(&mut self, id: ContextId, duration_ns: Option<u64>, direct_from: usize) {
+    fn count(&mut self, id: ContextId, time_ns: Option<Range<u64>>, direct_from: usize) {
         let (request, context) = (self.tree.requests, &mut self.tree.contexts[id]);
+        if std::mem::replace(&mut context.last_request, request) != request {
+            self.visited.push((id, context.figures.periods.len()));
+        }
 
-        context.calls += 1;
-        context.requests +=
-            u64::from(std::mem::replace(&mut context.last_request, request) != request);
+        context.figures.calls += 1;
         context.direct_from = context.direct_from.min(direct_from);
-        if let Some(duration_ns) = duration_ns {
-            context.latency.record(duration_ns);
+        if let Some(time_ns) = time_ns {
+            context.start_ns = context.start_ns.min(time_ns.start);
+            context.figures.latency.record(time_ns.end - time_ns.start);
+            context.figures.periods.push(time_ns);
         }
     }
 
-    /// Collects the spans that `at` calls or hands off to.
-    fn find_callees(&self, at: usize, callees: &mut Vec<usize>) {
-        let assembly = self.assembly;
+    /// Queues the callees of a span, and counts their order, their overlaps and its self time.
+    fn add_callees(
+        &mut self,
+        id: ContextId,
+        caller: &Span,
+        callees: &[Callee],
+        direct_from: usize,
+    ) {
+        let mut coverage = Coverage::default();
+        self.tree.overlaps.start_caller();
 
-        // The analysis may have moved a span below a sibling around it. A chart has the recorded call.
-        let is_moved = |child: usize| {
-            let Span { trace_id, parent_span_id, .. } = self.span(child);
-            assembly.has_inferred_parent(child)
-                && parent_span_id.and_then(|parent| assembly.find(*trace_id, parent)).is_some()
-        };
-        callees.clear();
-        callees.extend(assembly.children(at).iter().filter(|child| !is_moved(**child)));
+        for callee in callees {
+            let span = self.forest.span(callee.span);
+            let inner = self.add_call(id, caller, callee, direct_from);
 
-        let mut next = 0;
-        while let Some(sibling) = callees.get(next).copied() {
-            callees.extend(assembly.children(sibling).iter().filter(|child| is_moved(**child)));
-            next += 1;
-        }
+            let recorded_ns = span.start_ns..span.end_ns.max(span.start_ns);
+            let moved_ns = within(caller, span).filter(|_| self.forest.is_remote(caller, span));
+            let time_ns = moved_ns.clone().unwrap_or(recorded_ns);
+            if !callee.is_detached {
+                coverage.add(caller.time_ns(), time_ns.clone());
+            }
 
-        for link in assembly.followers(at) {
-            let is_source = self.source(link.to).is_some_and(|source| source.from == at);
-            if is_source && self.parent(link.to).is_none() && callees.last() != Some(&link.to) {
-                callees.push(link.to);
+            // A recursive call has no place among the callees, and a skewed clock proves no overlap.
+            if inner > id {
+                self.tree.order.add(inner, time_ns.start);
+                if moved_ns.is_none() {
+                    self.tree.overlaps.add(inner, time_ns);
+                }
             }
         }
 
-        callees.retain(|callee| self.is_selected[*callee] && self.contexts.get(*callee).is_none());
+        let self_ns = caller.duration_ns().saturating_sub(coverage.covered_ns());
+        self.tree.contexts[id].figures.self_times.record(self_ns);
     }
 
-    /// Finds the context of a callee of `at`, and notes how it was reached.
-    fn add_call(&mut self, at: usize, callee: usize, mut direct_from: usize) {
-        let (caller, span) = (self.contexts.0[at] as ContextId, self.span(callee));
-        let (is_link, source) = (self.parent(callee).is_none(), self.source(callee));
+    /// Finds the context of a callee, notes how it was reached, and queues it.
+    fn add_call(
+        &mut self,
+        caller: ContextId,
+        caller_span: &Span,
+        callee: &Callee,
+        mut direct_from: usize,
+    ) -> ContextId {
+        let Callee { span: at, relation, is_hand_off, is_detached } = *callee;
+        let is_link = relation == Relation::Link;
 
-        let operation = self.namer.of_span(&mut self.tree.operations, span);
-        let call = Call { caller: Some(caller), operation, is_link };
-        let id = self.tree.callee(call, span.duration_ns() >= self.large_ns);
-        self.contexts.0[callee] = id as u32;
+        // The times alone make no call, and so no recursion.
+        let call = Call { is_link, ..Call::new(Some(caller), self.operations[at] as usize) };
+        let id = self.tree.callee(call, relation < Relation::During);
+        self.contexts.0[at] = id as u32;
 
         if id <= caller {
-            direct_from = self.tree.contexts[id].depth;
-            self.tree.contexts[id].recursive_calls += 1;
-            self.tree.contexts[caller].recursion.get_or_insert(id);
-            self.stack.push(Visit::Enter { span: callee, direct_from });
-            return;
+            // A function that calls itself makes the same further calls at any depth.
+            if id < caller {
+                direct_from = self.tree.contexts[id].depth;
+            }
+            self.tree.contexts[id].figures.recursive_calls += 1;
+
+            let is_within = self.forest.span(at).start_ns <= caller_span.end_ns;
+            let is_call = !is_link && !is_detached && is_within;
+            self.tree.contexts[caller].recursion.get_or_insert(Recursion { to: id, is_call });
+            self.stack.push(Visit::Enter { span: at, direct_from });
+            return id;
         }
-        self.stack.push(Visit::Enter { span: callee, direct_from });
-        self.tree.order.add(id, span.start_ns);
+        self.stack.push(Visit::Enter { span: at, direct_from });
 
         // A link beside the parent has no edge in a tree. Between siblings, it only gives their order.
-        let other = source.map(|link| link.from).filter(|from| *from != at);
-        let other = other.filter(|from| self.assembly.parent(*from) != Some(at));
-        let follows = other.map(|from| {
-            self.namer.of_span(&mut self.tree.operations, &self.assembly.traces().spans[from])
+        let (assembly, source) = (self.forest.assembly, self.forest.source(at));
+        let other = source.map(|(from, _)| from).filter(|from| {
+            let parent = assembly.parent(at);
+            parent.is_some() && parent != Some(*from) && parent != assembly.parent(*from)
         });
-
-        let is_hand_off = is_link || self.is_hand_off(at, callee);
-        let is_adopted = self.assembly.has_inferred_parent(callee)
-            && span.parent_span_id != Some(self.span(at).span_id);
-        let transit_ns = times::transit_ns(self.assembly.traces(), self.span(at), span);
-
         let context = &mut self.tree.contexts[id];
-        context.hand_offs += u64::from(is_hand_off);
-        context.is_inferred |= is_adopted || profile::is_inferred(span);
-        context.follows = context.follows.or(follows);
-        if let Some(transit_ns) = transit_ns {
-            context.transits.record(transit_ns);
-        }
-        if is_link && context.via.is_none() {
-            context.via = source.and_then(|link| link.kind).map(str::to_owned);
-        }
-    }
+        context.follows = context.follows.or(other.map(|from| self.operations[from] as usize));
 
-    /// Whether a child runs on another task, thread or process than its parent.
-    fn is_hand_off(&self, at: usize, child: usize) -> bool {
-        let (parent, span) = (self.span(at), self.span(child));
-        let resources = &self.assembly.traces().resources;
-
-        // The root of a joined profile is on no thread.
-        if profile::is_inferred(span) && profile::lane_of(parent).is_none() {
-            return false;
+        let arrivals = &mut context.arrivals;
+        arrivals.count += 1;
+        arrivals.hand_offs += u64::from(is_hand_off);
+        arrivals.detached += u64::from(is_detached);
+        arrivals.inferred += u64::from(!is_link && relation != Relation::Parent);
+        arrivals.outside += u64::from(relation == Relation::Near);
+        if is_link && arrivals.via.is_none() {
+            arrivals.via = source.and_then(|(_, kind)| kind).map(str::to_owned);
         }
 
-        // A span that lacks the service name of its neighbour may well be of the same process.
-        let is_remote = parent.resource != span.resource && {
-            let [one, other] = [parent, span].map(|span| resources.get(span.resource as usize));
-            let has_name = |resource: Option<&Resource>| resource?.service_name().map(|_| ());
-            one != other && has_name(one) == has_name(other)
-        };
-        let is_received = span.kind == SpanKind::Consumer && parent.kind != SpanKind::Consumer
-            || (parent.kind, span.kind) == (SpanKind::Client, SpanKind::Server);
-        if is_remote || is_received || self.assembly.is_spawned(child) {
-            return true;
+        let span = self.forest.span(at);
+        if is_hand_off && let Some(ns) = times::transit_ns(assembly.traces(), caller_span, span) {
+            arrivals.transits.record(ns);
         }
-
-        // A future moves between the threads of its runtime, and so its calls do too.
-        let lanes = profile::lane_of(span).and_then(|lane| Some((lane, profile::lane_of(parent)?)));
-        lanes.is_some_and(|(one, other)| one != other)
-            && parent.busy_percent().is_none_or(|percent| percent >= SYNCHRONOUS_PERCENT)
+        id
     }
 
     /// Adds a leaf for each wait that a span records within itself.
     fn add_waits(&mut self, at: usize, caller: ContextId, direct_from: usize) {
-        let span = self.span(at);
+        let span = self.forest.span(at);
 
         // After a hand-off, a span records what it waited for before it started.
         let follows_earlier = || {
-            self.assembly
+            self.forest
+                .assembly
                 .follows(at)
                 .iter()
-                .any(|link| self.span(link.from).start_ns < span.start_ns)
+                .any(|link| self.forest.span(link.from).start_ns < span.start_ns)
         };
         if times::waits(span).next().is_none() || follows_earlier() {
             return;
@@ -266,10 +332,11 @@ impl<'a, 'b> Walk<'a, 'b> {
         for (name, wait_ns) in times::waits(span) {
             let operation =
                 self.tree.operations.of_wait(self.tree.contexts[caller].operation, name);
-            let id =
-                self.tree.callee(Call { caller: Some(caller), operation, is_link: false }, false);
+            let id = self.tree.callee(Call::new(Some(caller), operation), false);
             if id > caller {
-                self.count(id, Some(wait_ns), direct_from);
+                let time_ns = span.start_ns..span.start_ns.saturating_add(wait_ns);
+                self.count(id, Some(time_ns), direct_from);
+                self.tree.contexts[id].figures.self_times.record(wait_ns);
                 self.tree.order.add(id, span.start_ns);
             }
         }
@@ -283,7 +350,8 @@ impl<'a, 'b> Walk<'a, 'b> {
         direct_from: usize,
         earlier: &mut Vec<ContextId>,
     ) {
-        let (function, event) = (self.contexts.0[at] as ContextId, &self.span(at).events[position]);
+        let (function, event) =
+            (self.contexts.0[at] as ContextId, &self.forest.span(at).events[position]);
         let own = self.tree.contexts[function].operation;
         let Some(operation) = self.namer.of_event(&mut self.tree.operations, own, event) else {
             return;
@@ -294,7 +362,7 @@ impl<'a, 'b> Walk<'a, 'b> {
         };
         let caller = earlier.iter().rfind(is_named).copied().unwrap_or(function);
 
-        let id = self.tree.callee(Call { caller: Some(caller), operation, is_link: false }, false);
+        let id = self.tree.callee(Call::new(Some(caller), operation), false);
         if id <= caller {
             return;
         }
@@ -302,11 +370,22 @@ impl<'a, 'b> Walk<'a, 'b> {
         self.tree.order.add(id, event.time_ns);
 
         let context = &mut self.tree.contexts[id];
-        if context.calls == 1 {
-            context.via = event_text(event, PORT).map(str::to_owned);
+        if context.figures.calls == 1 {
+            context.arrivals.via = event_text(event, PORT).map(str::to_owned);
         }
         if !earlier.contains(&id) {
             earlier.push(id);
         }
     }
+}
+
+/// Returns the time of a callee within its caller, if it lies outside although it cannot: it starts
+/// first, or answers a client that has ended. Its clock is then skewed.
+fn within(caller: &Span, callee: &Span) -> Option<Range<u64>> {
+    let is_early = callee.start_ns < caller.start_ns;
+    let is_late = caller.kind == SpanKind::Client && callee.end_ns > caller.end_ns;
+    let slack_ns = caller.duration_ns().checked_sub(callee.duration_ns())?;
+
+    let start_ns = caller.start_ns + if is_early { 0 } else { slack_ns };
+    (is_early || is_late).then(|| start_ns..start_ns + callee.duration_ns())
 }

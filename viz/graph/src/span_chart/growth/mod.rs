@@ -1,42 +1,34 @@
 //! Grows a chart from the roots of a calling context tree.
 //!
-//! The callee with the most time is always added next, so every drawn node has its caller. pprof trims its
-//! graph by cumulative time in the same way. One order of all contexts serves every node limit, so a higher
-//! limit only adds nodes:
+//! This is a best-first search, so every drawn node has its caller. One order of all calls serves every
+//! node limit, so a higher limit only adds nodes:
 //!
-//! 1. the paths to the finding, and to the step with the largest share;
-//! 2. the steps with 1% of the time of their root operation without its queue waits, and those that failed, by their time;
-//! 3. the steps that most requests take, nearest to the root first.
+//! 1. the paths to the steps that a finding or an author names;
+//! 2. the stages, which have a tenth of all time;
+//! 3. in a comparison, the steps that are new or gone;
+//! 4. all others, by their time, which counts less after each fork.
 //!
-//! `chart` turns the first contexts of that order into a graph, and `names` names its nodes.
+//! pprof trims its graph by cumulative time alone. One slow step then fills the chart with its details,
+//! and hides the other stages of the program. `chart` turns the first calls of the order into a graph.
 
 mod chart;
-mod names;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use raftlens_model::sorting::Order as _;
 
+use super::contexts::{ContextId, ContextTree};
+use super::edits::{Edits, StepError};
+use super::names;
+use super::steps::{CallId, Steps};
 use crate::change::collapse::ExpandError;
-use crate::input::from_trace::similar_names;
-use crate::span_chart::contexts::{ContextId, ContextTree};
 pub use chart::TreeChart;
 
-/// A step is major from 1/N of its root's time, and a root operation from 1/N of all time.
-const MAJOR_DIVISOR: u128 = 100;
-/// The same for a root operation without callees, such as a health check.
-const LEAF_ROOT_DIVISOR: u128 = 10;
-/// A step that failed weighs at least 1/N of its root.
-const FAILURE_DIVISOR: u128 = 50;
-/// Time off the critical path counts 1/N, so that background work does not displace the request.
-const OFF_PATH_DIVISOR: u128 = 4;
-
-/// A future that mostly waits weighs 1/N of the time from its first poll to its last, per level of depth.
-/// Its polls alone would hide the stages of an async program.
-const WAITING_DIVISOR: u128 = 10;
-/// A root operation competes with 1/N of its time, so that a chart is no mere list of them.
-const ROOT_DIVISOR: u128 = 4;
+/// A step is a stage from 1/N of all time. The golden file `deep_stage` needs it.
+const STAGE_DIVISOR: u128 = 10;
+/// The time of a step counts 1/N for each fork above it. The golden file `slow_step` needs it.
+const FORK_DIVISOR: f64 = 3.0;
 
 /// What a chart must show, and how much else.
 #[derive(Clone, Debug, Default)]
@@ -49,272 +41,278 @@ pub struct Limits {
     pub expand: Vec<String>,
     /// Contexts that are drawn at any limit, each as a node of its own.
     pub pinned: Vec<ContextId>,
+    /// An author's choices. The tree has already applied `hide`.
+    pub edits: Edits,
 }
 
-/// A tree, with the order in which its contexts enter a chart.
-pub(crate) struct Growth<'a> {
-    tree: &'a ContextTree,
-    /// The callees of each context, by start. A merged client span is replaced by its server span.
-    callees: Vec<Vec<ContextId>>,
-    /// The critical-path time of each context with its callees or, without an analysis, its total time.
-    time_ns: Vec<u128>,
+/// How much a call matters, the most important last.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Tier {
+    #[default]
+    Detail,
+    Changed,
+    Stage,
+}
+
+/// The steps of a tree, with the order in which their calls enter a chart.
+pub(super) struct Growth<'a> {
+    steps: Steps<'a>,
+    edits: &'a Edits,
+    /// By call: the most time of it or of any call below it, in nanoseconds, and their highest tier.
     weights: Vec<u128>,
+    tiers: Vec<Tier>,
+    /// By step.
     is_pinned: Vec<bool>,
-    roots: Vec<ContextId>,
-    order: Vec<ContextId>,
+    /// The most important first.
+    roots: Vec<CallId>,
+    order: Vec<CallId>,
     is_ordered: Vec<bool>,
-    /// The contexts that `Limits::expand` adds to any chart.
-    expanded: Vec<ContextId>,
-    /// The numbers of contexts in the first part of the order, and in the first two.
-    pub(crate) required: usize,
-    pub(crate) major: usize,
-    /// The number of contexts before the small root operations without callees, which come last.
-    pub(crate) connected: usize,
+    /// The calls that `Limits::expand` adds to any chart.
+    expanded: Vec<CallId>,
+    /// The numbers of calls in the first part of the order, and before the details.
+    pub(super) required: usize,
+    pub(super) major: usize,
 }
 
 impl<'a> Growth<'a> {
-    pub(crate) fn new(tree: &'a ContextTree, limits: &Limits) -> Result<Growth<'a>, ExpandError> {
-        let count = tree.contexts.len();
-        // The roots beyond the limits of the tree are many operations, which only the legend counts.
-        let is_root = |id: &ContextId| {
-            tree.is_root(*id) && (!tree.operation(*id).is_rest || limits.pinned.contains(id))
-        };
-
-        let mut growth = Growth {
-            tree,
-            callees: tree.ordered_callees(),
-            time_ns: Vec::new(),
-            weights: Vec::new(),
-            is_pinned: vec![false; count],
-            roots: (0..count).filter(is_root).collect(),
-            order: Vec::new(),
-            is_ordered: vec![false; count],
-            expanded: expanded(tree, &limits.expand)?,
-            required: 0,
-            major: 0,
-            connected: 0,
-        };
-        limits.pinned.iter().for_each(|id| growth.is_pinned[*id] = true);
-        growth.weigh();
-
-        // With room for every context, each is drawn as it was recorded.
-        if limits.max_nodes.is_none_or(|max| max < count) {
-            growth.merge_clients(&limits.expand);
+    pub(super) fn new(tree: &'a ContextTree, limits: &'a Limits) -> Result<Growth<'a>, StepError> {
+        let mut pinned = limits.pinned.clone();
+        for name in limits.edits.named_steps() {
+            pinned.push(longest_named(tree, name)?);
         }
 
-        let is_near =
-            |id: &ContextId| limits.max_depth.is_none_or(|max| tree.contexts[*id].depth <= max);
-        growth.add_required(limits, &is_near);
-        growth.add_major(&is_near);
-        growth.add_minor(&is_near);
+        // With room for every context, each client span is drawn as it was recorded.
+        let has_room = limits.max_nodes.is_some_and(|max| max >= tree.node_count());
+        let steps = Steps::new(tree, &|id| {
+            has_room
+                || pinned.contains(&id)
+                || limits.expand.contains(&tree.operation(id).node.identity)
+        });
+
+        let mut growth = Growth {
+            edits: &limits.edits,
+            weights: Vec::new(),
+            tiers: Vec::new(),
+            is_pinned: vec![false; steps.steps.len()],
+            roots: Vec::new(),
+            order: Vec::new(),
+            is_ordered: vec![false; steps.calls.len()],
+            expanded: Vec::new(),
+            required: 0,
+            major: 0,
+            steps,
+        };
+        pinned.iter().for_each(|id| growth.is_pinned[growth.steps.step_of(*id)] = true);
+
+        let is_expanded = with_callers(tree, expanded(tree, &limits.expand)?);
+        growth.expanded = growth.calls_of(&is_expanded).collect();
+        growth.weigh();
+        growth.find_roots(&pinned);
+        growth.add_required(&pinned);
+        growth.add_others(&growth.allowed_calls(limits, &pinned));
         Ok(growth)
     }
 
-    /// Returns the number of contexts that can be drawn.
-    pub(crate) fn len(&self) -> usize {
+    /// Returns the number of calls that can be drawn.
+    pub(super) fn len(&self) -> usize {
         self.order.len()
     }
 
+    fn calls_of(&self, is_chosen: &[bool]) -> impl Iterator<Item = CallId> {
+        let calls = self.steps.call_of.iter().zip(is_chosen);
+        calls.filter(|(_, is_chosen)| **is_chosen).map(|(call, _)| *call)
+    }
+
     fn weigh(&mut self) {
-        let contexts = &self.tree.contexts;
-        let has_paths = self.tree.total_ns > 0;
+        let tree = self.steps.tree;
+        let times = tree.contexts.iter().map(|one| one.figures.open_ns.max(one.before.open_ns));
+        let mut weights = Vec::from_iter(times);
 
-        // Parallel calls add up to more than their request.
-        let mut root_ns = Vec::with_capacity(contexts.len());
-        for (id, context) in contexts.iter().enumerate() {
-            let own_ns = context.latency.sum_ns();
-            let ns = context.caller.map_or(own_ns, |caller| root_ns[caller]);
-            root_ns.push(ns);
-
-            let total_ns = own_ns.min(ns);
-            let failure_ns = if context.failures > 0 { ns / FAILURE_DIVISOR } else { 0 };
-            let mut weight =
-                failure_ns.max(if has_paths { total_ns / OFF_PATH_DIVISOR } else { total_ns });
-            if self.tree.is_polled(id) {
-                let levels = WAITING_DIVISOR * context.depth.max(1) as u128;
-                weight = weight.max(u128::from(context.elapsed_ns()) / levels);
+        // A step that failed matters, however fast it did so: it weighs as much as its longest sibling.
+        let mut longest = vec![0; weights.len()];
+        for (context, weight) in tree.contexts.iter().zip(&weights) {
+            context.caller.inspect(|caller| longest[*caller] = longest[*caller].max(*weight));
+        }
+        for (context, weight) in tree.contexts.iter().zip(&mut weights) {
+            if let Some(caller) = context.caller.filter(|_| context.figures.failures > 0) {
+                *weight = longest[caller];
             }
-
-            self.weights.push(weight);
-            self.time_ns.push(if has_paths {
-                context.own_ns + context.queued_ns
-            } else {
-                total_ns
-            });
         }
 
         // A caller weighs at least as much as a callee, which can only be drawn through it.
-        for (id, context) in contexts.iter().enumerate().rev() {
-            self.weights[id] = self.weights[id].max(self.time_ns[id]);
-            let Some(caller) = context.caller else { continue };
+        let mut is_changed = vec![false; weights.len()];
+        for (id, context) in tree.contexts.iter().enumerate().rev() {
+            is_changed[id] |=
+                tree.is_comparison && context.figures.calls.min(context.before.calls) == 0;
+            if let Some(caller) = context.caller {
+                weights[caller] = weights[caller].max(weights[id]);
+                is_changed[caller] |= is_changed[id];
+            }
+        }
 
-            self.weights[caller] = self.weights[caller].max(self.weights[id]);
-            if has_paths {
-                self.time_ns[caller] += self.time_ns[id];
+        // A client span comes before its server span, and has its time.
+        self.weights = vec![0; self.steps.calls.len()];
+        self.tiers = vec![Tier::Detail; self.steps.calls.len()];
+        for (id, call) in self.steps.call_of.iter().copied().enumerate() {
+            if tree.contexts[id].caller.is_none_or(|caller| self.steps.call_of[caller] != call) {
+                self.weights[call] += weights[id];
+            }
+            if is_changed[id] {
+                self.tiers[call] = Tier::Changed;
+            }
+        }
+
+        let all_ns: u128 =
+            (0..weights.len()).filter(|id| tree.is_root(*id)).map(|id| weights[id]).sum();
+        for (tier, weight) in self.tiers.iter_mut().zip(&self.weights) {
+            if *weight > 0 && weight * STAGE_DIVISOR >= all_ns {
+                *tier = Tier::Stage;
             }
         }
     }
 
-    /// Replaces each client span by the server span that answers all of its calls.
-    fn merge_clients(&mut self, expand: &[String]) {
-        let tree = self.tree;
-        for (id, client) in tree.contexts.iter().enumerate() {
-            let (Some(caller), &[callee]) = (client.caller, &self.callees[id][..]) else {
-                continue;
-            };
-            let (server, operation) = (&tree.contexts[callee], tree.operation(id));
+    fn find_roots(&mut self, pinned: &[ContextId]) {
+        let Steps { tree, calls, steps, .. } = &self.steps;
+        let pinned_roots = Vec::from_iter(pinned.iter().map(|id| self.path_to(*id)[0]));
 
-            let is_answered = operation.is_client
-                && operation.service == tree.operation(caller).service
-                && !tree.operation(callee).is_client
-                && (server.calls, server.hand_offs) == (client.calls, client.calls)
-                && client.failures <= server.failures;
-            if is_answered && !self.is_pinned[id] && !expand.contains(&operation.node.identity) {
-                self.is_ordered[id] = true;
-                self.callees[caller]
-                    .iter_mut()
-                    .filter(|own| **own == id)
-                    .for_each(|own| *own = callee);
-            }
-        }
+        // The roots beyond the limits of the tree are many operations, which only the legend counts.
+        let mut roots = Vec::from_iter(0..calls.len());
+        roots.retain(|call| {
+            calls[*call].caller.is_none()
+                && (!tree.operation(calls[*call].context).is_rest || pinned_roots.contains(call))
+        });
+
+        // An operation without callees makes no useful chart, however long it took.
+        roots.order_by_key(|call| {
+            let is_leaf = steps[calls[*call].step].calls.is_empty();
+            (!pinned_roots.contains(call), is_leaf, Reverse(self.weights[*call]))
+        });
+        self.roots = roots;
     }
 
-    /// Returns a context and its callers, from the root down.
-    fn path_to(&self, id: ContextId) -> Vec<ContextId> {
-        let mut path: Vec<_> =
-            std::iter::successors(Some(id), |id| self.tree.contexts[*id].caller).collect();
+    /// Returns the calls from a root to a context.
+    fn path_to(&self, id: ContextId) -> Vec<CallId> {
+        let contexts = std::iter::successors(Some(id), |id| self.steps.tree.contexts[*id].caller);
+        let mut path = Vec::from_iter(contexts.map(|id| self.steps.call_of[id]));
         path.reverse();
         path
     }
 
-    fn push(&mut self, id: ContextId) {
-        if !std::mem::replace(&mut self.is_ordered[id], true) {
-            self.order.push(id);
+    fn push(&mut self, call: CallId) {
+        if !std::mem::replace(&mut self.is_ordered[call], true) {
+            self.order.push(call);
         }
     }
 
-    fn add_required(&mut self, limits: &Limits, is_near: &dyn Fn(&ContextId) -> bool) {
-        // An operation without callees makes no useful chart, however long it took.
-        let (callees, weights) = (&self.callees, &self.weights);
-        let pinned_roots: Vec<ContextId> =
-            limits.pinned.iter().map(|id| self.path_to(*id)[0]).collect();
-        self.roots.order_by_key(|id| {
-            (!pinned_roots.contains(id), callees[*id].is_empty(), Reverse(weights[*id]))
-        });
-
-        for id in self.roots.first().into_iter().chain(&limits.pinned).copied().collect::<Vec<_>>()
-        {
-            self.path_to(id).into_iter().for_each(|id| self.push(id));
+    fn add_required(&mut self, pinned: &[ContextId]) {
+        let first = self.roots.first().copied();
+        let paths = pinned.iter().flat_map(|id| self.path_to(*id));
+        for call in Vec::from_iter(first.into_iter().chain(paths)) {
+            self.push(call);
         }
         self.required = self.order.len();
-
-        // Where the time is spread over many callers, the largest part may lie below lighter ones.
-        let largest = (0..self.tree.contexts.len())
-            .max_by_key(|id| (self.tree.contexts[*id].own_ns, Reverse(*id)));
-        let path = largest.map(|id| self.path_to(id)).unwrap_or_default();
-        if limits.pinned.is_empty() && path.first() == self.roots.first() {
-            path.into_iter().filter(is_near).for_each(|id| self.push(id));
-        }
+        self.major = self.required;
     }
 
-    fn add_major(&mut self, is_near: &dyn Fn(&ContextId) -> bool) {
-        let all_ns: u128 = self.roots.iter().map(|root| self.weights[*root]).sum();
+    /// Returns, for each call, whether it is near enough to a root, and on a path to a step to show.
+    fn allowed_calls(&self, limits: &Limits, pinned: &[ContextId]) -> Vec<bool> {
+        let (tree, show) = (self.steps.tree, &limits.edits.show);
+        let is_shown = |id: ContextId| {
+            show.is_empty()
+                || pinned.contains(&id)
+                || show.iter().any(|name| names::is_part(tree.operation(id), name))
+        };
+        let is_on_path = with_callers(tree, (0..tree.node_count()).map(is_shown).collect());
 
-        // A long wait in a queue must not make every step look minor.
-        let mut queued_ns: Vec<u128> = self.tree.contexts.iter().map(|one| one.queued_ns).collect();
-        for (id, context) in self.tree.contexts.iter().enumerate().rev() {
-            if let Some(caller) = context.caller {
-                queued_ns[caller] += queued_ns[id];
-            }
+        let mut is_allowed = vec![false; self.steps.calls.len()];
+        for call in self.calls_of(&is_on_path) {
+            is_allowed[call] =
+                limits.max_depth.is_none_or(|max| self.steps.calls[call].depth <= max);
         }
-
-        // Each entry has its priority, its context, and the least weight of a major step of its root.
-        let mut open = BinaryHeap::new();
-        for root in self.roots.iter().copied() {
-            let divisor =
-                if self.callees[root].is_empty() { LEAF_ROOT_DIVISOR } else { MAJOR_DIVISOR };
-            let (weight, has_failed) = (self.weights[root], self.tree.contexts[root].failures > 0);
-
-            let priority = if self.is_ordered[root] { u128::MAX } else { weight / ROOT_DIVISOR };
-            if self.is_ordered[root] || has_failed || weight * divisor >= all_ns {
-                let least = weight.saturating_sub(queued_ns[root]) / MAJOR_DIVISOR;
-                open.push((priority, Reverse(root), least.max(1)));
-            }
-        }
-
-        while let Some((_, Reverse(id), least)) = open.pop() {
-            self.push(id);
-            for callee in self.callees[id].iter().copied().filter(is_near) {
-                // The weight of a merged call includes its time in transit.
-                let weight = self.weights[self.call_of(id, callee)];
-                if weight >= least {
-                    open.push((weight, Reverse(callee), least));
-                }
-            }
-        }
-        self.major = self.order.len();
+        is_allowed
     }
 
-    fn add_minor(&mut self, is_near: &dyn Fn(&ContextId) -> bool) {
-        let key = |id: ContextId| {
-            let context = &self.tree.contexts[id];
-            (context.requests, Reverse(context.depth), self.weights[id], Reverse(id))
+    fn add_others(&mut self, is_allowed: &[bool]) {
+        // Each entry has the tier, the priority, the call, and the factor for the time of its callees.
+        // The bits of non-negative floats are ordered like their values.
+        let entry = |growth: &Growth<'_>, call: CallId, factor: f64| {
+            let priority = growth.weights[call] as f64 * factor;
+            (growth.tiers[call], priority.to_bits(), Reverse(call), factor.to_bits())
         };
 
-        // The order includes the contexts so far, so it begins with those.
-        let mut open: BinaryHeap<_> =
-            self.roots.iter().map(|root| (self.is_ordered[*root], key(*root))).collect();
-        let mut minor = Vec::new();
-        while let Some((_, (.., Reverse(id)))) = open.pop() {
-            minor.push(id);
-            for callee in self.callees[id].iter().filter(|callee| is_near(callee)) {
-                open.push((self.is_ordered[*callee], key(*callee)));
-            }
+        // Each further root counts less, so that a chart is no mere list of them.
+        let mut open = BinaryHeap::new();
+        for (rank, root) in (1..).zip(&self.roots) {
+            open.push(entry(self, *root, 1.0 / f64::from(rank)));
         }
 
-        // A list of unconnected nodes is only a chart where nothing calls anything.
-        let has_calls = self.roots.iter().any(|root| !self.callees[*root].is_empty());
-        let (alone, connected): (Vec<_>, Vec<_>) = minor.into_iter().partition(|id| {
-            has_calls && self.tree.contexts[*id].caller.is_none() && self.callees[*id].is_empty()
-        });
-        connected.into_iter().for_each(|id| self.push(id));
-        self.connected = self.order.len();
-        alone.into_iter().for_each(|id| self.push(id));
-    }
+        let mut is_open = vec![false; self.steps.steps.len()];
+        while let Some((tier, _, Reverse(call), factor)) = open.pop() {
+            if !is_allowed[call] {
+                continue;
+            }
+            self.push(call);
+            if tier > Tier::Detail {
+                self.major = self.order.len();
+            }
 
-    /// Returns the context through which a node calls one of its callees: that, or its merged client.
-    fn call_of(&self, node: ContextId, callee: ContextId) -> ContextId {
-        self.tree.contexts[callee].caller.filter(|caller| *caller != node).unwrap_or(callee)
+            let step = self.steps.calls[call].step;
+            if !std::mem::replace(&mut is_open[step], true) {
+                let calls = &self.steps.steps[step].calls;
+                let factor =
+                    f64::from_bits(factor) / if calls.len() > 1 { FORK_DIVISOR } else { 1.0 };
+                open.extend(calls.iter().map(|call| entry(self, *call, factor)));
+            }
+        }
     }
 }
 
-/// Returns the contexts of the named services and modules, and those of the named operations with all
+/// Returns the context with the most time among those that an author's name means.
+fn longest_named(tree: &ContextTree, name: &str) -> Result<ContextId, StepError> {
+    let named = (0..tree.node_count()).filter(|id| names::is_part(tree.operation(*id), name));
+
+    // An operation comes before a module or a service of its name, and a server span before its client.
+    let key = |id: &ContextId| {
+        let operation = tree.operation(*id);
+        (names::is_operation(operation, name), !operation.is_client, tree.total_time_ns(*id))
+    };
+    named.rev().max_by_key(key).ok_or_else(|| StepError::Unknown {
+        name: name.to_owned(),
+        near: names::similar(tree.operations(), name),
+    })
+}
+
+/// Adds the callers of the chosen contexts.
+fn with_callers(tree: &ContextTree, mut is_chosen: Vec<bool>) -> Vec<bool> {
+    for (id, context) in tree.contexts.iter().enumerate().rev() {
+        if let Some(caller) = context.caller {
+            is_chosen[caller] |= is_chosen[id];
+        }
+    }
+    is_chosen
+}
+
+/// Chooses the contexts of the named services and modules, and those of the named operations with all
 /// their callees.
-fn expanded(tree: &ContextTree, names: &[String]) -> Result<Vec<ContextId>, ExpandError> {
-    let mut found = Vec::new();
+fn expanded(tree: &ContextTree, names: &[String]) -> Result<Vec<bool>, ExpandError> {
+    let mut is_chosen = vec![false; tree.contexts.len()];
 
     for name in names {
-        let known = found.len();
+        let mut is_found = false;
         let mut is_below = vec![false; tree.contexts.len()];
         for (id, context) in tree.contexts.iter().enumerate() {
             let operation = tree.operation(id);
             is_below[id] = context.caller.is_some_and(|caller| is_below[caller])
                 || names::is_operation(operation, name);
             if is_below[id] || names::is_owner(operation, name) {
-                found.push(id);
+                (is_chosen[id], is_found) = (true, true);
             }
         }
 
-        if found.len() == known {
-            let all = tree
-                .operations()
-                .iter()
-                .flat_map(|one| [&*one.service, &one.module, &one.node.identity]);
-            return Err(ExpandError {
-                name: name.clone(),
-                near: similar_names(name, all.filter(|name| !name.is_empty())),
-            });
+        if !is_found {
+            let near = names::similar(tree.operations(), name);
+            return Err(ExpandError { name: name.clone(), near });
         }
     }
-    Ok(found)
+    Ok(is_chosen)
 }

@@ -1,4 +1,4 @@
-//! Golden DOT files of five small trees, one for each part of the growth.
+//! Golden DOT files of small trees, one for each part of the growth.
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --test drawing span_chart::` rewrites the files. Review the diff.
 
@@ -9,7 +9,7 @@ const MS: u64 = 1_000_000;
 
 /// Parses one span per line: its name, start and end in milliseconds, and optionally `failed` or its
 /// thread. Two spaces of indentation are one level of calls.
-fn traces(tree: &str) -> TraceSet {
+pub(super) fn traces(tree: &str) -> TraceSet {
     let mut spans: Vec<Span> = Vec::new();
     let mut stack: Vec<usize> = Vec::new();
 
@@ -119,4 +119,57 @@ fn small_steps_give_way_in_a_large_tree() {
         }
     }
     check("small_steps", &tree);
+}
+
+#[test]
+fn one_slow_step_leaves_room_for_the_other_stages() {
+    let mut tree = "main 0 60000\n  compile 0 59000\n    optimize 0 59000\n".to_owned();
+    for pass in 0..30 {
+        tree += &format!("      pass_{} {} {}\n", letters(pass), pass * 100, pass * 100 + 100);
+    }
+    tree += "  link 59000 59060\n  report 59060 59110\n";
+    check("slow_step", &tree);
+}
+
+#[test]
+fn a_stage_is_drawn_below_any_number_of_forks() {
+    let mut tree = "main 0 10000\n".to_owned();
+    for step in 0..30 {
+        tree += &format!("  step_{} {} {}\n", letters(step), step * 100, step * 100 + 100);
+    }
+    for depth in 1..=6 {
+        let indent = "  ".repeat(depth as usize);
+        tree += &format!("{indent}log 3000 3001\n{indent}level_{} 3001 9000\n", letters(depth));
+    }
+    check("deep_stage", &tree);
+}
+
+#[test]
+fn code_with_the_same_callees_is_drawn_once() {
+    let mut tree = String::new();
+    for (start, route) in [(0, "timer"), (100, "point"), (200, "series"), (300, "series")] {
+        let [parsed, end] = [start + 10, start + 50];
+        tree += &format!("{route} {start} {end}\n  engine {start} {end}\n");
+        tree += &format!("    parse {start} {parsed}\n    evaluate {parsed} {end}\n");
+    }
+    check("shared_code", &tree);
+}
+
+#[test]
+fn overlapping_calls_are_concurrent_and_count_once() {
+    let tree = "
+page 0 100
+  thumbnail 0 40
+  thumbnail 2 40
+  thumbnail 4 40
+  user 40 90
+  orders 42 80
+  render 90 100
+";
+    check("concurrent", tree);
+}
+
+/// Returns a name for a number. Digits would be taken for an ID.
+fn letters(number: u64) -> String {
+    [number / 20, number % 20].map(|at| char::from(b'g' + at as u8)).iter().collect()
 }

@@ -1,5 +1,6 @@
-//! The chart of spans: golden files of small trees, and the properties of seeded programs.
+//! The chart of spans: golden files of small trees, what a chart says, and the properties of seeded programs.
 
+mod facts;
 mod golden;
 mod programs;
 
@@ -7,7 +8,6 @@ use programs::{Program, check, check_layout, check_node_limits};
 use raftlens_graph::internal::{ContextTree, Limits, Scope};
 use raftlens_graph::{FlowGraph, Options};
 use raftlens_model::assemble::Assembly;
-use raftlens_model::profile;
 
 #[test]
 fn solid_paths_happened_and_callees_stand_in_their_order() {
@@ -24,11 +24,7 @@ fn solid_paths_happened_and_callees_stand_in_their_order() {
 fn no_figure_depends_on_the_node_limit() {
     for seed in 0..12 {
         let program = Program::new(seed);
-        let mut traces = program.traces();
-        if profile::has_only_threads(&traces) {
-            profile::join(&mut traces, true);
-        }
-
+        let traces = program.traces();
         let mut tree = ContextTree::default();
         let scope = Scope::new(&traces, &Options::default(), |_| true).unwrap();
         tree.add(&Assembly::new(&traces), &scope);

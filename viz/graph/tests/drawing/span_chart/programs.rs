@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_graph::internal::draw_with_geometry;
-use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, NodeId, Size, layout_violations, sized};
+use raftlens_graph::{
+    DrawOptions, EdgeKind, FlowEdge, FlowGraph, NodeId, Size, layout_violations, sized,
+};
 use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -80,8 +82,12 @@ impl Program {
         TraceSet { resources: vec![Resource::default()], spans: self.spans.clone() }
     }
 
+    /// A function that calls itself has one node.
     fn has_path(&self, path: &[String]) -> bool {
-        self.stacks.iter().any(|stack| stack.ends_with(path))
+        self.stacks.iter().cloned().any(|mut stack| {
+            stack.dedup();
+            stack.ends_with(path)
+        })
     }
 }
 
@@ -93,6 +99,11 @@ fn names(graph: &FlowGraph, id: NodeId) -> Path {
     [node.title.as_str()].into_iter().chain(chain).map(str::to_owned).collect()
 }
 
+fn is_solid(edge: &FlowEdge) -> bool {
+    let is_weaker = |word: &String| word.ends_with("during") || word == "via recursion";
+    edge.kind == EdgeKind::Call && !edge.words.iter().any(is_weaker)
+}
+
 /// Checks the paths of a chart, and returns the figures of each node by its path from the root.
 pub(crate) fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap<Path, String> {
     let (mut paths, mut solid_paths) = (Vec::<Path>::new(), Vec::<Path>::new());
@@ -100,11 +111,11 @@ pub(crate) fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap
 
     for (id, node) in graph.nodes() {
         let (mut path, mut solid) = (Vec::new(), Vec::new());
-        match graph.edges().find(|(_, _, to, _)| *to == id) {
+        let callers = Vec::from_iter(graph.edges().filter(|(_, _, to, _)| *to == id));
+        match callers.first() {
             Some((_, from, _, edge)) => {
                 path.clone_from(&paths[from.index()]);
-                if edge.kind == EdgeKind::Call && !edge.words.contains(&"via recursion".to_owned())
-                {
+                if is_solid(edge) {
                     solid.clone_from(&solid_paths[from.index()]);
                 }
             }
@@ -113,16 +124,23 @@ pub(crate) fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap
             }
         }
 
+        // Each edge into shared code happened, and its figures are the same below any caller.
+        let figure = format!("{}× {:?} {:?}", node.calls, node.latency, graph.time_share(id));
+        if callers.len() > 1 || node.note.as_ref().is_some_and(|note| note.contains("elsewhere")) {
+            for (_, from, ..) in callers.iter().filter(|(.., edge)| is_solid(edge)) {
+                let call = [names(graph, *from).pop().unwrap(), node.title.clone()];
+                assert!(program.has_path(&call), "seed {seed}: no trace has {call:?}");
+            }
+            (path, solid) = (vec![figure.clone()], Vec::new());
+        }
+
         if graph.collapsed_group(id).is_none() {
             solid.extend(names(graph, id));
             assert!(program.has_path(&solid), "seed {seed}: no trace has {solid:?}");
 
-            // A worker and a call of the same function are two nodes.
-            let figure = format!("{}× {:?} {:?}", node.calls, node.latency, graph.time_share(id));
-            let is_link = graph.edges().any(|(_, _, to, edge)| to == id && edge.via.is_some());
-            path.push(format!("{} {is_link}", node.title));
+            path.push(node.title.clone());
             figures.insert(path.clone(), figure);
-            path.extend(names(graph, id)[1..].iter().map(|name| format!("{name} false")));
+            path.extend_from_slice(&names(graph, id)[1..]);
         }
         paths.push(path);
         solid_paths.push(solid);
@@ -130,7 +148,7 @@ pub(crate) fn check(program: &Program, graph: &FlowGraph, seed: u64) -> BTreeMap
     figures
 }
 
-/// Checks that nothing overlaps, and that callees stand in their order.
+/// Checks that nothing overlaps, and that callees stand in their order below their first caller.
 pub(crate) fn check_layout(graph: &FlowGraph, seed: u64) {
     let placed = draw_with_geometry(graph, &DrawOptions::default()).unwrap().1.placed;
 
@@ -142,7 +160,8 @@ pub(crate) fn check_layout(graph: &FlowGraph, seed: u64) {
     assert_eq!(layout_violations(&sizes, &placed), [""; 0], "seed {seed}");
 
     let mut lowest = BTreeMap::new();
-    for (_, from, to, _) in graph.edges() {
+    let mut placed_nodes = BTreeSet::new();
+    for (_, from, to, _) in graph.edges().filter(|(_, _, to, _)| placed_nodes.insert(*to)) {
         let (caller, callee) = (placed.boxes[from.index()], placed.boxes[to.index()]);
         let previous = lowest.insert(from, callee.y).unwrap_or(f64::MIN);
         assert!(callee.y > previous && callee.x >= caller.x, "seed {seed}: {:?}", graph.node(to));

@@ -24,7 +24,7 @@ use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::services::analyzer::{Analyzer, Attributes, Collector};
 use crate::detect::services::census::Census;
 use crate::detect::services::extract::dataset::OperationName;
-use crate::detect::services::one_run::explain_profile;
+use crate::detect::services::one_run::{explain_profile, remove_unpaired};
 use crate::detect::services::paths::background::Background;
 use crate::detect::services::paths::on_paths::OnPaths;
 use crate::detect::services::paths::operation_ids::OperationIds;
@@ -245,6 +245,9 @@ impl PathTotals {
     pub(crate) fn explain_few(&mut self, whole: Option<&TraceSet>) {
         let is_alone =
             !self.is_baseline && !self.analyzer.is_restricted && self.source_report.is_none();
+        let profile = whole.filter(|_| self.is_profile && !self.is_baseline);
+        profile.inspect(|whole| remove_unpaired(whole, self.reasons_mut()));
+
         if let Some(whole) = whole.filter(|_| is_alone && self.reasons().findings.is_empty()) {
             let report = self.reasons_mut();
             report.set_findings(findings_of_slowest(
@@ -259,6 +262,7 @@ impl PathTotals {
         {
             explain_profile(whole, self.reasons_mut());
         }
+        profile.inspect(|whole| remove_unpaired(whole, self.reasons_mut()));
     }
 
     /// Records that some requests are from an export. Its findings are joined with the others by trace.

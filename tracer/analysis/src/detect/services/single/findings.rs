@@ -8,6 +8,7 @@ use raftlens_model::view::{Key, SpanView as _};
 use super::{explain, failure};
 use crate::account::critical_path::request_path;
 use crate::account::ledger::repair::assemble;
+use crate::account::one_way_tasks::is_one_way_task;
 use crate::account::raft::attribution::{is_store_work, reads_and_writes};
 use crate::prepare::names::{component_of, label_of};
 use crate::results::confidence::Confidence;
@@ -26,6 +27,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
     let has_stores = !reads_and_writes(&assembly).is_empty()
         || traces.spans.iter().any(|span| span.has(Key::LogEvent));
     let roots = assembly.roots().filter(|root| !(has_stores && is_store_work(&assembly, *root)));
+    let roots = roots.filter(|root| !is_one_way_task(&assembly, *root));
     let paths = roots.map(|root| request_path(&assembly, root));
     let slowest = paths.max_by_key(|(path, async_ns)| path.duration_ns().max(*async_ns));
     let Some((path, _)) = slowest else { return Vec::new() };

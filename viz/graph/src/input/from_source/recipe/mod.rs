@@ -1,8 +1,8 @@
-//! Chart recipes: a few lines of TOML that say what to draw of a source. It serves the CLI, and may
+//! Chart recipes: a few lines of TOML that say what to draw of a source or a trace. It serves the CLI, and may
 //! change in any release.
 //!
-//! The source supplies the facts: calls, order, conditions and lines. The recipe supplies the selection
-//! and the explanation, by name, so it survives most changes of the code.
+//! The source or the spans supply the facts: calls, order, conditions and lines. The recipe supplies the
+//! selection and the explanation, by name, so it survives most changes of the code.
 
 mod markdown;
 mod names;
@@ -20,7 +20,7 @@ use super::{CallFlowOptions, Features, Notes, Style, TargetOs};
 use crate::graph::style::max_map_width;
 use crate::input::from_trace::similar_names;
 pub use markdown::{Block, Image, blocks};
-pub use names::{line_of_error, line_of_key, renamed};
+pub use names::{line_of_error, line_of_key, line_of_name, renamed};
 
 /// Widths in pixels: from a phone to a 4K screen.
 const WIDTHS: RangeInclusive<u32> = 320..=4_000;
@@ -51,9 +51,11 @@ pub struct Recipe {
     #[serde(deserialize_with = "one_or_more")]
     pub expand: Vec<String>,
     #[serde(skip_serializing)]
-    notes: BTreeMap<String, String>,
+    pub(crate) notes: BTreeMap<String, String>,
     #[serde(skip_serializing)]
-    groups: BTreeMap<String, Vec<String>>,
+    pub(crate) groups: BTreeMap<String, Vec<String>>,
+    #[serde(skip_serializing)]
+    pub(crate) names: BTreeMap<String, String>,
     #[serde(skip_serializing)]
     edges: Vec<StatedEdge>,
     #[serde(skip_serializing)]
@@ -61,7 +63,7 @@ pub struct Recipe {
     #[serde(skip_serializing)]
     conditions: BTreeMap<String, String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
-    highlight: Vec<String>,
+    pub(crate) highlight: Vec<String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
     quote: Vec<String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
@@ -138,11 +140,15 @@ impl Recipe {
 
     /// Returns a key whose value is invalid or would be ignored, and why.
     fn fault(&self) -> Option<(&'static str, String)> {
-        if self.source.is_empty() {
+        if self.source.is_empty() && self.trace.is_none() {
             return Some((
                 "source",
-                "is missing; name a crate, a directory of crates or a file".to_owned(),
+                "is missing; name a crate, a directory of crates or a file, or give a `trace`"
+                    .to_owned(),
             ));
+        }
+        if let Some(fault) = self.fault_of_input() {
+            return Some(fault);
         }
         if self.width.is_some_and(|width| !WIDTHS.contains(&width)) {
             return Some((
@@ -198,6 +204,55 @@ impl Recipe {
         ];
         let (key, _) = unset.into_iter().find(|(_, is_unset)| !is_unset && !self.is_call_flow())?;
         Some((key, "needs `root` or `to`, and cannot be combined with `all-calls`".to_owned()))
+    }
+
+    /// Returns a key that does not apply to what it draws, a source or spans, and why.
+    fn fault_of_input(&self) -> Option<(&'static str, String)> {
+        if !self.is_of_spans() {
+            let reason =
+                "applies to a chart of spans; a function keeps the name that it has in the source";
+            return (!self.names.is_empty()).then(|| ("names", reason.to_owned()));
+        }
+        if !self.other_roots.is_empty() {
+            return Some((
+                "root",
+                "takes one name in a chart of spans; `show` takes several".to_owned(),
+            ));
+        }
+        if self
+            .names
+            .values()
+            .any(|name| !(1..=MAX_LABEL_CHARS).contains(&name.trim().chars().count()))
+        {
+            return Some(("names", format!("must have 1 to {MAX_LABEL_CHARS} characters each")));
+        }
+
+        let unset = [
+            ("to", self.to.is_none()),
+            ("style", self.style.is_none()),
+            ("guards", self.guards.is_none()),
+            ("edges", self.edges.is_empty()),
+            ("hide-edges", self.hide_edges.is_empty()),
+            ("conditions", self.conditions.is_empty()),
+            ("quote", self.quote.is_empty()),
+            ("number", self.number.is_empty()),
+            ("branches", self.branches.is_empty()),
+            ("comments", self.comments.is_none()),
+            ("features", self.features.is_empty()),
+            ("all-features", !self.all_features),
+            ("no-default-features", !self.no_default_features),
+            ("target-os", self.target_os.is_none()),
+            ("precise", self.precise.is_none()),
+            ("all-calls", !self.all_calls),
+            ("by", self.by.is_none()),
+        ];
+        let (key, _) = unset.into_iter().find(|(_, is_unset)| !is_unset)?;
+        Some((key, "needs `source`; it does not apply to a chart of spans".to_owned()))
+    }
+
+    /// Whether it draws the spans of its trace, and no source.
+    pub fn is_of_spans(&self) -> bool {
+        self.source.is_empty()
     }
 
     /// Returns a key that does not fit the style, and why.
@@ -296,7 +351,9 @@ impl Recipe {
             "root".to_owned(),
             self.root.iter().chain(&self.other_roots).cloned().collect(),
         );
-        let first: Vec<_> = FIRST_KEYS.iter().filter_map(|key| values.remove_entry(*key)).collect();
+        let input = self.is_of_spans().then_some(&"trace");
+        let keys = input.into_iter().chain(&FIRST_KEYS);
+        let first: Vec<_> = keys.filter_map(|key| values.remove_entry(*key)).collect();
 
         let mut text = String::new();
         for (key, value) in first.into_iter().chain(values) {

@@ -51,6 +51,12 @@ pub fn line_of_error(text: &str, error: &CallFlowError) -> usize {
         .map_or(0, |(_, range)| line_at(text, range.start))
 }
 
+/// Returns the line of the first entry that is `name`, from 0.
+pub fn line_of_name(text: &str, name: &str) -> usize {
+    let entry = entries(text).into_iter().find(|(entry, _)| entry == name);
+    entry.map_or(0, |(_, range)| line_at(text, range.start))
+}
+
 /// Returns the recipe with the new names, each qualified as the old one was. All else is kept.
 pub fn renamed(text: &str, renames: &[Rename]) -> String {
     let mut fixed = text.to_owned();
@@ -101,7 +107,7 @@ fn entries(text: &str) -> Vec<Mention> {
     let mut found = Vec::new();
     for (key, value) in table.get_ref() {
         match (&**key.get_ref(), value.get_ref()) {
-            ("notes" | "conditions", DeValue::Table(notes)) => {
+            ("notes" | "names" | "conditions", DeValue::Table(notes)) => {
                 found.extend(notes.keys().map(|name| (name.get_ref().to_string(), name.span())))
             }
             ("groups", DeValue::Table(groups)) => {

@@ -1,25 +1,28 @@
-//! Builds the graph of the first contexts in the order of growth.
+//! Builds the graph of the first calls in the order of growth, node by node.
 
 mod caption;
+mod chains;
+mod edges;
+mod figures;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 use raftlens_model::sorting::Order as _;
 
-use super::{Growth, names};
+use super::Growth;
 use crate::graph::annotations::Mark;
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::graph::labels::MIN_PRINTED_SHARE;
+use crate::graph::latency::Latency;
 use crate::graph::timings::ContextNode;
 use crate::graph::{describe, units};
-use crate::span_chart::contexts::{ContextId, ContextTree};
+use crate::span_chart::contexts::{ContextId, ContextTree, Figures};
+use crate::span_chart::names;
+use crate::span_chart::steps::{CallId, StepId, Steps};
+use chains::Chain;
 
-/// Undrawn callees get a node of their own from 1/N of their root's weight: the share that is printed.
-const GROUP_DIVISOR: u128 = 20;
-/// A pass-through leaves at most 1/N of its time to anything but its one callee.
-const PASS_THROUGH_DIVISOR: u128 = 10;
 /// Maximum number of undrawn callees that a tooltip names.
 const MAX_LISTED: usize = 10;
 
@@ -33,272 +36,307 @@ pub struct TreeChart {
     pub roots: Vec<(String, String)>,
     /// The number of root operations that are not drawn.
     pub other_roots: usize,
-    /// The number of worker spans that were attached by their times.
+    /// The number of spans that only their times attach to a step.
     pub workers: u64,
+    /// The number of nodes that it would have without a limit.
+    pub full_node_count: usize,
 }
 
 struct Builder<'a> {
     growth: &'a Growth<'a>,
+    steps: &'a Steps<'a>,
     tree: &'a ContextTree,
     graph: FlowGraph,
-    nodes: HashMap<ContextId, NodeId>,
+    nodes: HashMap<StepId, NodeId>,
+    edges: HashMap<CallId, EdgeId>,
+    /// The drawn calls, as a list and by call.
+    drawn: Vec<CallId>,
     is_drawn: Vec<bool>,
-    /// By operation.
+    /// By drawn operation: its title, and its number of drawn steps.
     titles: HashMap<usize, String>,
+    node_counts: BTreeMap<usize, usize>,
     /// The critical-path time of each operation in all its contexts, in nanoseconds.
-    operation_ns: HashMap<(&'a str, &'a str), u128>,
+    operation_ns: Vec<u128>,
     /// The last number that was added to each owner and identity.
     numbers: HashMap<(Vec<String>, String), usize>,
+    /// The operations of each repeated chain of middleware, and whether a node has named them.
+    repeated_chains: HashMap<Vec<usize>, bool>,
     has_services: bool,
-    /// Whether the spans are one request or run, whose calls have a total time and no percentiles.
-    is_single: bool,
     has_chains: bool,
-    legend: BTreeSet<&'static str>,
 }
 
 impl Growth<'_> {
-    /// Builds the chart of the first `count` contexts. With `has_chains`, successive pass-throughs share a
+    /// Builds the chart of the first `count` calls. With `has_chains`, successive pass-throughs share a
     /// node.
-    pub(crate) fn chart(&self, count: usize, has_chains: bool) -> TreeChart {
-        let tree = self.tree;
+    pub(in crate::span_chart) fn chart(&self, count: usize, has_chains: bool) -> TreeChart {
+        let Steps { tree, calls, .. } = &self.steps;
         let mut builder = Builder::new(self, count, has_chains);
 
-        let mut roots: Vec<ContextId> = self.roots.clone();
+        let mut roots = self.roots.clone();
         roots.retain(|root| builder.is_drawn[*root]);
 
         let mut by_start = roots.clone();
         by_start.order_by_key(|root| {
-            tree.contexts[*root].period_ns.as_ref().map(|period| period.start)
+            let is_alone = builder.calls(calls[*root].step, true).is_empty();
+            (is_alone, tree.contexts[calls[*root].context].start_ns)
         });
-        for root in by_start {
-            builder.add_tree(root);
+        while !by_start.is_empty() {
+            // The entry points of shared code stand together.
+            let next = by_start.iter().position(|root| builder.calls_drawn_step(*root));
+            builder.add_tree(by_start.remove(next.unwrap_or(0)));
         }
-        builder.mark_main_path(&roots);
+        roots.first().inspect(|root| builder.mark_main_path(**root));
         builder.describe(&roots);
+        builder.apply_edits();
 
-        let name = |id: &ContextId| {
-            (tree.operation(*id).service.clone(), tree.operation(*id).node.identity.clone())
+        let name = |root: &CallId| {
+            let operation = self.steps.operation(calls[*root].step);
+            (operation.service.clone(), operation.node.identity.clone())
         };
-        let workers = tree.contexts.iter().filter(|context| context.is_inferred);
+        let drawn =
+            self.steps.call_of.iter().enumerate().filter(|(_, call)| builder.is_drawn[**call]);
+        let below_steps = calls
+            .iter()
+            .filter(|call| call.caller.is_some_and(|caller| !self.steps.operation(caller).is_run));
         TreeChart {
+            nodes: drawn.map(|(id, call)| (id, builder.nodes[&calls[*call].step])).collect(),
             graph: builder.graph,
-            nodes: builder.nodes,
             roots: roots.iter().map(name).collect(),
             other_roots: self.roots.len() - roots.len(),
-            workers: workers.map(|context| context.hand_offs).sum(),
+            workers: below_steps.map(|call| call.arrivals.inferred).sum(),
+            full_node_count: self.full_node_count(),
         }
+    }
+
+    /// Returns the number of steps, with each client span that is only an edge.
+    fn full_node_count(&self) -> usize {
+        let clients = self.steps.calls.iter().filter(|call| call.transit_ns.is_some());
+        self.steps.steps.len() + clients.count()
     }
 }
 
 impl<'a> Builder<'a> {
     fn new(growth: &'a Growth<'a>, count: usize, has_chains: bool) -> Builder<'a> {
-        let tree = growth.tree;
-        let mut is_drawn = vec![false; tree.contexts.len()];
-        for id in growth.order.iter().take(count).chain(&growth.expanded) {
-            is_drawn[*id] = true;
-        }
+        let (steps, tree) = (&growth.steps, growth.steps.tree);
 
-        let mut operations = BTreeSet::new();
-        let mut operation_ns: HashMap<_, u128> = HashMap::new();
-        for (id, context) in tree.contexts.iter().enumerate().rev() {
-            if is_drawn[id] {
-                context.caller.inspect(|caller| is_drawn[*caller] = true);
-                operations.insert(context.operation);
-            }
-            if context.own_ns > 0 && !tree.operation(id).is_rest {
-                *operation_ns.entry(report_name(tree, id)).or_default() += context.own_ns;
+        let mut is_drawn = vec![false; steps.calls.len()];
+        let mut drawn =
+            Vec::from_iter(growth.order.iter().take(count).chain(&growth.expanded).copied());
+        drawn.retain(|call| !std::mem::replace(&mut is_drawn[*call], true));
+
+        let mut node_counts: BTreeMap<usize, usize> = BTreeMap::new();
+        for step in &steps.steps {
+            if step.callers.iter().any(|call| is_drawn[*call]) {
+                *node_counts.entry(step.operation).or_default() += 1;
             }
         }
-        let titles =
-            names::titles(&Vec::from_iter(operations.iter().map(|at| &tree.operations()[*at])));
 
-        let mut services =
-            tree.operations().iter().map(|one| &one.service).filter(|name| !name.is_empty());
+        let mut operation_ns = vec![0; tree.operations().len()];
+        for step in &steps.steps {
+            operation_ns[step.operation] += step.figures.own_ns;
+        }
+
+        // A service that is hidden altogether has no step.
+        let services = (0..steps.steps.len()).map(|step| &steps.operation(step).service);
+        let mut services = services.filter(|name| !name.is_empty());
         let first_service = services.next();
 
         let mut graph = FlowGraph::default();
         graph.left_out = tree.left_out;
         graph.annotations.total_ns = tree.total_ns;
         graph.annotations.is_context_tree = true;
-        Builder {
+
+        let mut builder = Builder {
             growth,
+            steps,
             tree,
             graph,
             nodes: HashMap::new(),
+            edges: HashMap::new(),
+            drawn,
             is_drawn,
-            titles: operations.into_iter().zip(titles).collect(),
+            titles: titles(growth, node_counts.keys().copied().collect()),
+            node_counts,
             operation_ns,
             numbers: HashMap::new(),
+            repeated_chains: HashMap::new(),
             has_services: services.any(|name| Some(name) != first_service),
-            is_single: matches!(growth.roots[..], [root] if tree.contexts[root].requests == 1)
-                && !tree.has_further_roots(),
             has_chains,
-            legend: BTreeSet::new(),
-        }
+        };
+        builder.repeated_chains = builder.find_repeated_chains();
+        builder
     }
 
-    fn title(&self, id: ContextId) -> &str {
-        let title = self.titles.get(&self.tree.contexts[id].operation);
-        title.unwrap_or(&self.tree.operation(id).node.title)
+    fn title(&self, step: StepId) -> &str {
+        let title = self.titles.get(&self.steps.steps[step].operation);
+        title.unwrap_or(&self.steps.operation(step).node.title)
+    }
+
+    fn owner(&self, step: StepId) -> Vec<String> {
+        names::owner(self.steps.operation(step), self.has_services)
     }
 
     fn share(&self, ns: u128) -> f64 {
         ns as f64 / self.tree.total_ns.max(1) as f64
     }
 
-    fn callees(&self, id: ContextId, is_drawn: bool) -> Vec<ContextId> {
-        self.growth.callees[id]
-            .iter()
-            .copied()
-            .filter(|callee| self.is_drawn[*callee] == is_drawn)
-            .collect()
+    /// Returns the calls of a step that are drawn, or those that are not.
+    fn calls(&self, step: StepId, is_drawn: bool) -> Vec<CallId> {
+        let mut calls = self.steps.steps[step].calls.clone();
+        calls.retain(|call| self.is_drawn[*call] == is_drawn);
+        calls
+    }
+
+    /// Returns the durations of some spans of a step. Async slices that overlap have none: nothing says
+    /// which end belongs to which start.
+    fn durations(&self, step: StepId, figures: &Figures) -> Latency {
+        let is_unpaired =
+            self.steps.operation(step).is_async_slice && figures.open_ns < figures.latency.sum_ns();
+        if is_unpaired { Latency::new() } else { figures.latency.clone() }
+    }
+
+    /// Whether a root calls a step that has its node already.
+    fn calls_drawn_step(&self, root: CallId) -> bool {
+        let mut calls = self.steps.steps[self.steps.calls[root].step].calls.iter();
+        calls.any(|call| {
+            self.is_drawn[*call] && self.nodes.contains_key(&self.steps.calls[*call].step)
+        })
     }
 
     /// Adds the nodes below a root in pre-order, as the layout expects them.
-    fn add_tree(&mut self, root: ContextId) {
-        /// A node to add below the node of a context, with the depth at which solid edges to it begin.
+    fn add_tree(&mut self, root: CallId) {
+        /// A call to add, or the undrawn calls of a step.
         enum Next {
-            Context(Option<ContextId>, ContextId, usize),
-            Group(ContextId, Vec<ContextId>),
+            Call(CallId),
+            Group(StepId, Vec<CallId>),
         }
 
-        let mut open = vec![Next::Context(None, root, 0)];
+        let mut open = vec![Next::Call(root)];
         while let Some(next) = open.pop() {
-            let (caller, id, mut solid_from) = match next {
-                Next::Context(caller, id, solid_from) => (caller, id, solid_from),
+            let id = match next {
+                Next::Call(id) => id,
                 Next::Group(caller, members) => {
                     self.add_group(caller, members);
                     continue;
                 }
             };
 
-            let chain = self.chain(id, solid_from);
-            let last = chain[chain.len() - 1];
-            let undrawn = self.callees(last, false);
-            let weight: u128 = undrawn.iter().map(|callee| self.growth.weights[*callee]).sum();
-            let has_group =
-                undrawn.len() > 1 && weight * GROUP_DIVISOR >= self.growth.weights[root].max(1);
+            // A shared step stands below its first caller.
+            let call = &self.steps.calls[id];
+            if !self.nodes.contains_key(&call.step) {
+                let chain = self.chain(call.step);
+                let last = chain.steps[chain.steps.len() - 1];
+                let group = self.grouped_calls(last, root);
+                self.add_node(id, &chain, group.len());
 
-            let mut hidden: Vec<ContextId> =
-                chain.iter().flat_map(|id| self.callees(*id, false)).collect();
-            hidden.truncate(hidden.len() - if has_group { undrawn.len() } else { 0 });
-            self.add_node(&chain, hidden);
-
-            // Where only a recursive call took this edge, the path through it is no stack of a trace.
-            let context = &self.tree.contexts[id];
-            let is_after_recursion = context.direct_from > solid_from;
-            if is_after_recursion {
-                solid_from = context.depth;
+                open.extend((!group.is_empty()).then_some(Next::Group(last, group)));
+                open.extend(self.calls(last, true).into_iter().rev().map(Next::Call));
             }
-            if let Some(caller) = caller {
-                self.add_edge(caller, id, is_after_recursion);
+            if let Some(caller) = call.caller {
+                self.add_edge(caller, id);
             }
-
-            if has_group {
-                open.push(Next::Group(last, undrawn));
-            }
-            let callees = self.callees(last, true).into_iter().rev();
-            open.extend(callees.map(|callee| Next::Context(Some(last), callee, solid_from)));
         }
     }
 
-    /// Returns a context, and those below it that share its node. Each of them only passes its calls on.
-    fn chain(&self, first: ContextId, solid_from: usize) -> Vec<ContextId> {
-        let contexts = &self.tree.contexts;
-        let is_plain = |id: ContextId| {
-            let context = &contexts[id];
-            !self.growth.is_pinned[id]
-                && self.share(context.own_ns) < MIN_PRINTED_SHARE
-                && context.direct_from <= solid_from
-                && context.recursion.is_none()
-        };
+    /// Returns the undrawn calls of a step, if together they have enough of the time for a node.
+    fn grouped_calls(&self, step: StepId, root: CallId) -> Vec<CallId> {
+        let undrawn = self.calls(step, false);
+        let weight: u128 = undrawn.iter().map(|call| self.growth.weights[*call]).sum();
 
-        let mut chain = vec![first];
-        while self.has_chains
-            && let id = chain[chain.len() - 1]
-            && let [callee] = self.callees(id, true)[..]
-        {
-            let (outer, inner) = (&contexts[id], &contexts[callee]);
-            let rest_ns = outer.latency.sum_ns().abs_diff(inner.latency.sum_ns());
-
-            let passes_through = (outer.calls, outer.failures) == (inner.calls, inner.failures)
-                && rest_ns * PASS_THROUGH_DIVISOR <= outer.latency.sum_ns()
-                && inner.caller == Some(id)
-                && inner.hand_offs == 0
-                && !inner.is_inferred
-                && self.owner(id) == self.owner(callee);
-            if !passes_through || !is_plain(id) || !is_plain(callee) {
-                break;
-            }
-            chain.push(callee);
-        }
-        chain
+        let is_large = weight as f64 >= self.growth.weights[root].max(1) as f64 * MIN_PRINTED_SHARE;
+        let is_wanted = undrawn.len() > 1 && is_large && self.growth.edits.show.is_empty();
+        if is_wanted { undrawn } else { Vec::new() }
     }
 
-    fn owner(&self, id: ContextId) -> Vec<String> {
-        names::owner(self.tree.operation(id), self.has_services)
-    }
-
-    /// Adds the node of a chain of contexts, which has the figures of the first.
-    fn add_node(&mut self, chain: &[ContextId], mut hidden: Vec<ContextId>) {
-        let (tree, first) = (self.tree, chain[0]);
-        let (context, operation) = (&tree.contexts[first], tree.operation(first));
+    /// Adds the node of a chain of steps, which has the figures of the first. The last `grouped` of their
+    /// undrawn calls get a node of their own.
+    fn add_node(&mut self, call: CallId, chain: &Chain, grouped: usize) {
+        let first = chain.steps[0];
+        let (step, operation) = (&self.steps.steps[first], self.steps.operation(first));
+        let change = self.change(first);
+        let figures = if step.figures.calls == 0 { &step.before } else { &step.figures };
 
         let mut node = FlowNode {
             title: self.title(first).to_owned(),
             owner: self.owner(first),
-            calls: context.calls,
-            latency: context.latency.clone(),
+            calls: figures.calls,
+            latency: self.durations(first, figures),
+            provenance: change.map(|change| change.provenance()).unwrap_or_default(),
             ..operation.node.clone()
         };
-        for inner in &chain[1..] {
-            node.add_note(format!("→ {}", self.title(*inner)));
-            self.legend.insert("→: then calls this");
-        }
-        match context.recursion {
-            Some(_) if operation.is_rest => {}
-            Some(ancestor) if ancestor == first => node.add_note("recursive".to_owned()),
-            Some(ancestor) => node.add_note(format!("leads to {} again", self.title(ancestor))),
-            None => {}
-        }
-        if let Some(other) = context.follows {
-            node.add_note(format!("follows {}", tree.operations()[other].node.title));
+        let notes = change.map(|change| change.as_str().to_owned()).into_iter();
+        notes.chain(self.notes(call, chain)).for_each(|note| node.add_note(note));
+
+        let mut undrawn = Vec::from_iter(chain.steps.iter().flat_map(|id| self.calls(*id, false)));
+        undrawn.truncate(undrawn.len() - grouped);
+        undrawn.order_by_key(|call| Reverse(self.steps.calls[*call].time_ns));
+
+        // An author who has chosen the steps needs to know only of further paths to them.
+        if !self.growth.edits.show.is_empty() {
+            undrawn.retain(|call| self.growth.is_ordered[*call]);
         }
 
-        let mut measurement = self.measurement(first, &node);
-        if !hidden.is_empty() {
-            measurement = Some(
-                format!("{} (+{})", measurement.unwrap_or_default(), hidden.len())
-                    .trim()
-                    .to_owned(),
-            );
-            self.legend.insert("(+n): more callees, listed in the tooltip");
+        let mut measurement = self.measurement(first);
+        if !undrawn.is_empty() {
+            let figures = measurement.unwrap_or_default();
+            measurement = Some(format!("{figures} (+{} more)", undrawn.len()).trim().to_owned());
         }
-        hidden.order_by_key(|id| Reverse(tree.total_time_ns(*id)));
 
-        let in_all_ns = self.operation_ns.get(&report_name(tree, first)).copied().unwrap_or(0);
-        let details = ContextNode {
-            service: operation.service.clone(),
-            operation: operation.node.identity.clone(),
-            measurement,
-            tooltip: self.tooltip(first, &hidden),
-            in_all_ns,
-        };
-
+        let has_durations = node.latency.count() > 0;
         let id = self.add_distinct(node);
-        self.nodes.extend(chain.iter().map(|context| (*context, id)));
-        self.graph.add_failures(id, context.failures);
+        self.nodes.extend(chain.steps.iter().map(|step| (*step, id)));
+        self.graph.add_failures(id, step.figures.failures);
         if operation.is_wait {
             self.graph.annotations.marks.insert(self.graph.node(id).identity.clone(), Mark::Wait);
         }
 
+        let details = ContextNode {
+            service: operation.service.clone(),
+            operation: operation.node.identity.clone(),
+            measurement,
+            tooltip: self.tooltip(first, &undrawn),
+            self_ns: chain.steps.iter().map(|id| self.steps.steps[*id].figures.self_ns()).sum(),
+            in_all_ns: self.operation_ns[step.operation],
+        };
         let timings = &mut self.graph.timings;
         timings.contexts.insert(id, details);
-        timings.path_ns.insert(id, context.own_ns);
-        timings.self_times.insert(id, context.self_times.clone());
+        timings.path_ns.insert(id, step.figures.own_ns);
+        timings
+            .self_times
+            .insert(id, if has_durations { figures.self_times.clone() } else { Latency::new() });
     }
 
-    /// Adds a node that is not merged with another context of its operation.
+    /// Returns the lines of a node that say how its step runs.
+    fn notes(&self, call: CallId, chain: &Chain) -> Vec<String> {
+        let (first, inner) = (chain.steps[0], &chain.steps[1..]);
+        let step = &self.steps.steps[first];
+        let mut notes = Vec::from_iter(self.concurrency_note(call));
+
+        if chain.is_repeated {
+            notes.push(format!("→ the same {} steps", inner.len()));
+        } else {
+            notes.extend(inner.iter().map(|step| format!("→ {}", self.title(*step))));
+        }
+
+        if let Some(recursion) = step.recursion.filter(|_| !self.steps.operation(first).is_rest) {
+            notes.push(match (self.steps.step_of(recursion.to), recursion.is_call) {
+                (to, true) if to == first => "recursive".to_owned(),
+                (to, false) if to == first => "one call leads to the next".to_owned(),
+                (to, _) => format!("leads to {} again", self.title(to)),
+            });
+        }
+        if let Some(other) = step.follows {
+            notes.push(format!("follows {}", self.tree.operations()[other].node.title));
+        }
+
+        // Its figures would otherwise seem to exceed those of its caller.
+        if step.callers.iter().any(|call| !self.is_drawn[*call]) {
+            notes.push("also called elsewhere".to_owned());
+        }
+        notes
+    }
+
+    /// Adds a node that is not merged with another step of its operation.
     fn add_distinct(&mut self, mut node: FlowNode) -> NodeId {
         // An operation may itself have such a number in its name.
         let name = node.identity.clone();
@@ -310,194 +348,105 @@ impl<'a> Builder<'a> {
         self.graph.add_node(node)
     }
 
-    /// Returns the count and the time of a context. The percentiles of a few calls in one run, or of
-    /// polls, would say less than their total.
-    fn measurement(&mut self, id: ContextId, node: &FlowNode) -> Option<String> {
-        let may_be_poll = self.tree.operation(id).may_be_poll;
-        if node.calls < 2 || node.latency.count() == 0 || !(self.is_single || may_be_poll) {
-            if node.calls > 1 {
-                self.legend.insert("n× p50 / p99: calls, latency");
-            }
-            return describe::measurement_line(node);
-        }
-
-        let (count, total) = (units::count(node.calls), total_time(node.latency.sum_ns()));
-        if may_be_poll {
-            self.legend.insert("n slices: times entered, as for each poll of a future; total time");
-            let elapsed_ns = self.tree.contexts[id].elapsed_ns();
-            if self.tree.is_polled(id) && u128::from(elapsed_ns) >= 2 * node.latency.sum_ns() {
-                return Some(format!(
-                    "{count} slices · {total} within {}",
-                    units::duration(elapsed_ns)
-                ));
-            }
-            return Some(format!("{count} slices · {total}"));
-        }
-        self.legend.insert("n×: calls, total time");
-        Some(format!("{count}× · {total}"))
-    }
-
-    fn tooltip(&self, id: ContextId, hidden: &[ContextId]) -> Vec<String> {
-        let module = &self.tree.operation(id).module;
+    fn tooltip(&self, step: StepId, undrawn: &[CallId]) -> Vec<String> {
+        let module = &self.steps.operation(step).module;
         let mut lines = Vec::new();
         if !module.is_empty() {
             lines.push(describe::truncate(module));
         }
 
-        for callee in hidden.iter().take(MAX_LISTED) {
-            let name = describe::truncate(&self.tree.operation(*callee).node.identity);
-            lines.push(format!(
-                "not drawn: {name}, {}",
-                total_time(self.tree.total_time_ns(*callee))
-            ));
+        for call in undrawn.iter().take(MAX_LISTED).map(|call| &self.steps.calls[*call]) {
+            let name = describe::truncate(&self.steps.operation(call.step).node.identity);
+            lines.push(format!("not drawn: {name}, total {}", total_time(call.time_ns)));
         }
-        if hidden.len() > MAX_LISTED {
-            lines.push(format!("and {} more", hidden.len() - MAX_LISTED));
+        if undrawn.len() > MAX_LISTED {
+            lines.push(format!("and {} more", undrawn.len() - MAX_LISTED));
         }
         lines
     }
 
-    fn add_edge(&mut self, caller: ContextId, id: ContextId, is_after_recursion: bool) {
-        let (context, operation) = (&self.tree.contexts[id], self.tree.operation(id));
-        let call = &self.tree.contexts[self.growth.call_of(caller, id)];
-        let is_merged = context.caller != Some(caller);
-
-        let direct_calls = context.calls.saturating_sub(context.recursive_calls);
-        let is_hand_off = context.hand_offs > 0 && context.hand_offs * 2 >= direct_calls;
-        let kind = if is_hand_off || operation.is_data { EdgeKind::Data } else { EdgeKind::Call };
-        let mut edge = FlowEdge {
-            count: context.calls,
-            latency: context.latency.clone(),
-            ..FlowEdge::new(kind)
-        };
-        match operation.node.kind {
-            NodeKind::Function => edge.via.clone_from(&context.via),
-            _ => edge.to_port.clone_from(&context.via),
-        }
-
-        // The time of a client span is the time in transit to its server span.
-        let between =
-            [("transit", if is_merged { call.own_ns } else { 0 }), ("wait", context.queued_ns)];
-        for (name, ns) in between {
-            if self.share(ns) >= MIN_PRINTED_SHARE {
-                edge.words.push(format!("{name} {:.0}%", self.share(ns) * 100.0));
-            }
-        }
-        if is_after_recursion {
-            edge.words.push("via recursion".to_owned());
-        }
-
-        let edge = self.graph.add_parallel_edge(self.nodes[&caller], self.nodes[&id], edge);
-        self.graph.add_edge_failures(edge, context.failures);
-
-        // Another layout numbers the calls that it cannot keep in order.
-        let position = edge.index() as u128 * u128::from(context.calls);
-        self.graph.timings.call_positions.insert(edge, position);
-        if context.transits.count() > 0 && (is_merged || self.tree.operation(caller).is_client) {
-            self.graph.timings.transits.insert(edge, context.transits.clone());
-        }
-        if context.is_inferred || call.is_inferred {
-            self.graph.emphasis.inferred_edges.insert(edge);
-        }
-    }
-
     /// Adds one node for undrawn callees that together have much of the time.
-    fn add_group(&mut self, caller: ContextId, mut members: Vec<ContextId>) {
-        let tree = self.tree;
-        members.order_by_key(|id| Reverse(tree.total_time_ns(*id)));
-        let contexts = || members.iter().map(|id| &tree.contexts[*id]);
+    fn add_group(&mut self, caller: StepId, mut members: Vec<CallId>) {
+        let steps = self.steps;
+        members.order_by_key(|call| Reverse(steps.calls[*call].time_ns));
+        let calls = || members.iter().map(|call| &steps.calls[*call]);
 
         let count = units::count(members.len() as u64);
         let title =
-            match names::common_start(members.iter().map(|id| &*tree.operation(*id).node.title)) {
+            match names::common_start(calls().map(|it| &*steps.operation(it.step).node.title)) {
                 Some(start) => format!("{count} more: {start}…"),
                 None => format!("{count} more"),
             };
-        let name = tree.operation(caller).node.identity.clone();
-        let total_ns: u128 = members.iter().map(|id| tree.total_time_ns(*id)).sum();
-        let (calls, failures) =
-            (contexts().map(|one| one.calls).sum(), contexts().map(|one| one.failures).sum());
 
-        let owner = self.owner(members[0]);
-        let owner =
-            if members.iter().all(|id| self.owner(*id) == owner) { owner } else { Vec::new() };
+        let mut all = Figures::default();
+        calls().for_each(|call| all.merge(&call.figures));
+        all.join_requests();
+
+        let owner = self.owner(steps.calls[members[0]].step);
+        let owner = if calls().all(|it| self.owner(it.step) == owner) { owner } else { Vec::new() };
+        let name = steps.operation(caller).node.identity.clone();
         let identity = format!("{count} more below {name}");
-        let id =
-            self.add_distinct(FlowNode { identity, title, owner, calls, ..FlowNode::default() });
-        self.graph.add_failures(id, failures);
+        let node = FlowNode { identity, title, owner, calls: all.calls, ..FlowNode::default() };
+        let id = self.add_distinct(node);
+        self.graph.add_failures(id, all.failures);
 
-        let measurement = Some(format!("total {}", total_time(total_ns)));
-        self.graph
-            .timings
-            .contexts
-            .insert(id, ContextNode { measurement, ..ContextNode::default() });
-        if tree.total_ns > 0 {
-            let path_ns =
-                members.iter().map(|id| self.growth.time_ns[self.growth.call_of(caller, *id)]);
-            self.graph.timings.path_ns.insert(id, path_ns.sum());
+        // Different operations have no median.
+        let mut measurement = format!("{}×", units::count(all.calls));
+        if steps.has_totals && all.open_ns > 0 {
+            measurement += &format!(" · total {}", total_time(all.open_ns));
         }
+        let details = ContextNode { measurement: Some(measurement), ..ContextNode::default() };
+        self.graph.timings.contexts.insert(id, details);
 
-        let is_hand_off = contexts().all(|one| one.hand_offs > 0);
+        let is_hand_off = calls().all(|call| call.arrivals.hand_offs > 0);
         let kind = if is_hand_off { EdgeKind::Data } else { EdgeKind::Call };
-        let edge = self.graph.add_parallel_edge(
-            self.nodes[&caller],
-            id,
-            FlowEdge { count: calls, ..FlowEdge::new(kind) },
-        );
-        if contexts().any(|one| one.is_inferred) {
+        let edge = FlowEdge { count: all.calls, ..FlowEdge::new(kind) };
+        let edge = self.graph.add_parallel_edge(self.nodes[&caller], id, edge);
+        if calls().any(|call| call.arrivals.inferred > 0) {
             self.graph.emphasis.inferred_edges.insert(edge);
         }
 
-        let member = |id: &ContextId| GroupMember {
-            owner: self.owner(*id),
-            identity: tree.operation(*id).node.identity.clone(),
-            calls: tree.contexts[*id].calls,
-            total_ns: u64::try_from(tree.total_time_ns(*id)).unwrap_or(u64::MAX),
-        };
-        let (members, total_ns) =
-            (members.iter().map(member).collect(), u64::try_from(total_ns).unwrap_or(u64::MAX));
+        let members = calls().map(|call| GroupMember {
+            owner: self.owner(call.step),
+            identity: steps.operation(call.step).node.identity.clone(),
+            calls: call.figures.calls,
+            total_ns: u64::try_from(call.time_ns).unwrap_or(u64::MAX),
+        });
         self.graph.add_collapsed_group(CollapsedGroup {
             at: id,
             name,
-            members,
-            calls,
-            failures,
-            total_ns,
+            members: members.collect(),
+            calls: all.calls,
+            failures: all.failures,
+            total_ns: u64::try_from(all.open_ns).unwrap_or(u64::MAX),
         });
     }
 
-    /// Follows the callee with the most time, for as long as that has more than its caller has itself.
-    fn mark_main_path(&mut self, roots: &[ContextId]) {
-        let (growth, contexts) = (self.growth, &self.tree.contexts);
-        let Some(mut id) = roots.iter().copied().max_by_key(|root| growth.time_ns[*root]) else {
-            return;
-        };
+    /// Adds an author's notes, highlights and groups.
+    fn apply_edits(&mut self) {
+        let mut steps = vec![Vec::new(); self.graph.node_count()];
+        self.nodes.iter().for_each(|(step, id)| steps[id.index()].push(*step));
 
-        loop {
-            let time_ns = |callee: &ContextId| growth.time_ns[growth.call_of(id, *callee)];
-            let own_ns = if self.tree.total_ns > 0 {
-                contexts[id].own_ns
-            } else {
-                contexts[id].self_times.sum_ns()
-            };
-
-            // No one request need have taken a path that goes on after a recursion.
-            let next = growth.callees[id].iter().copied().rev().max_by_key(time_ns);
-            match next.filter(|next| {
-                self.is_drawn[*next] && time_ns(next) > own_ns && contexts[*next].direct_from == 0
-            }) {
-                Some(next) => id = next,
-                None => break,
-            }
-        }
-        self.graph.emphasis.main_targets.insert(self.nodes[&id]);
+        self.growth.edits.annotate(&mut self.graph, &|id, name| {
+            steps[id.index()]
+                .iter()
+                .any(|step| names::is_operation(self.steps.operation(*step), name))
+        });
     }
 }
 
-/// Returns the service and the operation by which a report adds up a context.
-fn report_name(tree: &ContextTree, id: ContextId) -> (&str, &str) {
-    let operation = tree.operation(id);
-    (&operation.service, &operation.node.identity)
+/// Returns the title of each of some operations: the author's, or else a short and distinct one.
+fn titles(growth: &Growth<'_>, indices: Vec<usize>) -> HashMap<usize, String> {
+    let operations = Vec::from_iter(indices.iter().map(|at| &growth.steps.tree.operations()[*at]));
+
+    let mut titles = names::titles(&operations);
+    for (title, operation) in titles.iter_mut().zip(operations) {
+        let mut renamed = growth.edits.names.iter();
+        if let Some((_, new)) = renamed.find(|(old, _)| names::is_operation(operation, old)) {
+            title.clone_from(new);
+        }
+    }
+    indices.into_iter().zip(titles).collect()
 }
 
 fn total_time(ns: u128) -> String {

@@ -5,6 +5,7 @@
 mod changes;
 mod renames;
 mod sites;
+mod spans;
 mod version_1;
 mod version_2;
 
@@ -18,7 +19,7 @@ use super::hand_offs::Site;
 use super::program::{Node, Program, Relation};
 use super::relevance::{Noise, Relevance};
 use super::{CallFlow, CallFlowError, CallFlowOptions, SourceModel, call_sites, render};
-use crate::graph::annotations::Mark;
+use crate::graph::annotations::{DrawnCalls, Mark};
 use crate::graph::flow_graph::{FlowGraph, NodeKind};
 pub use changes::{Change, ChangeKind};
 pub use renames::Rename;
@@ -34,12 +35,15 @@ const VERSION: u32 = 3;
 /// The facts behind one picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot {
-    /// Hash of the visible texts and edges.
+    /// Hash of the visible texts and edges or, for a chart of spans, of its recipe.
     digest: String,
     /// For a map: the digest that 0.1.1 gave it, unless that drew a false edge.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     first_digest: String,
     functions: Vec<DrawnFunction>,
+    /// For a chart of spans: its calls, and the undrawn ones of its steps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    calls: Option<DrawnCalls>,
     #[serde(default)]
     version: u32,
     /// For a picture of an earlier version: its text, without white space, and the number of its nodes.

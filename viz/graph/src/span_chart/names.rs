@@ -1,10 +1,13 @@
-//! Names the nodes and clusters of a chart of spans, so that they are short and none reads like another.
+//! Names the nodes and clusters of a chart of spans, so that they are short and none reads like another,
+//! and finds the operations that a user means by such a name.
 
 use std::collections::{HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
-use crate::span_chart::contexts::Operation;
+use super::contexts::Operation;
+use crate::graph::flow_graph::FlowNode;
+use crate::input::from_trace::similar_names;
 
 /// Maximum length of a node's title, in characters: two lines.
 const MAX_TITLE: usize = 60;
@@ -40,10 +43,54 @@ fn short_module(module: &str) -> &str {
     }
 }
 
-/// Whether a user's name means an operation, with or without its module.
+/// Whether a user's name means an operation: as a chart writes it, or with or without its module.
 pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
-    let node = &operation.node;
-    node.identity == name || node.title == name || node.identity.rsplit("::").next() == Some(name)
+    let Operation { node, module, .. } = operation;
+    if is_node(node, name) || without_directory(&node.title).is_some_and(|title| title == name) {
+        return true;
+    }
+
+    if let Some((name, line)) = name.strip_suffix(')').and_then(|name| name.rsplit_once(" (line "))
+    {
+        return line.parse().ok() == node.line && is_operation(operation, name);
+    }
+    name.rsplit_once("::").is_some_and(|(path, function)| {
+        let outer = module.strip_suffix(path);
+        is_node(node, function)
+            && outer.is_some_and(|it| it.is_empty() || it.ends_with([':', '.', '\\']))
+    })
+}
+
+/// Whether a user's name is that of a node, with or without its type.
+pub(super) fn is_node(node: &FlowNode, name: &str) -> bool {
+    let function = node.identity.rsplit("::").next().unwrap_or_default();
+    [&node.identity, &node.title, function].into_iter().any(|own| matches(name, own))
+}
+
+/// Whether a text matches a name in which `*` and `…` stand for anything, as they do in a chart.
+fn matches(name: &str, text: &str) -> bool {
+    let mut pieces = name.split(['*', '…']);
+    let Some(mut rest) = pieces.next().and_then(|first| text.strip_prefix(first)) else {
+        return false;
+    };
+    let Some(last) = pieces.next_back() else { return rest.is_empty() };
+
+    for piece in pieces {
+        let Some((_, after)) = rest.split_once(piece) else { return false };
+        rest = after;
+    }
+    rest.ends_with(last)
+}
+
+/// Whether a user's name means an operation, or its module or service.
+pub(super) fn is_part(operation: &Operation, name: &str) -> bool {
+    is_operation(operation, name) || !name.is_empty() && is_owner(operation, name)
+}
+
+/// Returns the names of operations, modules and services that are most like `name`.
+pub(super) fn similar(operations: &[Operation], name: &str) -> Vec<String> {
+    let all = operations.iter().flat_map(|one| [&*one.service, &one.module, &one.node.identity]);
+    similar_names(name, all.filter(|name| !name.is_empty()))
 }
 
 /// Whether a user's name means a cluster that an operation may be in.
@@ -212,6 +259,21 @@ mod tests {
     fn a_long_name_gives_up_its_directory_before_its_function() {
         let name = "Template.render_block (/home/app/.venv/lib/site-packages/pages/template.py:88)";
         assert_eq!(titles_of(&[("", name)]), ["Template.render_block (template.py:88)"]);
+    }
+
+    #[test]
+    fn an_operation_is_found_by_each_name_that_a_chart_gives_it() {
+        let mut operation = Operation::default();
+        operation.module = "farm::barn".to_owned();
+        operation.node.identity = "open the door".to_owned();
+        operation.node.line = Some(7);
+
+        for name in ["open the door", "barn::open the door", "open*door (line 7)", "open…"] {
+            assert!(is_operation(&operation, name), "{name}");
+        }
+        for name in ["open", "arn::open the door", "open the door (line 8)", "*gate", "barn"] {
+            assert!(!is_operation(&operation, name), "{name}");
+        }
     }
 
     #[test]

@@ -1,0 +1,77 @@
+//! The snapshot of a chart of spans, and what has changed in a later trace.
+//!
+//! Other times may draw other steps, so the pictures are not compared. A drawn call must still be in the
+//! trace, and a drawn step must not have a new callee that would be drawn.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Change, ChangeKind, Snapshot, VERSION, hash};
+use crate::graph::annotations::{DrawnCalls, Mark, NamedCall};
+use crate::graph::flow_graph::FlowGraph;
+
+impl Snapshot {
+    /// Returns the snapshot of a chart of spans, which was drawn from the text `recipe`, and stores it there.
+    pub fn of_spans(graph: &mut FlowGraph, recipe: &str) -> Snapshot {
+        let calls = graph.annotations.calls.take().map_or_else(|| stages(graph), |calls| *calls);
+
+        // Neither the layout of a recipe nor the name of its trace changes the chart.
+        let mut keys: BTreeMap<String, serde_json::Value> =
+            toml::from_str(recipe).unwrap_or_default();
+        keys.remove("trace");
+        let digest = hash(&serde_json::to_string(&keys).unwrap_or_default());
+
+        // The picture keeps only the calls of its own steps.
+        let steps = drawn_steps(&calls);
+        let mut stored = calls.clone();
+        stored.recorded.retain(|call| steps.contains(&*call.0) && !calls.drawn.contains(call));
+
+        let snapshot =
+            Snapshot { digest, calls: Some(stored), version: VERSION, ..Snapshot::default() };
+        snapshot.store(graph);
+        Snapshot { calls: Some(calls), ..snapshot }
+    }
+
+    /// Returns the steps and calls that are gone or new in the chart of spans with the snapshot `current`.
+    pub fn changes_in_trace(&self, current: &Snapshot) -> Vec<Change> {
+        let Some((old, new)) = self.calls.as_ref().zip(current.calls.as_ref()) else {
+            return Vec::new();
+        };
+
+        // Another recipe has other steps, whatever the trace.
+        if self.digest != current.digest {
+            return Vec::new();
+        }
+
+        let steps = drawn_steps(old);
+        let is_new = |call: &&NamedCall| {
+            steps.contains(&*call.0) && !old.drawn.contains(call) && !old.recorded.contains(call)
+        };
+        let gone = old.drawn.difference(&new.recorded).map(|call| change(ChangeKind::Gone, call));
+        let added = new.drawn.iter().filter(is_new).map(|call| change(ChangeKind::New, call));
+        gone.chain(added).collect()
+    }
+}
+
+/// Returns the names of the drawn steps, and the empty name of the caller of a root.
+fn drawn_steps(calls: &DrawnCalls) -> BTreeSet<&str> {
+    calls.drawn.iter().map(|call| call.1.as_str()).chain([""]).collect()
+}
+
+/// Lists the nodes of a chart of Raft reads. Times decide which waits it has, and so which edges.
+fn stages(graph: &FlowGraph) -> DrawnCalls {
+    let names = graph.nodes().map(|(_, node)| &node.identity);
+    let stages = names.filter(|name| graph.annotations.mark(name) != Some(Mark::Wait));
+
+    let drawn: BTreeSet<_> = stages.map(|name| NamedCall(String::new(), name.clone())).collect();
+    DrawnCalls { recorded: drawn.clone(), drawn }
+}
+
+fn change(kind: ChangeKind, NamedCall(caller, callee): &NamedCall) -> Change {
+    let text = match (kind == ChangeKind::New, caller.is_empty()) {
+        (true, true) => format!("the trace now has {callee}"),
+        (true, false) => format!("{caller} now calls {callee}"),
+        (false, true) => format!("the trace no longer has {callee}"),
+        (false, false) => format!("{caller} no longer calls {callee}"),
+    };
+    Change { kind, text }
+}

@@ -1,0 +1,114 @@
+//! The counts and times of a calling context.
+
+use std::ops::Range;
+
+use raftlens_model::coverage::covered_ns;
+
+use crate::graph::latency::Latency;
+
+/// What the spans of a context add up to.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Figures {
+    pub(crate) calls: u64,
+    /// Those of the calls that came from the context itself or from below it, and not from its caller.
+    pub(crate) recursive_calls: u64,
+    pub(crate) failures: u64,
+    /// The durations of its spans. A recursive call that starts within the outer one is part of that.
+    pub(crate) latency: Latency,
+    pub(crate) self_times: Latency,
+    /// The time in which any of its spans is open, in nanoseconds, added up over the requests.
+    pub(crate) open_ns: u128,
+    /// The times of its spans, in nanoseconds since the Unix epoch. A stream keeps only the current request.
+    pub(super) periods: Vec<Range<u64>>,
+    /// The critical-path time in its spans, and in the queues or pauses before them, in nanoseconds.
+    pub(crate) own_ns: u128,
+    pub(crate) queued_ns: u128,
+}
+
+impl Figures {
+    pub(crate) fn merge(&mut self, other: &Figures) {
+        self.calls += other.calls;
+        self.recursive_calls += other.recursive_calls;
+        self.failures += other.failures;
+        self.latency.merge(&other.latency);
+        self.self_times.merge(&other.self_times);
+        self.open_ns += other.open_ns;
+        self.periods.extend_from_slice(&other.periods);
+        self.own_ns += other.own_ns;
+        self.queued_ns += other.queued_ns;
+    }
+
+    /// Adds the open time of a request, whose first period has the index `from`.
+    pub(super) fn end_request(&mut self, from: usize) {
+        self.open_ns += u128::from(union_ns(&mut self.periods[from..]));
+    }
+
+    /// Counts the time that several requests or callers share only once, as a single run needs.
+    pub(crate) fn join_requests(&mut self) {
+        if !self.periods.is_empty() {
+            self.open_ns = union_ns(&mut self.periods).into();
+        }
+    }
+
+    /// Returns the last end of its spans, in nanoseconds since the Unix epoch. A stream has none.
+    pub(crate) fn end_ns(&self) -> Option<u64> {
+        self.periods.iter().map(|period| period.end).max()
+    }
+
+    /// Returns the median duration, in nanoseconds. Of an even number, it lies between the middle two.
+    pub(crate) fn median_ns(&self) -> Option<u64> {
+        let count = self.latency.count() as f64;
+        let upper_ns = self.latency.quantile_ns(0.5 + 0.25 / count)?;
+        Some(self.latency.p50_ns()?.midpoint(upper_ns))
+    }
+
+    /// Returns the part of the open time that no callee covers, in nanoseconds. Spans that overlap each
+    /// other share their time.
+    pub(crate) fn self_ns(&self) -> u128 {
+        let share = self.self_times.sum_ns() as f64 / self.latency.sum_ns().max(1) as f64;
+        (self.open_ns as f64 * share.min(1.0)) as u128
+    }
+}
+
+/// Sorts periods, and returns the time that they cover, in nanoseconds.
+fn union_ns(periods: &mut [Range<u64>]) -> u64 {
+    periods.sort_unstable_by_key(|period| period.start);
+    covered_ns(0..u64::MAX, periods.iter().cloned())
+}
+
+/// How the spans of a context were reached from their caller.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Arrivals {
+    /// The number of spans, without recursive calls.
+    pub(crate) count: u64,
+    /// The number that ran on another task, thread or process than their caller.
+    pub(crate) hand_offs: u64,
+    /// The number that their caller did not wait for.
+    pub(crate) detached: u64,
+    /// The number that only the times connect to their caller, and of those that stick out of it.
+    pub(crate) inferred: u64,
+    pub(crate) outside: u64,
+    /// The time that its calls spent between two processes.
+    pub(crate) transits: Latency,
+    /// The kind of the link that leads here, or the record field that an event names.
+    pub(crate) via: Option<String>,
+}
+
+impl Arrivals {
+    pub(crate) fn merge(&mut self, other: &Arrivals) {
+        self.count += other.count;
+        self.hand_offs += other.hand_offs;
+        self.detached += other.detached;
+        self.inferred += other.inferred;
+        self.outside += other.outside;
+        self.transits.merge(&other.transits);
+        if self.via.is_none() {
+            self.via.clone_from(&other.via);
+        }
+    }
+
+    /// Whether `count` of them are at least half.
+    pub(crate) fn are_most(&self, count: u64) -> bool {
+        count > 0 && count * 2 >= self.count
+    }
+}

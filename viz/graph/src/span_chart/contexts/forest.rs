@@ -1,0 +1,268 @@
+//! Finds the caller of each span: its parent, the source of its link, or the step that it runs during.
+
+use foldhash::HashMap;
+use raftlens_model::adoption::{self, orphans};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::SpanView as _;
+use raftlens_model::{Span, SpanKind, profile};
+
+use super::overlaps::TICK_NS;
+use crate::input::from_trace::Scope;
+
+/// A span that was entered for this percentage of its time did not move between threads.
+const SYNCHRONOUS_PERCENT: u8 = 99;
+
+/// What connects a span to its caller. Of two in a row, the later variant is the weaker claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Relation {
+    Parent,
+    /// The reader or the analysis has chosen its parent by the times.
+    InferredParent,
+    Link,
+    /// It runs during its caller.
+    During,
+    /// Most spans of its operation do, but this one does not.
+    Near,
+}
+
+/// A span below its caller.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Callee {
+    pub(super) span: usize,
+    pub(super) relation: Relation,
+    /// Whether it runs on another task, thread or process.
+    pub(super) is_hand_off: bool,
+    /// Whether the caller does not wait for it.
+    pub(super) is_detached: bool,
+}
+
+/// The selected spans of one chunk, each with at most one caller.
+pub(super) struct Forest<'a, 'b> {
+    pub(super) assembly: &'a Assembly<'b>,
+    /// The selected spans: those of the scope by start time, and then the tasks that run during them.
+    pub(super) spans: Vec<usize>,
+    is_selected: Vec<bool>,
+    is_hidden: Vec<bool>,
+    /// The caller of each span that has no selected parent, and the reverse.
+    callers: HashMap<usize, (usize, Relation)>,
+    attached: HashMap<usize, Vec<usize>>,
+}
+
+impl<'a, 'b> Forest<'a, 'b> {
+    /// The rule for spans without a parent needs all spans, so it applies only to a whole input.
+    pub(super) fn new(assembly: &'a Assembly<'b>, scope: &Scope<'_>, is_whole: bool) -> Self {
+        let mut forest = Forest {
+            assembly,
+            spans: scope.spans.clone(),
+            is_selected: vec![false; assembly.traces().spans.len()],
+            is_hidden: Vec::new(),
+            callers: HashMap::default(),
+            attached: HashMap::default(),
+        };
+        scope.spans.iter().for_each(|at| forest.is_selected[*at] = true);
+
+        for at in &scope.spans {
+            if let (None, Some((from, kind))) = (forest.parent(*at), forest.source(*at)) {
+                let is_inferred = kind == Some(profile::INFERRED);
+                forest.attach(
+                    *at,
+                    from,
+                    if is_inferred { Relation::During } else { Relation::Link },
+                );
+            }
+        }
+        for orphan in orphans::adopt(assembly) {
+            forest.attach(orphan.span, orphan.parent, Relation::During);
+        }
+        for task in if is_whole { adoption::adopt(assembly) } else { Vec::new() } {
+            // A profile has no traces: its reader numbers the root spans.
+            let is_other_trace = scope.is_one_trace && !forest.is_selected[task.root];
+            if is_other_trace && !profile::is_slice(forest.span(task.root)) {
+                continue;
+            }
+            let relation = if task.is_enclosed { Relation::During } else { Relation::Near };
+            forest.attach(task.root, task.step, relation);
+        }
+
+        forest.break_cycles();
+        forest
+    }
+
+    pub(super) fn span(&self, at: usize) -> &'b Span {
+        &self.assembly.traces().spans[at]
+    }
+
+    fn parent(&self, at: usize) -> Option<usize> {
+        self.assembly.parent(at).filter(|parent| self.is_selected[*parent])
+    }
+
+    /// Returns the first selected span that a span links to and that started no later, with the kind of
+    /// that link. A link to a later one names work that this span waited for.
+    pub(super) fn source(&self, at: usize) -> Option<(usize, Option<&'b str>)> {
+        let link = self.assembly.follows(at).iter().find(|link| {
+            link.from != at
+                && self.is_selected[link.from]
+                && self.span(link.from).start_ns <= self.span(at).start_ns
+        });
+        link.map(|link| (link.from, link.kind))
+    }
+
+    /// Gives a span without a caller one that is selected. What runs during a selected span is selected too.
+    fn attach(&mut self, at: usize, caller: usize, relation: Relation) {
+        if !self.is_selected[caller] || self.callers.contains_key(&at) {
+            return;
+        }
+        self.callers.insert(at, (caller, relation));
+        self.attached.entry(caller).or_default().push(at);
+
+        if !self.is_selected[at] {
+            for inner in self.assembly.descendants(at) {
+                if !std::mem::replace(&mut self.is_selected[inner], true) {
+                    self.spans.push(inner);
+                }
+            }
+        }
+    }
+
+    fn is_top(&self, at: usize) -> bool {
+        self.parent(at).is_none() && !self.callers.contains_key(&at)
+    }
+
+    /// Detaches the first span of each cycle of links.
+    fn break_cycles(&mut self) {
+        if self.callers.is_empty() {
+            return;
+        }
+
+        let mut is_reached = vec![false; self.is_selected.len()];
+        let mut starts = self.spans.clone();
+        starts.retain(|at| self.parent(*at).is_none());
+        starts.sort_by_key(|at| !self.is_top(*at));
+
+        for start in starts {
+            if is_reached[start] {
+                continue;
+            }
+            if let Some((caller, _)) = self.callers.remove(&start) {
+                self.attached.entry(caller).or_default().retain(|at| *at != start);
+            }
+
+            let mut open = vec![start];
+            while let Some(at) = open.pop() {
+                is_reached[at] = true;
+                open.extend(self.assembly.children(at).iter().filter(|at| self.is_selected[**at]));
+                open.extend(self.attached.get(&at).into_iter().flatten());
+            }
+        }
+    }
+
+    /// Removes spans, and gives their callees to their callers.
+    pub(super) fn hide(&mut self, is_hidden: impl Fn(usize) -> bool) {
+        self.is_hidden = vec![false; self.is_selected.len()];
+        self.spans.iter().for_each(|at| self.is_hidden[*at] = is_hidden(*at));
+    }
+
+    /// Returns the spans without a caller, by start time.
+    pub(super) fn tops(&self) -> Vec<Callee> {
+        let top = |span: &usize| Callee {
+            span: *span,
+            relation: Relation::During,
+            is_hand_off: false,
+            is_detached: false,
+        };
+        let mut tops = Vec::from_iter(self.spans.iter().filter(|at| self.is_top(**at)).map(top));
+        self.skip_hidden(&mut tops);
+        tops
+    }
+
+    /// Replaces the content of `callees` by the callees of a span, by start time.
+    pub(super) fn find_callees(&self, at: usize, callees: &mut Vec<Callee>) {
+        callees.clear();
+        self.add_callees(at, callees);
+        self.skip_hidden(callees);
+    }
+
+    fn add_callees(&self, at: usize, callees: &mut Vec<Callee>) {
+        for child in self.assembly.children(at).iter().filter(|child| self.is_selected[**child]) {
+            let span = self.span(*child);
+            let is_inferred = !span.links.is_empty() && profile::is_inferred(span);
+            let is_detached = self.assembly.is_spawned(*child)
+                || self.starts_after(self.span(at), span)
+                || span.kind == SpanKind::Consumer && self.span(at).kind != SpanKind::Consumer;
+
+            callees.push(Callee {
+                span: *child,
+                relation: if is_inferred { Relation::InferredParent } else { Relation::Parent },
+                is_hand_off: is_detached || !is_inferred && self.runs_elsewhere(at, span),
+                is_detached,
+            });
+        }
+
+        for span in self.attached.get(&at).into_iter().flatten().copied() {
+            let relation = self.callers[&span].1;
+            let is_link = relation == Relation::Link;
+
+            // A link does not say whether its source waits, but one that ends first cannot.
+            let is_detached = is_link && self.span(span).end_ns > self.span(at).end_ns;
+            callees.push(Callee { span, relation, is_hand_off: is_link, is_detached });
+        }
+    }
+
+    /// Replaces each hidden callee by its own, and sorts them all by start.
+    fn skip_hidden(&self, callees: &mut Vec<Callee>) {
+        let mut next = 0;
+        while let Some(outer) = callees.get(next).copied().filter(|_| !self.is_hidden.is_empty()) {
+            if !self.is_hidden[outer.span] {
+                next += 1;
+                continue;
+            }
+
+            callees.swap_remove(next);
+            let first = callees.len();
+            self.add_callees(outer.span, callees);
+            for inner in &mut callees[first..] {
+                inner.relation = inner.relation.max(outer.relation);
+                inner.is_hand_off |= outer.is_hand_off;
+                inner.is_detached |= outer.is_detached;
+            }
+        }
+        callees.sort_by_key(|callee| self.span(callee.span).start_ns);
+    }
+
+    /// Whether a child starts after its parent has ended, by the same clock. A parent without a duration
+    /// may only lack its end.
+    fn starts_after(&self, parent: &Span, child: &Span) -> bool {
+        child.start_ns > parent.end_ns.saturating_add(TICK_NS)
+            && parent.duration_ns() > 0
+            && !self.is_remote(parent, child)
+    }
+
+    /// Whether a child runs on another thread or process than its parent.
+    fn runs_elsewhere(&self, at: usize, span: &Span) -> bool {
+        let parent = self.span(at);
+        if self.is_remote(parent, span)
+            || (parent.kind, span.kind) == (SpanKind::Client, SpanKind::Server)
+        {
+            return true;
+        }
+
+        // A future moves between the threads of its runtime, and so its calls do too.
+        let lanes = profile::lane_of(span).and_then(|lane| Some((lane, profile::lane_of(parent)?)));
+        lanes.is_some_and(|(one, other)| one != other)
+            && parent.busy_percent().is_none_or(|percent| percent >= SYNCHRONOUS_PERCENT)
+    }
+
+    /// Whether two spans are of different processes. One that lacks the service name of the other may
+    /// well be of the same.
+    pub(super) fn is_remote(&self, one: &Span, other: &Span) -> bool {
+        if one.resource == other.resource {
+            return false;
+        }
+
+        let resources = &self.assembly.traces().resources;
+        let [one, other] = [one, other].map(|span| resources.get(span.resource as usize));
+        let [is_named, is_other_named] =
+            [one, other].map(|resource| resource.and_then(|it| it.service_name()).is_some());
+        one != other && is_named == is_other_named
+    }
+}

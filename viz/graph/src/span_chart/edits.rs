@@ -1,0 +1,205 @@
+//! An author's changes to a chart of spans: which steps it has, and what it says about them.
+//!
+//! A tree of contexts applies `hide` while it counts, and `show` while it grows. The stages of Raft reads
+//! have waits that no span records, so there both change the finished graph.
+
+use std::collections::BTreeMap;
+
+use thiserror::Error;
+
+use super::names;
+use crate::change::collapse::ExpandError;
+use crate::graph::annotations::Mark;
+use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::input::from_trace::similar_names;
+
+/// The choices of an author, by the names of steps. Each field is the key of a recipe.
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct Edits {
+    /// Steps, modules and services whose callees go to their callers.
+    pub hide: Vec<String>,
+    /// The only steps to draw, with the paths to them.
+    pub show: Vec<String>,
+    /// Steps to draw in yellow.
+    pub highlight: Vec<String>,
+    /// A line of text for each of some steps.
+    pub notes: BTreeMap<String, String>,
+    /// Another title for each of some steps.
+    pub names: BTreeMap<String, String>,
+    /// The steps in each titled frame.
+    pub groups: BTreeMap<String, Vec<String>>,
+    /// The width of the column that the chart is read in, in points; by default, that of a laptop.
+    pub width: Option<u32>,
+}
+
+/// The reason that a chart cannot have a named step.
+#[derive(Debug, Error, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum StepError {
+    /// A name to expand matches nothing.
+    #[error(transparent)]
+    Expand(#[from] ExpandError),
+    /// Any other name does.
+    #[error("no step is named {name:?}; similar names: {}", near.join(", "))]
+    Unknown {
+        /// The requested name.
+        name: String,
+        /// Similar names, best match first.
+        near: Vec<String>,
+    },
+    /// Without this step, the chart would have paths that no request took.
+    #[error(
+        "{name:?} cannot be hidden, because several paths meet and part there; hide its callees too, or use `show`"
+    )]
+    Junction {
+        /// The name to hide.
+        name: String,
+    },
+}
+
+impl StepError {
+    /// Returns the name that it is about.
+    pub fn name(&self) -> &str {
+        match self {
+            StepError::Expand(ExpandError { name, .. })
+            | StepError::Unknown { name, .. }
+            | StepError::Junction { name } => name,
+        }
+    }
+}
+
+#[cfg(feature = "source")]
+impl crate::input::from_source::recipe::Recipe {
+    /// Returns what it changes in a chart of spans.
+    pub fn edits(&self) -> Edits {
+        let Self { hide, show, highlight, notes, names, groups, width, .. } = self.clone();
+        Edits { hide, show, highlight, notes, names, groups, width }
+    }
+}
+
+impl Edits {
+    /// Returns the names of the steps that must be drawn.
+    pub(super) fn named_steps(&self) -> impl Iterator<Item = &String> {
+        let listed = self.show.iter().chain(&self.highlight).chain(self.groups.values().flatten());
+        listed.chain(self.notes.keys()).chain(self.names.keys())
+    }
+
+    /// Adds the notes, highlights and groups to the nodes that `is_named` accepts for their names.
+    pub(super) fn annotate(&self, graph: &mut FlowGraph, is_named: &dyn Fn(NodeId, &str) -> bool) {
+        graph.annotations.screen_width = self.width;
+
+        // In a tree, a group also has the steps below its members, as far as their service reaches.
+        let callers = graph.context_callers().unwrap_or_default();
+        let mut groups: Vec<Option<&String>> = Vec::new();
+
+        for id in Vec::from_iter(graph.nodes().map(|(id, _)| id)) {
+            for (_, note) in self.notes.iter().filter(|(name, _)| is_named(id, name)) {
+                graph.node_mut(id).add_note(note.clone());
+            }
+            if self.highlight.iter().any(|name| is_named(id, name)) {
+                graph.annotations.marks.insert(graph.node(id).identity.clone(), Mark::Highlight);
+            }
+
+            let mut all = self.groups.iter();
+            let own = all.find(|(_, members)| members.iter().any(|name| is_named(id, name)));
+            let service = |id: NodeId| graph.operation_of(id).map(|(service, _)| service);
+            let caller = callers.get(id.index()).copied().flatten();
+            let caller = caller.filter(|it| service(id).is_none() || service(*it) == service(id));
+
+            let group = own.map(|(title, _)| title).or(caller.and_then(|it| groups[it.index()]));
+            if let Some(title) = group {
+                graph.node_mut(id).owner = vec![title.clone()];
+            }
+            groups.push(group);
+        }
+        graph.annotations.groups.extend(self.groups.keys().map(|title| vec![title.clone()]));
+    }
+
+    /// Applies all changes to a graph that has one node for each step.
+    ///
+    /// # Errors
+    /// Fails if a name matches no node, or a node cannot be hidden without adding false paths.
+    pub fn apply(&self, mut graph: FlowGraph) -> Result<FlowGraph, StepError> {
+        for name in &self.hide {
+            if find(&graph, name).is_none() {
+                graph.annotations.warnings.push(unused_hide(name));
+            }
+            while let Some(id) = find(&graph, name) {
+                graph = without(&graph, id)
+                    .ok_or_else(|| StepError::Junction { name: name.clone() })?;
+            }
+        }
+
+        if let Some(name) = self.named_steps().find(|name| find(&graph, name).is_none()) {
+            let near = similar_names(name, graph.nodes().map(|(_, node)| node.title.as_str()));
+            return Err(StepError::Unknown { name: name.clone(), near });
+        }
+        if !self.show.is_empty() {
+            graph = self.paths_to_named(&graph);
+        }
+
+        let nodes = Vec::from_iter(graph.nodes().map(|(_, node)| node.clone()));
+        self.annotate(&mut graph, &|id, name| names::is_node(&nodes[id.index()], name));
+        for (index, node) in nodes.iter().enumerate() {
+            if let Some((_, new)) = self.names.iter().find(|(old, _)| names::is_node(node, old)) {
+                graph.node_mut(NodeId::new(index)).title.clone_from(new);
+            }
+        }
+        Ok(graph)
+    }
+
+    /// Returns the named nodes, and those that lead to them.
+    fn paths_to_named(&self, graph: &FlowGraph) -> FlowGraph {
+        let named = graph
+            .nodes()
+            .filter(|(_, node)| self.named_steps().any(|name| names::is_node(node, name)));
+        let mut open = Vec::from_iter(named.map(|(id, _)| id));
+
+        let mut is_kept = vec![false; graph.node_count()];
+        while let Some(id) = open.pop() {
+            if !std::mem::replace(&mut is_kept[id.index()], true) {
+                open.extend(
+                    graph.edges().filter(|(_, _, to, _)| *to == id).map(|(_, from, ..)| from),
+                );
+            }
+        }
+        graph.subgraph(graph.nodes().map(|(id, _)| id).filter(|id| is_kept[id.index()]))
+    }
+}
+
+/// Returns the warning for a name to hide that matches nothing. A step may be missing from one run.
+pub(super) fn unused_hide(name: &str) -> String {
+    format!("no step is named {name:?}, so it is not hidden")
+}
+
+fn find(graph: &FlowGraph, name: &str) -> Option<NodeId> {
+    graph.nodes().find(|(_, node)| names::is_node(node, name)).map(|(id, _)| id)
+}
+
+/// Removes a node, and joins the edges on its two sides. Returns `None` if each side has several, since
+/// the graph does not say which of them belong together.
+fn without(graph: &FlowGraph, hidden: NodeId) -> Option<FlowGraph> {
+    let edges = || graph.edges().filter(|(_, from, to, _)| from != to);
+    let incoming = Vec::from_iter(edges().filter(|(_, _, to, _)| *to == hidden));
+    let outgoing = Vec::from_iter(edges().filter(|(_, from, ..)| *from == hidden));
+    if incoming.len() > 1 && outgoing.len() > 1 {
+        return None;
+    }
+
+    let mut rest = graph.subgraph(graph.nodes().map(|(id, _)| id).filter(|id| *id != hidden));
+    let new_id = |id: NodeId| NodeId::new(id.index() - usize::from(id > hidden));
+    for before in &incoming {
+        for after in &outgoing {
+            // The side with several edges has the count of each path.
+            let (id, .., edge) = if incoming.len() > 1 { before } else { after };
+            let mut edge = (*edge).clone();
+            edge.kind = before.3.kind.max(after.3.kind);
+            edge.words = [&before.3.words[..], &after.3.words].concat();
+
+            let joined = rest.add_edge(new_id(before.1), new_id(after.2), edge);
+            rest.merge_edge_data(joined, graph, *id);
+        }
+    }
+    Some(rest)
+}

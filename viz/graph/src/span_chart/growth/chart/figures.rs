@@ -1,0 +1,119 @@
+//! Writes the figures of a node: its calls and one kind of time, and in a comparison what changed.
+//!
+//! One run has totals: the time in which any span of the node is open. That cannot exceed the run, and
+//! needs no pairing of overlapping slices. For repeated requests, the median of a call says more.
+
+use super::{Builder, total_time};
+use crate::change::diff::{ChangeKind, FAMILY_WISE_ERROR_RATE, MIN_RELATIVE_CHANGE, classify};
+use crate::graph::units;
+use crate::span_chart::contexts::Figures;
+use crate::span_chart::steps::{Step, StepId};
+
+impl Builder<'_> {
+    /// Returns the line below the name of a step.
+    pub(super) fn measurement(&self, id: StepId) -> Option<String> {
+        let Step { figures, before, .. } = &self.steps.steps[id];
+        let shown: &[&Figures] = match self.change(id) {
+            Some(ChangeKind::Removed) => &[before],
+            Some(ChangeKind::Slower | ChangeKind::Faster) => &[before, figures],
+            None if self.has_other_count(id) || self.has_other_median(id) => &[before, figures],
+            Some(ChangeKind::Added) | None => &[figures],
+        };
+
+        let counts = arrows(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
+        let times = arrows(shown.iter().filter_map(|one| self.time(one)));
+        let is_once = shown.iter().all(|one| one.calls == 1);
+        let kind = if self.steps.has_totals { "total" } else { "median" };
+
+        // An event has no time. Among repeated requests, a single call is an exception.
+        match (is_once, times.is_empty()) {
+            (true, true) => None,
+            (true, false) if self.steps.has_totals => Some(times),
+            (true, false) => Some(format!("{counts} · {times}")),
+            (false, true) => Some(counts),
+            (false, false) => Some(format!("{counts} · {kind} {times}")),
+        }
+    }
+
+    fn time(&self, figures: &Figures) -> Option<String> {
+        // Spans that all have no duration are events, or lack their ends.
+        let median_ns = figures.median_ns().filter(|_| figures.latency.sum_ns() > 0)?;
+        Some(total_time(if self.steps.has_totals { figures.open_ns } else { median_ns.into() }))
+    }
+
+    /// Says in words what the figures of the chart are.
+    pub(super) fn figures_caption(&self) -> &'static str {
+        if self.steps.has_totals {
+            "Each step has its number of calls, and the total time in which any of them runs"
+        } else {
+            "Each step has its number of calls, and their median duration"
+        }
+    }
+
+    /// Returns how a step differs between two runs.
+    pub(super) fn change(&self, id: StepId) -> Option<ChangeKind> {
+        let Step { figures, before, .. } = &self.steps.steps[id];
+        if !self.tree.is_comparison {
+            return None;
+        }
+        if let Some(change) = presence(before, figures) {
+            return Some(change);
+        }
+
+        if !self.steps.has_totals {
+            let alpha = FAMILY_WISE_ERROR_RATE / self.steps.steps.len() as f64;
+            return classify([&before.latency, &figures.latency], alpha);
+        }
+
+        // Two totals allow no test. A short step varies most, so the change must also show in the run.
+        let run_ns = self.growth.roots.first().map_or(0, |root| self.growth.weights[*root]) as f64;
+        let least_ns =
+            MIN_RELATIVE_CHANGE * (before.open_ns as f64).max(MIN_RELATIVE_CHANGE * run_ns);
+        let change =
+            if figures.open_ns > before.open_ns { ChangeKind::Slower } else { ChangeKind::Faster };
+        (figures.open_ns.abs_diff(before.open_ns) as f64 > least_ns).then_some(change)
+    }
+
+    /// Whether the median of a step differs by much of a request. A few calls prove no such change, but
+    /// one figure for both runs would be false.
+    fn has_other_median(&self, id: StepId) -> bool {
+        let medians = |id: StepId| {
+            let step = &self.steps.steps[id];
+            step.before.median_ns().zip(step.figures.median_ns())
+        };
+        let Some((before, after)) = medians(id).filter(|_| !self.steps.has_totals) else {
+            return false;
+        };
+
+        let root = self.growth.roots.first().and_then(|root| medians(self.steps.calls[*root].step));
+        let scale_ns = before.max(root.map_or(0, |(before, _)| before));
+        before.abs_diff(after) as f64 > MIN_RELATIVE_CHANGE * scale_ns as f64
+    }
+
+    /// Whether a step has another number of calls for each call of its caller, between two runs.
+    fn has_other_count(&self, id: StepId) -> bool {
+        let step = &self.steps.steps[id];
+        let caller = self.steps.calls[step.callers[0]].caller.map(|at| &self.steps.steps[at]);
+        let [outer_before, outer] = caller.map_or([1, 1], |it| [it.before.calls, it.figures.calls]);
+
+        let before = step.before.calls as f64 / outer_before.max(1) as f64;
+        let after = step.figures.calls as f64 / outer.max(1) as f64;
+        self.tree.is_comparison && (after - before).abs() > MIN_RELATIVE_CHANGE * before
+    }
+}
+
+/// Returns whether only one of two runs has some spans.
+pub(super) fn presence(before: &Figures, after: &Figures) -> Option<ChangeKind> {
+    match (before.calls, after.calls) {
+        (0, _) => Some(ChangeKind::Added),
+        (_, 0) => Some(ChangeKind::Removed),
+        _ => None,
+    }
+}
+
+/// Joins the figures of one or two runs. Equal ones stand once.
+fn arrows(figures: impl Iterator<Item = String>) -> String {
+    let mut figures = Vec::from_iter(figures);
+    figures.dedup();
+    figures.join(" → ")
+}

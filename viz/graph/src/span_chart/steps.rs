@@ -1,0 +1,275 @@
+//! Merges the calling contexts of shared code into one step, which then has several callers.
+//!
+//! Contexts of one operation are shared code if they have the same two or more callees, or if their only
+//! callee is the same shared code. Leaves stay apart: a shared logger or allocator would tie every part of a
+//! chart to every other. pprof's graph merges all contexts of a function, and a calling context tree none.
+//!
+//! Below a shared step, each edge happened, but a path from one of its callers need not have.
+
+use foldhash::HashMap;
+
+use super::contexts::{Arrivals, Context, ContextId, ContextTree, Figures, Operation, Recursion};
+
+/// Two calls are concurrent if 1/N of the rarer one overlap the other. Less would be an exception.
+const CONCURRENT_DIVISOR: u64 = 4;
+
+/// The index of a step, and of a call.
+pub(super) type StepId = usize;
+pub(super) type CallId = usize;
+
+/// A node of the chart: one context, or all those of some shared code.
+#[derive(Default)]
+pub(super) struct Step {
+    pub(super) operation: usize,
+    pub(super) figures: Figures,
+    /// In a comparison, the figures of the earlier run.
+    pub(super) before: Figures,
+    /// The calls that it makes, in the order in which they start, and those that lead to it.
+    pub(super) calls: Vec<CallId>,
+    pub(super) callers: Vec<CallId>,
+    pub(super) recursion: Option<Recursion>,
+    /// The operation that its spans link to, besides their caller.
+    pub(super) follows: Option<usize>,
+}
+
+/// An edge of the chart, or the way into a root.
+#[derive(Default)]
+pub(super) struct Call {
+    pub(super) caller: Option<StepId>,
+    pub(super) step: StepId,
+    /// Its first context, and the least number of calls between a root and any of them.
+    pub(super) context: ContextId,
+    pub(super) depth: usize,
+    /// The figures of the callee for this caller alone.
+    pub(super) figures: Figures,
+    pub(super) before: Figures,
+    pub(super) arrivals: Arrivals,
+    /// The time in which the caller has such a call open, in nanoseconds. That includes the transit.
+    pub(super) time_ns: u128,
+    /// The critical-path time of its client spans, in nanoseconds, if those have no node.
+    pub(super) transit_ns: Option<u128>,
+    /// Whether only recursive calls took it, so that a path through it is no stack of a trace.
+    pub(super) is_after_recursion: bool,
+    /// The calls of the same caller that it overlaps, which may include itself.
+    pub(super) concurrent: Vec<CallId>,
+}
+
+impl Call {
+    /// Returns its number of spans; in a comparison, those of both runs.
+    fn count(&self) -> u64 {
+        self.figures.calls + self.before.calls
+    }
+}
+
+/// The steps of a tree, and the calls between them.
+pub(super) struct Steps<'a> {
+    pub(super) tree: &'a ContextTree,
+    pub(super) steps: Vec<Step>,
+    pub(super) calls: Vec<Call>,
+    /// By context. A client span without a node has the call of its server span.
+    pub(super) call_of: Vec<CallId>,
+    /// Whether the spans are one run, whose steps have a total time, and not repeated requests.
+    pub(super) has_totals: bool,
+}
+
+impl<'a> Steps<'a> {
+    /// A client span is only the edge to its server span, unless it `needs_node`.
+    pub(super) fn new(tree: &'a ContextTree, needs_node: &dyn Fn(ContextId) -> bool) -> Steps<'a> {
+        let mut callees = vec![Vec::new(); tree.contexts.len()];
+        for (id, context) in tree.contexts.iter().enumerate() {
+            context.caller.inspect(|caller| callees[*caller].push(id));
+        }
+
+        let is_edge = |id: ContextId| is_answered(tree, id, &callees[id]) && !needs_node(id);
+        let is_edge = Vec::from_iter((0..callees.len()).map(is_edge));
+
+        let mut steps = Steps {
+            tree,
+            steps: Vec::new(),
+            calls: Vec::new(),
+            call_of: vec![0; callees.len()],
+            has_totals: is_one_run(tree),
+        };
+        steps.add_contexts(&is_edge, &shared_code(tree, &callees));
+        steps.add_figures(&is_edge);
+        steps.order_calls(&is_edge);
+        steps.find_concurrent();
+        steps
+    }
+
+    pub(super) fn operation(&self, step: StepId) -> &'a Operation {
+        &self.tree.operations()[self.steps[step].operation]
+    }
+
+    /// Returns the step of a context.
+    pub(super) fn step_of(&self, id: ContextId) -> StepId {
+        self.calls[self.call_of[id]].step
+    }
+
+    /// Finds the call of each context, callers first. `codes` numbers the shared code.
+    fn add_contexts(&mut self, is_edge: &[bool], codes: &[Option<usize>]) {
+        let contexts = &self.tree.contexts;
+        let mut known_calls = HashMap::default();
+        let mut shared: HashMap<usize, StepId> = HashMap::default();
+
+        for (id, context) in contexts.iter().enumerate().filter(|(id, _)| !is_edge[*id]) {
+            let client = context.caller.filter(|caller| is_edge[*caller]);
+            let outer = &contexts[client.unwrap_or(id)];
+            let caller = outer.caller.map(|caller| self.step_of(caller));
+
+            let key = (caller, context.operation, outer.is_link);
+            let call = *known_calls.entry(key).or_insert(self.calls.len());
+            self.call_of[id] = call;
+            client.inspect(|client| self.call_of[*client] = call);
+            if call < self.calls.len() {
+                continue;
+            }
+
+            let new = self.steps.len();
+            let step = codes[id].map_or(new, |code| *shared.entry(code).or_insert(new));
+            if step == new {
+                self.steps.push(Step { operation: context.operation, ..Step::default() });
+            }
+            self.steps[step].callers.push(call);
+            self.calls.push(Call {
+                caller,
+                step,
+                context: id,
+                depth: context.depth,
+                is_after_recursion: true,
+                ..Call::default()
+            });
+        }
+    }
+
+    fn add_figures(&mut self, is_edge: &[bool]) {
+        // For each context, the depth at which the solid edges to it begin.
+        let mut solid_from: Vec<usize> = Vec::new();
+
+        for (id, context) in self.tree.contexts.iter().enumerate() {
+            let outer = context.caller.map_or(0, |caller| solid_from[caller]);
+            let is_after_recursion = context.direct_from > outer;
+            solid_from.push(if is_after_recursion { context.depth } else { outer });
+
+            let call = &mut self.calls[self.call_of[id]];
+            let has_client = context.caller.is_some_and(|caller| is_edge[caller]);
+            if !has_client {
+                call.time_ns += context.figures.open_ns.max(context.before.open_ns);
+                call.is_after_recursion &= is_after_recursion;
+            }
+            if is_edge[id] {
+                *call.transit_ns.get_or_insert(0) += context.figures.own_ns;
+                call.arrivals.inferred += context.arrivals.inferred;
+                continue;
+            }
+
+            call.depth = call.depth.min(context.depth);
+            call.figures.merge(&context.figures);
+            call.before.merge(&context.before);
+            call.arrivals.merge(&context.arrivals);
+
+            let step = &mut self.steps[call.step];
+            step.figures.merge(&context.figures);
+            step.before.merge(&context.before);
+            step.recursion = step.recursion.or(context.recursion);
+            step.follows = step.follows.or(context.follows);
+        }
+
+        if self.has_totals {
+            for step in &mut self.steps {
+                step.figures.join_requests();
+                step.before.join_requests();
+            }
+        }
+    }
+
+    fn order_calls(&mut self, is_edge: &[bool]) {
+        // The place of a call among its siblings is that of its client span.
+        let placed = self.tree.contexts.iter().zip(&self.call_of).map(|(context, call)| {
+            context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
+        });
+
+        for call in self.tree.order.sort(&Vec::from_iter(placed), self.calls.len()) {
+            if let Some(caller) = self.calls[call].caller {
+                self.steps[caller].calls.push(call);
+            }
+        }
+    }
+
+    fn find_concurrent(&mut self) {
+        let mut counts: HashMap<(CallId, CallId), u64> = HashMap::default();
+        for ((one, other), count) in &self.tree.overlaps.counts {
+            let (one, other) = (self.call_of[*one], self.call_of[*other]);
+            *counts.entry((one.min(other), one.max(other))).or_default() += count;
+        }
+
+        for ((one, other), count) in counts {
+            if count * CONCURRENT_DIVISOR < self.calls[one].count().min(self.calls[other].count()) {
+                continue;
+            }
+            self.calls[one].concurrent.push(other);
+            if one != other {
+                self.calls[other].concurrent.push(one);
+            }
+        }
+    }
+}
+
+/// Whether the spans are of a profile, or their longest root operation happened once.
+fn is_one_run(tree: &ContextTree) -> bool {
+    let roots = tree.contexts.iter().filter(|context| context.caller.is_none());
+    let longest = roots.max_by_key(|root| root.figures.open_ns.max(root.before.open_ns));
+
+    tree.operations().iter().any(|operation| operation.is_slice)
+        || longest.is_some_and(|root| root.arrivals.count <= 1 + u64::from(root.before.calls > 0))
+}
+
+/// Whether a context is a client whose calls one server span each answers.
+fn is_answered(tree: &ContextTree, id: ContextId, callees: &[ContextId]) -> bool {
+    let (client, operation) = (&tree.contexts[id], tree.operation(id));
+    let (Some(caller), &[callee]) = (client.caller, callees) else { return false };
+    let server = &tree.contexts[callee];
+
+    let counts = |context: &Context| (context.figures.calls, context.before.calls);
+    operation.is_client
+        && operation.service == tree.operation(caller).service
+        && !tree.operation(callee).is_client
+        && counts(client) == counts(server)
+        && server.arrivals.hand_offs == server.arrivals.count
+        && client.figures.failures <= server.figures.failures
+}
+
+/// Numbers the contexts so that those of the same shared code are equal. Any other gets `None`.
+fn shared_code(tree: &ContextTree, callees: &[Vec<ContextId>]) -> Vec<Option<usize>> {
+    /// What a context calls: several operations, or one piece of shared code.
+    #[derive(PartialEq, Eq, Hash)]
+    enum Callees {
+        Operations(Vec<usize>),
+        Code(usize),
+    }
+
+    let contexts = &tree.contexts;
+    let mut numbers = HashMap::default();
+    let mut codes = vec![None; contexts.len()];
+
+    for (id, context) in contexts.iter().enumerate().rev() {
+        let mut operations = Vec::from_iter(callees[id].iter().map(|at| contexts[*at].operation));
+        operations.sort_unstable();
+        operations.dedup();
+
+        let called = match callees[id][..] {
+            _ if operations.len() > 1 => Some(Callees::Operations(operations)),
+            [only] => codes[only].map(Callees::Code),
+            _ => None,
+        };
+
+        // A root stays an entry point, and a step is not merged with one that it runs within.
+        let mut callers = std::iter::successors(context.caller, |id| contexts[*id].caller);
+        let Some(called) = called.filter(|_| context.caller.is_some()) else { continue };
+        if !callers.any(|caller| contexts[caller].operation == context.operation) {
+            let next = numbers.len();
+            codes[id] = Some(*numbers.entry((context.operation, called)).or_insert(next));
+        }
+    }
+    codes
+}

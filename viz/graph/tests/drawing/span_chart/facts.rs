@@ -1,0 +1,197 @@
+//! What a chart of spans says about small programs, and what it must not say.
+
+use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, Format, Options, draw};
+use raftlens_model::{Attribute, Span, SpanKind, TraceSet, Value};
+
+use super::golden::traces;
+use super::programs::check_layout;
+
+fn chart(traces: &TraceSet) -> FlowGraph {
+    FlowGraph::call_flow(traces, &Options::default()).unwrap()
+}
+
+fn text(traces: &TraceSet, format: Format) -> String {
+    draw(&chart(traces), &DrawOptions { format, ..DrawOptions::default() }).unwrap()
+}
+
+fn titles(graph: &FlowGraph) -> Vec<&str> {
+    graph.nodes().map(|(_, node)| node.title.as_str()).collect()
+}
+
+fn set(span: &mut Span, key: &str, value: Value) {
+    span.attributes.push(Attribute { key: key.into(), value });
+}
+
+#[test]
+fn overlapping_calls_look_concurrent_in_every_format_and_successive_ones_in_none() {
+    let [overlapping, successive] =
+        [10, 50].map(|start| traces(&format!("page 0 100\n  user 0 50\n  orders {start} 90")));
+
+    for format in [Format::Svg, Format::Dot, Format::Mermaid] {
+        assert!(text(&overlapping, format).contains("concurrent with user"), "{format:?}");
+        assert!(!text(&successive, format).contains("concurrent"), "{format:?}");
+    }
+}
+
+#[test]
+fn start_times_in_whole_milliseconds_make_no_short_calls_concurrent() {
+    let mut spans = traces("request 0 10\n  cors 0 1\n  cookies 0 1");
+    spans.spans[1..].iter_mut().for_each(|span| span.end_ns = 200_000);
+    assert!(!text(&spans, Format::Dot).contains("concurrent"));
+}
+
+#[test]
+fn the_tasks_of_repeated_queries_are_no_requests() {
+    let query =
+        |start: u64| format!("query {start} {}\nread {} {}\n", start + 90, start + 5, start + 50);
+    let graph = chart(&traces(&[0, 100, 200].map(query).concat()));
+
+    assert_eq!((&*graph.title, titles(&graph)), ("query: 3 requests", vec!["query", "read"]));
+    assert_eq!(graph.edges().next().unwrap().3.words, ["during"]);
+}
+
+#[test]
+fn async_slices_that_overlap_have_a_total_and_no_durations() {
+    // Two tasks of 50 ms, as a reader pairs them.
+    let mut spans = traces("all 0 100\n  grind 0 60\n  grind 10 50");
+    spans.spans.iter_mut().for_each(|span| set(span, "chrome.id", Value::Str("1".into())));
+
+    let graph = chart(&spans);
+    assert_eq!(graph.node(graph.find_identity("grind").unwrap()).latency.count(), 0);
+    assert!(text(&spans, Format::Dot).contains("2× · total 60.0 ms"));
+}
+
+#[test]
+fn functions_of_one_name_are_two_steps_and_no_recursion() {
+    let mut spans = traces("new 0 100\n  new 10 90");
+    for (line, span) in (7..).zip(&mut spans.spans) {
+        set(span, "code.module.name", Value::Str("desk".into()));
+        set(span, "code.line.number", Value::Int(line));
+    }
+
+    assert_eq!(titles(&chart(&spans)), ["new (line 7)", "new (line 8)"]);
+    assert!(!text(&spans, Format::Dot).contains("recursive"));
+}
+
+#[test]
+fn a_link_between_calls_of_one_function_is_no_recursion() {
+    let mut spans = traces("read 0 10\nread 5 20");
+    spans
+        .spans
+        .iter_mut()
+        .for_each(|span| set(span, "code.module.name", Value::Str("peer".into())));
+    let link =
+        raftlens_model::profile::inferred_link((spans.spans[0].trace_id, spans.spans[0].span_id));
+    spans.spans[1].links.push(raftlens_model::Link { attributes: Vec::new(), ..link });
+
+    let dot = text(&spans, Format::Dot);
+    assert!(dot.contains("one call leads to the next") && !dot.contains("recursive"), "{dot}");
+}
+
+#[test]
+fn an_argument_called_owner_makes_no_cluster() {
+    let mut spans = traces("sync 0 100\n  fetch 0 40\n  fetch 50 90");
+    for (span, user) in spans.spans[1..].iter_mut().zip(["alice", "bob"]) {
+        set(span, "owner", Value::Str(user.into()));
+    }
+
+    for graph in [chart(&spans), FlowGraph::from_trace(&spans, &Options::default()).unwrap()] {
+        assert_eq!((titles(&graph), graph.clusters().0), (vec!["sync", "fetch"], Vec::new()));
+    }
+}
+
+#[test]
+fn a_repeated_chain_of_middleware_is_named_once() {
+    let route = |(start, name): (u64, &str)| {
+        let time = format!("{start} {}", start + 50);
+        format!(
+            "get_{name} {time}\n  cors {time}\n    auth {time}\n      log {time}\n        {name} {time}\n"
+        )
+    };
+    let tree = [(0, "cart"), (100, "cart"), (200, "user")].map(route).concat();
+    let graph = chart(&traces(&tree));
+
+    let notes = Vec::from_iter(graph.nodes().filter_map(|(_, node)| node.note.as_deref()));
+    assert_eq!(notes, ["→ auth\n→ log", "→ the same 2 steps"]);
+    assert_eq!(titles(&graph), ["get_cart", "cors", "cart", "get_user", "cors", "user"]);
+}
+
+#[test]
+fn many_routes_stand_in_two_columns() {
+    let mut tree = String::new();
+    for (start, route) in (0..).step_by(200).zip("ghijklmn".chars()) {
+        for start in [start, start + 100] {
+            tree += &format!("route_{route} {start} {}\n", start + 90);
+            for (from, step) in (start..).step_by(20).zip(["open", "read", "close"]) {
+                tree += &format!("  {step}_{route} {from} {}\n", from + 20);
+            }
+        }
+    }
+
+    let graph = chart(&traces(&tree));
+    assert_eq!(graph.node_count(), 32);
+    check_layout(&graph, 0);
+}
+
+#[test]
+fn dot_has_unique_ids_escaped_links_and_no_string_that_graphviz_refuses() {
+    let query = "price,".repeat(3_000);
+    let mut spans = traces(&format!("report 0 100\n  {query}a 0 90\n    {query}b 0 80"));
+    set(&mut spans.spans[0], "code.file.path", Value::Str("src/main.rs".into()));
+
+    let source_url = Some("https://example.org/view?path={file}&view=plain".to_owned());
+    let options = DrawOptions { format: Format::Dot, source_url, ..DrawOptions::default() };
+    let dot = draw(&chart(&spans), &options).unwrap();
+
+    let ids = dot.split("[id=\"").skip(1).map(|rest| rest.split('"').next().unwrap());
+    assert_eq!(ids.collect::<std::collections::BTreeSet<_>>().len(), 3);
+    assert!(dot.split('"').all(|text| text.len() <= 16_000));
+    assert!(dot.contains("path=src/main.rs&amp;view=plain"), "{dot}");
+}
+
+/// Returns spans that are all of functions.
+fn functions(tree: &str) -> TraceSet {
+    let mut spans = traces(tree);
+    for span in &mut spans.spans {
+        set(span, "code.module.name", Value::Str("app".into()));
+    }
+    spans
+}
+
+#[test]
+fn an_edge_to_a_recursive_function_counts_only_its_own_calls() {
+    let graph = chart(&functions("main 0 100\n  walk 0 90\n    walk 10 80\n      stat 20 70"));
+
+    let edges = Vec::from_iter(graph.edges().map(|(.., edge)| (edge.count, edge.words.len())));
+    assert_eq!((titles(&graph), edges), (vec!["main", "walk", "stat"], vec![(1, 0), (1, 0)]));
+    assert_eq!(graph.node(graph.find_identity("walk").unwrap()).calls, 2);
+}
+
+#[test]
+fn a_function_that_runs_again_below_another_has_its_own_callees() {
+    let tree = "include 0 100\n  find 0 90\n    include 10 80\n      execute 20 70";
+    assert_eq!(titles(&chart(&functions(tree))), ["include", "find", "include", "execute"]);
+}
+
+#[test]
+fn a_child_that_starts_after_its_parent_is_a_hand_off() {
+    let mut spans = traces("redirect 0 10\n  login 500 600");
+    spans.spans[1].kind = SpanKind::Server;
+
+    let graph = chart(&spans);
+    assert_eq!(graph.edges().next().unwrap().3.kind, EdgeKind::Data);
+    assert_eq!(graph.title, "redirect: 1 request of 10.0 ms, with later work until 600 ms");
+}
+
+#[test]
+fn a_set_up_and_steps_for_each_file_are_one_run() {
+    let graph = chart(&traces("configure 0 10\nscan 10 20\nsort 20 30\nlint 30 60\nlint 60 90"));
+    assert_eq!(titles(&graph), ["whole run", "configure", "scan", "sort", "lint"]);
+}
+
+#[test]
+fn the_median_of_two_calls_is_between_them_and_an_instant_has_no_time() {
+    let dot = text(&traces("get 0 10\n  mark 5 5\nget 20 50\n  mark 25 25"), Format::Dot);
+    assert!(dot.contains("2× · median 20.0 ms"), "{dot}");
+    assert_eq!(dot.matches("× · median").count(), 1, "{dot}");
+}

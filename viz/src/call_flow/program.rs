@@ -1,0 +1,194 @@
+//! The call flow without a diagnosis: what `raftlens draw` and a recipe draw.
+//!
+//! Only the waits of Raft reads come from an analysis. For any other program, this is the chart of
+//! [`FlowGraph::call_flow`](raftlens_graph::FlowGraph::call_flow) with options.
+
+use std::collections::BTreeMap;
+
+use raftlens_graph::internal::{
+    ContextId, ContextTree, Limits, RootOperationSum, Scope, TreeChart, apply_node_filter,
+    graph_of_scope,
+};
+use raftlens_graph::{FromTraceError, RootOperation, root_operations};
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::spans::{assemble, is_read};
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::operation_names::is_name_of;
+
+use super::read_stages::is_stage;
+use super::reads::ReadFlow;
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, retained_waits};
+
+impl CallFlow {
+    /// Builds the chart of `traces`. Raft reads are drawn by their stages if there is an `analysis` of them.
+    #[doc(hidden)]
+    pub fn of_program(
+        traces: &TraceSet,
+        analysis: Option<&Analysis>,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let scope = options.scope(traces)?;
+
+        // Named nodes are operations, whoever calls them.
+        if options.spans.boxes.is_some() {
+            let (graph, _) = graph_of_scope(traces, &options.spans, &scope);
+            let mut graph = apply_node_filter(graph, &options.spans)?;
+            graph.add_wait_nodes();
+
+            let full_node_count = graph.node_count();
+            return Ok(CallFlow {
+                graph: options.collapse(&graph)?,
+                drawn: Drawn::All,
+                full_node_count,
+            });
+        }
+
+        let mut reads = scope.spans.clone();
+        reads.retain(|at| analysis.is_some() && is_read(&traces.spans[*at]));
+        if let Some(analysis) = analysis.filter(|_| !reads.is_empty())
+            && let Some(flow) =
+                ReadFlow::of(&assemble(traces), &reads, &retained_waits(analysis), None, options)
+        {
+            return flow.without_diagnosis().finish(options);
+        }
+
+        let mut flow = ProgramFlow::new(options);
+        let contexts = flow.tree.add(&Assembly::new(traces), &scope);
+        if !reads.is_empty() {
+            flow.add_stages(traces, &scope, &|at| contexts.get(at));
+        }
+
+        let is_selection = scope.spans.len() < traces.spans.len();
+        let chart = flow.plain_chart(options)?;
+        Ok(finished(chart, options, || {
+            if is_selection { Vec::new() } else { root_operations(traces) }
+        }))
+    }
+}
+
+/// The calling contexts of a program so far.
+pub struct ProgramFlow {
+    pub(super) tree: ContextTree,
+    /// The contexts of the stages of Raft reads, with their number of spans, by span name.
+    stages: BTreeMap<String, BTreeMap<ContextId, u64>>,
+    /// For a stream: its root operations, and whether any span was selected.
+    operations: RootOperationSum,
+    selection: Result<(), FromTraceError>,
+}
+
+impl ProgramFlow {
+    /// Returns one without any span.
+    pub fn new(options: &CallFlowOptions) -> ProgramFlow {
+        ProgramFlow {
+            tree: ContextTree::new(&options.edits.hide),
+            stages: BTreeMap::new(),
+            operations: RootOperationSum::default(),
+            selection: Err(FromTraceError::Empty),
+        }
+    }
+
+    /// Adds some complete traces of a stream. Of the options that select spans, only the root applies.
+    pub fn add_chunk(&mut self, assembly: &Assembly<'_>, options: &CallFlowOptions) {
+        let traces = assembly.traces();
+        let scope = match Scope::new(traces, &options.spans, |_| true) {
+            Ok(scope) => scope,
+            Err(error) => {
+                if self.selection == Err(FromTraceError::Empty) {
+                    self.selection = Err(error);
+                }
+                return;
+            }
+        };
+
+        self.selection = Ok(());
+        self.tree.add_chunk(assembly, &scope);
+        self.operations.add(traces);
+    }
+
+    /// Grows the chart of a stream.
+    ///
+    /// # Errors
+    /// Fails if no chunk had a selected span, or a name matches nothing.
+    pub fn finish(mut self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
+        std::mem::replace(&mut self.selection, Ok(()))?;
+        Ok(finished(self.plain_chart(options)?, options, || self.operations.finish()))
+    }
+
+    /// Counts the stages of the Raft reads within other requests, which every chart has.
+    pub(super) fn add_stages(
+        &mut self,
+        traces: &TraceSet,
+        scope: &Scope<'_>,
+        context_of: &dyn Fn(usize) -> Option<ContextId>,
+    ) {
+        for at in scope.spans.iter().copied().filter(|at| is_stage(&traces.spans[*at])) {
+            let Some(id) = context_of(at) else { continue };
+            let counts = self.stages.entry(traces.spans[at].name.to_string()).or_default();
+            *counts.entry(id).or_default() += 1;
+        }
+    }
+
+    /// Returns the limits of its chart, which has the `pinned` contexts and the most frequent of each stage.
+    pub(super) fn limits(&self, options: &CallFlowOptions, mut pinned: Vec<ContextId>) -> Limits {
+        for counts in self.stages.values().filter(|_| options.edits.show.is_empty()) {
+            pinned.extend(counts.iter().max_by_key(|(_, count)| **count).map(|(id, _)| *id));
+        }
+        Limits {
+            max_nodes: options.max_nodes,
+            max_depth: options.max_depth,
+            expand: options.expand.clone(),
+            pinned,
+            edits: options.edits.clone(),
+        }
+    }
+
+    fn plain_chart(&self, options: &CallFlowOptions) -> Result<TreeChart, CallFlowError> {
+        if self.tree.node_count() == 0 {
+            return Err(CallFlowError::AllHidden);
+        }
+
+        let describe = |chart: &mut TreeChart| {
+            if let Some(title) = &options.title {
+                chart.graph.title.clone_from(title);
+            } else if let Some(trace) = options.spans.trace_id {
+                chart.graph.title += &format!(", trace {trace}");
+            }
+        };
+        Ok(self.tree.chart(&self.limits(options, Vec::new()), &describe)?)
+    }
+}
+
+/// Says what a chart draws. `operations` returns all root operations, and is called only if some are not drawn.
+pub(super) fn finished(
+    chart: TreeChart,
+    options: &CallFlowOptions,
+    operations: impl FnOnce() -> Vec<RootOperation>,
+) -> CallFlow {
+    let is_chosen = options.spans.root.is_some() || !options.edits.show.is_empty();
+    let drawn = match &chart.roots[..] {
+        _ if chart.other_roots > 0 && !is_chosen => drawn_operations(&chart, operations()),
+        [(_, name)] if chart.workers > 0 => {
+            Drawn::Run { name: name.clone(), workers: chart.workers as usize }
+        }
+        _ => Drawn::All,
+    };
+    CallFlow { graph: chart.graph, drawn, full_node_count: chart.full_node_count }
+}
+
+/// Lists the root operations, the drawn ones first.
+fn drawn_operations(chart: &TreeChart, all: Vec<RootOperation>) -> Drawn {
+    let is_drawn = |operation: &RootOperation| {
+        chart.roots.iter().any(|(service, name)| {
+            *service == operation.service && is_name_of(name, &operation.name)
+        })
+    };
+
+    let (mut all, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_drawn);
+    let drawn = all.len();
+    if drawn == 0 || others.is_empty() {
+        return Drawn::All;
+    }
+    all.extend(others);
+    Drawn::Operations { all, drawn }
+}
