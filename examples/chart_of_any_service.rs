@@ -1,21 +1,59 @@
-//! Draws the `tracing` spans of any program as `flow.svg` and `flow.dot`, in the current directory.
+//! Draws the `tracing` spans of a tokio program as `flow.svg`, in the current directory.
 //!
 //! `cargo run --example chart_of_any_service`
 
-use raftlens_graph::{DrawOptions, FlowGraph, Format, draw};
-use raftlens_record::recorder::FlightRecorder;
+use std::time::Duration;
 
-fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let recorder = FlightRecorder::builder().build();
-    recorder.keep_all_for(std::time::Duration::MAX);
-    tracing::subscriber::set_global_default(recorder.clone())?;
+use tracing::{Instrument as _, instrument};
 
-    // Your program, sync or async.
-    tracing::info_span!("checkout").in_scope(|| tracing::info_span!("pay").in_scope(|| {}));
+async fn wait(ms: u64) {
+    tokio::time::sleep(Duration::from_millis(ms)).await;
+}
 
-    let graph = FlowGraph::call_flow(&recorder.kept(), &Default::default())?;
-    for (file, format) in [("flow.svg", Format::Svg), ("flow.dot", Format::Dot)] {
-        std::fs::write(file, draw(&graph, &DrawOptions { format, ..Default::default() })?)?;
+#[instrument]
+async fn load_user() {
+    wait(10).await;
+}
+
+#[instrument]
+async fn load_cart() {
+    wait(20).await;
+}
+
+#[instrument]
+async fn pay() {
+    wait(40).await;
+}
+
+#[instrument]
+async fn watch_for_logout() {
+    std::future::pending().await
+}
+
+#[instrument]
+async fn send_email() {
+    wait(30).await;
+}
+
+#[instrument]
+async fn checkout() {
+    tokio::join!(load_user(), load_cart());
+    tokio::select! {
+        () = pay() => {}
+        () = watch_for_logout() => return,
     }
-    Ok(())
+    tokio::spawn(send_email().in_current_span());
+}
+
+async fn serve() {
+    for _ in 0..5 {
+        checkout().await;
+    }
+    wait(50).await;
+}
+
+#[tokio::main]
+async fn main() {
+    let _chart = raftlens_chart::chart("flow.svg");
+    serve().await;
 }

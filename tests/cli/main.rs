@@ -30,6 +30,7 @@ mod precise;
 mod production;
 mod questions;
 mod recipes;
+mod recorded_polls;
 mod reports;
 mod sequence;
 mod service_findings;

@@ -28,10 +28,10 @@ fn chart_of_any_service_draws_its_functions() {
     let status = Command::new(example("chart_of_any_service")).current_dir(out.path()).status();
     assert!(status.expect("it runs").success());
 
-    for (file, start) in [("flow.svg", "<svg"), ("flow.dot", "digraph")] {
-        let chart = std::fs::read_to_string(out.path().join(file)).expect("a chart");
-        assert!(chart.starts_with(start), "{chart}");
-        assert!(chart.contains("checkout") && chart.contains("pay"), "{chart}");
+    let chart = std::fs::read_to_string(out.path().join("flow.svg")).expect("a chart");
+    assert!(chart.starts_with("<svg"), "{chart}");
+    for text in [">checkout<", ">pay<", "concurrent with", "cancelled<", ">spawned<"] {
+        assert!(chart.contains(text), "{text} is not in {chart}");
     }
 }
 

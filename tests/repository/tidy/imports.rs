@@ -85,6 +85,7 @@ fn directories_have_no_import_cycle() {
         "tracer/net",
         "tracer/record",
         "viz",
+        "viz/chart",
         "viz/graph",
         "viz/source",
     ];

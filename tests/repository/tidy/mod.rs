@@ -205,7 +205,7 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
-const FORBIDDEN: [(&str, &[&str]); 7] = [
+const FORBIDDEN: [(&str, &[&str]); 8] = [
     (
         "core",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
@@ -230,6 +230,10 @@ const FORBIDDEN: [(&str, &[&str]); 7] = [
             "tracing*",
             "tokio",
         ],
+    ),
+    (
+        "viz/chart",
+        &["raftlens", "raftlens-analysis", "raftlens-tracer", "raftlens-viz", "opentelemetry*"],
     ),
     ("viz/graph", &["raft", "rocksdb", "opentelemetry*", "tracing*", "tokio"]),
 ];
@@ -331,6 +335,18 @@ fn a_chart_compiles_no_reader_and_no_analysis() {
     for heavy in ["raftlens-formats ", "raftlens-analysis ", "serde_derive ", "aho-corasick "] {
         assert!(!crates.iter().any(|name| name.starts_with(heavy)), "{heavy}");
     }
+}
+
+#[test]
+fn the_one_line_chart_compiles_only_the_recorder_and_the_graph() {
+    let mut crates = compiled_crates("raftlens-chart", "tokio");
+    for (package, features) in [("raftlens-record", "tokio"), ("raftlens-graph", "")] {
+        crates = &crates - &compiled_crates(package, features);
+    }
+    assert!(
+        crates.len() == 1 && crates.iter().all(|name| name.starts_with("raftlens-chart ")),
+        "{crates:#?}"
+    );
 }
 
 /// An edit in the analysis must not recompile the layout, the source reader or their tests.

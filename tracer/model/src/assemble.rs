@@ -270,8 +270,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         self.inferred.binary_search(&span).is_ok()
     }
 
-    /// Whether `span` is a task that its parent started and did not wait for: it goes on long after that
-    /// parent has ended well. A call to another process may instead have been abandoned after a timeout.
+    /// Whether `span` is a task that its parent started and did not wait for: its end did not wake that
+    /// parent, or it goes on long after the parent has ended well. A call to another process may instead have
+    /// been abandoned after a timeout.
     #[doc(hidden)]
     pub fn is_spawned(&self, span: usize) -> bool {
         /// The least time after the parent, in nanoseconds: one tick of the coarsest clocks of SDKs.
@@ -281,6 +282,10 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
 
         let parent = self.parent(span).and_then(|parent| self.traces.view(parent));
         let Some((task, parent)) = self.traces.view(span).zip(parent) else { return false };
+        if task.polls().is_unawaited {
+            return true;
+        }
+
         let late_ns = task.end_ns().saturating_sub(parent.end_ns());
         if late_ns <= MIN_LATE_NS.max(task.duration_ns() / LATE_DIVISOR) {
             return false;
@@ -294,6 +299,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         // Raft stores record their waits themselves.
         is_task
             && !parent.has_failed()
+            && !parent.polls().is_cancelled
             && parent.kind() != SpanKind::Client
             && !task.has(Key::Store)
     }

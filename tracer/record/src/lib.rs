@@ -33,12 +33,16 @@
 //! | feature | adds |
 //! |---|---|
 //! | `recorder` | the flight recorder, with dumps in OTLP protobuf; no procedural macros |
+//! | `tokio` | the task of each span, and with that which spans were spawned or cancelled; implies `recorder` |
 //! | `tower` | layers for axum and tonic that trace requests and propagate W3C Trace Context |
 //! | `formats` | dumps in the other file formats; builds the readers and the analysis too |
 //! | `otel` | `init`: recording through `tracing-opentelemetry`, to memory or a file; implies `formats` |
 //! | `otlp`, `otlp-grpc` | export to a collector, over HTTP or gRPC; imply `otel` |
 //! | `simulated` | recording with an injected clock |
 
+#[cfg(any(feature = "otel", feature = "recorder"))]
+#[doc(hidden)]
+pub mod background;
 #[cfg(any(feature = "recorder", feature = "simulated"))]
 pub(crate) mod clock;
 mod context;

@@ -10,6 +10,9 @@
 //! A gap between two children is self time only if no other child runs in it. One that does fills the
 //! gap, so a span never has more time on the path than self time.
 
+use std::ops::Range;
+
+use raftlens_model::view::polls::WAKE_UP_NS;
 use raftlens_model::view::{SpanSet, SpanView};
 
 /// A span that another one may have waited for, with its times in nanoseconds since the Unix epoch.
@@ -49,7 +52,7 @@ impl Candidates {
     ) -> Candidates {
         let mut ended = Vec::with_capacity(candidates.size_hint().1.unwrap_or(0));
         for span in candidates {
-            let time_ns = spans.view(span).map_or(0..0, SpanView::time_ns);
+            let time_ns = spans.view(span).map_or(0..0, time_for_order);
             ended.push(Candidate { end_ns: time_ns.end, start_ns: time_ns.start, span });
         }
         ended.sort_unstable();
@@ -95,4 +98,18 @@ impl Candidates {
             self.running.pop_if(|next| next.span == span);
         }
     }
+}
+
+/// Returns the time of a candidate. The loser of a race is cancelled just after the winner has ended, so it
+/// counts as ending before that.
+fn time_for_order<'a>(span: impl SpanView<'a>) -> Range<u64> {
+    /// On a busy host, the cancellation may come 1/N of its duration after the winner.
+    const LATE_DIVISOR: u64 = 50;
+
+    let Range { start, end } = span.time_ns();
+    if !span.polls().is_cancelled {
+        return start..end;
+    }
+    let late_ns = WAKE_UP_NS.max(span.duration_ns() / LATE_DIVISOR);
+    start..end.saturating_sub(late_ns).max(start)
 }

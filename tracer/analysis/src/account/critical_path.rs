@@ -14,7 +14,8 @@
 //!   linking span waited for. Links within the trace take precedence over links to other traces.
 //! - A child is clipped to the start and end of its parent. The exception is work that outlives its
 //!   parent while a remote caller still waits, or while nothing else runs: the walk follows it.
-//! - A spawned task, which goes on long after its parent, gets none of that parent's time.
+//! - A spawned task that its parent did not wait for gets none of that parent's time, and nor does the
+//!   cancelled loser of a race while the winner runs.
 //! - A handoff that ends together with an ancestor of its sender waited for that ancestor.
 //! - From a span whose parent is missing, the walk returns to the span that it came from.
 //!
@@ -39,7 +40,7 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use super::awaited::{Awaited, Candidates};
 use super::ledger::Ledger;
-use super::one_way_tasks::last_task_end_ns;
+use super::one_way_tasks::{awaited_tasks, last_task_end_ns};
 
 /// A root span that lasted at most 1/N of the work it caused only triggered that work.
 const TRIGGER_DIVISOR: u64 = 100;
@@ -229,6 +230,8 @@ fn is_trigger<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, work_ns: u64)
     let is_shorter = |divisor: u64| span.duration_ns().saturating_mul(divisor) <= work_ns;
 
     match span.kind() {
+        // The recorder has seen it complete.
+        _ if span.polls().is_future => false,
         SpanKind::Server | SpanKind::Client => {
             span.duration_ns() < MIN_CALL_NS
                 && is_shorter(TRIGGER_DIVISOR)
@@ -444,7 +447,8 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         let recorded = assembly.follows(span).iter().filter(|link| link.kind != Some(INFERRED));
         let joined = recorded.map(|link| link.from);
         let joined = joined.filter(|from| *from != span && self.start(*from) >= start);
-        let candidates = assembly.awaited_children(span).chain(joined);
+        let candidates =
+            assembly.awaited_children(span).chain(joined).chain(awaited_tasks(assembly, span));
 
         let awaited = Candidates::new(assembly.traces(), start, candidates);
         self.visits.insert(span, Visit { awaited, back, is_done: false });
@@ -478,7 +482,13 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         if at == self.root || std::mem::replace(&mut visits.is_done, true) {
             return self.root;
         }
+
+        // A shared batch links to other requests too.
         let caller = self.assembly.parent(at);
+        if caller.is_none() && awaited_tasks(self.assembly, back).any(|task| task == at) {
+            return back;
+        }
+
         let called_at = caller.map_or(0, |caller| self.start(caller));
         if let Some(from) = self.cause(at).filter(|from| self.end(*from) > called_at) {
             let from = self.awaited_ancestor(from).unwrap_or(from);

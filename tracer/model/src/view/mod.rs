@@ -9,6 +9,8 @@ mod failure;
 mod gaps;
 mod keys;
 #[doc(hidden)]
+pub mod polls;
+#[doc(hidden)]
 pub mod recorded;
 mod streams;
 #[doc(hidden)]
@@ -113,6 +115,18 @@ pub trait SpanView<'a>: Copy {
     #[doc(hidden)]
     fn busy_percent(self) -> Option<u8> {
         None
+    }
+
+    /// How the span ran, if the flight recorder has measured its polls.
+    #[doc(hidden)]
+    fn polls(self) -> polls::Polls {
+        polls::Polls::default()
+    }
+
+    /// What the flight recorder says on this span that it has dropped.
+    #[doc(hidden)]
+    fn dropped(self) -> recorded::Dropped {
+        recorded::Dropped::default()
     }
 
     /// The size of the Raft message that the span handled, in bytes.
@@ -263,6 +277,14 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn busy_percent(self) -> Option<u8> {
         recorded::busy_percent(self)
+    }
+
+    fn polls(self) -> polls::Polls {
+        polls::Polls::of(self)
+    }
+
+    fn dropped(self) -> recorded::Dropped {
+        recorded::Dropped::of(self)
     }
 
     fn message_bytes(self) -> Option<u32> {

@@ -1,5 +1,7 @@
-//! Attributes that a recorder adds to a span: why it was kept, its busy time and its message size.
+//! Attributes that a recorder adds to a span: why it was kept, what was dropped, its busy time and its
+//! message size.
 
+use super::polls::nanoseconds;
 use crate::{Span, Value};
 
 /// The flight recorder's reasons for keeping a trace, on its local root span.
@@ -8,11 +10,16 @@ pub const KEPT: &str = "raftlens.kept";
 /// it.
 pub const BUSY: &str = "busy_ns";
 /// The time in which it was open but not entered, in nanoseconds.
-const IDLE: &str = "idle_ns";
+pub const IDLE: &str = "idle_ns";
+/// On a local root span: the number of spans, events and links of its trace that had no room.
+pub const DROPPED_ENTRIES: &str = "raftlens.dropped_entries";
+/// On the first span of a dump: the number of whole traces that had no room.
+pub const DROPPED_TRACES: &str = "raftlens.dropped_traces";
 /// The size of the entries or the snapshot in a Raft message, in bytes.
 pub const MESSAGE_BYTES: &str = "message.size_bytes";
 
-/// Why the flight recorder kept a trace. Neither flag is set for errors and linked traces.
+/// Why the flight recorder kept a trace. Neither flag is set for errors and linked traces, or if the
+/// program asked for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sampling {
     /// It was sampled regardless of its latency.
@@ -26,17 +33,56 @@ impl Sampling {
     pub fn parse(reasons: &Value) -> Option<Sampling> {
         let reasons = reasons.as_str()?;
         let has = |reason| reasons.split(',').any(|found| found == reason);
-        Some(Sampling { is_baseline: has("baseline"), is_slow: has("slow") || has("stage") })
+
+        // While all traces are kept, the other rules still apply, but select nothing.
+        let is_sampled = !has("manual");
+        Some(Sampling {
+            is_baseline: is_sampled && has("baseline"),
+            is_slow: is_sampled && (has("slow") || has("stage")),
+        })
+    }
+}
+
+/// What a recorder has dropped for lack of memory.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Dropped {
+    /// The number of spans, events and links. The descendants of a dropped span are not counted.
+    pub entries: u32,
+    /// The number of whole traces.
+    pub traces: u32,
+}
+
+impl Dropped {
+    /// Reads the counts of a span. They saturate.
+    pub fn of(span: &Span) -> Dropped {
+        let count = |key| span.attribute(key).and_then(bytes).unwrap_or(0);
+        Dropped { entries: count(DROPPED_ENTRIES), traces: count(DROPPED_TRACES) }
+    }
+
+    /// Adds the counts of another span.
+    pub fn add(&mut self, other: Dropped) {
+        self.entries = self.entries.saturating_add(other.entries);
+        self.traces = self.traces.saturating_add(other.traces);
+    }
+
+    /// Names the counts, as in `2 requests, and at least 40 spans or events`; `None` if both are zero.
+    pub fn describe(self) -> Option<String> {
+        let requests = (self.traces > 0).then(|| match self.traces {
+            1 => "1 request".to_owned(),
+            count => format!("{count} requests"),
+        });
+        let entries = (self.entries > 0).then(|| match self.entries {
+            1 => "at least 1 span or event".to_owned(),
+            count => format!("at least {count} spans or events"),
+        });
+        [requests, entries].into_iter().flatten().reduce(|one, other| format!("{one}, and {other}"))
     }
 }
 
 /// Returns the percentage of its time in which a span was entered.
 pub fn busy_percent(span: &Span) -> Option<u8> {
-    let ns = |key| {
-        let value = span.attribute(key)?;
-        let number = value.as_int().or_else(|| value.as_str()?.parse().ok())?;
-        u128::try_from(number).ok()
-    };
+    let ns = |key| span.attribute(key).and_then(nanoseconds).map(u128::from);
     let (busy, idle) = (ns(BUSY)?, ns(IDLE)?);
     u8::try_from((busy * 100).checked_div(busy + idle)?).ok()
 }

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
@@ -58,7 +58,7 @@ struct Worker {
 impl Worker {
     fn spawn(run: &Run) -> (Worker, mpsc::Receiver<Started>) {
         let (shared, (started, outcome)) = (Arc::new(Shared::default()), mpsc::channel());
-        let spawned = thread::Builder::new().name("raftlens-otlp".to_owned()).spawn({
+        let spawned = crate::background::spawn("raftlens-otlp", {
             let (run, shared, started) = (Arc::clone(run), Arc::clone(&shared), started.clone());
             move || {
                 run(&shared, &started);

@@ -57,6 +57,8 @@ const DEFAULT_POLL: Duration = Duration::from_millis(20);
 #[must_use = "nothing is recorded before .build()"]
 pub struct Builder {
     bytes: usize,
+    /// The memory for kept traces, if that is not a part of `bytes`.
+    kept_bytes: Option<usize>,
     max_blocks: usize,
     rules: Rules,
     quotas: HashMap<Reason, Option<u32>>,
@@ -84,9 +86,12 @@ impl Default for Builder {
             flags: Vec::new(),
             keep_errors: true,
             request_spans: Vec::new(),
+            continues_full_traces: false,
+            has_only_chart_fields: false,
         };
         Builder {
             bytes: DEFAULT_BYTES,
+            kept_bytes: None,
             max_blocks: DEFAULT_MAX_BLOCKS,
             rules,
             quotas: HashMap::new(),
@@ -244,6 +249,19 @@ impl Builder {
         self
     }
 
+    /// Records for a chart: without a limit per trace or snapshots, with `kept_bytes` for finished traces,
+    /// and with only the fields that a chart needs. Call it after [`memory_bytes`](Self::memory_bytes).
+    #[doc(hidden)]
+    pub fn for_chart(mut self, kept_bytes: usize) -> Self {
+        self.rules.continues_full_traces = true;
+        self.rules.has_only_chart_fields = true;
+        self.kept_bytes = Some(kept_bytes);
+
+        // The further fragments of a full trace need the rest of the pool.
+        let blocks = self.bytes / 2 / BLOCK_BYTES;
+        self.max_blocks_per_trace(blocks / 2).show_open_after(None)
+    }
+
     /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
     #[doc(hidden)]
     pub fn paced_by(mut self, time: impl TimeSource) -> Self {
@@ -296,7 +314,7 @@ impl Builder {
         };
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
-        let store = Store::new(self.bytes / 8 * 3);
+        let store = Store::new(self.kept_bytes.unwrap_or(self.bytes / 8 * 3));
         let total_baseline = baseline_per_second.unwrap_or(0);
         let collector = Collector::new(store, resource, self.open_after, total_baseline, self.pace);
         let shared = Arc::new_cyclic(|shared| Shared {
@@ -324,6 +342,7 @@ impl Builder {
             also_record: self.also_record,
             collector: ForkMutex::new(collector.clone()),
             empty_collector: collector,
+            filtered_roots: ForkMutex::default(),
             sinks: ForkMutex::default(),
             dump_requests: ForkMutex::default(),
         });

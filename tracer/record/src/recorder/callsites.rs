@@ -7,6 +7,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use raftlens_model::view::Key;
 use tracing::Metadata;
 
 use crate::recorder::kind::Kind;
@@ -154,6 +155,13 @@ pub(super) fn all() -> impl Iterator<Item = (u32, Callsite)> {
 }
 
 impl Callsite {
+    /// Whether its spans follow the convention of Raft stores, or are functions of their charts.
+    pub(super) fn is_of_store(self) -> bool {
+        let mut fields = (0..).map_while(|index| self.field(index));
+        self.name().starts_with("raft.")
+            || fields.any(|name| name == Key::Store.as_str() || name == Key::Function.as_str())
+    }
+
     /// Returns the span or event name.
     pub(super) fn name(self) -> &'static str {
         match self {

@@ -75,6 +75,17 @@ impl Recording {
         true
     }
 
+    /// Makes a root span the child of `parent`, whose trace is full. Unlike handed-off work, it does not
+    /// wait for the end of that trace.
+    pub(super) fn continue_trace(&self, root: SpanRef, parent: SpanRef) {
+        let Some(((block, _), parent)) = self.span(root).zip(self.context_of(parent)) else {
+            return;
+        };
+        block.set(HEAD_TRACE_HIGH, (parent.trace_id.0 >> 64) as u64);
+        block.set(HEAD_TRACE_LOW, parent.trace_id.0 as u64);
+        block.set(HEAD_REMOTE_PARENT, parent.span_id.0);
+    }
+
     /// Returns the root whose sampling decision applies to work handed off from `from`. In a chain
     /// of handoffs, that is the original trace.
     fn sampling_root(&self, from: TraceContext) -> Option<SpanRef> {

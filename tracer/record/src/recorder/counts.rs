@@ -2,6 +2,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use raftlens_model::view::recorded::DROPPED_TRACES;
+use raftlens_model::{Attribute, TraceSet, Value};
+
 use crate::recorder::memory::thread::{EXCLUSIVE_NUMBERS, SHARED_NUMBER};
 
 /// A rarely updated counter.
@@ -74,6 +77,18 @@ impl Counters {
         } else {
             traces.fetch_add(1, Ordering::Relaxed)
         }
+    }
+
+    /// Notes on the first span how many whole traces had no room, if any.
+    pub(super) fn with_losses(&self, mut traces: TraceSet) -> TraceSet {
+        let lost = [&self.traces_without_room, &self.kept_without_room, &self.evicted];
+        let lost: u64 = lost.into_iter().map(Counter::get).sum();
+
+        if let Some(first) = traces.spans.first_mut().filter(|_| lost > 0) {
+            let value = Value::Int(i64::try_from(lost).unwrap_or(i64::MAX));
+            first.attributes.push(Attribute { key: DROPPED_TRACES.into(), value });
+        }
+        traces
     }
 
     /// Returns the number of finished traces.

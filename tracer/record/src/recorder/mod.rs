@@ -47,17 +47,19 @@
 //! # When a span ends
 //!
 //! As everywhere in this crate, a span ends at its last exit, or at its last event if that is
-//! later. A span that was never entered ends when its last handle is dropped. A trace is finished
+//! later. Entries by other tasks after its own has dropped it do not count.
+//! A span that was never entered ends when its last handle is dropped. A trace is finished
 //! when all its spans are closed, not only the root span.
 //!
 //! # Overhead
 //!
-//! See `BENCHMARKS.md`. As a standalone subscriber, the recorder is more than 20 times faster per
+//! See `BENCHMARKS.md`. As a standalone subscriber, the recorder is more than 10 times faster per
 //! span than `tracing-opentelemetry`. [Beside a logger](FlightRecorder::beside) it also pays for a table
 //! of span ids.
 
 mod builder;
 mod callsites;
+mod chart_fields;
 mod collect;
 mod contexts;
 mod counts;
@@ -65,6 +67,7 @@ mod frontend;
 mod histogram;
 mod kind;
 mod memory;
+mod polls;
 mod recording;
 mod rules;
 mod span_start;
@@ -122,6 +125,8 @@ struct Shared {
     collector: ForkMutex<Collector>,
     /// The collector of a child that was forked while the parent's was running.
     empty_collector: Collector,
+    /// The first callsites of spans that are not recorded, and were first used outside any span.
+    filtered_roots: ForkMutex<Vec<&'static Metadata<'static>>>,
     sinks: ForkMutex<Vec<Box<dyn KeptSink>>>,
     dump_requests: ForkMutex<Vec<Arc<DumpRequest>>>,
 }
@@ -151,6 +156,19 @@ impl Shared {
         self.deliver(false);
     }
 
+    /// Notes a callsite that is not recorded, when it is first used.
+    fn note_filtered(&self, metadata: &'static Metadata<'static>) {
+        /// More would not be read.
+        const MAX_FILTERED_ROOTS: usize = 16;
+
+        if metadata.is_span() && memory::thread::with(|thread| thread.depth() == 0) {
+            let mut roots = self.filtered_roots.lock();
+            if roots.len() < MAX_FILTERED_ROOTS && !roots.contains(&metadata) {
+                roots.push(metadata);
+            }
+        }
+    }
+
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
         self.level.admits(metadata) && self.filter.as_ref().is_none_or(|filter| filter(metadata))
     }
@@ -171,11 +189,21 @@ impl FlightRecorder {
     }
 
     /// Returns the kept traces that have not been taken or evicted, oldest first. Each root span
-    /// lists the reasons in `raftlens.kept`.
+    /// lists the reasons in `raftlens.kept`. If traces had no room, the first span counts them in
+    /// `raftlens.dropped_traces`.
     pub fn kept(&self) -> TraceSet {
         self.poll();
         let collector = self.0.collector();
-        trace_set(collector.store.traces(), &collector.resource)
+        self.0
+            .recording
+            .counters
+            .with_losses(trace_set(collector.store.traces(), &collector.resource))
+    }
+
+    /// Returns the callsites of some spans that are filtered out, and would have been root spans.
+    #[doc(hidden)]
+    pub fn filtered_roots(&self) -> Vec<&'static Metadata<'static>> {
+        self.0.filtered_roots.lock().clone()
     }
 
     /// Like [`kept`](Self::kept), but grouped by trace.

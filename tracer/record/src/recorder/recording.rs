@@ -1,20 +1,23 @@
-//! The hot path: entering, exiting and closing spans, and recording their fields, events and links.
+//! The hot path: closing spans, and recording their fields, events and links.
 //!
 //! ```text
 //! frontend/ -> span_start.rs (spans)                -> memory/lease.rs, claim.rs -> pool.rs, block.rs
+//!           -> polls/ (entries and exits)
 //!           -> recording.rs (events, fields, links) -> the same
 //!                                                   -> trace_end.rs (last span closed) -> collect/
 //! ```
 
+use tracing::field::Visit;
 use tracing::span::Record;
 
 use crate::context::TraceContext;
 use crate::recorder::callsites::{self, UNKNOWN};
+use crate::recorder::chart_fields::ChartFields;
 use crate::recorder::collect::thread::CollectorThread;
 use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
 use crate::recorder::memory::address::{IdMixer, SpanRef};
-use crate::recorder::memory::block::{Block, CELL_WORDS, HEAD_FLAGS, HEAD_ROOT};
+use crate::recorder::memory::block::{Block, CELL_WORDS, HEAD_DROPPED, HEAD_FLAGS, HEAD_ROOT};
 use crate::recorder::memory::claim::Claim;
 use crate::recorder::memory::entry::{
     CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
@@ -80,41 +83,6 @@ impl Recording {
         Some((block, span.cell() * CELL_WORDS))
     }
 
-    #[inline(always)]
-    pub(super) fn enter(&self, thread: &Thread, span: SpanRef) {
-        thread.enter(self.number, span);
-    }
-
-    /// Exits a span and sets its end time, which a later exit overwrites.
-    #[inline(always)]
-    pub(super) fn exit(&self, thread: &Thread, span: SpanRef) {
-        let now = self.timer.clock.read_tsc();
-        match now.filter(|_| thread.exit(self.number, span)) {
-            Some(now) => self.record_exit(thread, span, now),
-            None => self.exit_slow(thread, span),
-        }
-    }
-
-    #[inline(never)]
-    fn exit_slow(&self, thread: &Thread, span: SpanRef) {
-        let now = self.timer.clock.now();
-        if !thread.exit(self.number, span) {
-            thread.exit_slow(self.number, span);
-        }
-        self.record_exit(thread, span, now);
-    }
-
-    /// Stores the exit time, and ends the thread's lease if it was taken in this span.
-    #[inline(always)]
-    fn record_exit(&self, thread: &Thread, span: SpanRef, now: u64) {
-        if let Some((block, at)) = self.span(span) {
-            block.set(at + END, now);
-        }
-        if thread.lease.is_over(&self.pool, thread.depth()) {
-            self.pool.end_lease(thread, self);
-        }
-    }
-
     /// Sets the span's provisional end time to now.
     pub(super) fn end(&self, span: SpanRef) {
         if let Some((block, at)) = self.span(span) {
@@ -176,10 +144,12 @@ impl Recording {
     /// Records additional span fields from `tracing`.
     pub(super) fn record(&self, thread: &Thread, span: SpanRef, values: &Record<'_>) {
         let Some(leased) = self.leased_cells(thread, span) else {
-            return self.record_fields(thread, span, |fields| values.record(fields));
+            return self.record_fields(thread, span, |fields| {
+                self.visit(fields, |visitor| values.record(visitor))
+            });
         };
         let mut fields = Fields::new(&thread.scratch, leased.words_after(RECORD_WORDS), true);
-        values.record(&mut fields);
+        self.visit(&mut fields, |visitor| values.record(visitor));
         if fields.is_in_place() {
             self.record_in_place(&leased, thread, span, &fields);
         } else {
@@ -293,9 +263,28 @@ impl Recording {
     }
 
     #[cold]
-    fn entry_lost(&self, span: SpanRef) {
+    pub(super) fn entry_lost(&self, span: SpanRef) {
         if !span.is_nothing() {
             self.counters.entries_lost.add();
+            self.count_dropped(span);
+        }
+    }
+
+    /// Counts an entry that had no room in the trace of `span`, if that is still open.
+    #[cold]
+    pub(super) fn count_dropped(&self, span: SpanRef) {
+        let Some((block, _)) = self.span(span) else { return };
+        let root = SpanRef(block.get(HEAD_ROOT));
+        self.pool.block(root.block()).word(HEAD_DROPPED).fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Lets `record` write the fields of a `tracing` macro: all, or only those that a chart needs.
+    #[inline(always)]
+    pub(super) fn visit(&self, fields: &mut Fields<'_>, record: impl FnOnce(&mut dyn Visit)) {
+        if self.rules.has_only_chart_fields {
+            record(&mut ChartFields(fields))
+        } else {
+            record(fields)
         }
     }
 

@@ -12,12 +12,13 @@ use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::CELL_WORDS;
 use crate::recorder::memory::claim::{Claim, ClaimError};
 use crate::recorder::memory::entry::{
-    END, Kind, SPAN_STATE, SPAN_WORDS, START, SpanState, Tag, cells_for,
+    END, Kind, POLL_STATE, SPAN_STATE, SPAN_WORDS, START, SpanState, Tag, WAKE_UP, cells_for,
 };
 use crate::recorder::memory::fields::Fields;
 use crate::recorder::memory::lease::LeasedCells;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::Thread;
+use crate::recorder::polls::words::PollState;
 use crate::recorder::recording::{Parent, Recording};
 
 /// The age from which a span with a full trace counts as long-lived: the default age at which an open
@@ -61,7 +62,7 @@ impl Recording {
             Some(leased) => Fields::new(&thread.scratch, leased.words_after(SPAN_WORDS), true),
             None => thread.scratch.fields(),
         };
-        attributes.record(&mut fields);
+        self.visit(&mut fields, |visitor| attributes.record(visitor));
         match leased.filter(|_| fields.is_in_place()) {
             Some(leased) => self.begin_in_place(&leased, thread, (parent, callsite), &fields),
             None => self.begin_from_scratch(thread, parent, callsite, fields),
@@ -93,7 +94,7 @@ impl Recording {
         let span = thread.lease.take(leased, cells);
         let entry = leased.block.cell(span.cell());
         self.write_span(
-            entry,
+            (entry, thread),
             (parent, callsite),
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
@@ -120,6 +121,11 @@ impl Recording {
             },
             Parent::Span(parent) => match self.pool.claim(parent, cells, thread, self) {
                 Ok(Claim { at, .. }) => at,
+                Err(ClaimError::TraceFull) if self.rules.continues_full_traces => {
+                    let root = self.begin_new_trace(thread, callsite, &fields, words);
+                    self.continue_trace(root, parent);
+                    return root;
+                }
                 Err(ClaimError::TraceFull) if self.is_request_under(parent, callsite) => {
                     return self.begin_new_trace(thread, callsite, &fields, words);
                 }
@@ -144,7 +150,7 @@ impl Recording {
         block.copy_in(span.cell() * CELL_WORDS + SPAN_WORDS, fields.written(words));
         let entry = block.cell(span.cell());
         self.write_span(
-            entry,
+            (entry, thread),
             (parent, callsite),
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
@@ -157,7 +163,7 @@ impl Recording {
     #[inline(always)]
     fn write_span(
         &self,
-        entry: &[AtomicU64; CELL_WORDS],
+        (entry, thread): (&[AtomicU64; CELL_WORDS], &Thread),
         (parent, callsite): (Parent, u32),
         tag: Tag,
     ) {
@@ -167,6 +173,8 @@ impl Recording {
         };
         entry[SPAN_STATE].store(SpanState::new(callsite, parent).0, Ordering::Relaxed);
         entry[END].store(0, Ordering::Relaxed);
+        entry[POLL_STATE].store(PollState::new(0, thread.number() as u64, 0).0, Ordering::Relaxed);
+        entry[WAKE_UP].store(0, Ordering::Relaxed);
         // Read the clock last, to exclude the recorder's overhead from the span.
         entry[START].store(self.timer.clock.now(), Ordering::Relaxed);
         entry[0].store(tag.0, Ordering::Release);
@@ -207,6 +215,7 @@ impl Recording {
 
     #[cold]
     fn drop_span(&self, parent: SpanRef, reason: ClaimError) -> SpanRef {
+        self.count_dropped(parent);
         let counters = &self.counters;
         match reason {
             // The trace is not being recorded, which was already counted.

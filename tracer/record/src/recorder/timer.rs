@@ -38,16 +38,6 @@ impl Clock {
         }
     }
 
-    /// Reads the TSC, or returns `None` for other clocks. Keeps the caller's fast path short.
-    #[inline(always)]
-    pub(super) fn read_tsc(&self) -> Option<u64> {
-        match self {
-            #[cfg(target_arch = "x86_64")]
-            Clock::Tsc => Some(rdtsc()),
-            _ => None,
-        }
-    }
-
     #[inline(never)]
     fn now_slow(&self) -> u64 {
         match self {
@@ -106,6 +96,12 @@ impl Scale {
         (ticks as f64 * self.ns_per_tick).round() as u64
     }
 
+    /// Whether a duration in ticks is less than `ns` nanoseconds.
+    #[inline(always)]
+    pub(super) fn is_shorter(self, ticks: u64, ns: u64) -> bool {
+        (ticks as i64 as f64) * self.ns_per_tick < ns as f64
+    }
+
     /// Converts a duration to ticks.
     pub(super) fn ticks(self, duration: Duration) -> u64 {
         (duration.as_nanos() as f64 / self.ns_per_tick).min(u64::MAX as f64) as u64
@@ -118,8 +114,8 @@ pub(super) struct Timer {
     started: Instant,
     first_ticks: u64,
     scale: ForkMutex<Scale>,
-    /// The scale of a child that was forked while `scale` was locked.
-    first_scale: Scale,
+    /// The scale for the hot path, and for a child that was forked while `scale` was locked.
+    pub(super) first_scale: Scale,
 }
 
 /// Duration of the initial TSC frequency calibration.

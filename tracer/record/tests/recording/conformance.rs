@@ -107,7 +107,9 @@ fn recorded(traces: &TraceSet) -> HashMap<u64, Node> {
     };
     let nodes = traces.spans.iter().map(|span| {
         let own = span.attributes.iter().filter(|attribute| {
-            !attribute.key.starts_with("code.") && !attribute.key.starts_with("raftlens.")
+            !attribute.key.starts_with("code.")
+                && !attribute.key.starts_with("raftlens.")
+                && !["busy_ns", "idle_ns"].contains(&&*attribute.key)
         });
         let fields =
             own.map(|attribute| (attribute.key.to_string(), text(&attribute.value))).collect();

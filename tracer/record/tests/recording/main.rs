@@ -19,6 +19,8 @@ mod no_allocation;
 mod otel_capture;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod own_process;
+#[cfg(feature = "tokio")]
+mod polls;
 #[cfg(feature = "recorder")]
 mod recorder_bursts;
 #[cfg(feature = "recorder")]

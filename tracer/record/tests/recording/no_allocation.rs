@@ -125,3 +125,23 @@ fn the_allocator_counts_allocations() {
     let taken = allocations(|| drop(std::hint::black_box(Box::new(5))));
     assert_eq!(taken, 1000);
 }
+
+#[test]
+#[cfg(feature = "tokio")]
+fn polling_and_cancelling_futures_does_not_allocate() {
+    use std::task::{Context, Waker};
+
+    use tracing::Instrument as _;
+
+    let recorder = FlightRecorder::builder().baseline_per_second(0).no_percentile().build();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let _entered = runtime.enter();
+
+    let race = || {
+        let mut loser =
+            std::pin::pin!(std::future::pending::<()>().instrument(info_span!("loser")));
+        assert!(loser.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        info_span!("winner").in_scope(|| {});
+    };
+    tracing::subscriber::with_default(recorder, || assert_eq!(allocations(race), 0));
+}

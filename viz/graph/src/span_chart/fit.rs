@@ -39,9 +39,29 @@ impl FlowGraph {
             return FlowGraph::from_trace(traces, options);
         }
 
+        ContextTree::of(traces, options)?.default_chart(options)
+    }
+
+    /// Like [`call_flow`](Self::call_flow), but nothing in the chart depends on a duration.
+    #[doc(hidden)]
+    pub fn call_flow_without_times(
+        traces: &TraceSet,
+        options: &Options,
+    ) -> Result<FlowGraph, FromTraceError> {
+        let mut tree = ContextTree::of(traces, options)?;
+        tree.forget_times();
+        tree.default_chart(options)
+    }
+}
+
+impl ContextTree {
+    fn of(traces: &TraceSet, options: &Options) -> Result<ContextTree, FromTraceError> {
         let mut tree = ContextTree::default();
         tree.add(&Assembly::new(traces), &Scope::new(traces, options, |_| true)?);
+        Ok(tree)
+    }
 
+    fn default_chart(&self, options: &Options) -> Result<FlowGraph, FromTraceError> {
         let set_title = |chart: &mut TreeChart| {
             if !options.title.is_empty() {
                 chart.graph.title.clone_from(&options.title);
@@ -49,12 +69,10 @@ impl FlowGraph {
         };
 
         // Only a named step can fail.
-        let chart = tree.chart(&Limits::default(), &set_title);
+        let chart = self.chart(&Limits::default(), &set_title);
         Ok(chart.map_err(|_| FromTraceError::Empty)?.graph)
     }
-}
 
-impl ContextTree {
     /// Builds the largest chart within `limits`. `describe` adds what takes room beside the nodes.
     ///
     /// # Errors

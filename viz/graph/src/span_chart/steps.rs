@@ -94,6 +94,9 @@ impl<'a> Steps<'a> {
         steps.add_figures(&is_edge);
         steps.order_calls(&is_edge);
         steps.find_concurrent();
+        if tree.is_timeless {
+            steps.sort_concurrent_by_name();
+        }
         steps
     }
 
@@ -193,6 +196,18 @@ impl<'a> Steps<'a> {
             if let Some(caller) = self.calls[call].caller {
                 self.steps[caller].calls.push(call);
             }
+        }
+    }
+
+    /// Gives each group of adjacent concurrent calls a fixed order. `select!` starts its branches at random.
+    fn sort_concurrent_by_name(&mut self) {
+        for id in 0..self.steps.len() {
+            let mut calls = std::mem::take(&mut self.steps[id].calls);
+            for group in calls.chunk_by_mut(|one, next| self.calls[*one].concurrent.contains(next))
+            {
+                group.sort_by_key(|call| &self.operation(self.calls[*call].step).node.identity);
+            }
+            self.steps[id].calls = calls;
         }
     }
 

@@ -52,11 +52,13 @@ fn nest_enclosed<S: SpanSet>(
     let mut budget = siblings.len() * MAX_PASSES;
 
     for (place, outer_at) in siblings.iter().enumerate() {
-        // A profile has recorded all nesting on a thread, so the spans of two threads are no calls.
+        // A profile has recorded all nesting on a thread, so the spans of two threads are no calls. A
+        // recorded future was the current span in all its polls.
         let Some(outer) = spans.view(*outer_at) else { continue };
         if !matches!(outer.kind(), SpanKind::Internal | SpanKind::Unspecified)
             || !assembly.children(*outer_at).is_empty()
             || is_inferred(outer)
+            || outer.polls().is_future
         {
             continue;
         }

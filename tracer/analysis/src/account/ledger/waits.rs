@@ -286,6 +286,8 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
         let is_wait = is_close
             && !fails_alone
             && !work.has(Key::Store)
+            && !work.polls().is_cancelled
+            && !(work.polls().is_unawaited && self.assembly.parent(at) == Some(step.span))
             && !self.holds_a_waiter(at, step.span)
             && (is_enclosed || self.is_work(at, waiter, (&time_ns, is_gap)));
         is_wait.then_some(InferredWait { waiter: step.span, work: at, time_ns, polls: 0 })

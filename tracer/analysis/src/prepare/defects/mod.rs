@@ -10,6 +10,8 @@
 //! | duplicate root | childless roots of one name each enclose a server span of another trace | they are no requests |
 //! | stream | a watch, an upgrade or a subscription far longer than the requests | it is no request |
 //! | worker thread | the roots of other threads fill an idle span that they run during | they are its children |
+//! | dropped spans, cancelled request | the flight recorder says so | none |
+//! | long-lived root span | a recorded task with many children of one name, and little else | none |
 //!
 //! Repairs come before clock correction, which would take an idle poll for clock skew. Spans of Raft
 //! stores follow a convention of their own, and are left alone.
@@ -22,6 +24,7 @@
 //! }
 //! ```
 
+mod recorded;
 mod roots;
 mod signs;
 pub(crate) mod workers;
@@ -60,6 +63,12 @@ raftlens_model::enum_table! {
         Stream = ["stream", "record a span per message to see the latency of a stream"],
         /// The spans of worker threads do not name the span that waits for them.
         WorkerThread = ["worker thread", "pass the current span to each worker as its parent"],
+        /// The flight recorder had no room for some spans or requests.
+        DroppedSpans = ["dropped spans", "raise the recorder's `memory_bytes` and `max_blocks_per_trace`, or filter out frequent spans"],
+        /// A root span such as a connection holds many requests.
+        LongLivedRoot = ["long-lived root span", "name the span of a request in the recorder's `request_span`"],
+        /// The future of a request was dropped before it completed.
+        CancelledRequest = ["cancelled request", "look for a client that left, a timeout or a shutdown"],
     }
 
     /// Every kind.
@@ -71,9 +80,10 @@ raftlens_model::enum_table! {
 }
 
 impl DefectKind {
-    /// Whether such spans are sound, and merely no requests.
+    /// Whether such spans are sound, and only worth a note.
     pub(crate) fn is_benign(self) -> bool {
-        matches!(self, DefectKind::DuplicateRoot | DefectKind::Stream | DefectKind::WorkerThread)
+        use DefectKind::{CancelledRequest, DuplicateRoot, LongLivedRoot, Stream, WorkerThread};
+        matches!(self, CancelledRequest | DuplicateRoot | LongLivedRoot | Stream | WorkerThread)
     }
 }
 
@@ -151,6 +161,7 @@ pub(crate) fn find<S: SpanSet + Sync>(
 ) -> Vec<Vec<Occurrence>> {
     let mut found = threads.map(parts, signs::find);
     roots::find(parts, &mut found);
+    recorded::find(parts, &mut found);
     found
 }
 

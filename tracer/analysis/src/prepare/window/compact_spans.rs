@@ -7,7 +7,8 @@
 use std::mem;
 
 use raftlens_model::client_names::ClientSpanNames;
-use raftlens_model::view::recorded::{self, Sampling};
+use raftlens_model::view::polls::{self, Polls};
+use raftlens_model::view::recorded::{self, Dropped, Sampling};
 use raftlens_model::view::targets::is_peer_key;
 use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
@@ -54,6 +55,8 @@ struct CompactSpan {
     has_peer: bool,
     sampling: Option<Sampling>,
     busy_percent: Option<u8>,
+    polls: Polls,
+    dropped: Dropped,
     /// The size of its Raft message in bytes, or zero.
     message_bytes: u32,
     /// A bit for each filter condition that it meets.
@@ -140,12 +143,14 @@ impl CompactSpans {
         let mut text_bytes = 0;
         let mut seen = 0_u64;
         let (mut sampling, mut busy_percent, mut message_bytes) = (None, None, 0);
-        let mut has_peer = false;
+        let (mut has_peer, mut has_polls, mut has_dropped) = (false, false, false);
         for Attribute { key: name, value } in &span.attributes {
             let Some(key) = self.keys.key(name) else {
                 match &**name {
                     recorded::KEPT => sampling = Sampling::parse(value),
                     recorded::BUSY => busy_percent = recorded::busy_percent(span),
+                    polls::TASK | polls::SPAWNED | polls::LONGEST_POLL => has_polls = true,
+                    recorded::DROPPED_ENTRIES | recorded::DROPPED_TRACES => has_dropped = true,
                     recorded::MESSAGE_BYTES => message_bytes = recorded::bytes(value).unwrap_or(0),
                     key => has_peer = has_peer || is_peer_key(key),
                 }
@@ -213,6 +218,8 @@ impl CompactSpans {
                 has_peer,
                 sampling,
                 busy_percent,
+                polls: if has_polls { span.polls() } else { Polls::default() },
+                dropped: if has_dropped { span.dropped() } else { Dropped::default() },
                 message_bytes,
                 matches: match self.filter.is_empty() {
                     true => 0,
@@ -442,6 +449,14 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
 
     fn busy_percent(self) -> Option<u8> {
         self.record.busy_percent
+    }
+
+    fn polls(self) -> Polls {
+        self.record.polls
+    }
+
+    fn dropped(self) -> Dropped {
+        self.record.dropped
     }
 
     fn message_bytes(self) -> Option<u32> {

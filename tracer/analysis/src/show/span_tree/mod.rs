@@ -178,6 +178,17 @@ impl Writer<'_> {
             suffix += " [parent inferred]";
         }
 
+        let spans = &self.assembly.traces().spans;
+        let polls = || node.spans.iter().map(|at| spans[*at].polls());
+        if polls().any(|polls| polls.is_spawned) {
+            suffix += " [spawned]";
+        }
+        match polls().filter(|polls| polls.is_cancelled).count() {
+            0 => {}
+            all if all == node.spans.len() => suffix += " [cancelled]",
+            some => suffix += &format!(" [{some} cancelled]"),
+        }
+
         match node.failed {
             0 => suffix,
             failed if failed == node.spans.len() => suffix + " [failed]",

@@ -138,6 +138,11 @@ impl<'a> Nodes<'a> {
         let is_plain = |at: &usize| {
             self.span(*at).kind == SpanKind::Internal && !self.assembly.has_inferred_parent(*at)
         };
+        // A row of its own says that it is another task.
+        if child.spans.iter().any(|at| self.assembly.traces().spans[*at].polls().is_spawned) {
+            return false;
+        }
+
         let slack_ns = parent.total_ns / WRAPPER_DIVISOR;
         let [parent_end_ns, child_end_ns] =
             [parent, child].map(|node| self.span(node.spans[0]).end_ns);

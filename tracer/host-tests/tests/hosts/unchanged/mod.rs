@@ -1,11 +1,12 @@
 //! A differential test of the recommended set-up: a seeded host prints, exports and evaluates the same
-//! alone, beside the recorder, and beside the openraft listener.
+//! alone, beside the recorder, beside the openraft listener, and with the README's chart.
 //!
 //! The global subscriber and the level of `log` are set once per process, so each run is a child process.
 
 mod host;
 mod otel;
 mod program;
+mod readme;
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -94,7 +95,13 @@ fn run_host(mode: &str, seed: u64) {
     // With the small pool, the recorder often has no room for a span.
     let recorder = recorder(if seed.is_multiple_of(3) { 1 << 18 } else { 1 << 22 });
     let (logger, reload) = host.logger();
-    install(mode, &recorder, logger, host.installation);
+    let _chart = match mode {
+        "chart" => Some(readme::chart_beside(logger)),
+        _ => {
+            install(mode, &recorder, logger, host.installation);
+            None
+        }
+    };
     let others = if seed.is_multiple_of(3) { 62 } else { 0 };
     let _others: Vec<_> = (0..others).map(|_| tracing::info_span!("raft.stall")).collect();
 
@@ -106,11 +113,12 @@ fn run_host(mode: &str, seed: u64) {
         program::run(&mut random, host.otel);
     }
 
+    let has_recorder = mode != "alone" && mode != "chart";
     assert_eq!(
         recorder.open_traces(Duration::ZERO).spans.len(),
-        if mode == "alone" { 0 } else { others }
+        if has_recorder { others } else { 0 }
     );
-    if mode != "alone" && others == 0 {
+    if has_recorder && others == 0 {
         assert!(recorder.kept().spans.iter().any(|span| &*span.name == "raft.read"));
     }
 }
@@ -129,9 +137,13 @@ fn the_host_prints_exports_and_evaluates_what_it_does_alone() {
             *totals.entry(kind(observation).to_owned()).or_default() += 1;
         }
 
-        for mode in ["recorder", "listener"] {
+        // A chart takes the place of `init()`.
+        let has_init = alone[0].contains("installation: Init");
+        for mode in ["recorder", "listener"].into_iter().chain(has_init.then_some("chart")) {
             let beside = run(mode, seed);
-            assert_eq!(beside.stderr, "", "{mode}, seed {seed}");
+            let is_advice = |line: &str| line.starts_with("raftlens-chart: ");
+            assert!(beside.stderr.lines().all(is_advice), "{mode}, seed {seed}: {}", beside.stderr);
+
             // Each kind is compared by itself too, so that one defect does not hide another.
             for name in ["printed", "exported", "evaluated", "answered", "set_parent", ""] {
                 if let Some(difference) = first_difference(&alone, &beside.observations, name) {

@@ -6,6 +6,7 @@ use crate::recorder::callsites::{self, Callsite};
 use crate::recorder::collect::attributes::{
     FieldTarget, apply_special_fields, mark_failed, name_event, set,
 };
+use crate::recorder::collect::polls::{self, Polls};
 use crate::recorder::contexts::ADOPTED_ID;
 use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{
@@ -14,15 +15,17 @@ use crate::recorder::memory::block::{
 use crate::recorder::memory::copy::TraceCopy;
 use crate::recorder::memory::entry::{
     CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
-    LINK_WORDS, MARKS_BASE, MARKS_WORDS, MAX_MARKS, RECORD_WORDS, SPAN, SPAN_STATE, SPAN_WORDS,
-    START, SpanState, Tag,
+    LINK_WORDS, MARKS_BASE, MARKS_WORDS, MAX_MARKS, POLL_STATE, RECORD_WORDS, SPAN, SPAN_STATE,
+    SPAN_WORDS, START, SpanState, Tag,
 };
 use crate::recorder::memory::read_fields;
+use crate::recorder::polls::words::PollState;
 use crate::recorder::rules::reasons::Reasons;
 use crate::recorder::timer::Scale;
 use crate::source_path::relative_to_crate;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
 use raftlens_model::sorting::Order as _;
+use raftlens_model::view::recorded::DROPPED_ENTRIES;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
 /// Decodes copied blocks into spans.
@@ -53,6 +56,7 @@ impl Decoder {
     pub(crate) fn spans(&mut self, copied: &TraceCopy) -> Vec<Span> {
         let trace_id = self.trace_id(copied);
         let mut spans: Vec<Span> = Vec::new();
+        let mut polls: Vec<Option<Polls>> = Vec::new();
         let mut index_by_address: HashMap<u64, usize> = HashMap::new();
         for block in &copied.blocks {
             for (cell, tag, words) in block.entries() {
@@ -61,7 +65,9 @@ impl Decoder {
                 }
                 let address = SpanRef::new(block.generation, block.number, cell);
                 index_by_address.insert(address.0, spans.len());
-                spans.push(self.span(copied, trace_id, (address, tag, words)));
+                let (span, its_polls) = self.span(copied, trace_id, (address, tag, words));
+                spans.push(span);
+                polls.push(its_polls);
             }
         }
         let mut marks: BTreeMap<usize, Vec<Mark>> = BTreeMap::new();
@@ -73,7 +79,10 @@ impl Decoder {
                 let Some(&index) = index_by_address.get(&words[SPAN]) else { continue };
                 match tag.kind() {
                     Some(Kind::Record) => self.record(&mut spans[index], tag, words),
-                    Some(Kind::Event) => self.event(&mut spans[index], tag, words),
+                    Some(Kind::Event) => {
+                        let has_ended = polls[index].as_ref().is_some_and(Polls::has_ended);
+                        self.event(&mut spans[index], (tag, words), has_ended);
+                    }
                     Some(Kind::Link) => self.link(&mut spans[index], tag, words),
                     Some(Kind::Marks) => {
                         let address = SpanRef::new(block.generation, block.number, cell);
@@ -83,6 +92,7 @@ impl Decoder {
                 }
             }
         }
+        polls::apply(&mut spans, &polls, &mut |key| self.names.get(key));
         use_adopted_ids(&mut spans);
         for (index, marks) in marks {
             let stages = self.stages(&spans[index], &marks);
@@ -91,7 +101,7 @@ impl Decoder {
         if let Some(root) = spans.first_mut() {
             let dropped = i64::try_from(copied.head[HEAD_DROPPED]).unwrap_or(i64::MAX);
             if dropped > 0 {
-                set(&mut root.attributes, "raftlens.dropped_entries".into(), Value::Int(dropped));
+                set(&mut root.attributes, DROPPED_ENTRIES.into(), Value::Int(dropped));
             }
         }
         spans
@@ -110,13 +120,13 @@ impl Decoder {
         })
     }
 
-    /// Decodes one span from its address, tag and words.
+    /// Decodes one span from its address, tag and words, with its polls.
     fn span(
         &mut self,
         copied: &TraceCopy,
         trace_id: TraceId,
         (address, tag, words): (SpanRef, Tag, &[u64]),
-    ) -> Span {
+    ) -> (Span, Option<Polls>) {
         let span_state = SpanState(words[SPAN_STATE]);
         let end = if words[END] == 0 { self.now_ticks } else { words[END] };
         let parent_span_id = match (span_state.parent(), copied.head[HEAD_REMOTE_PARENT]) {
@@ -148,11 +158,18 @@ impl Decoder {
             set(&mut span.attributes, self.names.get(FILE), file);
             set(&mut span.attributes, self.names.get(LINE), Value::Int(i64::from(line)));
         }
-        if span_state.handles() > 0 {
+
+        // The spans of a Raft store are handed from thread to thread, and record their waits themselves.
+        let is_of_store = callsite.is_some_and(Callsite::is_of_store);
+        let has_ended = !is_of_store && PollState(words[POLL_STATE]).has(PollState::ENDED);
+        let is_open = span_state.handles() > 0 && !has_ended;
+        if is_open {
             set(&mut span.attributes, "raftlens.open".into(), Value::Bool(true));
         }
+
         apply_special_fields(&mut span);
-        span
+        polls::apply_panic(&mut span, words);
+        (span, Polls::new(words, self.scale, is_open).filter(|_| !is_of_store))
     }
 
     fn fields(&mut self, callsite: Option<Callsite>, words: &[u64], into: &mut FieldTarget<'_>) {
@@ -170,8 +187,9 @@ impl Decoder {
         apply_special_fields(span);
     }
 
-    /// Decodes an event. An event after the span's last exit extends the span.
-    fn event(&mut self, span: &mut Span, tag: Tag, words: &[u64]) {
+    /// Decodes an event. An event after the span's last exit extends the span, unless its task
+    /// `has_ended` it: the event is then of another task.
+    fn event(&mut self, span: &mut Span, (tag, words): (Tag, &[u64]), has_ended: bool) {
         let callsite = callsites::find(words[CALLSITE] as u32);
         let time_ns = self.scale.unix_ns(words[EVENT_TIME]);
         let mut event =
@@ -179,10 +197,12 @@ impl Decoder {
         let fields = &words[EVENT_WORDS..EVENT_WORDS + tag.words()];
         self.fields(callsite, fields, &mut FieldTarget::Event(&mut event));
         name_event(&mut event, callsite.map_or("?", Callsite::name));
-        if callsite.is_some_and(Callsite::is_error) {
-            mark_failed(span, &event);
+        if !has_ended || time_ns <= span.end_ns {
+            if callsite.is_some_and(Callsite::is_error) {
+                mark_failed(span, &event);
+            }
+            span.end_ns = span.end_ns.max(time_ns);
         }
-        span.end_ns = span.end_ns.max(time_ns);
         span.events.push(event);
     }
 

@@ -127,6 +127,12 @@ impl FlightRecorder {
         written
     }
 
+    /// Returns what a dump would have.
+    #[doc(hidden)]
+    pub fn snapshot(&self) -> TraceSet {
+        snapshot(&mut self.0.collector(), &self.0.recording)
+    }
+
     /// Writes a dump when a thread panics, after running the previous panic hook. The hook runs no
     /// sink.
     ///
@@ -216,5 +222,5 @@ fn snapshot(collector: &mut Collector, recording: &Recording) -> TraceSet {
     let id_of = |trace: &KeptTrace| trace.spans.first().map(|root| (root.trace_id, root.span_id));
     let open_ids: HashSet<_> = open.iter().map(id_of).collect();
     let finished = collector.store.traces().filter(|trace| !open_ids.contains(&id_of(trace)));
-    trace_set(finished.chain(&open), &collector.resource)
+    recording.counters.with_losses(trace_set(finished.chain(&open), &collector.resource))
 }

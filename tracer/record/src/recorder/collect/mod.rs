@@ -4,5 +4,6 @@ pub(crate) mod attributes;
 pub(crate) mod collector;
 pub(crate) mod decode;
 pub(crate) mod dump;
+mod polls;
 pub(crate) mod sinks;
 pub(crate) mod thread;

@@ -4,9 +4,9 @@ use std::sync::Weak;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::fork;
 use crate::recorder::Shared;
 use crate::warn::warn;
+use crate::{background, fork};
 
 /// What is needed to start the thread, also again in a forked child.
 pub(crate) struct CollectorThread {
@@ -26,8 +26,7 @@ impl CollectorThread {
     pub(crate) fn start(&self) {
         let Some(interval) = self.interval else { return };
         let recorder = self.recorder.clone();
-        let thread = std::thread::Builder::new().name("raftlens-recorder".to_owned());
-        let spawned = thread.spawn(move || {
+        let spawned = background::spawn("raftlens-recorder", move || {
             loop {
                 std::thread::sleep(interval);
                 let Some(recorder) = recorder.upgrade() else { return };

@@ -225,7 +225,8 @@ impl<'r> SpanGuard<'r> {
         let (recording, span) = (self.recording, self.span);
         let pool = &recording.pool;
         let claimed = thread::with(|thread| {
-            let place = pool.claim(span, MARKS_CELLS, thread, recording).ok()?;
+            let claimed = pool.claim(span, MARKS_CELLS, thread, recording);
+            let place = claimed.inspect_err(|_| recording.count_dropped(span)).ok()?;
             // The span itself keeps the trace alive from here on.
             pool.release(place.root, thread, recording);
             Some(place)

@@ -53,6 +53,9 @@ impl FlightRecorder {
     ///   [`request_span`](crate::recorder::Builder::request_span);
     /// - likewise, the callsites of [`also_record`](crate::recorder::Builder::also_record).
     ///
+    /// Their fields are formatted a second time. A value that allows only one, such as that of itertools'
+    /// `format`, then panics: exclude its callsite with [`filter`](crate::recorder::Builder::filter).
+    ///
     /// A requested span is enabled, so its fields are evaluated, and its `or_current()` returns itself.
     /// If `logger` disables it, it is never `Span::current()`, so record fields on its own handle.
     ///
@@ -88,6 +91,13 @@ impl<S: Subscriber> Tee<S> {
     #[must_use]
     pub fn only_requested(mut self) -> Self {
         self.policy.scope = Scope::Requested;
+        self
+    }
+
+    /// Records only the callsites that the logger enables, and not the requested ones.
+    #[must_use]
+    pub fn only_logged(mut self) -> Self {
+        self.policy.scope = Scope::OnlyLogged;
         self
     }
 

@@ -11,6 +11,7 @@ use crate::recorder::FlightRecorder;
 use crate::recorder::callsites::{self, Callsite};
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread::{self, Thread};
+use crate::recorder::polls;
 use crate::recorder::recording::{Parent, Recording};
 
 impl Recording {
@@ -43,7 +44,10 @@ impl Recording {
         let metadata = event.metadata();
         let is_error = *metadata.level() == Level::ERROR && self.rules.keep_errors;
         let callsite = callsites::number(metadata);
-        self.event(thread, span, (callsite, is_error), |fields| event.record(fields));
+        polls::note_work(thread);
+        self.event(thread, span, (callsite, is_error), |fields| {
+            self.visit(fields, |visitor| event.record(visitor));
+        });
     }
 }
 
@@ -55,7 +59,11 @@ impl Subscriber for FlightRecorder {
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        if self.wants(metadata) { Interest::always() } else { Interest::never() }
+        if self.wants(metadata) {
+            return Interest::always();
+        }
+        self.0.note_filtered(metadata);
+        Interest::never()
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
@@ -91,7 +99,7 @@ impl Subscriber for FlightRecorder {
     }
 
     fn enter(&self, id: &Id) {
-        thread::with(|thread| self.0.recording.enter(thread, SpanRef::from_id(id)));
+        thread::with(|thread| self.0.recording.enter(thread, SpanRef::from_id(id), id));
     }
 
     fn exit(&self, id: &Id) {
@@ -104,7 +112,7 @@ impl Subscriber for FlightRecorder {
     }
 
     fn try_close(&self, id: Id) -> bool {
-        thread::with(|thread| self.0.recording.drop_handle(thread, SpanRef::from_id(&id)))
+        thread::with(|thread| self.0.recording.drop_traced(thread, SpanRef::from_id(&id)))
     }
 
     fn current_span(&self) -> Current {

@@ -26,7 +26,9 @@ use crate::recorder::frontend::listener::SpanListener;
 use crate::recorder::frontend::log_level;
 use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::frontend::tee_event::forward_with_parent;
-use crate::recorder::frontend::tee_ids::{Dropped, IdTable, Placeholders, SpanIds, SyntheticIds};
+use crate::recorder::frontend::tee_ids::{
+    Dropped, IdTable, Placeholders, Removed, SpanIds, SyntheticIds,
+};
 use crate::recorder::frontend::tee_logger::{Logger, Route};
 use crate::recorder::frontend::tee_policy::Policy;
 use crate::recorder::memory::address::SpanRef;
@@ -164,12 +166,14 @@ impl<S: Subscriber> Tee<S> {
     }
 
     /// Closes a span in the recorder, and frees its id if that is a placeholder.
-    fn close(&self, id: &Id, span: SpanIds) {
+    fn close(&self, id: &Id, Removed { ids: span, handles }: Removed) {
         if span.logger.as_ref() != Some(id) {
             self.placeholders.release(span.address.unwrap_or(SpanRef::NOTHING), id.clone());
         }
         if let Some(address) = span.address {
-            thread::with(|thread| self.recording().drop_handle(thread, address));
+            for _ in 0..handles.max(1) {
+                thread::with(|thread| self.recording().drop_traced(thread, address));
+            }
         }
     }
 
@@ -231,6 +235,9 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         let interest = self.logger.interest(metadata);
         let flags = self.policy.route_flags(metadata, &interest);
         let route = self.logger.set_route(metadata, &interest, flags);
+        if !route.has(Route::RECORDED) {
+            self.policy.recorder.0.note_filtered(metadata);
+        }
 
         let is_wanted = flags & Route::ADDED != 0 || !interest.is_never();
         if route.has(Route::ADDED) && is_wanted { Interest::always() } else { interest }
@@ -343,7 +350,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         self.notify(|listener| listener.enter(id));
         let span = self.resolve(id);
         if let Some(address) = span.address {
-            thread::with(|thread| self.recording().enter(thread, address));
+            thread::with(|thread| self.recording().enter(thread, address, id));
         }
         if let Some(id) = &span.logger {
             self.logger.subscriber.enter(id);
@@ -371,7 +378,13 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             return id.clone();
         }
 
-        match self.table.clone_handle(id) {
+        // The recorder counts the handles too, to tell which of them ends the span.
+        let span = self.table.clone_handle(id);
+        if let Some(address) = span.as_ref().and_then(|span| span.address) {
+            self.recording().hold(address);
+        }
+
+        match span {
             Some(span) if span.logger.as_ref() != Some(id) => {
                 if let Some(aliased) = &span.logger {
                     self.logger.subscriber.clone_span(aliased);
@@ -397,6 +410,9 @@ impl<S: Subscriber> Subscriber for Tee<S> {
                 // Without a handle, the program can no longer set the span's parent.
                 if was_last && ids.address.is_some() && ids.logger == logger_id {
                     self.lookup.adopt_ids(&id);
+                }
+                if let Some(address) = ids.address.filter(|_| !was_last) {
+                    thread::with(|thread| self.recording().drop_traced(thread, address));
                 }
                 (logger_id, is_closed) = (ids.logger, was_last);
             }

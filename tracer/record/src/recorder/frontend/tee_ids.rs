@@ -67,22 +67,22 @@ impl IdTable {
         id: &Id,
         ids: SpanIds,
         ancestor: Option<SpanRef>,
-    ) -> Option<SpanIds> {
+    ) -> Option<Removed> {
         let entry = Entry { ids, ancestor, handles: 1, is_adopted: false };
         let replaced = lock(self.shards.of(id.into_u64())).insert(id.into_u64(), entry);
         if replaced.is_none() {
             self.len.fetch_add(1, Ordering::Relaxed);
         }
-        replaced.map(|entry| entry.ids)
+        replaced.map(|Entry { ids, handles, .. }| Removed { ids, handles })
     }
 
-    pub(crate) fn remove(&self, id: &Id) -> Option<SpanIds> {
+    pub(crate) fn remove(&self, id: &Id) -> Option<Removed> {
         if self.is_empty() {
             return None;
         }
         let entry = lock(self.shards.of(id.into_u64())).remove(&id.into_u64())?;
         self.len.fetch_sub(1, Ordering::Relaxed);
-        Some(entry.ids)
+        Some(Removed { ids: entry.ids, handles: entry.handles })
     }
 
     #[inline(always)]
@@ -121,6 +121,13 @@ impl IdTable {
             Dropped { ids: entry.ids.clone(), was_last: entry.handles == 0 }
         })
     }
+}
+
+/// A span that has left the table.
+pub(crate) struct Removed {
+    pub(crate) ids: SpanIds,
+    /// The number of its handles whose drop the table has not seen.
+    pub(crate) handles: usize,
 }
 
 /// The result of dropping a handle.

@@ -25,6 +25,8 @@ pub(super) enum Scope {
     Requested,
     /// Those that the logger enables.
     Logged,
+    /// The same, and no requested ones: the tee enables nothing, and has the logger's level.
+    OnlyLogged,
     /// All that its own level and filter admit. `has_otel` is whether the logger has the version of
     /// `tracing-opentelemetry` whose ids the recorder adopts.
     Independent { has_otel: bool },
@@ -64,6 +66,7 @@ impl Policy {
         }
 
         let level = match self.listener {
+            _ if self.scope == Scope::OnlyLogged => logger_level,
             Some(_) => LevelFilter::TRACE,
             None => self.recorder.level().max(logger_level),
         };
@@ -76,7 +79,7 @@ impl Policy {
     /// Returns the [`Route`] flags of a callsite in which the logger has `interest`.
     pub(super) fn route_flags(&self, metadata: &Metadata<'_>, interest: &Interest) -> u8 {
         // The answer to `enabled!`, `span_enabled!` and `event_enabled!` is the logger's alone.
-        if metadata.name().starts_with("enabled ") {
+        if is_enabled_query(metadata) {
             return 0;
         }
 
@@ -91,15 +94,16 @@ impl Policy {
             return flags;
         }
 
-        if self.is_requested(metadata) {
+        if self.scope != Scope::OnlyLogged && self.is_requested(metadata) {
             return flags | Route::ADDED | Route::RECORDED;
         }
         match self.scope {
             Scope::Requested => flags,
             // A per-layer filter that decides for each event does not tell the registry its decision.
-            Scope::Logged if interest.is_always() => flags | Route::RECORDED,
-            Scope::Logged if metadata.is_span() && !interest.is_never() => flags | Route::RECORDED,
-            Scope::Logged => flags,
+            Scope::Logged | Scope::OnlyLogged => {
+                let is_enabled = interest.is_always() || metadata.is_span() && !interest.is_never();
+                if is_enabled { flags | Route::RECORDED } else { flags }
+            }
             Scope::Independent { .. } => {
                 if interest.is_never() {
                     warn(TEE_WARNING);
@@ -134,4 +138,12 @@ impl Policy {
 /// Whether a callsite is a span of the Raft span convention.
 fn is_raft_span(metadata: &Metadata<'_>) -> bool {
     metadata.is_span() && metadata.name().starts_with("raft.")
+}
+
+/// Whether a callsite is that of `enabled!` or its like, whose name is `enabled FILE:LINE`.
+fn is_enabled_query(metadata: &Metadata<'_>) -> bool {
+    let place = metadata.name().strip_prefix("enabled ").and_then(|place| place.rsplit_once(':'));
+    place.is_some_and(|(file, line)| {
+        metadata.file() == Some(file) && metadata.line() == line.parse().ok()
+    })
 }

@@ -8,7 +8,7 @@
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{
-    Cells, ClaimRefusal, HEAD_CONTINUATION, HEAD_DEPTH, HEAD_DROPPED, HEAD_ROOT, HEAD_TAIL,
+    Cells, ClaimRefusal, HEAD_CONTINUATION, HEAD_DEPTH, HEAD_ROOT, HEAD_TAIL,
 };
 use crate::recorder::memory::lease::{LEASED_CELLS, LEASED_LIVE};
 use crate::recorder::memory::pool::{Pool, TraceEndHandler};
@@ -86,7 +86,6 @@ impl Pool {
                 Ok(Claim { root: root.block(), at })
             }
             Err(reason) => {
-                self.block(root.block()).word(HEAD_DROPPED).fetch_add(1, Ordering::Relaxed);
                 self.release_shared(root.block(), 1, Cells::NONE, on_end);
                 Err(reason)
             }
@@ -180,17 +179,10 @@ impl Pool {
             Cells::NONE => self.claim_continuation(root, cells, wanted, thread),
             claimed => Ok((root.block(), claimed)),
         };
-        match location {
-            Ok((block, claimed)) => {
-                let at = self.block(block).address(block, claimed.first);
-                thread.lease.extend(self, at, claimed, cells);
-                Ok(Claim { root: root.block(), at })
-            }
-            Err(reason) => {
-                root_block.word(HEAD_DROPPED).fetch_add(1, Ordering::Relaxed);
-                Err(reason)
-            }
-        }
+        let (block, claimed) = location?;
+        let at = self.block(block).address(block, claimed.first);
+        thread.lease.extend(self, at, claimed, cells);
+        Ok(Claim { root: root.block(), at })
     }
 
     /// Claims cells in a continuation block, adding one if necessary.

@@ -6,6 +6,8 @@
 //! ([`Block::open`](crate::recorder::memory::block::Block::open) has the matching release fence),
 //! so a torn copy is detected. `tracer/loom` model-checks this.
 
+use std::collections::BTreeMap;
+
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{CELL_WORDS, CELLS, FIRST_CELL, HEAD_ROOT, HEAD_USED};
 use crate::recorder::memory::entry::{START, Tag};
@@ -17,6 +19,8 @@ pub(crate) struct TraceCopy {
     pub(crate) root: SpanRef,
     pub(crate) head: [u64; FIRST_CELL * CELL_WORDS],
     pub(crate) blocks: Vec<BlockCopy>,
+    /// The generation of each continuation block, by its number.
+    generations: BTreeMap<u32, u64>,
 }
 
 /// A copy of one block, with its generation at that time.
@@ -89,15 +93,17 @@ pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> TraceCopy {
         }
         BlockCopy { number, generation, used, words }
     });
-    TraceCopy { root, head, blocks: blocks.collect() }
+
+    let blocks: Vec<BlockCopy> = blocks.collect();
+    let generations = blocks.iter().skip(1).map(|block| (block.number, block.generation)).collect();
+    TraceCopy { root, head, blocks, generations }
 }
 
 impl TraceCopy {
     /// Returns the full address of a span of this trace, given its location.
     pub(crate) fn address(&self, place: SpanRef) -> SpanRef {
-        let block = self.blocks.iter().find(|block| block.number == place.block());
-        let generation = block.map_or(self.root.generation(), |block| block.generation);
-        place.in_generation(generation)
+        let generation = self.generations.get(&place.block()).copied();
+        place.in_generation(generation.unwrap_or(self.root.generation()))
     }
 }
 

@@ -9,11 +9,13 @@
 //! | 1 | state | callsite | callsite of the span | flags | count |
 //! | 2 | start | span | span | span | span |
 //! | 3 | end | time | fields ... | trace id, high | time of the first |
-//! | 4 | fields ... | fields ... | | trace id, low | marks ... |
-//! | 5 | | | | span id | |
-//! | 6 | | | | kind, as a text field | |
+//! | 4 | first entry, longest poll | fields ... | | trace id, low | marks ... |
+//! | 5 | busy time | | | span id | |
+//! | 6 | task, flags | | | kind, as a text field | |
+//! | 7 | wake-up | | | | |
+//! | 8 | fields ... | | | | |
 //!
-//! So a span with three small fields takes one cell, which is one cache line.
+//! So a span takes one cell, which is one cache line, and up to eight small fields another.
 //! `Span::record` adds a *record* instead of changing the span: two threads may do it at once.
 
 use crate::recorder::memory::address::{GENERATION_BITS, LOCATION_BITS, SpanRef};
@@ -23,8 +25,13 @@ use crate::recorder::memory::block::CELL_WORDS;
 pub(crate) const SPAN_STATE: usize = 1;
 pub(crate) const START: usize = 2;
 pub(crate) const END: usize = 3;
+/// The four words of a span's polls, which `polls/words.rs` describes.
+pub(crate) const POLL_TIMES: usize = 4;
+pub(crate) const BUSY: usize = 5;
+pub(crate) const POLL_STATE: usize = 6;
+pub(crate) const WAKE_UP: usize = 7;
 /// The words of a span before its fields.
-pub(crate) const SPAN_WORDS: usize = 4;
+pub(crate) const SPAN_WORDS: usize = 8;
 /// The callsite of an event or record, the flags of a link, or the number of marks.
 pub(crate) const CALLSITE: usize = 1;
 /// In entries other than spans, the word with the address of the owning span.

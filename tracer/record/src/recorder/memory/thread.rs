@@ -23,6 +23,31 @@ const UNNUMBERED: u32 = u32::MAX;
 struct Entered {
     span: SpanRef,
     owner: Owner,
+    poll: Poll,
+}
+
+/// One entry of a span. `polls/` gives the marks their meaning.
+#[derive(Clone, Copy)]
+pub(crate) struct Poll {
+    /// The time of the entry, in ticks.
+    pub(crate) entered: u64,
+    /// The span whose exit this entry directly followed.
+    pub(crate) after: SpanRef,
+    pub(crate) marks: u8,
+}
+
+impl Poll {
+    pub(crate) const NONE: Poll = Poll { entered: 0, after: SpanRef::NOTHING, marks: 0 };
+}
+
+/// The thread's latest exit, until it enters a span.
+pub(crate) struct LastExit {
+    pub(crate) span: Cell<SpanRef>,
+    /// The time of the exit, in ticks.
+    pub(crate) time: Cell<u64>,
+    /// The entry that it ended, if that may have been the drop of a future, and the marks that the
+    /// enclosing entry had before.
+    pub(crate) possible_drop: Cell<Option<(Poll, u8)>>,
 }
 
 /// The recorder of an entered span, plus a re-entry flag. Re-entering a span that is already on the
@@ -38,7 +63,8 @@ impl Owner {
     }
 }
 
-const EMPTY_ENTRY: Entered = Entered { span: SpanRef::NOTHING, owner: Owner(Owner::REENTERED) };
+const EMPTY_ENTRY: Entered =
+    Entered { span: SpanRef::NOTHING, owner: Owner(Owner::REENTERED), poll: Poll::NONE };
 
 /// The state of one thread. Fields used for every span come first, in one cache line.
 #[repr(C, align(64))]
@@ -50,6 +76,8 @@ pub(crate) struct Thread {
     /// The span last created on this thread, if it has not been entered yet.
     fresh: Cell<SpanRef>,
     number: Cell<u32>,
+    pub(crate) last_exit: LastExit,
+    polls: [Cell<Poll>; INLINE_DEPTH],
     owners: [Cell<Owner>; INLINE_DEPTH],
     spans: [Cell<SpanRef>; INLINE_DEPTH],
     pub(crate) scratch: Scratch,
@@ -78,6 +106,12 @@ impl Thread {
             fresh_recorder: Cell::new(0),
             fresh: Cell::new(SpanRef::NOTHING),
             number: Cell::new(UNNUMBERED),
+            last_exit: LastExit {
+                span: Cell::new(SpanRef::NOTHING),
+                time: Cell::new(0),
+                possible_drop: Cell::new(None),
+            },
+            polls: [const { Cell::new(Poll::NONE) }; INLINE_DEPTH],
             owners: [const { Cell::new(EMPTY_ENTRY.owner) }; INLINE_DEPTH],
             spans: [const { Cell::new(SpanRef::NOTHING) }; INLINE_DEPTH],
             scratch: Scratch::new(),
@@ -87,7 +121,8 @@ impl Thread {
     #[inline]
     fn at(&self, depth: usize) -> Entered {
         if depth < INLINE_DEPTH {
-            return Entered { span: self.spans[depth].get(), owner: self.owners[depth].get() };
+            let (span, owner) = (self.spans[depth].get(), self.owners[depth].get());
+            return Entered { span, owner, poll: self.polls[depth].get() };
         }
         let deep = DEEP.try_with(|deep| deep.borrow().get(depth - INLINE_DEPTH).copied());
         deep.ok().flatten().unwrap_or(EMPTY_ENTRY)
@@ -98,6 +133,7 @@ impl Thread {
         if depth < INLINE_DEPTH {
             self.spans[depth].set(entered.span);
             self.owners[depth].set(entered.owner);
+            self.polls[depth].set(entered.poll);
             return;
         }
         // During thread exit the spill vector is gone; such spans do not become current.
@@ -122,8 +158,9 @@ impl Thread {
         self.fresh_recorder.set(recorder);
     }
 
+    /// Enters a span. Returns `false` if it was entered already. The caller then sets its poll.
     #[inline(always)]
-    pub(crate) fn enter(&self, recorder: u32, span: SpanRef) {
+    pub(crate) fn enter(&self, recorder: u32, span: SpanRef) -> bool {
         let depth = self.depth();
         if self.fresh.get() == span && self.fresh_recorder.get() == recorder && depth < INLINE_DEPTH
         {
@@ -131,45 +168,69 @@ impl Thread {
             self.spans[depth].set(span);
             self.owners[depth].set(Owner(recorder));
             self.depth.set(depth as u32 + 1);
-            return;
+            return true;
         }
-        self.enter_slow(recorder, span, depth);
+        self.enter_slow(recorder, span, depth)
     }
 
     #[inline(never)]
-    fn enter_slow(&self, recorder: u32, span: SpanRef, depth: usize) {
+    fn enter_slow(&self, recorder: u32, span: SpanRef, depth: usize) -> bool {
         let is_reentered =
             self.spans[..depth.min(INLINE_DEPTH)].iter().any(|entered| entered.get() == span)
                 || depth > INLINE_DEPTH;
         let is_reentered = is_reentered && (0..depth).any(|depth| self.is(depth, recorder, span));
         let owner = Owner(recorder | if is_reentered { Owner::REENTERED } else { 0 });
-        self.put(depth, Entered { span, owner });
+        self.put(depth, Entered { span, owner, poll: Poll::NONE });
         self.depth.set(depth as u32 + 1);
+        !is_reentered
     }
 
-    /// Exits a span if it is on top of the stack and was not re-entered. Otherwise returns `false`,
-    /// and the caller must use [`exit_slow`](Self::exit_slow).
+    /// Returns the poll of the innermost entry.
     #[inline(always)]
-    pub(crate) fn exit(&self, recorder: u32, span: SpanRef) -> bool {
+    pub(crate) fn poll(&self) -> Option<Poll> {
+        let top = self.depth().checked_sub(1)?;
+        Some(self.polls.get(top).map_or_else(|| self.at(top).poll, Cell::get))
+    }
+
+    /// Replaces the poll of the innermost entry, if there is one.
+    #[inline(always)]
+    pub(crate) fn set_poll(&self, poll: Poll) {
+        let Some(top) = self.depth().checked_sub(1) else { return };
+        match self.polls.get(top) {
+            Some(inline) => inline.set(poll),
+            None => self.put(top, Entered { poll, ..self.at(top) }),
+        }
+    }
+
+    /// Whether a span is anywhere on the stack.
+    pub(crate) fn has_entered(&self, recorder: u32, span: SpanRef) -> bool {
+        (0..self.depth()).rev().any(|depth| self.is(depth, recorder, span))
+    }
+
+    /// Exits a span, and returns the poll that this ends; `None` if the thread has not entered it.
+    #[inline(always)]
+    pub(crate) fn exit(&self, recorder: u32, span: SpanRef) -> Option<Poll> {
         let top = self.depth().wrapping_sub(1);
         let is_last = top < INLINE_DEPTH
             && self.spans[top].get() == span
             && self.owners[top].get() == Owner(recorder);
-        if is_last {
-            self.depth.set(top as u32);
+        if !is_last {
+            return self.exit_slow(recorder, span);
         }
-        is_last
+        self.depth.set(top as u32);
+        Some(self.polls[top].get())
     }
 
     /// Exits a span at any position in the stack.
     #[cold]
-    pub(crate) fn exit_slow(&self, recorder: u32, span: SpanRef) {
+    fn exit_slow(&self, recorder: u32, span: SpanRef) -> Option<Poll> {
         let depth = self.depth();
-        let index = (0..depth).rev().find(|&depth| self.is(depth, recorder, span));
-        if let Some(index) = index {
-            (index + 1..depth).for_each(|depth| self.put(depth - 1, self.at(depth)));
-            self.depth.set(depth as u32 - 1);
-        }
+        let index = (0..depth).rev().find(|&depth| self.is(depth, recorder, span))?;
+        let poll = self.at(index).poll;
+
+        (index + 1..depth).for_each(|depth| self.put(depth - 1, self.at(depth)));
+        self.depth.set(depth as u32 - 1);
+        Some(poll)
     }
 
     /// Returns the number of entered spans.
@@ -268,9 +329,7 @@ mod tests {
     const B: SpanRef = SpanRef(2);
 
     fn exit(thread: &Thread, recorder: u32, span: SpanRef) {
-        if !thread.exit(recorder, span) {
-            thread.exit_slow(recorder, span);
-        }
+        assert!(thread.exit(recorder, span).is_some());
     }
 
     #[test]

@@ -123,6 +123,11 @@ impl Store {
 
     /// Removes the snapshot taken while a trace was open.
     pub(crate) fn remove_open_snapshot(&mut self, trace: TraceId, root: SpanId) {
+        // The search is linear, and most stores have no snapshot.
+        if self.by_reason[Reason::Open as usize] == 0 {
+            return;
+        }
+
         let matches = |stored: &KeptTrace| {
             stored.spans.first().is_some_and(|span| (span.trace_id, span.span_id) == (trace, root))
         };

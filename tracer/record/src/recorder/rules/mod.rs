@@ -49,6 +49,10 @@ pub(crate) struct Rules {
     pub(crate) keep_errors: bool,
     /// The names of spans that always start a trace.
     pub(crate) request_spans: Vec<String>,
+    /// Whether a span that does not fit its trace starts another fragment of it.
+    pub(crate) continues_full_traces: bool,
+    /// Whether fields are recorded only if a chart needs them.
+    pub(crate) has_only_chart_fields: bool,
 }
 
 /// The rules, resolved per callsite.

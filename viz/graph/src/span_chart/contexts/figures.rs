@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use raftlens_model::coverage::covered_ns;
+use raftlens_model::view::polls::WAKE_UP_NS;
 
 use crate::graph::latency::Latency;
 
@@ -13,6 +14,11 @@ pub(crate) struct Figures {
     /// Those of the calls that came from the context itself or from below it, and not from its caller.
     pub(crate) recursive_calls: u64,
     pub(crate) failures: u64,
+    pub(crate) cancellations: u64,
+    /// The time in which its async spans hold a thread outside their callees, and their longest poll, in
+    /// nanoseconds.
+    pub(crate) busy_ns: u128,
+    pub(crate) longest_poll_ns: u64,
     /// The durations of its spans. A recursive call that starts within the outer one is part of that.
     pub(crate) latency: Latency,
     pub(crate) self_times: Latency,
@@ -30,6 +36,9 @@ impl Figures {
         self.calls += other.calls;
         self.recursive_calls += other.recursive_calls;
         self.failures += other.failures;
+        self.cancellations += other.cancellations;
+        self.busy_ns += other.busy_ns;
+        self.longest_poll_ns = self.longest_poll_ns.max(other.longest_poll_ns);
         self.latency.merge(&other.latency);
         self.self_times.merge(&other.self_times);
         self.open_ns += other.open_ns;
@@ -48,6 +57,25 @@ impl Figures {
         if !self.periods.is_empty() {
             self.open_ns = union_ns(&mut self.periods).into();
         }
+    }
+
+    /// Whether its spans hold a worker of their runtime for most of their time. A short poll is only the
+    /// overhead of a future.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.busy_ns * 2 > self.latency.sum_ns() && self.longest_poll_ns > WAKE_UP_NS
+    }
+
+    /// Keeps the counts, and gives it the weight of any other step.
+    pub(super) fn forget_times(&mut self) {
+        let Figures { calls, recursive_calls, failures, cancellations, .. } = *self;
+        *self = Figures {
+            calls,
+            recursive_calls,
+            failures,
+            cancellations,
+            open_ns: 1,
+            ..Figures::default()
+        };
     }
 
     /// Returns the last end of its spans, in nanoseconds since the Unix epoch. A stream has none.
@@ -83,6 +111,8 @@ pub(crate) struct Arrivals {
     pub(crate) count: u64,
     /// The number that ran on another task, thread or process than their caller.
     pub(crate) hand_offs: u64,
+    /// Of those, the number whose task is recorded, and is not that of their caller.
+    pub(crate) spawned: u64,
     /// The number that their caller did not wait for.
     pub(crate) detached: u64,
     /// The number that only the times connect to their caller, and of those that stick out of it.
@@ -98,6 +128,7 @@ impl Arrivals {
     pub(crate) fn merge(&mut self, other: &Arrivals) {
         self.count += other.count;
         self.hand_offs += other.hand_offs;
+        self.spawned += other.spawned;
         self.detached += other.detached;
         self.inferred += other.inferred;
         self.outside += other.outside;

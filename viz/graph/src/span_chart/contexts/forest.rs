@@ -32,6 +32,8 @@ pub(super) struct Callee {
     pub(super) relation: Relation,
     /// Whether it runs on another task, thread or process.
     pub(super) is_hand_off: bool,
+    /// Whether the recorder has seen that its task is another one.
+    pub(super) is_spawned: bool,
     /// Whether the caller does not wait for it.
     pub(super) is_detached: bool,
 }
@@ -168,6 +170,7 @@ impl<'a, 'b> Forest<'a, 'b> {
             span: *span,
             relation: Relation::During,
             is_hand_off: false,
+            is_spawned: false,
             is_detached: false,
         };
         let mut tops = Vec::from_iter(self.spans.iter().filter(|at| self.is_top(**at)).map(top));
@@ -190,10 +193,15 @@ impl<'a, 'b> Forest<'a, 'b> {
                 || self.starts_after(self.span(at), span)
                 || span.kind == SpanKind::Consumer && self.span(at).kind != SpanKind::Consumer;
 
+            let is_spawned = span.polls().is_spawned;
+
             callees.push(Callee {
                 span: *child,
+                is_spawned,
                 relation: if is_inferred { Relation::InferredParent } else { Relation::Parent },
-                is_hand_off: is_detached || !is_inferred && self.runs_elsewhere(at, span),
+                is_hand_off: is_spawned
+                    || is_detached
+                    || !is_inferred && self.runs_elsewhere(at, span),
                 is_detached,
             });
         }
@@ -204,7 +212,13 @@ impl<'a, 'b> Forest<'a, 'b> {
 
             // A link does not say whether its source waits, but one that ends first cannot.
             let is_detached = is_link && self.span(span).end_ns > self.span(at).end_ns;
-            callees.push(Callee { span, relation, is_hand_off: is_link, is_detached });
+            callees.push(Callee {
+                span,
+                relation,
+                is_hand_off: is_link,
+                is_spawned: false,
+                is_detached,
+            });
         }
     }
 
@@ -223,6 +237,7 @@ impl<'a, 'b> Forest<'a, 'b> {
             for inner in &mut callees[first..] {
                 inner.relation = inner.relation.max(outer.relation);
                 inner.is_hand_off |= outer.is_hand_off;
+                inner.is_spawned |= outer.is_spawned;
                 inner.is_detached |= outer.is_detached;
             }
         }

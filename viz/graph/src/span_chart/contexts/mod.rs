@@ -14,6 +14,7 @@ mod walk;
 
 use foldhash::HashMap;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::view::recorded::Dropped;
 
 use super::names;
 use crate::graph::flow_graph::Omitted;
@@ -86,6 +87,10 @@ pub struct ContextTree {
     /// The length of all critical paths, in nanoseconds; zero without an analysis.
     pub(crate) total_ns: u128,
     pub(crate) left_out: Omitted,
+    /// What the recorder had no room for.
+    pub(crate) dropped: Dropped,
+    /// Whether its chart must not depend on any duration.
+    pub(crate) is_timeless: bool,
 }
 
 /// A call of an operation, or a link to it.
@@ -150,6 +155,15 @@ impl ContextTree {
             context.before = std::mem::take(&mut context.figures);
         }
         after.add_to(self, has_run)
+    }
+
+    /// Removes all durations. The order of the calls and their overlaps stay.
+    pub(super) fn forget_times(&mut self) {
+        self.is_timeless = true;
+        for context in &mut self.contexts {
+            context.figures.forget_times();
+            context.arrivals.transits = Default::default();
+        }
     }
 
     /// Returns, for each operation, whether it is hidden.

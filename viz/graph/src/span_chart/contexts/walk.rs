@@ -8,6 +8,8 @@ use raftlens_model::assemble::{Assembly, Place};
 use raftlens_model::conventions::{FROM, PORT};
 use raftlens_model::coverage::Coverage;
 use raftlens_model::view::SpanView as _;
+use raftlens_model::view::polls::{LONGEST_POLL, nanoseconds};
+use raftlens_model::view::recorded::BUSY;
 use raftlens_model::{Link, Span, SpanKind, profile};
 
 use super::forest::{Callee, Forest, Relation};
@@ -203,7 +205,33 @@ impl Walk<'_, '_, '_> {
         let mut callees = std::mem::take(&mut self.callees);
         self.forest.find_callees(at, &mut callees);
         self.add_callees(id, span, &callees, direct_from);
+        self.add_recorded_facts(id, span, &callees);
         self.callees = callees;
+    }
+
+    /// Counts what the flight recorder says about a span: losses, its cancellation and its busy time.
+    fn add_recorded_facts(&mut self, id: ContextId, span: &Span, callees: &[Callee]) {
+        // One pass over the attributes rules out the spans of all other tracers.
+        if !span.attributes.iter().any(|attribute| attribute.key.starts_with("raftlens.")) {
+            return;
+        }
+        self.tree.dropped.add(span.dropped());
+
+        let (polls, figures) = (span.polls(), &mut self.tree.contexts[id].figures);
+        figures.cancellations += u64::from(polls.is_cancelled);
+
+        // Outside a runtime, every span holds its thread.
+        let ns = |span: &Span, key| span.attribute(key).and_then(nanoseconds);
+        let Some(busy_ns) = ns(span, BUSY).filter(|_| polls.has_task || polls.is_future) else {
+            return;
+        };
+
+        // A span is also entered while it polls the callees in its own task.
+        let inner = callees.iter().filter(|callee| !callee.is_hand_off);
+        let inner = inner.filter_map(|callee| ns(self.forest.span(callee.span), BUSY));
+        figures.busy_ns += u128::from(inner.fold(busy_ns, u64::saturating_sub));
+        figures.longest_poll_ns =
+            figures.longest_poll_ns.max(ns(span, LONGEST_POLL).unwrap_or(busy_ns));
     }
 
     fn count(&mut self, id: ContextId, time_ns: Option<Range<u64>>, direct_from: usize) {
@@ -264,7 +292,7 @@ impl Walk<'_, '_, '_> {
         callee: &Callee,
         mut direct_from: usize,
     ) -> ContextId {
-        let Callee { span: at, relation, is_hand_off, is_detached } = *callee;
+        let Callee { span: at, relation, is_hand_off, is_spawned, is_detached } = *callee;
         let is_link = relation == Relation::Link;
 
         // The times alone make no call, and so no recursion.
@@ -299,6 +327,7 @@ impl Walk<'_, '_, '_> {
         let arrivals = &mut context.arrivals;
         arrivals.count += 1;
         arrivals.hand_offs += u64::from(is_hand_off);
+        arrivals.spawned += u64::from(is_spawned);
         arrivals.detached += u64::from(is_detached);
         arrivals.inferred += u64::from(!is_link && relation != Relation::Parent);
         arrivals.outside += u64::from(relation == Relation::Near);

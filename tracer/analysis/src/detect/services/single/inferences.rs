@@ -6,6 +6,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::view::{SpanSet, SpanView};
 
 use crate::account::ledger::Ledger;
+use crate::account::one_way_tasks::awaited_tasks;
 use crate::prepare::names::label_of;
 use crate::results::one_request::TimeRow;
 use crate::tuning::TUNING;
@@ -51,7 +52,18 @@ pub(super) fn other_reading<S: SpanSet>(
     let least_ns = largest.ns.max(ledger.duration_ns / 2) as f64 * TUNING.agreement;
     let is_rival =
         |row: &&TimeRow| row.calls == 1 && row.self_ns.saturating_sub(row.ns) as f64 >= least_ns;
-    let rival = others.iter().filter(is_rival).max_by_key(|row| row.self_ns)?;
+
+    // The recorded polls leave no doubt about these.
+    let is_known = |row: &&TimeRow| {
+        let polls = assembly.traces().view(row.span).map(SpanView::polls).unwrap_or_default();
+        polls.is_cancelled
+            || polls.is_unawaited
+            || awaited_tasks(assembly, row.span).next().is_some()
+    };
+    let rival = others
+        .iter()
+        .filter(|row| is_rival(row) && !is_known(row))
+        .max_by_key(|row| row.self_ns)?;
     let time = write_duration(rival.self_ns);
     Some(format!("{} runs in parallel, with {time} of self time", rival.name()))
 }

@@ -167,10 +167,13 @@ fn clauses<'a, S: SpanSet>(
         busy.map_or("", SelfTime::clause)
     };
 
+    let polls = span.polls();
+    let cause = format!("{}{cause}", if polls.is_spawned { ", in a spawned task" } else { "" });
     match span.exact_failure() {
+        _ if polls.is_cancelled => format!("{cause}, and was cancelled"),
         Some(message) => format!("{cause}, and failed: {message}"),
         None if span.has_failed() => format!("{cause}, and failed"),
-        None => cause.to_owned(),
+        None => cause,
     }
 }
 

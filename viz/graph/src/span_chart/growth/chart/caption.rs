@@ -20,6 +20,13 @@ impl Builder<'_> {
         if self.tree.is_comparison {
             subtitle += "; before → after where they changed";
         }
+        if let Some(lost) = self.tree.dropped.describe() {
+            subtitle = format!("Incomplete: the recorder dropped {lost}");
+            self.graph
+                .annotations
+                .warnings
+                .push(format!("the recorder had no room, and dropped {lost}"));
+        }
         self.graph.annotations.report =
             Some(Box::new(ReportSummary { subtitle, distribution: None }));
 
@@ -75,6 +82,9 @@ impl Builder<'_> {
             _ if roots.len() > 1 && !roots.iter().all(is_request) => "root span",
             _ => "request",
         };
+        if count == 1 && tree.is_timeless {
+            return name;
+        }
         if count == 1 {
             let title = format!("{name}: 1 {noun} of {}", total_time(first.figures.open_ns));
             return match self.extent_ns(first) {

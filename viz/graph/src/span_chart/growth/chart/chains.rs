@@ -79,6 +79,8 @@ impl Builder<'_> {
             !self.growth.is_pinned[id]
                 && self.share(step.figures.own_ns) < MIN_PRINTED_SHARE
                 && step.recursion.is_none()
+                && step.figures.cancellations == 0
+                && !step.figures.is_busy()
                 && self.change(id).is_none()
         };
         let is_direct = call.arrivals.hand_offs + call.arrivals.inferred == 0

@@ -63,6 +63,10 @@ impl Builder<'_> {
                 if call.arrivals.outside > 0 { "mostly during" } else { "during" }.to_owned(),
             );
         }
+        if call.arrivals.spawned > 0 {
+            let is_always = call.arrivals.spawned == call.arrivals.count;
+            words.push(if is_always { "spawned" } else { "some spawned" }.to_owned());
+        }
         if call.is_after_recursion {
             words.push("via recursion".to_owned());
         }
@@ -93,7 +97,7 @@ impl Builder<'_> {
     }
 
     /// Follows the callee with the most time, for as long as that has more than its caller has itself.
-    /// Calls that overlap count once, and work that nobody waits for not at all.
+    /// Calls that overlap count once, and work that is cancelled or that nobody waits for not at all.
     pub(super) fn mark_main_path(&mut self, root: CallId) {
         let calls = &self.steps.calls;
         let mut path = vec![calls[root].step];
@@ -102,7 +106,7 @@ impl Builder<'_> {
             let step = &self.steps.steps[path[path.len() - 1]];
             let awaited = step.calls.iter().copied().filter(|call| {
                 let Call { arrivals, figures, .. } = &calls[*call];
-                figures.calls > 0 && !arrivals.are_most(arrivals.detached)
+                figures.cancellations * 2 < figures.calls && !arrivals.are_most(arrivals.detached)
             });
             let Some(next) = awaited.rev().max_by_key(|call| calls[*call].time_ns) else { return };
 

@@ -43,7 +43,9 @@ impl Builder<'_> {
 
     /// Says in words what the figures of the chart are.
     pub(super) fn figures_caption(&self) -> &'static str {
-        if self.steps.has_totals {
+        if self.tree.is_timeless {
+            "A step that runs more than once has its number of calls"
+        } else if self.steps.has_totals {
             "Each step has its number of calls, and the total time in which any of them runs"
         } else {
             "Each step has its number of calls, and their median duration"

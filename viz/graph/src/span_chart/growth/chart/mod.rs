@@ -85,7 +85,7 @@ impl Growth<'_> {
             let next = by_start.iter().position(|root| builder.calls_drawn_step(*root));
             builder.add_tree(by_start.remove(next.unwrap_or(0)));
         }
-        roots.first().inspect(|root| builder.mark_main_path(**root));
+        roots.first().filter(|_| !tree.is_timeless).inspect(|root| builder.mark_main_path(**root));
         builder.describe(&roots);
         builder.apply_edits();
 
@@ -244,7 +244,10 @@ impl<'a> Builder<'a> {
         let weight: u128 = undrawn.iter().map(|call| self.growth.weights[*call]).sum();
 
         let is_large = weight as f64 >= self.growth.weights[root].max(1) as f64 * MIN_PRINTED_SHARE;
-        let is_wanted = undrawn.len() > 1 && is_large && self.growth.edits.show.is_empty();
+        let is_wanted = undrawn.len() > 1
+            && is_large
+            && self.growth.edits.show.is_empty()
+            && !self.tree.is_timeless;
         if is_wanted { undrawn } else { Vec::new() }
     }
 
@@ -264,6 +267,11 @@ impl<'a> Builder<'a> {
             provenance: change.map(|change| change.provenance()).unwrap_or_default(),
             ..operation.node.clone()
         };
+        // A line number changes with every edit above it.
+        if self.tree.is_timeless {
+            (node.file, node.line) = (None, None);
+        }
+
         let notes = change.map(|change| change.as_str().to_owned()).into_iter();
         notes.chain(self.notes(call, chain)).for_each(|note| node.add_note(note));
 
@@ -325,6 +333,15 @@ impl<'a> Builder<'a> {
                 (to, _) => format!("leads to {} again", self.title(to)),
             });
         }
+        let Figures { calls, cancellations, longest_poll_ns, .. } = step.figures;
+        match cancellations {
+            0 => {}
+            _ if cancellations == calls => notes.push("cancelled".to_owned()),
+            _ => notes.push(format!("{} cancelled", units::count(cancellations))),
+        }
+        if step.figures.is_busy() {
+            notes.push(format!("busy; longest poll {}", units::duration(longest_poll_ns)));
+        }
         if let Some(other) = step.follows {
             notes.push(format!("follows {}", self.tree.operations()[other].node.title));
         }
@@ -357,7 +374,10 @@ impl<'a> Builder<'a> {
 
         for call in undrawn.iter().take(MAX_LISTED).map(|call| &self.steps.calls[*call]) {
             let name = describe::truncate(&self.steps.operation(call.step).node.identity);
-            lines.push(format!("not drawn: {name}, total {}", total_time(call.time_ns)));
+            lines.push(match self.tree.is_timeless {
+                true => format!("not drawn: {name}"),
+                false => format!("not drawn: {name}, total {}", total_time(call.time_ns)),
+            });
         }
         if undrawn.len() > MAX_LISTED {
             lines.push(format!("and {} more", undrawn.len() - MAX_LISTED));

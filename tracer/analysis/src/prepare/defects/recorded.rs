@@ -1,0 +1,82 @@
+//! Finds what the flight recorder says about root spans: losses, cancellations, and tasks that hold requests.
+
+use std::collections::BTreeMap;
+
+use raftlens_model::ArcStr;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::recorded::Dropped;
+use raftlens_model::view::{SpanSet, SpanView};
+
+use super::{Defect, DefectKind, Occurrence};
+use crate::prepare::names::label_of;
+use crate::tuning::TUNING;
+
+/// Adds the occurrences of each part.
+pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occurrence>]) {
+    let roots: usize = parts.iter().map(|assembly| assembly.roots().count()).sum();
+    let has_few_roots = roots < TUNING.min_median_requests;
+
+    for (assembly, found) in parts.iter().zip(found) {
+        for (at, span) in assembly.traces().views().enumerate() {
+            let mut add = |kind, operation: String, description| {
+                let (example, size_ns) = (span.trace_id(), span.duration_ns());
+                let defect = Defect { kind, operation, description, count: 1, example, size_ns };
+                found.push(Occurrence { span: at, defect, repairs: Vec::new() });
+            };
+            let name = || label_of(assembly, at);
+
+            let Dropped { entries, traces } = span.dropped();
+            if let Some(lost) = (Dropped { entries, traces: 0 }).describe() {
+                let text = format!("{} lost {lost}, whose time looks like self time", name());
+                add(DefectKind::DroppedSpans, name(), text);
+            }
+            if let Some(lost) = (Dropped { entries: 0, traces }).describe() {
+                let text = format!("the recorder had no room for {lost}, which no figure counts");
+                add(DefectKind::DroppedSpans, "all requests".to_owned(), text);
+            }
+            if span.parent_span_id().is_some() {
+                continue;
+            }
+
+            let polls = span.polls();
+            if polls.is_cancelled {
+                let time = write_duration(span.duration_ns());
+                let text = format!("{} was cancelled after up to {time}", name());
+                add(DefectKind::CancelledRequest, name(), text);
+            }
+            if (polls.has_task || polls.is_future)
+                && let Some((inner, count)) = held_requests(assembly, at, has_few_roots)
+            {
+                let text = format!(
+                    "{} holds {count} calls of {inner}; if those are the requests, record with \
+                     `request_span({inner:?})`",
+                    name()
+                );
+                add(DefectKind::LongLivedRoot, name(), text);
+            }
+        }
+    }
+}
+
+/// Returns the name and the number of a root's most frequent children, if they are enough for a report of
+/// their own. Among many roots, it must also be idle for most of its time: else it is a request with a loop.
+fn held_requests<'a, S: SpanSet>(
+    assembly: &Assembly<'a, S>,
+    root: usize,
+    has_few_roots: bool,
+) -> Option<(&'a ArcStr, usize)> {
+    let (spans, children) = (assembly.traces(), assembly.children(root));
+    if children.len() < TUNING.min_median_requests {
+        return None;
+    }
+
+    let mut counts: BTreeMap<&ArcStr, usize> = BTreeMap::new();
+    for child in children.iter().filter_map(|at| spans.view(*at)) {
+        *counts.entry(child.name()).or_default() += usize::from(child.polls().is_future);
+    }
+    let (name, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+
+    let is_idle = assembly.self_ns(root) > spans.view(root)?.duration_ns() / 2;
+    (count >= TUNING.min_median_requests && (has_few_roots || is_idle)).then_some((name, count))
+}

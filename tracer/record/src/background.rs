@@ -1,0 +1,48 @@
+//! Starts the threads of raftlens in a host process.
+//!
+//! The kernel delivers a signal to any thread that has not blocked it. A host that blocks `SIGTERM` to take
+//! it with `sigwait` would be killed through ours, so ours block every signal from their start.
+
+use std::io;
+use std::thread::{Builder, JoinHandle};
+
+/// Spawns a named thread that takes no signal.
+///
+/// # Errors
+/// Fails if the system cannot create a thread.
+pub fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+    // A thread inherits the mask of its creator. Miri has no signals.
+    #[cfg(all(unix, not(miri)))]
+    let _blocked = signals::Blocked::new();
+    Builder::new().name(name.to_owned()).spawn(run)
+}
+
+#[cfg(all(unix, not(miri)))]
+#[allow(unsafe_code)]
+mod signals {
+    /// Blocks all signals in this thread until it is dropped, and holds the earlier mask.
+    pub(super) struct Blocked(libc::sigset_t);
+
+    impl Blocked {
+        pub(super) fn new() -> Option<Blocked> {
+            // SAFETY: a `sigset_t` consists of integers, so zeroes are a valid value. Both functions write
+            // only through their pointers, which are to live local variables.
+            unsafe {
+                let (mut all, mut earlier) = (std::mem::zeroed(), std::mem::zeroed());
+                libc::sigfillset(&raw mut all);
+                let result =
+                    libc::pthread_sigmask(libc::SIG_BLOCK, &raw const all, &raw mut earlier);
+                (result == 0).then(|| Blocked(earlier))
+            }
+        }
+    }
+
+    impl Drop for Blocked {
+        fn drop(&mut self) {
+            // SAFETY: it reads the mask that `new` got, and may be given null for the old one.
+            unsafe {
+                libc::pthread_sigmask(libc::SIG_SETMASK, &raw const self.0, std::ptr::null_mut())
+            };
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Configures and installs the recorder of a chart.
+
+use std::path::Path;
+
+use raftlens_record::recorder::{Builder, FlightRecorder};
+use tracing::level_filters::LevelFilter;
+use tracing::{Level, Metadata, Subscriber};
+
+use crate::guard::Guard;
+
+/// The default limit on memory, in bytes. It holds about 300,000 spans, and is taken only as they come.
+const DEFAULT_BYTES: usize = 256 << 20;
+/// 1/N of the memory is set aside at the start, for the requests in progress.
+const POOL_DIVISOR: usize = 8;
+
+/// The settings of a chart.
+///
+/// ```no_run
+/// let _chart = raftlens_chart::Options::default()
+///     .level(tracing::Level::DEBUG)
+///     .request_span("request")
+///     .chart("flow.svg");
+/// ```
+#[derive(Clone, Debug)]
+#[must_use = "nothing is recorded before `chart`, `chart_beside` or `test_chart`"]
+pub struct Options {
+    level: Option<Level>,
+    bytes: usize,
+    request_spans: Vec<String>,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options { level: None, bytes: DEFAULT_BYTES, request_spans: Vec::new() }
+    }
+}
+
+impl Options {
+    /// Sets the finest level of the spans to record. By default it is INFO, and beside a logger any level
+    /// that the logger enables.
+    pub fn level(mut self, level: Level) -> Options {
+        self.level = Some(level);
+        self
+    }
+
+    /// Sets the limit on the memory for spans, in bytes; by default 256 MiB. Beyond it the oldest requests
+    /// are dropped, and the chart says how many. Drawing takes as much again.
+    pub fn memory_bytes(mut self, bytes: usize) -> Options {
+        self.bytes = bytes;
+        self
+    }
+
+    /// Makes each span of this name a request, even within a long-lived span such as a connection.
+    pub fn request_span(mut self, name: impl Into<String>) -> Options {
+        self.request_spans.push(name.into());
+        self
+    }
+
+    /// Starts a chart as [`chart`](crate::chart) does.
+    pub fn chart(self, path: impl AsRef<Path>) -> Guard {
+        let recorder = keeping_all(self.builder(Level::INFO));
+        match tracing::subscriber::set_global_default(recorder.clone()) {
+            Ok(()) => Guard::start(recorder, path.as_ref(), "`Options::level`"),
+            Err(_) => Guard::without_chart(path.as_ref()),
+        }
+    }
+
+    /// Starts a chart as [`chart_beside`](crate::chart_beside) does.
+    pub fn chart_beside(
+        self,
+        path: impl AsRef<Path>,
+        logger: impl Subscriber + Send + Sync,
+    ) -> Guard {
+        let recorder = keeping_all(self.builder(Level::TRACE));
+        match recorder.beside(logger).only_logged().install() {
+            Ok(()) => Guard::start(recorder, path.as_ref(), "the logger's filter"),
+            Err(_) => Guard::without_chart(path.as_ref()),
+        }
+    }
+
+    /// Returns the settings of a recorder for these options.
+    pub(crate) fn builder(self, default_level: Level) -> Builder {
+        // Of the events, only an error matters: it marks its span as failed.
+        let level = self.level.unwrap_or(default_level);
+        let is_needed = move |callsite: &Metadata<'_>| match callsite.is_span() {
+            true => *callsite.level() <= level,
+            false => *callsite.level() == Level::ERROR,
+        };
+
+        // The filter decides in place of the level, so that the recorder learns what it leaves out. The
+        // recorder's pool is half of its own budget.
+        let pool_bytes = self.bytes / POOL_DIVISOR;
+        let builder = FlightRecorder::builder()
+            .level(LevelFilter::TRACE)
+            .filter(is_needed)
+            .memory_bytes(pool_bytes * 2)
+            .for_chart(self.bytes - pool_bytes);
+        self.request_spans.into_iter().fold(builder, Builder::request_span)
+    }
+}
+
+/// Builds a recorder that keeps every trace.
+pub(crate) fn keeping_all(builder: Builder) -> FlightRecorder {
+    let recorder = builder.build();
+    recorder.keep_all_for(std::time::Duration::MAX);
+    recorder
+}

@@ -1,0 +1,5 @@
+//! The one-line chart: its files, its limits, and the chart of a test.
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
+
+mod guard;
+mod test_chart;

@@ -1,0 +1,64 @@
+//! The chart of a test is one file at any speed, and another one if the calls change.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use raftlens_chart::TestChart;
+use tokio::task::yield_now;
+use tracing::{Instrument as _, info_span, instrument};
+
+const GOLDEN: &str = "tests/charts/checkout.dot";
+
+/// Is polled twice, and holds its thread for some milliseconds.
+async fn work(ms: u64) {
+    yield_now().await;
+    std::thread::sleep(Duration::from_millis(ms));
+}
+
+#[instrument(skip_all)]
+async fn checkout([user_ms, cart_ms]: [u64; 2]) {
+    tokio::join!(
+        work(user_ms).instrument(info_span!("user")),
+        work(cart_ms).instrument(info_span!("cart"))
+    );
+
+    // The order of these branches is random.
+    tokio::select! {
+        () = work(user_ms).instrument(info_span!("primary")) => {}
+        () = std::future::pending().instrument(info_span!("replica")) => {}
+    }
+    tokio::spawn(work(cart_ms).instrument(info_span!("email"))).await.unwrap();
+}
+
+#[tokio::test]
+async fn it_depends_on_no_duration() {
+    for times in [[0, 0], [0, 9], [9, 0]].repeat(4) {
+        let chart = TestChart::start();
+        checkout(times).await;
+        chart.assert_matches(GOLDEN);
+    }
+
+    let dot = std::fs::read_to_string(GOLDEN).unwrap();
+    for mark in ["concurrent with cart", "cancelled", "spawned"] {
+        assert!(dot.contains(mark), "{mark}");
+    }
+}
+
+#[tokio::test]
+async fn a_difference_says_how_to_update_the_file() {
+    // That variable would write the other chart.
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    for (file, text) in
+        [(GOLDEN, "and is now: digraph \"refund\""), ("missing.svg", "missing.svg: ")]
+    {
+        let chart = TestChart::start();
+        info_span!("refund").in_scope(|| {});
+
+        let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(file))).unwrap_err();
+        let message = panic.downcast_ref::<String>().unwrap();
+        assert!(message.contains("RAFTLENS_UPDATE=1") && message.contains(text), "{message}");
+    }
+}
