@@ -466,3 +466,32 @@ fn concurrent_futures_of_tracing_chrome_do_not_call_each_other() {
     let expected = ["main>get", "get>sql", "main>get?", "get>sql", "get>map", "get>map"];
     assert_eq!(async_calls(join_all), expected);
 }
+
+#[test]
+fn the_root_module_of_tracing_chrome_joins_its_tree_without_locations() {
+    let event = |phase: &str, id: u32, category: &str, name: &str, ts: u32| {
+        format!(
+            r#"{{"cat":"{category}","id":{id},"name":"{name}","ph":"{phase}","pid":1,"tid":0,"ts":{ts}}}"#
+        )
+    };
+    let text = [
+        event("b", 1, "mailer", "main", 0),
+        event("b", 1, "smtp::client", "send", 10),
+        event("b", 1, "mailer", "sign", 20),
+        event("e", 1, "mailer", "sign", 30),
+        event("e", 1, "smtp::client", "send", 40),
+        event("e", 1, "mailer", "main", 50),
+        // Without a module among them, categories still separate operations.
+        event("b", 2, "net", "fetch", 60),
+        event("b", 2, "gpu", "paint", 70),
+        event("e", 2, "gpu", "paint", 80),
+        event("e", 2, "net", "fetch", 90),
+    ];
+    let report = events(&text.join(","));
+
+    let span = |name| named(&report, name);
+    assert_eq!(span("send").parent_span_id, Some(span("main").span_id));
+    assert_eq!(span("sign").parent_span_id, Some(span("send").span_id));
+    assert_eq!(span("main").text("chrome.category"), Some("mailer"));
+    assert_eq!(span("paint").parent_span_id, None);
+}

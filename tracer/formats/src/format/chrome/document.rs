@@ -248,6 +248,7 @@ impl Document {
     ) {
         let mut found = SliceSet::new(self.last_ns, is_terminated);
         found.lacks_ends = self.has_complete && !self.has_ends;
+        operations.join_root_modules();
         operations.take_all(|track, events| {
             found.async_track(track, events, &mut builder.interner);
         });

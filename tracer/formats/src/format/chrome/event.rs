@@ -8,7 +8,7 @@ use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
 use raftlens_model::conventions::{FILE, LINE};
 use raftlens_model::profile::CATEGORY;
-use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value};
+use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value, find};
 
 /// A trace event.
 #[derive(Debug, PartialEq)]
@@ -144,8 +144,13 @@ impl Event {
         Ok(event)
     }
 
+    /// Returns whether the event begins an async span that is known to be of tracing-chrome.
+    pub(super) fn has_module(&self) -> bool {
+        self.phase == 'b' && self.own.is_none() && find(&self.args, CATEGORY).is_some()
+    }
+
     /// Moves the location of a span of tracing-chrome into its attributes.
-    fn take_call_site(&mut self, file: Option<ArcStr>, line: Option<i64>) {
+    pub(super) fn take_call_site(&mut self, file: Option<ArcStr>, line: Option<i64>) {
         // All spans of a tree have the ID of its root, so here the category separates no operations.
         let module = self.is_async().then(|| std::mem::take(&mut self.category));
         if !matches!(self.phase, 'B' | 'b') {

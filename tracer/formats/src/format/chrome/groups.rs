@@ -177,7 +177,8 @@ impl EventGroups {
 
 fn place_of(event: &Event) -> Place {
     let track = match event.is_async() {
-        true => hash((&*event.category, event.id.as_deref().unwrap_or_default())),
+        // A tree of tracing-chrome has one ID, but may have several categories.
+        true => hash(("", event.id.as_deref().unwrap_or_default())),
         false => !hash((&*event.process, &*event.thread)),
     };
     Place { track, ns: cut(event.time_ns.unwrap_or_default()) }

@@ -44,6 +44,15 @@ impl Track {
             }
         }
     }
+
+    /// Returns the async track without its category, if that can be the name of a crate.
+    fn without_crate_name(&self) -> Option<Track> {
+        let mut track = self.clone();
+        let Track::Async { category, .. } = &mut track else { return None };
+        let name = std::mem::take(category);
+        let is_identifier = name.chars().all(|letter| letter.is_alphanumeric() || letter == '_');
+        (is_identifier && !name.is_empty()).then_some(track)
+    }
 }
 
 /// A track that is still receiving events.
@@ -93,6 +102,30 @@ impl ByTrack {
     /// Returns the number of events.
     pub(super) fn events(&self) -> usize {
         self.events.len()
+    }
+
+    /// Moves the spans of a crate's root module into the tree of tracing-chrome that has their ID.
+    /// Without locations, only the `::` in the categories of its other spans identifies that producer.
+    pub(super) fn join_root_modules(&mut self) {
+        let mut is_tree = vec![false; self.tracks.len()];
+        for (track, event) in &self.events {
+            is_tree[*track as usize] |= event.has_module();
+        }
+        if !is_tree.contains(&true) {
+            return;
+        }
+
+        let tree_of = |open: &Open| {
+            let tree = *self.indexes.get(&open.track.without_crate_name()?)?;
+            is_tree[tree as usize].then_some(tree)
+        };
+        let trees: Vec<Option<u32>> = self.tracks.iter().map(tree_of).collect();
+        for (track, event) in &mut self.events {
+            if let Some(tree) = trees[*track as usize] {
+                *track = tree;
+                event.take_call_site(None, None);
+            }
+        }
     }
 
     /// Calls `take` with each track and its events, in order of first appearance.
