@@ -175,6 +175,12 @@ impl FormatError {
                  kubectl -n kube-system logs -l component=etcd --prefix --tail=-1",
     };
 
+    /// The error for a JSON log of `tracing` whose close events do not name their span.
+    pub(super) const WITHOUT_CURRENT_SPAN: FormatError = FormatError::Unsupported {
+        dialect: "a JSON log of tracing-subscriber without the names of its spans",
+        advice: "remove .with_current_span(false) from the subscriber",
+    };
+
     /// Whether the input may be an ordinary file or log that was never meant to have spans.
     #[doc(hidden)]
     pub fn is_unrelated(&self) -> bool {

@@ -141,6 +141,8 @@ pub enum Notice {
     LeadingZeros(usize),
     /// A log export that is not in time order, and too large to be sorted as a whole.
     UnsortedExport,
+    /// Spans of a JSON log of `tracing` that was written with `with_span_list(false)`; read as roots.
+    WithoutSpanList(usize),
 }
 
 impl fmt::Display for Notice {
@@ -306,6 +308,12 @@ impl fmt::Display for Notice {
             Notice::UnsortedExport => f.write_str(
                 "the export is not in time order, and too large to sort at once, so a few requests \
                  may lack their steps; export it with the oldest line first",
+            ),
+            Notice::WithoutSpanList(count) => write!(
+                f,
+                "{} without the list `spans`, so each is read as a request; remove \
+                 .with_span_list(false) from the subscriber",
+                spans(count)
             ),
             Notice::WithoutTrace(count) => {
                 write!(f, "{} without a trace id; assumed to be one trace", spans(count))

@@ -84,6 +84,9 @@ pub(crate) struct Notices {
     pub(crate) not_utf8: usize,
     pub(crate) sequential: usize,
     pub(crate) ambiguous_parents: usize,
+    /// Close events in a JSON log of `tracing` without the key `spans`, and without the key `span`.
+    pub(crate) without_span_list: usize,
+    pub(crate) without_current_span: usize,
     pub(crate) skipped_timed_objects: usize,
     pub(crate) without_parents: usize,
     pub(crate) without_name: usize,
@@ -257,6 +260,7 @@ impl Notices {
             (self.not_utf8, Notice::NotUtf8),
             (self.sequential, Notice::StartsInTurn),
             (self.ambiguous_parents, Notice::AmbiguousParents),
+            (self.without_span_list, Notice::WithoutSpanList),
             (self.skipped_timed_objects, Notice::TimesLeftOut),
             (self.without_parents, Notice::WithoutCallers),
             (self.without_name, Notice::WithoutName),

@@ -16,6 +16,7 @@ mod streams;
 mod tables;
 mod third_party_files;
 mod threads;
+mod tracing_logs;
 mod vendor_formats;
 mod zipkin;
 

@@ -1,34 +1,62 @@
 //! Reads JSON logs of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`), which have
-//! each span's busy time, idle time and ancestors.
+//! each span's busy time and idle time.
 //!
-//! These logs have no IDs, so `span_tree.rs` finds the parents. Each root span starts a trace.
+//! `span_ancestors.rs` recovers the ancestors that a text log states. From there on, both logs are
+//! read alike by `logged_spans.rs`.
 
-use raftlens_model::{Attribute, SpanId, SpanKind, Value, find};
+use raftlens_model::{Attribute, SpanKind, Value, find};
 
-use super::span_events::SpanEvents;
-use super::span_tree::{Scope, SpanTree, earliest_ns};
+use super::logged_spans::{ClosedSpan, LoggedSpans};
+use super::span_ancestors::{Ancestors, Context, Interval, Label};
+use super::span_events::{Event, Message};
+use super::tracing_line::{Time, last_time};
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
-use crate::format::builder::span_parts::new_span;
 use crate::format::generic::next_object;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::ids::foreign_span_id;
 use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::{duration_ns, timestamp};
 
+/// The keys that `Format<Json>` writes beside the fields of a flattened event.
+const METADATA: [&str; 9] = [
+    "timestamp",
+    "level",
+    "target",
+    "filename",
+    "line_number",
+    "span",
+    "spans",
+    "threadName",
+    "threadId",
+];
+
 /// Returns whether the input is such a log and has a close event.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
-    let is_log = input.has("level") && input.has_any(&["fields", "message"]);
+    // A flattened event may have no message.
+    let is_log =
+        input.has("level") && input.has_any(&["fields", "message", "target", "span", "spans"]);
     is_log && memchr::memmem::find(input.text, b"\"time.busy\"").is_some()
+}
+
+/// An ordinary event, which waits until the spans have closed.
+struct PendingEvent {
+    context: Context,
+    time_ns: Option<u64>,
+    /// The number of spans that closed before its line.
+    closed_before: usize,
+    message: Message,
 }
 
 /// Line-by-line reader for span close events.
 #[derive(Default)]
 pub(crate) struct SpanLog {
-    tree: SpanTree,
-    events: SpanEvents,
+    spans: LoggedSpans,
+    ancestors: Ancestors,
+    events: Vec<PendingEvent>,
+    /// Whether any close event has the key `spans`.
+    has_span_list: bool,
 }
 
 impl Reader for SpanLog {
@@ -56,94 +84,190 @@ impl Reader for SpanLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
-        std::mem::take(&mut self.events).finish(builder);
-        std::mem::take(&mut self.tree).finish(builder);
+        let SpanLog { mut spans, mut ancestors, events, has_span_list } = std::mem::take(self);
+
+        // The option removes the list from every line. A second writer, as in Rspack, omits it in some.
+        if !has_span_list {
+            builder.notices.without_span_list += spans.count();
+        }
+
+        ancestors.resolve();
+        for index in 0..spans.count() {
+            let (own, parent) = ancestors.scopes(index);
+            spans.link(index, own, parent, builder);
+        }
+
+        for PendingEvent { context, time_ns, closed_before, message } in events {
+            let (path, fields) = ancestors.lasting(context, time_ns.map(instant), closed_before);
+            let fields = attributes(&fields);
+            spans.add_event(Event { path, fields, time_ns, closed_before, message });
+        }
+        spans.finish(builder);
     }
 
     /// A span's parent closes after it.
     fn may_pause(&self) -> bool {
-        self.tree.is_empty()
+        self.spans.count() == 0
     }
 }
 
 impl SpanLog {
     /// Adds the span of a close event, or another event in a span; returns `None` for any other line.
     fn take(&mut self, line: &[Attribute], builder: &mut Builder) -> Option<()> {
-        let fields = match find(line, "fields") {
-            Some(Value::Map(fields)) => fields,
-            _ => line,
-        };
-        let message = find(fields, "message")?.as_str()?;
-        let (end_ns, _) = timestamp(find(line, "timestamp")?)?;
-        let Value::Map(itself) = find(line, "span")? else { return None };
-        let mut enclosing: Vec<&Value> = match find(line, "spans") {
-            Some(Value::Array(spans)) => spans.iter().collect(),
-            _ => Vec::new(),
-        };
-        // Some versions list a span among its own ancestors.
-        enclosing.pop_if(|last| matches!(last, Value::Map(last) if last == itself));
+        let time_ns = find(line, "timestamp").and_then(time).map(|time| self.spans.time_ns(time));
+        let context = self.context(line);
 
-        let names = names(&enclosing, itself);
-        let attributes = itself
-            .iter()
-            .filter(|entry| !matches!(&*entry.key, "name" | "otel.name" | "otel.kind"))
-            .cloned()
-            .collect();
-        if message != "close" {
-            return self.events.add((&names, attributes), end_ns, message);
+        let fields = event_fields(line);
+        let is_close = find(fields, "message").and_then(Value::as_str) == Some("close")
+            && find(fields, "time.busy").is_some();
+        if is_close {
+            return self.add_closed(line, context, time_ns, builder);
         }
 
-        let part = |key| find(fields, key).and_then(Value::as_str).and_then(duration_ns);
+        if let Some(context) = context {
+            self.ancestors.add_sighting(context, time_ns.map(instant));
+        }
+        self.add_event(line, context, time_ns)
+    }
+
+    /// Returns the spans that the logging thread was in.
+    fn context(&mut self, line: &[Attribute]) -> Option<Context> {
+        let Value::Array(entered) = find_last(line, "spans")? else { return None };
+        let labels = entered.iter().filter_map(label);
+        labels.fold(None, |parent, label| Some(self.ancestors.context(parent, label)))
+    }
+
+    fn add_event(
+        &mut self,
+        line: &[Attribute],
+        context: Option<Context>,
+        time_ns: Option<u64>,
+    ) -> Option<()> {
+        let is_error = find(line, "level").and_then(Value::as_str) == Some("ERROR");
+        let message = Message::parse(&event_text(line), is_error)?;
+
+        // An event is in the entered span, unless it names another parent.
+        let label = label(find_last(line, "span")?)?;
+        let context = match context {
+            Some(context) if self.ancestors.ends_in(context, &label) => context,
+            _ => self.ancestors.context(context, label),
+        };
+
+        let closed_before = self.spans.count();
+        self.events.push(PendingEvent { context, time_ns, closed_before, message });
+        Some(())
+    }
+
+    fn add_closed(
+        &mut self,
+        line: &[Attribute],
+        context: Option<Context>,
+        end_ns: Option<u64>,
+        builder: &mut Builder,
+    ) -> Option<()> {
+        let part = |key| find(event_fields(line), key)?.as_str().and_then(duration_ns);
         let (busy_ns, idle_ns) = (part("time.busy")?, part("time.idle").unwrap_or(0));
-        let path: String = enclosing.iter().map(|outer| format!("{outer:?}\n")).collect();
-        let inside = format!("{path}{:?}\n", Value::Map(itself.clone()));
-
-        let index = builder.traces.spans.len();
-        let mut span = new_span();
-        // Prefer the tracing-opentelemetry name to the name in the code.
-        let name = find(itself, "otel.name").or_else(|| find(itself, "name"));
-        span.name = builder.interner.text(name.and_then(Value::as_str).unwrap_or("span"));
-        span.kind = match find(itself, "otel.kind").and_then(Value::as_str) {
-            Some(kind) if kind.eq_ignore_ascii_case("server") => SpanKind::Server,
-            Some(kind) if kind.eq_ignore_ascii_case("client") => SpanKind::Client,
-            Some(kind) if kind.eq_ignore_ascii_case("producer") => SpanKind::Producer,
-            Some(kind) if kind.eq_ignore_ascii_case("consumer") => SpanKind::Consumer,
-            _ => SpanKind::Internal,
+        let Some(label) = find_last(line, "span").and_then(label) else {
+            builder.notices.without_current_span += 1;
+            return None;
         };
-        span.start_ns = end_ns.saturating_sub(busy_ns.saturating_add(idle_ns));
-        span.end_ns = end_ns;
-        span.span_id = SpanId(foreign_span_id(&format!("{index} {inside}{end_ns}")).0);
-        span.attributes = attributes;
-        for (key, value) in [("busy_ns", busy_ns), ("idle_ns", idle_ns)] {
-            let value = Value::Int(i64::try_from(value).unwrap_or(i64::MAX));
-            span.attributes.push(Attribute { key: builder.interner.text(key), value });
-        }
-        span.scope_name = find(line, "target")
-            .and_then(Value::as_str)
-            .map(|target| builder.interner.text(target))
-            .unwrap_or_default();
-        span.resource = builder.resource(Vec::new());
+        self.has_span_list |= find(line, "spans").is_some();
 
-        let [own, parent] = [&inside, &path].map(|path| Scope { path, fields: "" });
-        let earliest_ns = Some(earliest_ns(span.start_ns, span.duration_ns()));
-        self.tree.add(
-            own,
-            (!path.is_empty()).then_some(parent),
-            earliest_ns,
-            &builder.traces.spans,
-        );
-        self.events.add_span(&names, index);
-        builder.traces.spans.push(span);
+        let text = |key| find(&label.fields, key).and_then(Value::as_str);
+        let closed = ClosedSpan {
+            process: ("", ""),
+            // Prefer the tracing-opentelemetry name to the name in the code.
+            name: text("otel.name").unwrap_or(&label.name),
+            kind: span_kind(text("otel.kind").unwrap_or_default()),
+            target: find_last(line, "target").and_then(Value::as_str).unwrap_or_default(),
+            attributes: attributes(&label.fields),
+            end_ns,
+            busy_ns,
+            idle_ns,
+            seed: &format!("{} {:?} {end_ns:?} {busy_ns} {idle_ns}", label.name, label.fields),
+        };
+        let index = self.spans.push(closed, builder);
+
+        let dated_span = end_ns.map(|_| &builder.traces.spans[index]);
+        self.ancestors.add_closed(label, context, dated_span);
         Some(())
     }
 }
 
-/// Returns the names of a span's ancestors and its own, one per line.
-fn names(enclosing: &[&Value], itself: &[Attribute]) -> String {
-    let outer = enclosing.iter().filter_map(|span| match span {
-        Value::Map(fields) => Some(&fields[..]),
-        _ => None,
-    });
-    let names = outer.chain([itself]).filter_map(|fields| find(fields, "name")?.as_str());
-    names.flat_map(|name| [name, "\n"]).collect()
+/// Returns the last value of a key. The formatter writes its own keys after the user's fields, which
+/// may have the same names.
+fn find_last<'a>(entries: &'a [Attribute], key: &str) -> Option<&'a Value> {
+    entries.iter().rfind(|entry| entry.key == key).map(|entry| &entry.value)
+}
+
+/// Parses `span`, or an entry of `spans`.
+fn label(span: &Value) -> Option<Label> {
+    let Value::Map(entries) = span else { return None };
+    let mut fields = entries.to_vec();
+
+    // The name follows the fields, one of which may be called `name` too.
+    let name = fields.iter().rposition(|entry| entry.key == "name").map(|at| fields.remove(at));
+    let name = match name {
+        Some(Attribute { value: Value::Str(name), .. }) => name,
+        _ => arcstr::literal!("span"),
+    };
+
+    fields.sort_by(|a, b| a.key.cmp(&b.key));
+    Some(Label { name, fields: fields.into() })
+}
+
+/// Returns the fields of a span without those that become its name and its kind.
+fn attributes(fields: &[Attribute]) -> Vec<Attribute> {
+    let is_attribute = |field: &&Attribute| !matches!(&*field.key, "otel.name" | "otel.kind");
+    fields.iter().filter(is_attribute).cloned().collect()
+}
+
+/// Parses the field `otel.kind`.
+fn span_kind(text: &str) -> SpanKind {
+    match &*text.to_ascii_lowercase() {
+        "server" => SpanKind::Server,
+        "client" => SpanKind::Client,
+        "producer" => SpanKind::Producer,
+        "consumer" => SpanKind::Consumer,
+        _ => SpanKind::Internal,
+    }
+}
+
+/// Returns the object with the fields of an event: the line itself under `flatten_event(true)`.
+fn event_fields(line: &[Attribute]) -> &[Attribute] {
+    match find(line, "fields") {
+        Some(Value::Map(fields)) => fields,
+        _ => line,
+    }
+}
+
+/// Returns the message of an event, or else its fields as `key=value`, as in a text log.
+fn event_text(line: &[Attribute]) -> String {
+    let fields = event_fields(line);
+    if let Some(message) = find(fields, "message").and_then(Value::as_str) {
+        return message.to_owned();
+    }
+
+    let is_flattened = std::ptr::eq(fields, line);
+    let is_field = |field: &&Attribute| !is_flattened || !METADATA.contains(&&*field.key);
+    let pair = |Attribute { key, value }: &Attribute| match value {
+        Value::Str(text) => format!("{key}={text}"),
+        Value::Bool(flag) => format!("{key}={flag}"),
+        Value::Int(number) => format!("{key}={number}"),
+        Value::Double(number) => format!("{key}={number}"),
+        _ => format!("{key}={value:?}"),
+    };
+    fields.iter().filter(is_field).map(pair).collect::<Vec<_>>().join(" ")
+}
+
+/// Parses the timestamp of any timer.
+fn time(value: &Value) -> Option<Time> {
+    match value {
+        Value::Str(text) => last_time(text.trim()),
+        _ => timestamp(value).map(|(ns, _)| Time::Elapsed(ns)),
+    }
+}
+
+fn instant(time_ns: u64) -> Interval {
+    Interval { start_ns: time_ns, end_ns: time_ns }
 }

@@ -10,22 +10,19 @@
 //!     in app::serve with uri: /menu
 //! ```
 //!
-//! These logs have no IDs, so `span_tree.rs` finds the parents.
-//! Without timestamps, spans are laid out sequentially.
+//! `logged_spans.rs` turns the events into spans.
 
 use std::collections::BTreeMap;
 
-use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, SpanKind, Value};
 
-use super::span_events::SpanEvents;
-use super::span_tree::{Scope, SpanTree, earliest_ns};
+use super::logged_spans::{ClosedSpan, LoggedSpans};
+use super::span_events::{Event, Message};
+use super::span_scope::{Fields, Path, Scope};
 use super::tracing_line::{Line, Time, plain, split_process};
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
-use crate::format::builder::span_parts::new_span;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::ids::foreign_span_id;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::duration_ns;
@@ -34,7 +31,6 @@ const CLOSE: &str = " close time.busy=";
 const PRETTY_CLOSE: &str = " close, time.busy: ";
 /// Common thread names, which may precede the span names.
 const THREAD_NAMES: [&str; 3] = ["main", "tokio-runtime-worker", "tokio-rt-worker"];
-const DAY_NS: u64 = 86_400_000_000_000;
 
 /// Returns whether the input has a close event in text form.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
@@ -267,12 +263,7 @@ fn attributes(text: &str, builder: &mut Builder) -> Vec<Attribute> {
 /// Line-by-line reader for close events.
 #[derive(Default)]
 pub(crate) struct SpanTextLog {
-    tree: SpanTree,
-    events: SpanEvents,
-    /// The end of the latest span without a timestamp, in nanoseconds.
-    clock_ns: u64,
-    /// The latest time of day, in nanoseconds since the first midnight.
-    latest_ns: u64,
+    spans: LoggedSpans,
     /// The unfinished pretty event of each instance, with its service.
     pretty: BTreeMap<String, (String, PrettyClose)>,
 }
@@ -301,13 +292,12 @@ impl Reader for SpanTextLog {
         while let Some(instance) = self.pretty.keys().next().cloned() {
             self.end_pretty(&instance, builder);
         }
-        std::mem::take(&mut self.events).finish(builder);
-        std::mem::take(&mut self.tree).finish(builder);
+        std::mem::take(&mut self.spans).finish(builder);
     }
 
     /// A span's parent closes after it.
     fn may_pause(&self) -> bool {
-        self.tree.is_empty()
+        self.spans.count() == 0
     }
 }
 
@@ -337,18 +327,24 @@ impl SpanTextLog {
         let spans = scope(text)?;
         let end = find_outside(text, |at, byte| byte == b':' && text[at..].starts_with(": "))?;
 
-        // The target and the source location each end in a colon.
+        // The target and the source location each end in a colon. So may a field: `error=io: reset`.
         let mut message = text[end + 1..].trim();
         while let Some((word, rest)) = message.split_once(' ')
             && word.ends_with(':')
+            && !word.contains('=')
         {
             message = rest;
         }
 
-        let names = std::iter::once(line.process.1).chain(spans.iter().map(|(name, _)| *name));
-        let path: String = names.flat_map(|name| [name, "\n"]).collect();
-        let time_ns = self.time_ns(line.time?);
-        self.events.add((&path, attributes(spans.last()?.1, builder)), time_ns, message)
+        let event = Event {
+            message: Message::parse(message, line.is_error())?,
+            path: path(line.process.1, &spans),
+            fields: attributes(spans.last()?.1, builder),
+            time_ns: line.time.map(|time| self.spans.time_ns(time)),
+            closed_before: self.spans.count(),
+        };
+        self.spans.add_event(event);
+        Some(())
     }
 
     fn end_pretty(&mut self, instance: &str, builder: &mut Builder) {
@@ -359,62 +355,32 @@ impl SpanTextLog {
         }
     }
 
-    /// Returns a timestamp in nanoseconds. A time of day that goes back by half a day has passed
-    /// midnight.
-    fn time_ns(&mut self, time: Time) -> u64 {
-        let of_day_ns = match time {
-            Time::Elapsed(ns) => return ns,
-            Time::OfDay(ns) => ns,
-        };
-        let midnight_ns =
-            self.latest_ns.saturating_sub(of_day_ns).saturating_add(DAY_NS / 2) / DAY_NS * DAY_NS;
-        self.latest_ns = midnight_ns.saturating_add(of_day_ns);
-        self.latest_ns
-    }
-
     /// Adds the span of a close event. Its id is derived from `seed`.
     fn add(&mut self, close: &Close<'_>, seed: &str, builder: &mut Builder) {
         let Some(((name, own_fields), ancestors)) = close.scope.split_last() else { return };
-        let (service, instance) = close.process;
-        let index = builder.traces.spans.len();
-        let length_ns = close.busy_ns.saturating_add(close.idle_ns);
-        let names = std::iter::once(instance).chain(ancestors.iter().map(|(name, _)| *name));
-        let path: String = names.flat_map(|name| [name, "\n"]).collect();
-        let start_ns = close.time.map(|end| self.time_ns(end).saturating_sub(length_ns).max(1));
-        let own = Scope { path: &format!("{path}{name}\n"), fields: own_fields };
-        let parent = ancestors.last().map(|(_, fields)| Scope { path: &path, fields });
-        let earliest_ns = start_ns.map(|start_ns| earliest_ns(start_ns, length_ns));
-        self.events.add_span(own.path, index);
-        let first_child_ns = self.tree.add(own, parent, earliest_ns, &builder.traces.spans);
+        let closed = ClosedSpan {
+            process: close.process,
+            name: close.name,
+            kind: SpanKind::Internal,
+            target: close.target,
+            attributes: attributes(own_fields, builder),
+            end_ns: close.time.map(|time| self.spans.time_ns(time)),
+            busy_ns: close.busy_ns,
+            idle_ns: close.idle_ns,
+            seed,
+        };
+        let index = self.spans.push(closed, builder);
 
-        let mut span = new_span();
-        // Next to dated spans, zero would mean a missing start.
-        span.start_ns = start_ns.or(first_child_ns).unwrap_or(self.clock_ns.max(1));
-        span.end_ns = span.start_ns.saturating_add(length_ns);
-        if start_ns.is_none() {
-            self.clock_ns = span.end_ns;
-            builder.notices.sequential += 1;
-        }
-        span.name = builder.interner.text(close.name);
-        span.scope_name = builder.interner.text(close.target);
-        span.kind = SpanKind::Internal;
-        span.span_id = foreign_span_id(&format!("{index} {seed}"));
-        let process = [(SERVICE_NAME, service), ("service.instance.id", instance)];
-        let process =
-            process.into_iter().filter(|(_, name)| !name.is_empty()).map(|(key, name)| Attribute {
-                key: builder.interner.text(key),
-                value: Value::Str(builder.interner.text(name)),
-            });
-        let process = process.collect();
-        span.resource = builder.resource(process);
-        span.attributes = attributes(own_fields, builder);
-        for (key, ns) in [("busy_ns", close.busy_ns), ("idle_ns", close.idle_ns)] {
-            let value = Value::Int(i64::try_from(ns).unwrap_or(i64::MAX));
-            span.attributes.push(Attribute { key: builder.interner.text(key), value });
-        }
-
-        builder.traces.spans.push(span);
+        let scope = |path, fields: &str| Scope { path, fields: Fields::Text(fields.into()) };
+        let path = path(close.process.1, ancestors);
+        let parent = ancestors.last().map(|(_, fields)| scope(path, fields));
+        self.spans.link(index, scope(path.child(name), own_fields), parent, builder);
     }
+}
+
+/// Returns the path of the last of `spans`, which are names and fields from the root down.
+fn path(instance: &str, spans: &[(&str, &str)]) -> Path {
+    spans.iter().fold(Path::of_process(instance), |path, (name, _)| path.child(name))
 }
 
 #[cfg(test)]

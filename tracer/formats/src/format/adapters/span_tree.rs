@@ -10,15 +10,16 @@ use std::collections::HashMap;
 
 use raftlens_model::{Span, TraceId};
 
+use super::span_scope::{Fields, Path, Scope};
 use crate::format::builder::Builder;
 use crate::format::parse::ids::fnv1a_128;
 
 /// Maximum number of closed spans examined as children of one span, and of open spans as parents of
 /// one. They bound CPU time on crafted input.
 const MAX_CHILDREN: usize = 10_000;
-const MAX_PARENTS: usize = 256;
+pub(super) const MAX_PARENTS: usize = 256;
 /// The time between the end of a span and its log line, at most, in nanoseconds.
-const LOGGING_NS: u64 = 1_000_000;
+pub(super) const LOGGING_NS: u64 = 1_000_000;
 /// The cost of a call in an unusual place, in nanoseconds: one tick of tokio's timer, which wakes
 /// several tasks at once.
 const UNUSUAL_NS: f64 = 1_000_000.0;
@@ -27,58 +28,48 @@ const UNUSUAL_NS: f64 = 1_000_000.0;
 const TIE_NS: f64 = 50_000.0;
 const PASSES: usize = 3;
 
-/// A span as a line names it: the names from the root down to it, and its fields so far.
-#[derive(Clone, Copy)]
-pub(super) struct Scope<'a> {
-    pub(super) path: &'a str,
-    pub(super) fields: &'a str,
-}
-
 /// A span that has closed. Paths are numbered.
 struct Closed {
     path: usize,
-    fields: Box<str>,
+    fields: Fields,
     /// The fields that its line showed for the parent, which may record more before it closes.
-    parent_fields: Box<str>,
+    parent_fields: Option<Fields>,
     parent: Option<usize>,
     is_dated: bool,
 }
 
 impl Closed {
-    fn may_be_child_of(&self, fields: &str) -> bool {
-        let later = fields.strip_prefix(&*self.parent_fields);
-        later.is_some_and(|rest| {
-            rest.is_empty() || rest.starts_with(' ') || self.parent_fields.is_empty()
-        })
+    fn may_be_child_of(&self, fields: &Fields) -> bool {
+        self.parent_fields.as_ref().is_some_and(|early| early.may_become(fields))
     }
 }
 
 /// The spans of a log, in the order in which they closed.
 #[derive(Default)]
 pub(super) struct SpanTree {
-    paths: HashMap<String, usize>,
+    paths: HashMap<Path, usize>,
     /// For each path, the spans whose parent has that path and is still open.
     waiting: Vec<Vec<usize>>,
     closed: Vec<Closed>,
 }
 
-/// Returns the earliest time at which a child of a span can seem to start. Durations are logged with
-/// three significant digits.
+/// Returns the most by which a logged duration is off, in nanoseconds: it has three significant digits.
+pub(super) fn rounding_ns(duration_ns: u64) -> u64 {
+    duration_ns / 100
+}
+
+/// Returns the earliest time at which a child of a span can seem to start.
 pub(super) fn earliest_ns(start_ns: u64, duration_ns: u64) -> u64 {
-    start_ns.saturating_sub(duration_ns / 100 + LOGGING_NS)
+    start_ns.saturating_sub(rounding_ns(duration_ns) + LOGGING_NS)
 }
 
 impl SpanTree {
-    pub(super) fn is_empty(&self) -> bool {
-        self.closed.is_empty()
-    }
-
-    /// Adds the span that comes after `spans`, and returns the start of its first child. Without
+    /// Adds the next one of `spans`, and returns the start of its first child. Without
     /// timestamps there is no `earliest_ns`.
     pub(super) fn add(
         &mut self,
-        own: Scope<'_>,
-        parent: Option<Scope<'_>>,
+        own: Scope,
+        parent: Option<Scope>,
         earliest_ns: Option<u64>,
         spans: &[Span],
     ) -> Option<u64> {
@@ -92,32 +83,32 @@ impl SpanTree {
             .take_while(|child| spans[**child].end_ns >= from_ns)
             .count();
         let is_child = |child: &mut usize| {
-            spans[*child].start_ns >= from_ns && self.closed[*child].may_be_child_of(own.fields)
+            spans[*child].start_ns >= from_ns && self.closed[*child].may_be_child_of(&own.fields)
         };
         let children: Vec<usize> = waiting.extract_if(waiting.len() - recent.., is_child).collect();
         for child in &children {
             self.closed[*child].parent = Some(index);
         }
 
-        if let Some(parent) = parent {
+        if let Some(parent) = &parent {
             let path = self.number(parent.path);
             self.waiting[path].push(index);
         }
         self.closed.push(Closed {
             path,
-            fields: own.fields.into(),
-            parent_fields: parent.map_or("", |parent| parent.fields).into(),
+            fields: own.fields,
+            parent_fields: parent.map(|parent| parent.fields),
             parent: None,
             is_dated: earliest_ns.is_some(),
         });
         children.iter().map(|child| spans[*child].start_ns).min()
     }
 
-    fn number(&mut self, path: &str) -> usize {
-        if let Some(known) = self.paths.get(path) {
+    fn number(&mut self, path: Path) -> usize {
+        if let Some(known) = self.paths.get(&path) {
             return *known;
         }
-        self.paths.insert(path.to_owned(), self.waiting.len());
+        self.paths.insert(path, self.waiting.len());
         self.waiting.push(Vec::new());
         self.waiting.len() - 1
     }

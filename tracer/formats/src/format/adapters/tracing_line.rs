@@ -45,6 +45,11 @@ impl<'a> Line<'a> {
         Line { process, time: last_time(preamble.trim_end()), rest }
     }
 
+    /// Returns whether the level is ERROR.
+    pub(super) fn is_error(&self) -> bool {
+        self.rest.starts_with("ERROR ")
+    }
+
     /// Returns the rest of the line without its level.
     pub(super) fn after_level(&self) -> &'a str {
         let after =
@@ -94,7 +99,7 @@ fn is_in_timestamp(word: &str) -> bool {
 }
 
 /// Returns the last timestamp of a preamble: the program's own, if a container runtime added another.
-fn last_time(preamble: &str) -> Option<Time> {
+pub(super) fn last_time(preamble: &str) -> Option<Time> {
     let starts: Vec<usize> = words(preamble).map(|(start, _)| start).collect();
     let suffixes = starts.iter().rev().take(MAX_TIME_WORDS).map(|start| &preamble[*start..]);
     let mut suffixes = suffixes.filter(|suffix| has_fraction(suffix));

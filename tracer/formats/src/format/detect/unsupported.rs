@@ -97,7 +97,9 @@ const UNSUPPORTED: &[Unsupported] = &[
         dialect: UNCLOSED_SPANS,
         advice: "add .with_span_events(FmtSpan::CLOSE), which logs the duration of each span",
         recognizes: |input| {
-            input.has("level") && input.has("target") && input.has_any(&["fields", "message"])
+            input.has("level")
+                && input.has("target")
+                && input.has_any(&["fields", "message", "spans"])
                 || !input.is_json() && has_events_in_spans(input)
         },
     },

@@ -462,6 +462,10 @@ impl<R: BufRead> SpanStream<R> {
             return Some(FormatError::Unknown { found: format!("an error response: {message}") });
         }
 
+        if std::mem::take(&mut notices.without_current_span) > 0 {
+            return Some(FormatError::WITHOUT_CURRENT_SPAN);
+        }
+
         let is_bundle = std::mem::take(&mut notices.has_only_other_programs);
         match self.rejection.take() {
             None | Some(FormatError::Unknown { .. }) if is_bundle => {

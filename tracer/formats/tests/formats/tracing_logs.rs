@@ -1,0 +1,251 @@
+//! The JSON log of `tracing-subscriber` gives the tree that its text log gives.
+
+use raftlens_formats::format::{Notice, ReadOptions, read, read_with_notices};
+use raftlens_model::{Span, Status};
+
+/// Returns a span such as `job id=7` as JSON, with its name last.
+fn json_span(span: &str) -> String {
+    let mut words = span.split(' ');
+    let name = words.next().unwrap();
+    let fields = words.map(|field| field.split_once('=').unwrap());
+    let fields: String = fields.map(|(key, value)| format!(r#""{key}":"{value}","#)).collect();
+    format!(r#"{{{fields}"name":"{name}"}}"#)
+}
+
+/// Returns a JSON line at `ms`. The spans that the thread is in are separated by `/`.
+fn line(ms: u32, level: &str, fields: &str, span: &str, context: &str) -> String {
+    let entered: Vec<String> = context.split_terminator('/').map(json_span).collect();
+    let (span, entered) = (json_span(span), entered.join(","));
+    format!(
+        r#"{{"timestamp":"2026-04-02T08:00:00.{ms:03}000Z","level":"{level}","fields":{{{fields}}},"target":"mill","span":{span},"spans":[{entered}]}}"#
+    ) + "\n"
+}
+
+/// Returns the close event of a span that lasted from `start_ms` to `end_ms`.
+fn close(start_ms: u32, end_ms: u32, span: &str, context: &str) -> String {
+    let busy_ms = end_ms - start_ms;
+    let fields = format!(r#""message":"close","time.busy":"{busy_ms}ms","time.idle":"0.00ns""#);
+    line(end_ms, "INFO", &fields, span, context)
+}
+
+fn spans(log: &str) -> Vec<Span> {
+    read(log.as_bytes()).unwrap().traces.spans
+}
+
+/// Returns the index of each span's parent, in the order of the log.
+fn parents(log: &str) -> Vec<Option<usize>> {
+    let spans = spans(log);
+    let parent =
+        |span: &Span| spans.iter().position(|other| Some(other.span_id) == span.parent_span_id);
+    spans.iter().map(parent).collect()
+}
+
+#[test]
+fn a_recorded_field_keeps_the_earlier_children() {
+    let log = [
+        close(11, 20, "grind", "job id=1"),
+        close(11, 21, "grind", "job id=2"),
+        close(10, 30, "job bags=4 id=2", ""),
+        close(10, 31, "job bags=9 id=1", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(3), Some(2), None, None]);
+}
+
+#[test]
+fn a_replaced_value_keeps_the_earlier_children_and_events() {
+    let log = [
+        close(11, 20, "grind", "job id=1 state=new"),
+        close(11, 21, "grind", "job id=2 state=new"),
+        line(25, "ERROR", r#""message":"jammed""#, "job id=1 state=new", "job id=1 state=new"),
+        close(10, 30, "job id=2 state=done", ""),
+        close(10, 31, "job id=1 state=done", ""),
+    ]
+    .concat();
+    assert_eq!(parents(&log), [Some(3), Some(2), None, None]);
+    assert_eq!(spans(&log)[3].status, Status::Error("jammed".into()));
+}
+
+#[test]
+fn the_child_of_a_span_that_never_closes_stays_a_root() {
+    let log = [
+        close(10, 14, "weigh", "job id=1"),
+        close(15, 20, "grind", "job id=2"),
+        close(10, 30, "job id=1", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(2), None, None]);
+}
+
+#[test]
+fn nested_tasks_get_their_ancestors_from_one_child() {
+    let log = [
+        close(14, 20, "grind", "job/task/task"),
+        close(13, 21, "task", ""),
+        close(11, 25, "task", ""),
+        close(10, 30, "job", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(1), Some(2), Some(3), None]);
+}
+
+#[test]
+fn overlapping_tasks_keep_their_own_requests() {
+    let log = [
+        close(16, 30, "grind", "job id=2/task"),
+        close(16, 30, "task", ""),
+        close(12, 40, "grind", "job id=1/task"),
+        close(12, 40, "task", ""),
+        close(10, 50, "job id=2", ""),
+        close(10, 51, "job id=1", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(1), Some(4), Some(3), Some(5), None, None]);
+}
+
+#[test]
+fn a_task_keeps_its_request_if_its_last_child_starts_with_another_task() {
+    let log = [
+        close(25, 27, "grind", "job id=1/task"),
+        close(11, 27, "task", "").replace(".027000Z", ".027200Z"),
+        close(39, 41, "grind", "job id=2/task"),
+        close(25, 41, "task", "").replace(".041000Z", ".041200Z").replace("16ms", "16.2ms"),
+        close(10, 50, "job id=1", ""),
+        close(24, 51, "job id=2", ""),
+    ];
+    let text = "\
+2026-04-02T08:00:00.027000Z  INFO job{id=1}:task:grind: mill: close time.busy=2ms time.idle=0ns
+2026-04-02T08:00:00.027200Z  INFO job{id=1}:task: mill: close time.busy=16ms time.idle=0ns
+2026-04-02T08:00:00.041000Z  INFO job{id=2}:task:grind: mill: close time.busy=2ms time.idle=0ns
+2026-04-02T08:00:00.041200Z  INFO job{id=2}:task: mill: close time.busy=16.2ms time.idle=0ns
+2026-04-02T08:00:00.050000Z  INFO job{id=1}: mill: close time.busy=40ms time.idle=0ns
+2026-04-02T08:00:00.051000Z  INFO job{id=2}: mill: close time.busy=27ms time.idle=0ns
+";
+
+    let found = parents(&log.concat());
+    assert_eq!((found[1], found[3]), (Some(4), Some(5)));
+    assert_eq!(found, parents(text));
+}
+
+#[test]
+fn a_task_without_children_gets_its_ancestors_from_an_event() {
+    for message in [r#""message":"enter""#, r#""message":"started""#] {
+        let log = [
+            line(12, "INFO", message, "task", "job/task"),
+            close(12, 20, "task", ""),
+            close(10, 30, "job", ""),
+        ];
+        assert_eq!(parents(&log.concat()), [Some(1), None]);
+    }
+}
+
+#[test]
+fn a_span_that_closes_in_an_unrelated_span_keeps_its_parent() {
+    let log = [
+        close(12, 20, "grind", "job/task"),
+        close(11, 21, "task", "sweep"),
+        close(5, 25, "sweep", ""),
+        close(10, 30, "job", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(1), Some(3), None, None]);
+}
+
+#[test]
+fn a_root_does_not_take_the_place_of_an_overlapping_namesake() {
+    let log = [
+        close(12, 15, "weigh", "job/task"),
+        close(15, 20, "grind", "job/task"),
+        close(12, 20, "task", "job"),
+        close(10, 30, "job", ""),
+        close(5, 40, "task", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(2), Some(2), Some(3), None, None]);
+}
+
+#[test]
+fn a_field_called_name_is_an_attribute() {
+    let log = close(11, 20, "weigh", "grind name=rye") + &close(10, 30, "grind name=rye", "");
+    let grind = &spans(&log)[1];
+    assert_eq!((&*grind.name, grind.text("name")), ("grind", Some("rye")));
+    assert_eq!(parents(&log), [Some(1), None]);
+}
+
+#[test]
+fn a_recursion_stays_nested() {
+    let log = [
+        close(14, 20, "sift", "sift/sift"),
+        close(12, 22, "sift", "sift"),
+        close(10, 24, "sift", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(1), Some(2), None]);
+}
+
+#[test]
+fn an_error_fails_the_one_of_two_overlapping_spans_that_returns_it() {
+    let json = [
+        line(20, "ERROR", r#""error":"io: jammed""#, "grind", "grind"),
+        close(10, 20, "grind", ""),
+        close(10, 30, "grind", ""),
+    ];
+    let text = "\
+2026-04-02T08:00:00.020000Z ERROR grind: mill: error=io: jammed
+2026-04-02T08:00:00.020000Z  INFO grind: mill: close time.busy=10ms time.idle=0.00ns
+2026-04-02T08:00:00.030000Z  INFO grind: mill: close time.busy=20ms time.idle=0.00ns
+";
+    let undated: String = text.lines().map(|line| format!("{}\n", &line[28..])).collect();
+
+    for log in [&json.concat(), text, &undated] {
+        let spans = spans(log);
+        assert_eq!(spans[0].status, Status::Error("io: jammed".into()), "{log}");
+        assert_eq!((&*spans[0].events[0].name, &spans[1].status), ("exception", &Status::Unset));
+    }
+}
+
+#[test]
+fn neither_a_warning_nor_the_level_of_a_span_is_a_failure() {
+    let log = [
+        line(10, "ERROR", r#""message":"enter""#, "grind", "grind"),
+        line(15, "WARN", r#""error":"slow""#, "grind", "grind"),
+        close(10, 20, "grind", "").replace("INFO", "ERROR"),
+    ];
+    assert_eq!(spans(&log.concat())[0].status, Status::Unset);
+}
+
+#[test]
+fn a_flattened_log_may_begin_with_an_error() {
+    let log = [
+        line(19, "ERROR", r#""error":"jammed""#, "grind", "job/grind"),
+        close(11, 20, "grind", "job"),
+        close(10, 30, "job", ""),
+    ];
+    let log = log.concat().replace(r#""fields":{"#, "").replace(r#"},"target""#, r#","target""#);
+    assert_eq!(parents(&log), [Some(1), None]);
+    assert_eq!(spans(&log)[0].status, Status::Error("jammed".into()));
+}
+
+#[test]
+fn any_timer_or_none_gives_the_tree() {
+    let log =
+        [close(12, 20, "grind", "job/task"), close(11, 21, "task", ""), close(10, 30, "job", "")]
+            .concat();
+    let uptime = log.replace("2026-04-02T08:00:00", "   7").replace("000Z", "000000s");
+    let time_of_day = log.replace("2026-04-02T", "");
+    let undated = log.replace("timestamp", "other");
+
+    for log in [uptime, time_of_day, undated] {
+        assert_eq!(parents(&log), [Some(1), Some(2), None], "{log}");
+    }
+}
+
+#[test]
+fn a_missing_key_names_the_option_that_removed_it() {
+    let log = close(11, 20, "grind", "job") + &close(10, 30, "job", "");
+
+    let without_list = log.replace(r#""spans""#, r#""other""#);
+    let (_, notices) = read_with_notices(without_list.as_bytes(), ReadOptions::default());
+    assert_eq!(notices, [Notice::WithoutSpanList(2)]);
+    assert!(notices[0].to_string().contains("with_span_list"));
+
+    let mixed = without_list + &close(40, 50, "job", "");
+    assert_eq!(read_with_notices(mixed.as_bytes(), ReadOptions::default()).1, []);
+
+    let without_span = log.replace(r#""span""#, r#""other""#);
+    let error = read(without_span.as_bytes()).unwrap_err().to_string();
+    assert!(error.contains("with_current_span"), "{error}");
+}
