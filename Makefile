@@ -217,7 +217,7 @@ bench: setup
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench prometheus
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench commands
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench redraw
-	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
+	$(CARGO) bench --locked -p raftlens-tracer --features tokio --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
 	$(CARGO) bench --locked -p raftlens-graph --features elkrs --bench layout

@@ -170,10 +170,21 @@ fn dropped_spans_and_requests_are_named_and_a_full_dump_is_no_sample() {
 
 #[test]
 fn a_connection_that_holds_the_requests_gets_advice() {
-    let commands = (0..50).map(|at| future(0, at + 2, "command", [at * 100, at * 100 + 5]));
+    let name = |at: u64| ["get::apply", "set::apply"][at as usize % 2];
+    let commands = (0..50).map(|at| future(0, at + 2, name(at), [at * 100, at * 100 + 40]));
     let sandbox = write(commands.chain([future(0, 1, "connection", [0, 6_000])]).collect());
-    assert_has(
-        &run(&sandbox, "slow"),
-        &["holds 50 calls of command", "`request_span(\"command\")`"],
-    );
+
+    let report = run(&sandbox, "slow");
+    assert_has(&report, &["holds 50 calls of apply", "`request_span(\"apply\")`"]);
+    assert!(!report.contains("N+1"), "{report}");
+}
+
+#[test]
+fn a_few_preempted_calls_make_no_step_busy() {
+    let sandbox = record(|number, delay| {
+        let request = future(number, 1, "ping", [0, delay / 100]);
+        let busy = Value::Int(request.duration_ns() as i64);
+        vec![with(with(request, "busy_ns", busy.clone()), "raftlens.longest_poll_ns", busy)]
+    });
+    assert!(!run(&sandbox, "draw --format dot").contains("busy"));
 }

@@ -1,6 +1,6 @@
 //! Benchmarks the cost of a span, in nanoseconds of CPU time: the flight recorder against its peers.
 //!
-//! `cargo bench -p raftlens-tracer --bench recorder -- [--json] [--quick]`: a table, or one row a
+//! `cargo bench -p raftlens-tracer --features tokio --bench recorder -- [--json] [--quick]`: a table, or one row a
 //! line.
 //!
 //! The workload is a store's read: a root span and six nested spans, with three fields each. Every
@@ -39,6 +39,9 @@ fn main() {
             for variant in Variant::ALL {
                 measured.add(variant, setting, run(variant, setting));
             }
+        }
+        for variant in [Variant::Nothing, Variant::OpenTelemetry, Variant::Recorder] {
+            measured.add(variant, Setting::POLLS, run(variant, Setting::POLLS));
         }
     }
     report::print(&measured, has("--json"));

@@ -1,11 +1,16 @@
 //! Takes one measurement, and gathers those of all rounds.
 
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::fmt;
+use std::future::pending;
 use std::hint::black_box;
+use std::pin::pin;
+use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
+use tracing::Instrument as _;
 
 use crate::variants::{SPANS, Variant};
 
@@ -14,23 +19,30 @@ use crate::variants::{SPANS, Variant};
 pub(crate) struct Setting {
     pub(crate) threads: usize,
     pub(crate) cold: bool,
+    /// Whether it times further polls of a future, and not new spans.
+    pub(crate) polls: bool,
 }
 
 impl Setting {
     pub(crate) const ALL: [Setting; 4] = [
-        Setting { threads: 1, cold: false },
-        Setting { threads: 2, cold: false },
-        Setting { threads: 1, cold: true },
-        Setting { threads: 2, cold: true },
+        Setting { threads: 1, cold: false, polls: false },
+        Setting { threads: 2, cold: false, polls: false },
+        Setting { threads: 1, cold: true, polls: false },
+        Setting { threads: 2, cold: true, polls: false },
     ];
 
+    pub(crate) const POLLS: Setting = Setting { threads: 1, cold: false, polls: true };
+
     pub(crate) fn parse(text: &str) -> Option<Setting> {
-        Setting::ALL.into_iter().find(|setting| setting.to_string() == text)
+        Setting::ALL.into_iter().chain([Setting::POLLS]).find(|setting| setting.to_string() == text)
     }
 }
 
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.polls {
+            return f.write_str("polls");
+        }
         write!(f, "{}-{}", self.threads, if self.cold { "cold" } else { "warm" })
     }
 }
@@ -44,6 +56,10 @@ const SWEPT_BYTES: usize = 1 << 20;
 /// Returns the CPU time per span, in nanoseconds.
 pub(crate) fn measure(variant: Variant, setting: Setting) -> f64 {
     let recording = variant.install();
+    if setting.polls {
+        return polls();
+    }
+
     let per_thread: Vec<f64> = std::thread::scope(|threads| {
         let threads: Vec<_> = (0..setting.threads)
             .map(|_| {
@@ -56,6 +72,21 @@ pub(crate) fn measure(variant: Variant, setting: Setting) -> f64 {
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
     per_thread.iter().sum::<f64>() / per_thread.len() as f64 / SPANS as f64
+}
+
+/// Returns the CPU time of one poll of a pending future with a span, in a tokio task, in nanoseconds.
+fn polls() -> f64 {
+    let task = async {
+        let future = pin!(pending::<()>().instrument(tracing::info_span!("query")));
+        let future = RefCell::new(future);
+        let mut context = Context::from_waker(Waker::noop());
+        let context = RefCell::new(&mut context);
+        warm(|| assert!(future.borrow_mut().as_mut().poll(&mut context.borrow_mut()).is_pending()))
+    };
+
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let local = tokio::task::LocalSet::new();
+    local.block_on(&runtime, local.spawn_local(task)).unwrap()
 }
 
 /// The fastest of a few chunks: machine noise only adds time.

@@ -21,6 +21,7 @@ pub(crate) fn print(measured: &Measured, as_json: bool) {
             row(measured, ours, Variant::OpenTelemetry, setting, as_json);
         }
     }
+    row(measured, Variant::Recorder, Variant::OpenTelemetry, Setting::POLLS, as_json);
 }
 
 fn row(measured: &Measured, ours: Variant, peer: Variant, setting: Setting, as_json: bool) {
@@ -29,9 +30,10 @@ fn row(measured: &Measured, ours: Variant, peer: Variant, setting: Setting, as_j
     let ratios: Vec<f64> = our_ns.iter().zip(&peer_ns).map(|(ours, peer)| ours / peer).collect();
     let (low, ratio, high) = spread(&ratios);
     let ((_, ours_ns, _), (_, theirs_ns, _)) = (spread(&our_ns), spread(&peer_ns));
-    let Setting { threads, cold } = setting;
+    let Setting { threads, cold, polls } = setting;
+    let work = if polls { "a further poll" } else { "3 fields" };
     let cache = if cold { "cold" } else { "warm" };
-    let case = format!("{}, 3 fields, {threads} threads, {cache}", ours.name());
+    let case = format!("{}, {work}, {threads} threads, {cache}", ours.name());
     let (peer_name, runs) = (peer.name(), measured.rounds());
     if as_json {
         println!(

@@ -50,7 +50,8 @@ impl Options {
         self
     }
 
-    /// Makes each span of this name a request, even within a long-lived span such as a connection.
+    /// Makes each span of this name a request, even within a long-lived span such as a connection. The
+    /// chart then has no edge to it. Call this once for each name.
     pub fn request_span(mut self, name: impl Into<String>) -> Options {
         self.request_spans.push(name.into());
         self

@@ -77,27 +77,56 @@ impl TestChart {
 
         let advice = format!("run this test with {UPDATE}=1 to write it");
         let old = std::fs::read(path).map_err(|error| format!("{error}; {advice}"))?;
-        match first_difference(&old, &new) {
+        match difference(&old, &new) {
             Some(difference) => Err(format!("the chart has changed; {advice}\n{difference}")),
             None => Ok(()),
         }
     }
 }
 
-/// Describes the first line in which two files differ. Git may have changed the line endings.
-fn first_difference(old: &[u8], new: &[u8]) -> Option<String> {
-    /// The length from which a line is cut, in characters.
-    const MAX_SHOWN: usize = 200;
+/// Lists the lines that only one of two files has. Git may have changed the line endings.
+fn difference(old: &[u8], new: &[u8]) -> Option<String> {
+    /// The numbers of lines from each file, and of characters from each line, that fit a terminal.
+    const MAX_LINES: usize = 8;
+    const MAX_CHARACTERS: usize = 120;
 
     let (Ok(old), Ok(new)) = (str::from_utf8(old), str::from_utf8(new)) else {
         return (old != new).then(String::new);
     };
-    let (mut old, mut new) = (old.lines(), new.lines());
-    let pairs =
-        std::iter::from_fn(|| Some((old.next(), new.next())).filter(|it| *it != (None, None)));
-    let (number, (old, new)) = (1..).zip(pairs).find(|(_, (old, new))| old != new)?;
+    if old.lines().eq(new.lines()) {
+        return None;
+    }
 
-    let [old, new] =
-        [old, new].map(|line| String::from_iter(line.unwrap_or("").chars().take(MAX_SHOWN)));
-    Some(format!("line {number} was: {old}\nand is now: {new}"))
+    let (old, new) = (texts(old), texts(new));
+    let mut listed = String::new();
+    for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {
+        for line in own.iter().filter(|line| !other.contains(line)).take(MAX_LINES) {
+            listed += &format!("{sign} {}\n", String::from_iter(line.chars().take(MAX_CHARACTERS)));
+        }
+    }
+    Some(listed)
+}
+
+/// Returns the lines of a chart. Of an SVG, those are its tooltips: any change moves all coordinates.
+fn texts(chart: &str) -> Vec<String> {
+    if !chart.starts_with("<svg") {
+        return chart.lines().map(|line| line.trim().to_owned()).collect();
+    }
+    let titles = chart.split("<title>").skip(1).filter_map(|rest| rest.split_once("</title>"));
+    titles.map(|(title, _)| title.replace("&#10;", ", ").replace('\n', ", ")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_difference_of_two_pictures_names_the_call() {
+        let svg = |name| {
+            format!("<svg>\n<g x=\"{name}\"><title>pay</title></g><title>{name}</title></svg>")
+        };
+        let listed = difference(svg("log").as_bytes(), svg("audit").as_bytes());
+        assert_eq!(listed.as_deref(), Some("- log\n+ audit\n"));
+        assert_eq!(difference(b"a\r\nb\r\n", b"a\nb\n"), None);
+    }
 }

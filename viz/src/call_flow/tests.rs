@@ -251,7 +251,7 @@ fn a_small_chart_has_its_short_roots_and_the_name_of_the_largest() {
     let graph = flow(&TraceSet { resources: vec![service("hook")], spans }, None);
 
     assert_eq!(titles(&graph), ["whole run", "scan", "stat", "filter", "run"]);
-    assert_eq!(graph.title, "run and 2 other steps: 1 run of 150 ms");
+    assert_eq!(graph.title, "run and 2 other steps: 1 run of 550 ms");
 }
 
 #[test]

@@ -145,7 +145,8 @@ impl Builder {
         self
     }
 
-    /// Makes every span named `name` start its own trace, even inside another span.
+    /// Makes every span named `name` start its own trace, even inside another span. The name may begin with
+    /// the end of its module, as in `get::apply`.
     ///
     /// Use it for requests under a long-lived span, such as an accept loop. Without it, they are
     /// part of that span's trace until the trace is full, and only later ones start their own.

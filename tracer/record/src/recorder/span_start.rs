@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use tracing::Metadata;
 use tracing::span::Attributes;
 
 use crate::recorder::callsites;
@@ -51,7 +52,7 @@ impl Recording {
         attributes: &Attributes<'_>,
     ) -> SpanRef {
         let callsite = callsites::number(attributes.metadata());
-        let is_request = |name: &String| name == attributes.metadata().name();
+        let is_request = |name: &String| is_name_of(name, attributes.metadata());
         let parent =
             if self.rules.request_spans.iter().any(is_request) { Parent::None } else { parent };
         let leased = match parent {
@@ -226,4 +227,11 @@ impl Recording {
         }
         SpanRef::NOTHING
     }
+}
+
+/// Whether a name is that of a callsite, alone or after the end of its module as in a report.
+fn is_name_of(name: &str, callsite: &Metadata<'_>) -> bool {
+    let Some(rest) = name.strip_suffix(callsite.name()) else { return false };
+    let outer = rest.strip_suffix("::").and_then(|module| callsite.target().strip_suffix(module));
+    rest.is_empty() || outer.is_some_and(|outer| outer.is_empty() || outer.ends_with("::"))
 }

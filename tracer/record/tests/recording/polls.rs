@@ -255,3 +255,14 @@ fn a_span_may_be_named_like_a_query_of_the_filter() {
     let program = || async { info_span!("enabled features").in_scope(|| {}) };
     check(program, |traces| assert_eq!(&*traces.spans[1].name, "enabled features"));
 }
+
+#[test]
+fn a_request_span_may_be_named_as_in_a_report() {
+    let recorder = FlightRecorder::builder().request_span("get::apply").poll_every(None).build();
+    tracing::subscriber::with_default(recorder.clone(), || {
+        let _connection = info_span!("connection").entered();
+        drop(info_span!(target: "cmd::get", "apply"));
+        drop(info_span!(target: "cmd::forget", "apply"));
+    });
+    assert_eq!(recorder.counts().traces, 2);
+}

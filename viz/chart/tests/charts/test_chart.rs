@@ -51,9 +51,7 @@ async fn a_difference_says_how_to_update_the_file() {
         return;
     }
 
-    for (file, text) in
-        [(GOLDEN, "and is now: digraph \"refund\""), ("missing.svg", "missing.svg: ")]
-    {
+    for (file, text) in [(GOLDEN, "+ digraph \"refund\""), ("missing.svg", "missing.svg: ")] {
         let chart = TestChart::start();
         info_span!("refund").in_scope(|| {});
 

@@ -152,12 +152,16 @@ fn qualified(operations: &[&Operation]) -> Vec<String> {
         }
         _ => name.to_owned(),
     };
+    let with_crate = |name: &str, one: &Operation| match one.module.split_once("::") {
+        Some((first, _)) => format!("{first}::{name}"),
+        None => name.to_owned(),
+    };
     let with_line = |name: &str, one: &Operation| match one.node.line {
         Some(line) => format!("{name} (line {line})"),
         None => name.to_owned(),
     };
 
-    for qualify in [&with_module as &dyn Fn(&str, &Operation) -> String, &with_line] {
+    for qualify in [&with_module as &dyn Fn(&str, &Operation) -> String, &with_crate, &with_line] {
         let mut namesakes: HashMap<_, Vec<usize>> = HashMap::new();
         for (at, one) in operations.iter().enumerate() {
             namesakes

@@ -8,7 +8,7 @@
 
 use foldhash::HashMap;
 
-use super::contexts::{Arrivals, Context, ContextId, ContextTree, Figures, Operation, Recursion};
+use super::contexts::{Arrivals, Context, ContextId, ContextTree, Merged, Operation, Recursion};
 
 /// Two calls are concurrent if 1/N of the rarer one overlap the other. Less would be an exception.
 const CONCURRENT_DIVISOR: u64 = 4;
@@ -19,11 +19,11 @@ pub(super) type CallId = usize;
 
 /// A node of the chart: one context, or all those of some shared code.
 #[derive(Default)]
-pub(super) struct Step {
+pub(super) struct Step<'a> {
     pub(super) operation: usize,
-    pub(super) figures: Figures,
+    pub(super) figures: Merged<'a>,
     /// In a comparison, the figures of the earlier run.
-    pub(super) before: Figures,
+    pub(super) before: Merged<'a>,
     /// The calls that it makes, in the order in which they start, and those that lead to it.
     pub(super) calls: Vec<CallId>,
     pub(super) callers: Vec<CallId>,
@@ -34,15 +34,15 @@ pub(super) struct Step {
 
 /// An edge of the chart, or the way into a root.
 #[derive(Default)]
-pub(super) struct Call {
+pub(super) struct Call<'a> {
     pub(super) caller: Option<StepId>,
     pub(super) step: StepId,
     /// Its first context, and the least number of calls between a root and any of them.
     pub(super) context: ContextId,
     pub(super) depth: usize,
     /// The figures of the callee for this caller alone.
-    pub(super) figures: Figures,
-    pub(super) before: Figures,
+    pub(super) figures: Merged<'a>,
+    pub(super) before: Merged<'a>,
     pub(super) arrivals: Arrivals,
     /// The time in which the caller has such a call open, in nanoseconds. That includes the transit.
     pub(super) time_ns: u128,
@@ -54,7 +54,7 @@ pub(super) struct Call {
     pub(super) concurrent: Vec<CallId>,
 }
 
-impl Call {
+impl Call<'_> {
     /// Returns its number of spans; in a comparison, those of both runs.
     fn count(&self) -> u64 {
         self.figures.calls + self.before.calls
@@ -64,8 +64,8 @@ impl Call {
 /// The steps of a tree, and the calls between them.
 pub(super) struct Steps<'a> {
     pub(super) tree: &'a ContextTree,
-    pub(super) steps: Vec<Step>,
-    pub(super) calls: Vec<Call>,
+    pub(super) steps: Vec<Step<'a>>,
+    pub(super) calls: Vec<Call<'a>>,
     /// By context. A client span without a node has the call of its server span.
     pub(super) call_of: Vec<CallId>,
     /// Whether the spans are one run, whose steps have a total time, and not repeated requests.

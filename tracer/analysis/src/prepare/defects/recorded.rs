@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::ArcStr;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::recorded::Dropped;
@@ -35,17 +34,18 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occur
                 let text = format!("the recorder had no room for {lost}, which no figure counts");
                 add(DefectKind::DroppedSpans, "all requests".to_owned(), text);
             }
-            if span.parent_span_id().is_some() {
-                continue;
-            }
 
-            let polls = span.polls();
-            if polls.is_cancelled {
+            let (polls, is_root) = (span.polls(), span.parent_span_id().is_none());
+            if is_root && polls.is_cancelled {
                 let time = write_duration(span.duration_ns());
                 let text = format!("{} was cancelled after up to {time}", name());
                 add(DefectKind::CancelledRequest, name(), text);
             }
-            if (polls.has_task || polls.is_future)
+
+            // A loop may run in a task that a short root span has spawned.
+            let is_top = is_root || has_few_roots && polls.is_spawned;
+            if is_top
+                && (polls.has_task || polls.is_future)
                 && let Some((inner, count)) = held_requests(assembly, at, has_few_roots)
             {
                 let text = format!(
@@ -65,17 +65,25 @@ fn held_requests<'a, S: SpanSet>(
     assembly: &Assembly<'a, S>,
     root: usize,
     has_few_roots: bool,
-) -> Option<(&'a ArcStr, usize)> {
+) -> Option<(&'a str, usize)> {
     let (spans, children) = (assembly.traces(), assembly.children(root));
     if children.len() < TUNING.min_median_requests {
         return None;
     }
 
-    let mut counts: BTreeMap<&ArcStr, usize> = BTreeMap::new();
+    // Functions of one name have got their modules, and `request_span` selects them all without.
+    let mut groups: BTreeMap<&str, (&str, usize)> = BTreeMap::new();
     for child in children.iter().filter_map(|at| spans.view(*at)) {
-        *counts.entry(child.name()).or_default() += usize::from(child.polls().is_future);
+        let (name, polls) = (child.name().as_str(), child.polls());
+        let function = name.rsplit("::").next().unwrap_or(name);
+
+        let (common, count) = groups.entry(function).or_insert((name, 0));
+        *count += usize::from(polls.is_future || polls.is_spawned);
+        if *common != name {
+            *common = function;
+        }
     }
-    let (name, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+    let (name, count) = groups.into_values().max_by_key(|(_, count)| *count)?;
 
     let is_idle = assembly.self_ns(root) > spans.view(root)?.duration_ns() / 2;
     (count >= TUNING.min_median_requests && (has_few_roots || is_idle)).then_some((name, count))

@@ -143,6 +143,9 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
         }
         // Its author alone knows what the colours mean.
         ChartKind::Flow if graph.authored.is_some() => ".",
+        ChartKind::Flow if graph.annotations.is_context_tree => {
+            ". Solid grey edges are calls, and dashed green edges lead to work that runs elsewhere."
+        }
         ChartKind::Flow => {
             ". Grey edges are calls and dashed green edges are data; labels show the call count \
              and latency (p50 / p99)."

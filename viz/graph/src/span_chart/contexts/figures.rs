@@ -1,6 +1,7 @@
 //! The counts and times of a calling context.
 
-use std::ops::Range;
+use std::ops::{Deref, Range};
+use std::sync::LazyLock;
 
 use raftlens_model::coverage::covered_ns;
 use raftlens_model::view::polls::WAKE_UP_NS;
@@ -59,10 +60,12 @@ impl Figures {
         }
     }
 
-    /// Whether its spans hold a worker of their runtime for most of their time. A short poll is only the
-    /// overhead of a future.
+    /// Whether its spans hold a worker of their runtime for most of their time. Short calls are only the
+    /// overhead of a future, even if the system has preempted a few of them.
     pub(crate) fn is_busy(&self) -> bool {
-        self.busy_ns * 2 > self.latency.sum_ns() && self.longest_poll_ns > WAKE_UP_NS
+        let mean_ns = self.busy_ns / u128::from(self.calls.max(1));
+        self.busy_ns * 2 > self.latency.sum_ns()
+            && mean_ns.min(self.longest_poll_ns.into()) > WAKE_UP_NS.into()
     }
 
     /// Keeps the counts, and gives it the weight of any other step.
@@ -141,5 +144,54 @@ impl Arrivals {
     /// Whether `count` of them are at least half.
     pub(crate) fn are_most(&self, count: u64) -> bool {
         count > 0 && count * 2 >= self.count
+    }
+}
+
+/// The figures of some contexts together. Most steps have one context, and a copy of each would double the
+/// memory of a large tree.
+#[derive(Default)]
+pub(crate) enum Merged<'a> {
+    #[default]
+    Empty,
+    One(&'a Figures),
+    Several(Box<Figures>),
+}
+
+impl<'a> Merged<'a> {
+    pub(crate) fn merge(&mut self, other: &'a Figures) {
+        match self {
+            _ if other.calls == 0 => {}
+            Merged::Empty => *self = Merged::One(other),
+            _ => self.edit(|sum| sum.merge(other)),
+        }
+    }
+
+    /// See [`Figures::join_requests`].
+    pub(crate) fn join_requests(&mut self) {
+        if self.periods.len() > 1 {
+            self.edit(Figures::join_requests);
+        }
+    }
+
+    fn edit(&mut self, edit: impl FnOnce(&mut Figures)) {
+        if !matches!(self, Merged::Several(_)) {
+            *self = Merged::Several(Box::new(Figures::clone(self)));
+        }
+        if let Merged::Several(sum) = self {
+            edit(sum);
+        }
+    }
+}
+
+impl Deref for Merged<'_> {
+    type Target = Figures;
+
+    fn deref(&self) -> &Figures {
+        static EMPTY: LazyLock<Figures> = LazyLock::new(Figures::default);
+        match self {
+            Merged::Empty => &EMPTY,
+            Merged::One(figures) => figures,
+            Merged::Several(sum) => sum,
+        }
     }
 }

@@ -19,7 +19,7 @@ use raftlens_model::view::recorded::Dropped;
 use super::names;
 use crate::graph::flow_graph::Omitted;
 use crate::input::from_trace::Scope;
-pub(crate) use figures::{Arrivals, Figures};
+pub(crate) use figures::{Arrivals, Figures, Merged};
 pub(crate) use operations::Operation;
 use operations::Operations;
 use order::CallOrder;
@@ -99,11 +99,13 @@ struct Call {
     caller: Option<ContextId>,
     operation: usize,
     is_link: bool,
+    /// Whether it must not return to an ancestor, although the same call by a parent does.
+    is_apart: bool,
 }
 
 impl Call {
     fn new(caller: Option<ContextId>, operation: usize) -> Call {
-        Call { caller, operation, is_link: false }
+        Call { caller, operation, is_link: false, is_apart: false }
     }
 }
 
@@ -226,8 +228,12 @@ impl ContextTree {
     /// Returns the context that a call leads to, which is new if it is the first. Beyond the limits, all
     /// further callees of a context share one.
     fn callee(&mut self, mut call: Call, may_recur: bool) -> ContextId {
-        if let Some(known) = self.callees.get(&call) {
-            return *known;
+        if let Some(known) = self.callees.get(&call).copied() {
+            let is_recursion = Some(known) <= call.caller;
+            if may_recur || !is_recursion {
+                return known;
+            }
+            return self.callee(Call { is_apart: true, ..call }, false);
         }
 
         let depth = call.caller.map_or(0, |caller| self.contexts[caller].depth + 1);
@@ -244,7 +250,7 @@ impl ContextTree {
 
         let ancestor = if may_recur { self.ancestor(call) } else { None };
         let id = ancestor.unwrap_or_else(|| {
-            let Call { caller, operation, is_link } = call;
+            let Call { caller, operation, is_link, .. } = call;
             self.contexts.push(Context {
                 caller,
                 operation,

@@ -287,11 +287,15 @@ impl<'a> Namer<'a> {
             function.filter(|function| place.owner.is_some() || function.ends_with(&*span.name));
         place.line = place.line.filter(|_| place.owner.is_none());
 
+        // The place already tells two files apart, with a better name.
+        let is_file = |value: &str| place.module.is_some() && span.text(FILE) == Some(value);
+        let discriminator = self.discriminators.value(span);
+
         SpanKey {
             resource: span.resource,
             name: if place.is_client { span.operation() } else { span.name.clone() },
             function,
-            discriminator: self.discriminators.value(span).filter(|_| function.is_none()),
+            discriminator: discriminator.filter(|value| function.is_none() && !is_file(value)),
             place,
         }
     }

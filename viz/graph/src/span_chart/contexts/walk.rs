@@ -297,7 +297,7 @@ impl Walk<'_, '_, '_> {
 
         // The times alone make no call, and so no recursion.
         let call = Call { is_link, ..Call::new(Some(caller), self.operations[at] as usize) };
-        let id = self.tree.callee(call, relation < Relation::During);
+        let id = self.tree.callee(call, matches!(relation, Relation::Parent | Relation::Link));
         self.contexts.0[at] = id as u32;
 
         if id <= caller {

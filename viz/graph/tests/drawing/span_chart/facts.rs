@@ -195,3 +195,14 @@ fn the_median_of_two_calls_is_between_them_and_an_instant_has_no_time() {
     assert!(dot.contains("2× · median 20.0 ms"), "{dot}");
     assert_eq!(dot.matches("× · median").count(), 1, "{dot}");
 }
+
+#[test]
+fn layers_of_one_name_are_told_apart_by_their_modules_and_not_their_files() {
+    let mut spans = traces("call 0 100\n  call 10 90");
+    for (module, span) in ["sessions::service", "login::service"].into_iter().zip(&mut spans.spans)
+    {
+        set(span, "code.file.path", Value::Str(format!("{module}.rs").into()));
+        span.scope_name = module.into();
+    }
+    assert_eq!(titles(&chart(&spans)), ["sessions::call", "login::call"]);
+}

@@ -2,6 +2,7 @@
 //! and different calls in sequence.
 
 use super::Detector;
+use crate::detect::services::extract::busy_time::SelfTime;
 use crate::detect::services::extract::row::{Call, Label, Row};
 use crate::results::finding::Pattern;
 use crate::stats::periods::ends_before;
@@ -28,11 +29,18 @@ impl Detector for Siblings {
             for calls in children.chunk_by(|a, b| a.1.operation == b.1.operation) {
                 if calls.len() > 1 {
                     labels.extend(retries(parent, calls));
-                    labels.extend(repeats(row, calls).or_else(|| straggler(row, calls)));
+                    let repeats = repeats(row, calls).filter(|_| !waits_for_input(parent));
+                    labels.extend(repeats.or_else(|| straggler(row, calls)));
                 }
             }
         }
     }
+}
+
+/// Whether a span is recorded as idle between its calls for most of its time. It then serves a connection
+/// or a queue, and no batch would replace those calls.
+fn waits_for_input(parent: &Call) -> bool {
+    parent.self_time == Some(SelfTime::Idle) && parent.self_ns > parent.duration_ns / 2
 }
 
 /// Labels the time from each failed call to the start of the next attempt.

@@ -38,6 +38,10 @@ impl Builder<'_> {
             (has_forks, "callees in order of start"),
             (has_chains, "→: then calls this"),
             (
+                self.nodes.keys().any(|step| self.steps.steps[*step].figures.is_busy()),
+                "busy: mostly holds a thread, and does not await",
+            ),
+            (
                 operations().any(|one| one.may_be_poll),
                 "n×: times entered; a future is entered for each poll",
             ),
@@ -107,7 +111,7 @@ impl Builder<'_> {
 
     /// Returns the time from the start of a single root span to the last end of a drawn step, in
     /// nanoseconds, if most of that is after the root. Only its own service has its clock.
-    fn extent_ns(&self, root: &Call) -> Option<u128> {
+    fn extent_ns(&self, root: &Call<'_>) -> Option<u128> {
         let service = &self.steps.operation(root.step).service;
         let own = self.nodes.keys().filter(|step| self.steps.operation(**step).service == *service);
         let end_ns = own.filter_map(|step| self.steps.steps[*step].figures.end_ns()).max()?;
@@ -117,7 +121,7 @@ impl Builder<'_> {
     }
 
     /// Names `count` root operations by the first.
-    fn roots_name(&self, first: &Call, count: usize) -> String {
+    fn roots_name(&self, first: &Call<'_>, count: usize) -> String {
         let (step, operation) = (&self.steps.steps[first.step], self.steps.operation(first.step));
 
         // A run has no name, so it gets that of its longest step.

@@ -54,7 +54,7 @@ impl Builder<'_> {
     }
 
     /// Returns the label of an edge.
-    fn words(&self, caller: StepId, call: &Call) -> Vec<String> {
+    fn words(&self, caller: StepId, call: &Call<'_>) -> Vec<String> {
         let mut words = Vec::new();
 
         // Everything runs during the whole run.

@@ -333,7 +333,7 @@ impl<'a> Builder<'a> {
                 (to, _) => format!("leads to {} again", self.title(to)),
             });
         }
-        let Figures { calls, cancellations, longest_poll_ns, .. } = step.figures;
+        let Figures { calls, cancellations, longest_poll_ns, .. } = *step.figures;
         match cancellations {
             0 => {}
             _ if cancellations == calls => notes.push("cancelled".to_owned()),
