@@ -4,7 +4,7 @@
 //! table with linear probing. A lookup without a collision is one load and takes no lock, and no
 //! pointer is ever read back from a block.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use raftlens_model::view::Key;
@@ -144,9 +144,19 @@ pub(super) fn register(kind: &'static Kind) -> u32 {
 
 fn add(count: &mut u32, callsite: Callsite) -> u32 {
     let Some(slot) = CALLSITES.get(*count as usize) else { return UNKNOWN };
+    IS_OF_STORE[*count as usize].store(callsite.is_of_store(), Ordering::Relaxed);
     let _ = slot.set(callsite);
     *count += 1;
     *count - 1
+}
+
+/// Whether each callsite is of a Raft store, by its number.
+static IS_OF_STORE: [AtomicBool; MAX_CALLSITES] = [const { AtomicBool::new(false) }; MAX_CALLSITES];
+
+/// Whether the spans of a callsite are those of a Raft store.
+#[inline(always)]
+pub(super) fn is_of_store(number: u32) -> bool {
+    IS_OF_STORE[number as usize % MAX_CALLSITES].load(Ordering::Relaxed)
 }
 
 /// Iterates over the registered callsites.
@@ -156,7 +166,7 @@ pub(super) fn all() -> impl Iterator<Item = (u32, Callsite)> {
 
 impl Callsite {
     /// Whether its spans follow the convention of Raft stores, or are functions of their charts.
-    pub(super) fn is_of_store(self) -> bool {
+    fn is_of_store(self) -> bool {
         let mut fields = (0..).map_while(|index| self.field(index));
         self.name().starts_with("raft.")
             || fields.any(|name| name == Key::Store.as_str() || name == Key::Function.as_str())

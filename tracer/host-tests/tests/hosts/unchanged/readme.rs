@@ -14,8 +14,9 @@ fn path() -> String {
     format!("{}/flow.dot", env!("CARGO_TARGET_TMPDIR"))
 }
 
+/// The default pool would take most of a run's time under AddressSanitizer.
 pub(super) fn chart_beside(logger: Logger) -> Guard {
-    raftlens_chart::chart_beside(path(), logger)
+    raftlens_chart::Options::default().memory_bytes(8 << 20).chart_beside(path(), logger)
 }
 
 /// A value that can be formatted once, like that of itertools' `format`.

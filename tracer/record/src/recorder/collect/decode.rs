@@ -159,9 +159,7 @@ impl Decoder {
             set(&mut span.attributes, self.names.get(LINE), Value::Int(i64::from(line)));
         }
 
-        // The spans of a Raft store are handed from thread to thread, and record their waits themselves.
-        let is_of_store = callsite.is_some_and(Callsite::is_of_store);
-        let has_ended = !is_of_store && PollState(words[POLL_STATE]).has(PollState::ENDED);
+        let has_ended = PollState(words[POLL_STATE]).has(PollState::ENDED);
         let is_open = span_state.handles() > 0 && !has_ended;
         if is_open {
             set(&mut span.attributes, "raftlens.open".into(), Value::Bool(true));
@@ -169,7 +167,7 @@ impl Decoder {
 
         apply_special_fields(&mut span);
         polls::apply_panic(&mut span, words);
-        (span, Polls::new(words, self.scale, is_open).filter(|_| !is_of_store))
+        (span, Polls::new(words, self.scale, is_open))
     }
 
     fn fields(&mut self, callsite: Option<Callsite>, words: &[u64], into: &mut FieldTarget<'_>) {

@@ -3,6 +3,9 @@
 //! A span belongs to the task that enters it first. Entries by other tasks, as after `in_current_span`, are
 //! not its polls, and once its own task has dropped it they no longer lengthen it.
 //!
+//! The spans of a Raft store go from thread to thread, and record their waits themselves. Only their panics
+//! are noted, which saves a clock read on the path of every lease read.
+//!
 //! `cancellation.rs` tells how it ended, `words.rs` has the encoding, and `collect/polls.rs` decodes it.
 
 mod cancellation;
@@ -11,7 +14,7 @@ pub(crate) mod words;
 
 use tracing::span::Id;
 
-use crate::recorder::callsites::{self, Callsite};
+use crate::recorder::callsites;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{CELL_WORDS, HEAD_REMOTE_PARENT};
 use crate::recorder::memory::entry::{
@@ -84,6 +87,11 @@ impl Recording {
             return thread.set_poll(Poll::NONE);
         };
 
+        let unwinding = if std::thread::panicking() { UNWINDING } else { 0 };
+        if callsites::is_of_store(words.span_state().callsite()) {
+            return thread.set_poll(Poll { marks: OWN | unwinding, ..Poll::NONE });
+        }
+
         let (entered, task) = (self.timer.clock.now(), task::current());
         let origin = (std::ptr::from_ref(handle).addr() / size_of::<Id>()) as u64;
         let origin = origin & PollState::ORIGIN_MASK;
@@ -99,10 +107,7 @@ impl Recording {
             words.set(BUSY, 0);
         }
 
-        if std::thread::panicking() {
-            poll.marks |= UNWINDING;
-        }
-        thread.set_poll(poll);
+        thread.set_poll(Poll { marks: poll.marks | unwinding, ..poll });
     }
 
     /// Returns the flags of a span that `task` is the first to enter.
@@ -146,7 +151,7 @@ impl Recording {
         let state = words.state();
         if task != state.task() {
             if state.has(PollState::ENDED) {
-                return if is_of_store(words) { 0 } else { LATE };
+                return LATE;
             }
 
             // With its only handle, the span has moved to this task.
@@ -191,9 +196,11 @@ impl Recording {
 
     #[inline(always)]
     fn end_poll(&self, (span, words): (SpanRef, Words<'_>), poll: Poll, now: u64) {
-        let ticks = now.saturating_sub(poll.entered);
-        words.set(BUSY, words.get(BUSY).wrapping_add(ticks));
-        words.set(POLL_TIMES, PollTimes(words.get(POLL_TIMES)).with_poll(ticks).0);
+        if words.state().has(PollState::ENTERED) {
+            let ticks = now.saturating_sub(poll.entered);
+            words.set(BUSY, words.get(BUSY).wrapping_add(ticks));
+            words.set(POLL_TIMES, PollTimes(words.get(POLL_TIMES)).with_poll(ticks).0);
+        }
 
         // A destructor that runs during a panic has not panicked itself.
         if poll.marks & UNWINDING == 0 && std::thread::panicking() {
@@ -207,7 +214,8 @@ impl Recording {
     /// Drops the handle of a `tracing::Span`. Returns `true` if it was the last one.
     #[inline(always)]
     pub(super) fn drop_traced(&self, thread: &Thread, span: SpanRef) -> bool {
-        if let Some(words) = self.words(span) {
+        if let Some(words) = self.words(span).filter(|words| words.state().has(PollState::ENTERED))
+        {
             self.check_cancellation(thread, (span, words));
             if words.span_state().handles() > 1 || words.state().has(PollState::SPAWNED) {
                 self.check_end(thread, (span, words));
@@ -241,9 +249,4 @@ impl Recording {
             parent.set(WAKE_UP, WakeUp::of_child(span).0);
         }
     }
-}
-
-#[cold]
-fn is_of_store(words: Words<'_>) -> bool {
-    callsites::find(words.span_state().callsite()).is_some_and(Callsite::is_of_store)
 }

@@ -49,7 +49,7 @@ fn to_float(ticks: u64) -> u32 {
 pub(crate) struct PollState(pub(crate) u64);
 
 impl PollState {
-    /// It has been entered, and more than once.
+    /// It has been entered and is measured, and has been entered more than once.
     pub(crate) const ENTERED: u64 = 1;
     pub(crate) const REPEATED: u64 = 1 << 1;
     /// At its first entry it had one handle, so that later ones are borrowed from its task.
