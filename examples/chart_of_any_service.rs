@@ -1,6 +1,8 @@
 //! Draws the `tracing` spans of a tokio program as `flow.svg`, in the current directory.
 //!
 //! `cargo run --example chart_of_any_service`
+//!
+//! `docs/one-line.svg` and `viz/chart/flow.svg` are copies of that file.
 
 use std::time::Duration;
 

@@ -69,7 +69,8 @@ fn edges(dot: &str) -> Vec<String> {
 #[test]
 fn the_command_draws_the_chart_of_the_library_and_only_slow_adds_the_finding() {
     let mut traces = requests(&ORDER, 1);
-    let is_slow = |span: &&mut Span| span.trace_id.0 % 4 == 0 && span.end_ns / MS % 2_000 > 90;
+    let is_slow =
+        |span: &&mut Span| span.trace_id.0.is_multiple_of(4) && span.end_ns / MS % 2_000 > 90;
     traces.spans.iter_mut().filter(is_slow).for_each(|span| span.end_ns += 900 * MS);
 
     let sandbox = Sandbox::new();

@@ -317,7 +317,7 @@ fn lease_against_end() {
     let was_live = child_in_place(&world.pool, root, &thread, &ends);
     let second_was_live = was_live && child(&world.pool, root, &thread, &ends);
     assert_eq!(second_was_live, was_live, "a lease keeps the trace alive");
-    assert!(thread.exit(0, root));
+    assert!(thread.exit(0, root).is_some());
     if thread.lease.is_over(&world.pool, thread.depth()) {
         world.pool.end_lease(&thread, &ends);
     }

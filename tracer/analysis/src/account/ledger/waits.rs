@@ -286,11 +286,16 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
         let is_wait = is_close
             && !fails_alone
             && !work.has(Key::Store)
-            && !work.polls().is_cancelled
-            && !(work.polls().is_unawaited && self.assembly.parent(at) == Some(step.span))
+            && !self.is_recorded_as_unawaited(at, step.span)
             && !self.holds_a_waiter(at, step.span)
             && (is_enclosed || self.is_work(at, waiter, (&time_ns, is_gap)));
         is_wait.then_some(InferredWait { waiter: step.span, work: at, time_ns, polls: 0 })
+    }
+
+    /// Whether the recorded polls rule out that `waiter` waited for a span.
+    fn is_recorded_as_unawaited(&self, span: usize, waiter: usize) -> bool {
+        let polls = self.view(span).map(SpanView::polls).unwrap_or_default();
+        polls.is_cancelled || polls.is_unawaited && self.assembly.parent(span) == Some(waiter)
     }
 
     /// Whether a span may be a call of `caller` that was given an outer span as its parent.

@@ -67,6 +67,11 @@ fn each_line_of_the_readme_formats_and_evaluates_what_the_host_does_alone() {
         error!("peers: {}", once());
         info!(target: "audit", token = { observe("evaluated", "a disabled field"); 0 });
     });
+
+    // The level of `log` is the host's to change, also after some polls of the collector.
+    log::set_max_level(log::LevelFilter::Debug);
+    std::thread::sleep(std::time::Duration::from_millis(100));
+    observe("level", log::max_level());
 }
 
 #[test]

@@ -113,6 +113,7 @@ impl<S: Subscriber> Tee<S> {
         // `try_init` copies the maximum level to `log`, so until then the hint is the logger's.
         let is_installed = Arc::new(AtomicBool::new(false));
         self.policy.is_installed = Some(Arc::clone(&is_installed));
+        let raises_level = self.policy.scope != Scope::OnlyLogged;
         let dispatch = Dispatch::new(self);
 
         let log_level_before = log::max_level();
@@ -127,7 +128,7 @@ impl<S: Subscriber> Tee<S> {
 
         is_installed.store(true, Ordering::Release);
         dispatcher::with_default(&dispatch, tracing::callsite::rebuild_interest_cache);
-        if has_bridge {
+        if has_bridge && raises_level {
             log_level::note_bridge();
         }
         Ok(())
