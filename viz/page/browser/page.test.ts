@@ -53,7 +53,7 @@ test("a dragged area selects its requests, and the address keeps it", async () =
   assert.deepEqual([...faults, ...again.faults], []);
 });
 
-test("the call flow is that of the command; it searches, and a node selects its requests", async () => {
+test("the call flow is that of `slow -o`; it searches, and a node selects its requests", async () => {
   const { page, faults } = await visit(`${served.url}#tab=flow`);
   await page.waitForSelector(".box");
   const open = await page.locator(".box").count();
@@ -61,9 +61,12 @@ test("the call flow is that of the command; it searches, and a node selects its 
   assert.equal(await page.locator(".box.match").count(), 1);
   const picture = () => page.locator(".canvas image").getAttribute("href");
   const before = await picture();
+  const chart = join(folder, "flow.svg");
+  raftlens("slow", traces, "--picture", "call-flow", "-o", chart);
   assert.equal(
     decodeURIComponent(before ?? "").replace(/^[^,]*,/, ""),
-    raftlens("draw", traces, "--no-script"),
+    // The page has its own controls.
+    readFileSync(chart, "utf8").replace(/ *<script[\s\S]*<\/script>\n/, ""),
   );
   await page.click(".box.match");
   await page.waitForURL(/calls/);
