@@ -133,8 +133,10 @@ charts: test-cli
 book: charts
 	RAFTLENS="$(abspath $(RAFTLENS))" sh .ci/book
 
-## Draw the recipes of the manual, with the times of an optimized demo on in-memory stores.
+## Draw the recipes of the manual, with the times of an optimized demo on in-memory stores. First write
+## the words that the demo embeds for them.
 manual-charts:
+	UPDATE_GOLDENFILES=1 $(CARGO) test --locked --test demo stage_charts::the_demo_draws
 	$(CARGO) run $(RELEASE) -- demo
 	$(CARGO) run $(RELEASE) -- draw docs/
 

@@ -48,7 +48,7 @@ const COMMON_OPTIONS: [(&str, &[&str]); 10] = [
     ("slow", &["baseline", "since", "until", "threshold", "service", "output", "verbose", "json"]),
     ("explain", &["baseline", "threshold", "output", "verbose", "json"]),
     ("diff", &["root", "output", "verbose", "json"]),
-    ("draw", &["source", "root", "to", "show", "save-recipe", "trace-id", "max-nodes", "output"]),
+    ("draw", &["source", "root", "show", "hide", "save-recipe", "output"]),
     ("view", &["baseline", "since", "until", "listen", "output"]),
     ("check", &["source", "trace", "fix", "json"]),
     ("mdbook", &[]),
@@ -73,14 +73,11 @@ impl Listed {
 }
 
 /// Use cases of `draw` with their arguments, shown before its options.
-const DRAW_USE_CASES: [(&str, &str); 7] = [
-    ("the calls of a request", "traces.json -o chart.svg"),
-    ("module dependencies", "--source src -o parts.svg"),
-    ("callers of a function", "--source src --to Lease::renew -o callers.svg"),
-    ("callees of a function", "--source src --root main --depth 3 -o calls.svg"),
-    ("paths between two", "--source src --root main --to Lease::renew -o paths.svg"),
-    ("the recipes in Markdown", "docs/"),
-    ("a DOT file", "chart.dot -o chart.svg"),
+const DRAW_USE_CASES: [(&str, &str); 4] = [
+    ("the calls that ran", "spans.json -o flow.svg"),
+    ("the same, explained by the source", "spans.json --source . -o flow.svg"),
+    ("a map of the source alone", "--source . --root main --style map -o map.svg"),
+    ("a recipe, with your edits", "flow.toml"),
 ];
 
 /// Help headings, assigned where each option is defined. The default is "Options".

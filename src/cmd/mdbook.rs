@@ -118,7 +118,7 @@ impl Book<'_> {
             let Some(chart) = self.failures.record(chart) else { continue };
             self.has_local_links |= self.source_url.is_none()
                 && chart.recipe.source_url.is_none()
-                && !chart.recipe.is_of_spans();
+                && !chart.recipe.source.is_empty();
             let svg = chart.render(
                 &mut self.loader,
                 paths::directory(&page.path),

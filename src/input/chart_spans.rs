@@ -110,7 +110,7 @@ struct Pass {
 
 impl Pass {
     fn add(&mut self, mut chunk: TraceSet, chart: &CallFlowOptions) -> ControlFlow<()> {
-        if chunk.spans.iter().any(is_read) {
+        if chart.source.is_none() && chunk.spans.iter().any(is_read) {
             self.obstacle = Some(Obstacle::Reads);
             return ControlFlow::Break(());
         }

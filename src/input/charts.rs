@@ -18,7 +18,7 @@ use crate::output::note;
 const MAX_WARNINGS: usize = 20;
 
 /// The read path charts, by their `--chart` names. The demo draws them.
-pub(crate) const REFERENCES: [(&str, &str); 6] = [
+const REFERENCES: [(&str, &str); 6] = [
     ("async_snapshot", include_str!("../../dot/1_async_snapshot.dot")),
     ("router_send", include_str!("../../dot/2_router_send.dot")),
     ("inspect", include_str!("../../dot/3_inspect.dot")),

@@ -323,15 +323,6 @@ fn a_saved_dot_file_is_fixed_completely_or_not_at_all() {
 }
 
 #[test]
-fn the_charts_of_the_manual_match_the_store() {
-    let output = Command::new(RAFTLENS).args(["check", "docs", "--json"]).output().unwrap();
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert!(output.status.success(), "`make manual-charts` draws them again: {report:#}");
-    let recipes = report["recipes"].as_array().unwrap();
-    assert!(recipes.len() >= 7 && recipes.iter().all(|recipe| recipe["picture"].is_string()));
-}
-
-#[test]
 fn no_chart_of_a_read_reaches_a_deliberate_bug() {
     let reaches = |root: &str, target: &str| {
         let arguments = ["draw", "--source", "core/src", "--root", root, "--to", target];

@@ -290,3 +290,44 @@ fn a_large_change_between_few_requests_has_both_medians() {
     let dot = sandbox.read_text("diff.dot");
     assert!(dot.contains("median 100 ms → 900 ms"), "{dot}");
 }
+
+#[test]
+fn a_source_gives_its_words_to_the_command_a_recipe_and_a_diff() {
+    let source = "#[instrument] fn order() { Depot.import() }
+struct Depot; impl Depot {
+    /// Fetches the goods.
+    #[instrument] fn import(&self) {}
+}";
+    let mut traces = requests(&ORDER[..2], 1);
+    for span in &mut traces.spans {
+        span.attributes[0].value = Value::Int(if &*span.name == "order" { 1 } else { 4 });
+        let file = Value::Str("lib.rs".into());
+        span.attributes.push(Attribute { key: "code.file.path".into(), value: file });
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("t.jsonl", &traces, Format::OtlpJsonLines);
+    sandbox.write_text("lib.rs", source);
+
+    run(&sandbox, "draw t.jsonl --source lib.rs -o a.svg");
+    run(&sandbox, "draw t.jsonl --source lib.rs --save-recipe b.toml");
+    run(&sandbox, "diff t.jsonl t.jsonl --source lib.rs -o c.svg");
+    for picture in ["a.svg", "b.svg", "c.svg"] {
+        let svg = sandbox.read_text(picture);
+        assert!(svg.contains(">Depot<") && svg.contains(">Fetches the goods.<"), "{picture}");
+    }
+    assert_eq!(run(&sandbox, "check b.toml").0, 0);
+
+    sandbox.write_text("lib.rs", &source.replace("goods", "mail"));
+    let (code, report) = run(&sandbox, "check b.toml");
+    assert!(code == 1 && report.contains("another note"), "{report}");
+
+    sandbox.write_text("lib.rs", &format!("\n{source}"));
+    let (code, report) = run(&sandbox, "check b.toml --fix");
+    assert!(
+        code == 1 && report.contains("record it again") && !report.contains("gone"),
+        "{report}"
+    );
+
+    let (code, message) = run(&sandbox, "draw t.jsonl --source lib.rs --to import");
+    assert!(code == 2 && message.contains("--trace"), "{message}");
+}

@@ -10,4 +10,5 @@ mod reader_view;
 mod readme;
 mod shared_run;
 mod slow;
+mod stage_charts;
 mod twelve_questions;

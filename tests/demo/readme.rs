@@ -37,6 +37,7 @@ fn readme_commands_work() {
     }
 
     for (file, expected) in [
+        ("route.svg", ">Queue.messages<"),
         ("flow.svg", ">apply_reads<"),
         ("flow.dot", "apply_reads"),
         ("slow.jaeger.json", "async_snapshot: "),

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use raftlens_tracer::document::{Document, figures};
 use raftlens_viz::from_source::recipe::{self, Change, ChangeKind};
 use serde_json::{Value, json};
@@ -66,7 +66,11 @@ impl Outcome {
     ) -> Result<Page> {
         let block = &page.blocks[index];
         let recipe = page.recipe(block)?;
-        self.subject = if recipe.is_of_spans() { "trace" } else { "code" };
+        self.subject = match (recipe.is_of_spans(), recipe.source.is_empty()) {
+            (true, true) => "trace",
+            (true, false) => "trace and the code",
+            (false, _) => "code",
+        };
         let model = (!recipe.is_of_spans()).then(|| loader.model(&recipe)).transpose();
         let model = model.with_context(|| page.place_of_key(block, "source"))?;
         let old = self
@@ -84,6 +88,13 @@ impl Outcome {
 
         let page = page.with_recipe(block, &recipe::renamed(&block.text, &renames));
         let chart = Chart::new(loader, &page, &page.blocks[index])?;
+
+        // Steps without their place would seem to be gone, and `--fix` would drop their words.
+        ensure!(
+            !chart.has_changed_source(),
+            "{}: the source has changed since the trace was recorded; record it again",
+            self.place
+        );
         self.changes.extend(old.iter().flat_map(|old| old.changes_in_trace(&chart.snapshot)));
 
         if let Some(picture) = self.picture.as_ref().filter(|_| self.changes.is_empty()) {

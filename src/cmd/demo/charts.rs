@@ -1,22 +1,34 @@
 //! The demo's charts: one per stage of the read path, and an overview that links to them.
 
-use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::model::read_stages::STAGES;
-use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_viz::internal::{DrawnWords, Edits};
 use raftlens_viz::{
-    CallFlow, CallFlowOptions, Chart, DotOptions, DrawOptions, Engine, FlowGraph, Format, Heat,
-    NodeId, Options, draw, interactive,
+    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, Format, Heat, NodeId,
+    SpanSource, draw, interactive,
 };
+use serde::Deserialize;
 
-use crate::input::charts;
-use crate::output::{self, paths};
+use crate::output::{self, note, paths};
 
-/// Why the chart of `apply_reads` has another count for it than the overview.
-const APPLY_READS_COUNT: &str = "counts calls, one per Ready; the overview counts reads";
+/// The recipes of `docs/read-path.md`, with what `core/src` says about their steps. An installed demo has no
+/// source, so `tests/demo/stage_charts.rs` generates this file.
+const STAGE_CHARTS: &str = include_str!("stage_charts.json");
+
+/// The chart of one stage.
+#[derive(Deserialize)]
+struct StageChart {
+    /// The name of its files.
+    name: String,
+    title: Option<String>,
+    root: Option<String>,
+    edits: Edits,
+    words: DrawnWords,
+}
 
 /// Writes all charts into `out` as DOT and SVG, and returns their paths.
 pub(crate) fn write(
@@ -27,42 +39,44 @@ pub(crate) fn write(
 ) -> Result<Vec<PathBuf>> {
     // A chart shows a link that equals its file as a source path, and follows only other links.
     let source_url = Some("./{file}".to_owned());
-    let options = DrawOptions { engine, source_url, ..DrawOptions::default() };
+    let options = DrawOptions { engine, source_url, heat: Heat::Share, ..DrawOptions::default() };
 
-    let reads = without_writes(traces);
     let mut written = Vec::new();
-    for (name, text) in charts::REFERENCES {
-        let context = || format!("cannot build the chart {name}");
-        let title = Chart::parse(text).with_context(context)?.title;
-        let reference = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?;
-        let graph = FlowGraph::from_documented(
-            &reads,
-            &reference,
-            &Options { title, ..Options::default() },
-        );
+    for chart in serde_json::from_str::<Vec<StageChart>>(STAGE_CHARTS)? {
+        let path = out.join(&chart.name);
+        let graph = stage(chart, traces);
 
-        let mut graph = graph.with_context(context)?.with_phases(&reference);
-        if name == "apply_reads" {
-            graph.annotations.legend.push(APPLY_READS_COUNT.to_owned());
-        }
+        let mut graph = graph.with_context(|| format!("cannot build {}", path.display()))?;
         link_source(&mut graph, out);
-        written.extend(write_chart(&graph, &options, &out.join(name))?);
+        written.extend(write_chart(&graph, &options, &path)?);
     }
 
-    let options = DrawOptions { heat: Heat::Share, ..options };
     let overview = overview(traces, analysis, out)?;
     written.extend(write_chart(&overview, &options, &out.join("read_path"))?);
     Ok(written)
 }
 
-/// Returns the traces other than writes. Those pass `route` and `propose` too, and would make the
-/// counts of a stage differ from the overview's.
-fn without_writes(traces: &TraceSet) -> TraceSet {
-    let writes = traces.spans.iter().filter(|span| &*span.name == "async_write");
-    let writes: HashSet<TraceId> = writes.map(|span| span.trace_id).collect();
+/// Returns the chart of a stage, with a link to the overview.
+fn stage(chart: StageChart, traces: &TraceSet) -> Result<FlowGraph, CallFlowError> {
+    let mut options = CallFlowOptions::default();
+    (options.title, options.spans.root, options.edits) = (chart.title, chart.root, chart.edits);
+    options.source = Some(SpanSource::stored(chart.words));
 
-    let others = traces.spans.iter().filter(|span| !writes.contains(&span.trace_id));
-    TraceSet { resources: traces.resources.clone(), spans: others.cloned().collect() }
+    // On a stalled host, no read may have taken some branch.
+    let mut graph = loop {
+        match CallFlow::of_program(traces, None, &options) {
+            Err(CallFlowError::Step(error)) if options.edits.remove_step(error.name()) => {
+                note!("{}: no read reached {}", chart.name, error.name());
+            }
+            flow => break flow?.graph,
+        }
+    };
+
+    graph.annotations.overview = Some("./read_path.svg".to_owned());
+    if let Some(report) = &mut graph.annotations.report {
+        report.subtitle += ". Back to the overview";
+    }
+    Ok(graph)
 }
 
 /// Makes the source path of each node relative to `out`. Spans name it relative to the repository, so

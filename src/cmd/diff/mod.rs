@@ -4,10 +4,11 @@
 mod two_reads;
 
 use std::cmp::Reverse;
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
@@ -20,7 +21,7 @@ use raftlens_tracer::text::{budget, findings};
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
-    draw,
+    SpanSource, draw,
 };
 use serde_json::{Value, json};
 
@@ -58,6 +59,9 @@ pub(crate) struct DiffArgs {
     /// Compare only the nodes of a chart, as for `raftlens draw`. May be repeated.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::INPUT)]
     chart: Vec<String>,
+    /// Rust source of the later run, for the words of the chart; may be repeated.
+    #[arg(long, value_name = "PATH", requires = "output", conflicts_with = "chart", help_heading = help::INPUT)]
+    source: Vec<PathBuf>,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
@@ -116,6 +120,20 @@ impl DiffArgs {
         Ok(Some(ids.ok_or_else(|| Usage(message.to_owned()))?))
     }
 
+    /// Reads the source, if there is one.
+    fn span_source(&self) -> Result<Option<SpanSource>> {
+        if self.source.is_empty() {
+            return Ok(None);
+        }
+
+        #[cfg(feature = "source")]
+        return Ok(Some(
+            input::source::read_model(&self.source, None, &Default::default())?.into(),
+        ));
+        #[cfg(not(feature = "source"))]
+        Err(crate::args::without::missing("source"))
+    }
+
     /// Returns where and how to write the chart, if one is wanted. Standard output has the report.
     fn picture(&self) -> Result<Option<PictureArgs>> {
         let format = match self.format {
@@ -158,10 +176,13 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
         let mut options = CallFlowOptions::default();
         (options.spans.title, options.title) = (title, args.appearance.title.clone());
         options.spans.root.clone_from(&args.root);
+        options.source = args.span_source()?;
 
         let flow = CallFlow::of_two_runs(traces.into(), &runs.after, finding, &options)?;
+        flow.graph.warnings().iter().for_each(|warning| note!("warning: {warning}"));
         picture.write(&flow.graph, Heat::None, None)?;
     } else if let Some(picture) = &picture {
+        ensure!(args.source.is_empty(), Usage("--source: applies to two traces".to_owned()));
         let options = DrawOptions { format: Format::LayoutJson, ..DrawOptions::default() };
         let previous = Previous::parse(&draw(&before, &options)?)?;
         picture.write(&difference.graph, Heat::None, Some(previous))?;

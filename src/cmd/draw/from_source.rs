@@ -5,9 +5,9 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
-use raftlens_viz::FlowGraph;
 use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{CallFlowError, Collapsed};
+use raftlens_viz::{FlowGraph, SpanSource};
 
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
@@ -39,14 +39,13 @@ pub(super) enum StyleArg {
 
 pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
     let trace_only_options = [
-        ("an input", !args.input().is_empty()),
         ("--trace-id", args.trace_id.is_some()),
         ("--service", !args.service.is_empty()),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None) && args.trace.is_none()),
     ];
     if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
         bail!(Usage(format!(
-            "{option}: source code has no measurements; add a trace with --trace"
+            "{option}: source code has no measurements; pass a trace as the input"
         )));
     }
     if args.by.is_some() && args.trace.is_some() {
@@ -94,6 +93,26 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
     Ok(ExitCode::SUCCESS)
 }
 
+/// Reads the source that gives the chart of the inputs its words, if there is one.
+pub(super) fn span_source(
+    args: &DrawArgs,
+    input_options: &InputOptions,
+) -> Result<Option<SpanSource>> {
+    let code_only_options = [
+        ("--to", args.to.is_some()),
+        ("--by", args.by.is_some()),
+        ("--all-calls", args.all_calls),
+        ("--style", args.style.is_some()),
+        ("--no-guards", args.no_guards),
+    ];
+    if let Some((option, _)) = code_only_options.iter().find(|(_, is_given)| *is_given) {
+        bail!(Usage(format!(
+            "{option} draws the calls in the source, and not those of a trace; to add its times, pass it with --trace"
+        )));
+    }
+    Loader::new(input_options, args.verbose).span_source(&recipe(args))
+}
+
 /// Saves the command for a chart of spans as a recipe, and draws that.
 pub(super) fn save_recipe_of_spans(
     args: &DrawArgs,
@@ -110,6 +129,9 @@ pub(super) fn save_recipe_of_spans(
 
     let mut recipe = recipe(args);
     recipe.trace = Some(input.clone());
+    if !recipe.source.is_empty() {
+        recipe.style = Some("spans".to_owned());
+    }
     recipes::save(args, &mut Loader::new(input_options, args.verbose), recipe, path)?;
     Ok(ExitCode::SUCCESS)
 }

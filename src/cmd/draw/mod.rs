@@ -19,7 +19,7 @@ use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::selection::Selection;
-use raftlens_viz::{CallFlowOptions, Chart, FlowGraph, Heat, Options, Previous};
+use raftlens_viz::{CallFlowOptions, Chart, FlowGraph, Heat, Options, Previous, SpanSource};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
@@ -52,8 +52,9 @@ pub(crate) struct DrawArgs {
     /// The input, given as an option.
     #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
     from: Option<String>,
-    /// A crate, a directory of crates, or a file; may be repeated.
-    #[arg(long, value_name = "PATH", help_heading = help::IN_SOURCE)]
+    /// Rust source: a crate, a directory of crates, or a file. With a trace, it adds types, doc comments,
+    /// conditions and queues. Alone, its calls are drawn. It may be repeated.
+    #[arg(long, value_name = "PATH", help_heading = help::IN_BOTH)]
     source: Vec<PathBuf>,
     /// Resolve calls with a SCIP index. `rust-analyzer scip .` writes one; it resolves what syntax
     /// alone cannot.
@@ -177,9 +178,9 @@ impl DrawArgs {
         Options { title, trace_id, root: self.root.first().cloned(), boxes: None }
     }
 
-    fn call_flow_options(&self, spans: Options) -> CallFlowOptions {
+    fn call_flow_options(&self, spans: Options, source: Option<SpanSource>) -> CallFlowOptions {
         let mut options = CallFlowOptions::default();
-        options.spans = spans;
+        (options.spans, options.source) = (spans, source);
         options.title.clone_from(&self.picture.appearance.title);
         (options.max_nodes, options.max_depth) = (self.max_nodes, self.depth);
         options.expand.clone_from(&self.expand);
@@ -221,9 +222,10 @@ impl DrawArgs {
 }
 
 pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    let is_of_source = !args.source.is_empty() && args.inputs().is_empty();
     ensure!(
-        args.root.len() < 2 || !args.source.is_empty() && !args.all_calls,
-        Usage("--root: only a call flow of --source has several roots".to_owned())
+        args.root.len() < 2 || is_of_source && !args.all_calls,
+        Usage("--root: only a call flow of --source alone has several roots".to_owned())
     );
     if args.sequence {
         return sequence::draw(args, input_options);
@@ -232,13 +234,13 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if !args.chart.is_empty() && (!args.source.is_empty() || args.trace.is_some()) {
         return draw_merged(args, input_options);
     }
-    if !args.source.is_empty() {
+    if is_of_source {
         return from_source::draw(args, input_options);
     }
     if let Some(code) = recipes::draw_pages(args, input_options)? {
         return Ok(code);
     }
-    ensure!(!args.outline, Usage("--outline: requires --source or a recipe".to_owned()));
+    ensure!(!args.outline, Usage("--outline: requires --source alone, or a recipe".to_owned()));
     if args.trace.is_some() {
         let reason = "requires --source or --chart; to draw a trace alone, pass it as the input";
         return Err(Usage(format!("--trace: {reason}")).into());
@@ -254,16 +256,21 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if let Some(path) = &args.save_recipe {
         return from_source::save_recipe_of_spans(args, input_options, path);
     }
-    draw_spans(args, &charts, input_options)
+    draw_spans(args, &charts, from_source::span_source(args, input_options)?, input_options)
 }
 
 /// Draws the spans of the inputs, or those of the nodes of `charts`.
-fn draw_spans(args: &DrawArgs, charts: &[Chart], input_options: &InputOptions) -> Result<ExitCode> {
+fn draw_spans(
+    args: &DrawArgs,
+    charts: &[Chart],
+    source: Option<SpanSource>,
+    input_options: &InputOptions,
+) -> Result<ExitCode> {
     let is_selection = args.trace_id.is_some() || !args.root.is_empty() || args.picture.is_dir();
     let analysis_options =
         input_options.analysis(if is_selection { Retain::Requests } else { Retain::Chart });
     if charts.is_empty()
-        && let Some(code) = draw_large(args, &analysis_options, input_options)?
+        && let Some(code) = draw_large(args, &analysis_options, source.clone(), input_options)?
     {
         return Ok(code);
     }
@@ -281,13 +288,15 @@ fn draw_spans(args: &DrawArgs, charts: &[Chart], input_options: &InputOptions) -
         return draw_documented(args, charts, &traces, spans);
     }
     let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
-    draw_call_flow(args, &ChartSpans::new(traces, &analysis_options), Options { boxes, ..spans })
+    let options = args.call_flow_options(Options { boxes, ..spans }, source);
+    draw_call_flow(args, &ChartSpans::new(traces, &analysis_options), &options)
 }
 
 /// Draws an input that exceeds the window. Returns `None` if it is small, or all its spans are needed at once.
 fn draw_large(
     args: &DrawArgs,
     options: &analysis::Options,
+    source: Option<SpanSource>,
     input_options: &InputOptions,
 ) -> Result<Option<ExitCode>> {
     if !args.service.is_empty() || args.picture.is_dir() {
@@ -299,11 +308,11 @@ fn draw_large(
         let query = args.trace_id.as_deref();
         let found = large_input::with_trace(args.inputs(), query, options, input_options)?;
         let Some((analysis, trace_id)) = found else { return Ok(None) };
-        let spans = ChartSpans::of_analysis(analysis);
-        return draw_call_flow(args, &spans, args.span_options(trace_id)).map(Some);
+        let chart = args.call_flow_options(args.span_options(trace_id), source);
+        return draw_call_flow(args, &ChartSpans::of_analysis(analysis), &chart).map(Some);
     }
 
-    let chart = args.call_flow_options(args.span_options(None));
+    let chart = args.call_flow_options(args.span_options(None), source);
     match chart_spans::stream(args.inputs(), options, &chart)? {
         Streamed::Chart(flow) => {
             write_chart(args, &operations::report(args, flow.finish(&chart))?).map(Some)
@@ -315,13 +324,17 @@ fn draw_large(
                 return Ok(None);
             };
             large_input::report(&analysis, input_options);
-            draw_call_flow(args, &ChartSpans::of_analysis(analysis), chart.spans).map(Some)
+            draw_call_flow(args, &ChartSpans::of_analysis(analysis), &chart).map(Some)
         }
     }
 }
 
 /// Draws the call flow of some spans, or one for each root operation.
-fn draw_call_flow(args: &DrawArgs, spans: &ChartSpans, selection: Options) -> Result<ExitCode> {
+fn draw_call_flow(
+    args: &DrawArgs,
+    spans: &ChartSpans,
+    options: &CallFlowOptions,
+) -> Result<ExitCode> {
     ensure!(
         !spans.traces.spans.is_empty()
             || spans.analysis.as_ref().is_some_and(Analysis::is_streamed),
@@ -331,11 +344,10 @@ fn draw_call_flow(args: &DrawArgs, spans: &ChartSpans, selection: Options) -> Re
         to_paste(args.inputs())
     );
 
-    let options = args.call_flow_options(selection);
     if args.picture.is_dir() {
-        return operations::draw_each(args, spans, &options);
+        return operations::draw_each(args, spans, options);
     }
-    write_chart(args, &operations::call_flow(args, spans, &options)?)
+    write_chart(args, &operations::call_flow(args, spans, options)?)
 }
 
 /// Draws the nodes of documented charts as the traces recorded them.
@@ -361,7 +373,7 @@ fn draw_documented(
         None => FlowGraph::from_trace(traces, &options),
     };
     let graph = graph.with_context(|| source_name(args.input()))?;
-    write_chart(args, &collapse(graph, &args.call_flow_options(options))?)
+    write_chart(args, &collapse(graph, &args.call_flow_options(options, None))?)
 }
 
 /// Collapses a graph as far as `options` ask, and reports what was collapsed.
@@ -420,6 +432,7 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
         ("--service", !args.service.is_empty()),
         ("--root", !args.root.is_empty()),
         ("--chart", !args.chart.is_empty()),
+        ("--source", !args.source.is_empty()),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None)),
         ("another input", args.inputs().len() > 1),
     ];
@@ -436,7 +449,7 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
 
     // Naming nodes makes it an explicit chart, which is drawn whole.
     let boxes = (graph.node_count() <= MAX_DOT_NODES).then(Vec::new);
-    let options = args.call_flow_options(Options { boxes, ..Options::default() });
+    let options = args.call_flow_options(Options { boxes, ..Options::default() }, None);
     write_chart(args, &collapse(graph, &options)?)
 }
 

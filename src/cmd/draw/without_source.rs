@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_viz::SpanSource;
 
 use super::DrawArgs;
 use crate::input::input_options::InputOptions;
@@ -14,6 +15,10 @@ pub(super) type StyleArg = String;
 
 pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
     Err(crate::args::without::missing("source"))
+}
+
+pub(super) fn span_source(args: &DrawArgs, options: &InputOptions) -> Result<Option<SpanSource>> {
+    if args.source.is_empty() { Ok(None) } else { draw(args, options).map(|_| None) }
 }
 
 pub(super) fn save_recipe_of_spans(

@@ -9,6 +9,7 @@ pub(crate) mod published;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result, anyhow};
 use clap::ValueEnum;
@@ -17,7 +18,7 @@ use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{CallFlowOptions, Features, SourceModel};
-use raftlens_viz::{CallFlow, CallFlowError, FlowGraph, Options};
+use raftlens_viz::{CallFlow, CallFlowError, FlowGraph, SpanSource};
 
 use crate::input;
 use crate::input::chart_spans::ChartSpans;
@@ -32,11 +33,11 @@ type SourceKey = (Vec<PathBuf>, Option<PathBuf>, Features);
 /// Reads each source and each trace once, however many charts use it.
 pub(crate) struct Loader<'a> {
     input_options: &'a InputOptions,
-    models: HashMap<SourceKey, Rc<SourceModel>>,
+    models: HashMap<SourceKey, Arc<SourceModel>>,
     traces: HashMap<String, Rc<TraceSet>>,
     spans: HashMap<String, ChartSpans>,
     /// The sources that were read since the last report.
-    unreported: Vec<Rc<SourceModel>>,
+    unreported: Vec<Arc<SourceModel>>,
     verbose: bool,
 }
 
@@ -52,15 +53,16 @@ impl<'a> Loader<'a> {
         }
     }
 
-    pub(crate) fn model(&mut self, recipe: &Recipe) -> Result<Rc<SourceModel>> {
+    pub(crate) fn model(&mut self, recipe: &Recipe) -> Result<Arc<SourceModel>> {
         let key = (recipe.source.clone(), recipe.precise.clone(), recipe.selected_features());
         if let Some(known) = self.models.get(&key) {
-            return Ok(Rc::clone(known));
+            return Ok(Arc::clone(known));
         }
 
-        let model = Rc::new(source::read_model(&recipe.source, recipe.precise.as_deref(), &key.2)?);
-        self.models.insert(key, Rc::clone(&model));
-        self.unreported.push(Rc::clone(&model));
+        let model =
+            Arc::new(source::read_model(&recipe.source, recipe.precise.as_deref(), &key.2)?);
+        self.models.insert(key, Arc::clone(&model));
+        self.unreported.push(Arc::clone(&model));
         Ok(model)
     }
 
@@ -81,10 +83,22 @@ impl<'a> Loader<'a> {
         Ok(traces)
     }
 
-    /// Returns the chart of a recipe that has a trace and no source.
+    /// Returns the source that gives a chart of spans its words, if the recipe has one.
+    pub(crate) fn span_source(&mut self, recipe: &Recipe) -> Result<Option<SpanSource>> {
+        if recipe.source.is_empty() {
+            return Ok(None);
+        }
+
+        let model = self.model(recipe)?;
+        self.report(None);
+        Ok(Some(SpanSource::new(model, &recipe.options())))
+    }
+
+    /// Returns the chart of a recipe that draws spans.
     pub(crate) fn chart_of_spans(
         &mut self,
         recipe: &Recipe,
+        source: Option<SpanSource>,
     ) -> Result<Result<FlowGraph, CallFlowError>> {
         let name = recipe.trace.clone().unwrap_or_default();
         if !self.spans.contains_key(&name) {
@@ -99,7 +113,7 @@ impl<'a> Loader<'a> {
         options.title.clone_from(&recipe.title);
         (options.max_nodes, options.max_depth) = (recipe.max_nodes, recipe.depth);
         options.expand.clone_from(&recipe.expand);
-        options.edits = recipe.edits();
+        (options.edits, options.source) = (recipe.edits(), source);
 
         let ChartSpans { traces, analysis } = &self.spans[&name];
         Ok(CallFlow::of_program(traces, analysis.as_ref(), &options).map(|flow| flow.graph))
@@ -109,10 +123,9 @@ impl<'a> Loader<'a> {
     fn with_root(&mut self, recipe: &Recipe) -> Result<Recipe> {
         let mut recipe = recipe.clone();
         if let (Some(trace), None, None) = (&recipe.trace, &recipe.root, &recipe.to) {
-            let run = FlowGraph::from_trace(&*self.trace(trace)?, &Options::default())
-                .with_context(|| source_name(trace))?;
-            recipe.root = Some(self.model(&recipe)?.measured_root(&run).context(
-                "--trace: no span is named after a function of the source; name the function to start at with --root",
+            let traces = self.trace(trace)?;
+            recipe.root = Some(self.model(&recipe)?.longest_function(&traces).context(
+                "--trace: no span is of a function of the source; name the function to start at with --root",
             )?);
         }
         Ok(recipe)
@@ -143,12 +156,13 @@ impl<'a> Loader<'a> {
         };
 
         let traces = self.trace(trace)?;
+        let known = graph.warnings().len();
         let measured =
             self.model(recipe)?.add_times(graph, &traces).with_context(|| source_name(trace))?;
+
+        graph.warnings()[known..].iter().for_each(|warning| note!("--trace: {warning}"));
         if measured == 0 {
-            note!(
-                "--trace: no span is named after a function in this chart, so it shows no latencies"
-            );
+            note!("--trace: no span is of a function in this chart, so it shows no latencies");
         }
         Ok(())
     }

@@ -54,6 +54,11 @@ impl<'a> Chart<'a> {
         Ok(Chart { page, block, recipe, graph, snapshot, heat, picture })
     }
 
+    /// Whether it draws spans of another version than its source.
+    pub(crate) fn has_changed_source(&self) -> bool {
+        self.graph.annotations.words.as_ref().is_some_and(|words| words.has_changed_source)
+    }
+
     /// Whether the picture with the snapshot `old` can stand for this chart.
     pub(crate) fn looks_like(&self, old: &Snapshot) -> bool {
         let mut options = self.recipe.options();
@@ -80,7 +85,10 @@ impl<'a> Chart<'a> {
         for id in Vec::from_iter(self.graph.nodes().map(|(id, _)| id)) {
             let file = &mut self.graph.node_mut(id).file;
             *file = match file.take() {
-                recorded if self.recipe.is_of_spans() => {
+                recorded
+                    if self.recipe.is_of_spans()
+                        && !is_in_source(&self.recipe, recorded.as_deref()) =>
+                {
                     recorded.filter(|file| template.is_some() && Path::new(file).is_relative())
                 }
                 file => file.map(|file| linked_path(Path::new(&file), directory, template)),
@@ -99,6 +107,12 @@ impl<'a> Chart<'a> {
         }
         Ok(bytes)
     }
+}
+
+/// Whether the file of a node is one that was read from the source of a recipe.
+fn is_in_source(recipe: &Recipe, file: Option<&str>) -> bool {
+    let is_below = |file: &Path| recipe.source.iter().any(|path| file.starts_with(path));
+    file.map(Path::new).is_some_and(|file| is_below(file) && file.is_file())
 }
 
 fn chart_of_source(
@@ -134,7 +148,9 @@ fn chart_of_spans(
 ) -> Result<(FlowGraph, Snapshot)> {
     use raftlens_viz::CallFlowError::{AllHidden, Expand, Step};
 
-    let chart = loader.chart_of_spans(recipe).with_context(|| page.place_of_key(block, "trace"))?;
+    let at = |key| move || page.place_of_key(block, key);
+    let source = loader.span_source(recipe).with_context(at("source"))?;
+    let chart = loader.chart_of_spans(recipe, source).with_context(at("trace"))?;
     let mut graph = chart.map_err(|error| {
         let line = match &error {
             Step(error) => recipe::line_of_name(&block.text, error.name()),
@@ -145,7 +161,7 @@ fn chart_of_spans(
         anyhow!("{}: {error}", page.place(block, line))
     })?;
     for warning in graph.warnings() {
-        note!("{}: {warning}", page.place_of_key(block, "hide"));
+        note!("{}: {warning}", page.place(block, 0));
     }
 
     let snapshot = Snapshot::of_spans(&mut graph, &block.text);

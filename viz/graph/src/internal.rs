@@ -3,6 +3,7 @@
 pub use crate::graph::annotations::Mark;
 pub use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
 pub use crate::graph::emphasis::ReportSummary;
+pub use crate::graph::span_source::DrawnWords;
 pub use crate::graph::style::{BACKGROUND, Color, FONT_STACK, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 pub use crate::graph::text::{Line, printable, wrap};
 pub use crate::graph::units;

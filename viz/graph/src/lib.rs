@@ -44,6 +44,7 @@ pub use graph::flow_graph::{
 pub use graph::heat::Heat;
 pub use graph::latency::Latency;
 pub use graph::provenance::{Presence, Provenance};
+pub use graph::span_source::SpanSource;
 pub use graph::units::duration;
 pub use input::chart::{Chart, ChartEdge, ChartError, ChartNode};
 pub use input::from_dot::DotOptions;

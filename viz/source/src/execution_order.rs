@@ -26,6 +26,22 @@ impl Outline {
         }
     }
 
+    /// Whether a step only makes a future: it calls an `async fn`, and does not await that.
+    pub fn makes_future(&self, step: usize) -> bool {
+        let step = &self.steps[step];
+        step.context.is_async && !step.context.is_awaited
+    }
+
+    /// Whether a step of the block `body` is not called or awaited where it stands. The syntax does not say
+    /// when such code runs, or on which task.
+    pub fn is_deferred(&self, body: usize, step: usize) -> bool {
+        let mut blocks = self.ancestors(self.steps[step].block).take_while(|block| *block != body);
+        let is_lazy = |block: usize| {
+            self.blocks[block].is_deferred || self.blocks[block].kind == BlockKind::FunctionArgument
+        };
+        self.makes_future(step) || blocks.any(is_lazy)
+    }
+
     /// Whether a step lies in a closure of the block `body` that no frame stands for.
     pub fn is_in_plain_closure(&self, body: usize, step: usize) -> bool {
         let mut blocks = self.ancestors(self.steps[step].block).take_while(|block| *block != body);

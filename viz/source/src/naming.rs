@@ -50,13 +50,29 @@ pub fn puts_value(method: &str) -> bool {
 
 /// Whether a method of a standard collection or of a channel gives a value out, and changes none in place.
 pub fn takes_value(method: &str) -> bool {
-    let prefixes = ["try_", "blocking_", "poll_"];
-    let verb = prefixes.iter().find_map(|prefix| method.strip_prefix(prefix)).unwrap_or(method);
-    matches!(verb.split('_').next(), Some("pop" | "remove" | "drain" | "take" | "recv"))
+    removes_value(method)
         || matches!(
-            verb,
+            without_mode(method),
             "get" | "front" | "back" | "first" | "last" | "peek" | "iter" | "next" | "values"
         )
+}
+
+/// Whether such a method also removes that value.
+pub fn removes_value(method: &str) -> bool {
+    let verb = without_mode(method).split('_').next();
+    matches!(verb, Some("pop" | "remove" | "drain" | "take" | "recv"))
+}
+
+fn without_mode(method: &str) -> &str {
+    let prefixes = ["try_", "blocking_", "poll_"];
+    prefixes.iter().find_map(|prefix| method.strip_prefix(prefix)).unwrap_or(method)
+}
+
+/// Whether a method of the standard library gives access to its receiver, or to a part of it, in place.
+pub fn gives_access(method: &str) -> bool {
+    method.ends_with("_mut")
+        || method.ends_with("entry")
+        || matches!(method, "lock" | "write" | "unwrap" | "expect" | "unwrap_or_else")
 }
 
 /// Whether a trait method of this name is the entry point of an actor or a worker.

@@ -144,6 +144,8 @@ pub struct Block {
     /// For a lazy fallback: the method that receives it, such as `unwrap_or_else`.
     #[serde(deserialize_with = "keywords::optional")]
     pub fallback_of: Option<Keyword>,
+    /// Whether it is a closure, or an async block that is not awaited where it stands.
+    pub is_deferred: bool,
     /// For a closure: the fields and variants that it is stored in.
     pub slots: Vec<NameId>,
     /// For a closure: the function that it is passed to.
@@ -254,8 +256,10 @@ pub struct StepContext {
     pub is_expanded: bool,
     /// The innermost `cfg` condition that it depends on and its function does not.
     pub condition: Option<ConditionId>,
-    /// It calls an `async fn`, whose future is kept in a variable and then spawned.
-    pub is_spawned: bool,
+    /// It is within a future of `.await`, `select!` or `join!`, and in no closure or async block of that.
+    pub is_awaited: bool,
+    /// It calls an `async fn`.
+    pub is_async: bool,
     /// It names a function without calling it.
     pub is_reference: bool,
     /// The number of its statement within the function.
@@ -317,6 +321,8 @@ pub struct Boundary {
     /// It may be a function of the source: the receiver's type is unknown, or the path does not
     /// resolve.
     pub is_unresolved: bool,
+    /// For a method of either end of a channel: the type of its items, if that is known.
+    pub channel: Option<String>,
 }
 
 /// A range of source text, as lines from 1 and columns in characters from 0.

@@ -29,6 +29,24 @@ impl Tables<'_> {
         }
     }
 
+    /// Writes a type without its paths and references. Returns `None` if a part of it is not known.
+    pub(super) fn type_text(&self, ty: &Ty) -> Option<String> {
+        let list = |parts: &[Ty]| {
+            let texts: Option<Vec<String>> =
+                parts.iter().map(|part| self.type_text(part)).collect();
+            Some(texts?.join(", "))
+        };
+
+        match ty {
+            Ty::Local(index, _) => Some(self.types[*index].name.to_string()),
+            Ty::Foreign(name, _) if &**name == "?" => None,
+            Ty::Foreign(name, arguments) if arguments.is_empty() => Some(name.to_string()),
+            Ty::Foreign(name, arguments) => Some(format!("{name}<{}>", list(arguments)?)),
+            Ty::Tuple(parts) => Some(format!("({})", list(parts)?)),
+            _ => None,
+        }
+    }
+
     /// Returns the item types of the channels in `ty`.
     pub(super) fn channel_items(&self, ty: &Ty) -> Vec<NameId> {
         let (name, args) = match ty {

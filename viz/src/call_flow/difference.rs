@@ -37,7 +37,7 @@ impl CallFlow {
         let earlier =
             stages(runs[0], &scopes[0], &|assembly, root| attribute(assembly, root), options)?;
         let later = match finding {
-            Some(finding) if finding.is_on_store() => {
+            Some(finding) if finding.is_on_store() && options.source.is_none() => {
                 Some(CallFlow::build(runs[1], std::slice::from_ref(finding), waits, options)?)
             }
             None if earlier.is_some() => stages(runs[1], &scopes[1], waits, options)?,

@@ -24,7 +24,7 @@ pub use program::ProgramFlow;
 use raftlens_graph::internal::{Edits, Scope, StepError, apply_node_filter};
 use raftlens_graph::{
     CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
-    RootOperation, root_operations,
+    RootOperation, SpanSource, root_operations,
 };
 use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
@@ -51,6 +51,9 @@ pub struct CallFlowOptions {
     pub max_depth: Option<usize>,
     /// Names to expand fully: a collapsed group, a service, or a node with its callees.
     pub expand: Vec<String>,
+    /// The source of the program, for the words of [`FlowGraph::call_flow_with_source`]. Raft reads are
+    /// then drawn by their functions too.
+    pub source: Option<SpanSource>,
     /// Notes on the stages of reads, by identity. They take space, so they precede the choice of waits.
     #[doc(hidden)]
     pub stage_notes: Vec<(String, String)>,
@@ -278,7 +281,7 @@ fn draws_reads(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),
         Finding::is_on_store,
     );
-    !reads.is_empty() && is_about_reads
+    !reads.is_empty() && is_about_reads && options.source.is_none()
 }
 
 impl CallFlowOptions {

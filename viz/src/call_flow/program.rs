@@ -45,7 +45,9 @@ impl CallFlow {
         }
 
         let mut reads = scope.spans.clone();
-        reads.retain(|at| analysis.is_some() && is_read(&traces.spans[*at]));
+        reads.retain(|at| {
+            (analysis.is_some() || options.source.is_some()) && is_read(&traces.spans[*at])
+        });
         if let Some(analysis) = analysis.filter(|_| !reads.is_empty())
             && let Some(flow) =
                 ReadFlow::of(&assemble(traces), &reads, &retained_waits(analysis), None, options)
@@ -80,8 +82,10 @@ pub struct ProgramFlow {
 impl ProgramFlow {
     /// Returns one without any span.
     pub fn new(options: &CallFlowOptions) -> ProgramFlow {
+        let mut tree = ContextTree::new(&options.edits.hide);
+        tree.set_source(options.source.clone());
         ProgramFlow {
-            tree: ContextTree::new(&options.edits.hide),
+            tree,
             stages: BTreeMap::new(),
             operations: RootOperationSum::default(),
             selection: Err(FromTraceError::Empty),

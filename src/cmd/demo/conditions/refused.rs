@@ -1,9 +1,14 @@
 //! Rejected reads: each gets a typed error, and its trace shows which check rejected it.
 
 use anyhow::Result;
-use raftlens_core::{AdminCommand, Error, PeerId, ReadFrom, RegionId, SnapContext, StoreId};
+use raftlens_core::{
+    AdminCommand, Error, PeerId, ReadFrom, ReadMode, RegionId, SnapContext, StoreId,
+};
 
 use crate::cmd::demo::drive::{Driver, KEY, expect_error};
+
+/// Most flashbacks in one run. The first is enough on an idle machine.
+const MAX_FLASHBACKS: usize = 5;
 
 /// Requests that name the wrong store, replica, region, epoch, term or key.
 pub(crate) async fn invalid_context(driver: &Driver) -> Result<()> {
@@ -64,12 +69,22 @@ pub(crate) async fn flashback(driver: &Driver) -> Result<()> {
     expect_error("a flashback that was not prepared", early, |error| {
         matches!(error, Error::FlashbackNotPrepared(_))
     })?;
-    kv.admin(ctx.clone(), AdminCommand::SetFlashback(true)).await?;
-    let during = kv.async_snapshot(ctx.clone()).await;
-    expect_error("a read during a flashback", during, |error| {
-        matches!(error, Error::FlashbackInProgress(_))
-    })?;
-    kv.async_snapshot(flashback).await?;
-    kv.admin(ctx, AdminCommand::SetFlashback(false)).await?;
-    driver.read(ReadFrom::Leader).await
+
+    // A flashback withdraws the local reader's lease, so the Raft thread serves the next reads under its own
+    // (mode 3). After a stall, that has expired too, and the last read renews it.
+    for _ in 0..MAX_FLASHBACKS {
+        kv.admin(ctx.clone(), AdminCommand::SetFlashback(true)).await?;
+        let during = kv.async_snapshot(ctx.clone()).await;
+        expect_error("a read during a flashback", during, |error| {
+            matches!(error, Error::FlashbackInProgress(_))
+        })?;
+        let get = kv.get(flashback.clone(), KEY.to_vec()).await?;
+
+        kv.admin(ctx.clone(), AdminCommand::SetFlashback(false)).await?;
+        let snapshot = kv.async_snapshot(ctx.clone()).await?;
+        if [get.mode, snapshot.mode] == [ReadMode::ReadLocal; 2] {
+            break;
+        }
+    }
+    Ok(())
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::graph::emphasis::ReportSummary;
+use crate::graph::span_source::DrawnWords;
 
 /// Hints that refer to nodes and clusters by name, so they survive selection and collapsing.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +25,10 @@ pub struct Annotations {
     pub(crate) screen_width: Option<u32>,
     /// For a tree of contexts: what `check` compares.
     pub(crate) calls: Option<Box<DrawnCalls>>,
+    /// For a chart of spans: what it has taken from a source.
+    pub words: Option<Box<DrawnWords>>,
+    /// The address of the chart that this one is a part of. Its subtitle links there.
+    pub overview: Option<String>,
     /// For a map of source code: the width of the column that it is read in, in points.
     pub(crate) map_width: Option<u32>,
     /// For a map: each numbered call, with its number.
@@ -56,6 +61,9 @@ pub(crate) struct NamedCall(pub(crate) String, pub(crate) String);
 pub(crate) struct DrawnCalls {
     pub(crate) drawn: BTreeSet<NamedCall>,
     pub(crate) recorded: BTreeSet<NamedCall>,
+    /// What the source says about each drawn call and its callee.
+    #[cfg_attr(feature = "source", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]
+    pub(crate) words: BTreeSet<(NamedCall, String)>,
 }
 
 /// A tree in which siblings keep their order. A node's first edge from an earlier node comes from its

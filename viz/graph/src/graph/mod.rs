@@ -17,6 +17,9 @@ pub(crate) mod latency;
 mod node;
 pub(crate) mod provenance;
 pub(crate) mod source_link;
+pub(crate) mod span_source;
+#[cfg(feature = "stored-words")]
+pub(crate) mod stored_words;
 pub(crate) mod style;
 pub(crate) mod text;
 pub(crate) mod timings;

@@ -22,7 +22,7 @@ pub(crate) const NOTE_SIZE: f64 = 9.5;
 /// Font size of an edge label, in points.
 pub(crate) const EDGE_LABEL_SIZE: f64 = 9.0;
 /// Font size of measurements in a chart of spans, where they are most of the text, in points.
-const MEASUREMENT_SIZE: f64 = 10.5;
+pub(crate) const MEASUREMENT_SIZE: f64 = 10.5;
 /// Font size of a cluster title, in points.
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
 /// Font size of the chart title, in points.

@@ -122,8 +122,21 @@ pub fn wrap(text: &str, size: f64, max_width: f64, max_lines: usize) -> Vec<Line
     wrap_at(text, size, max_width, max_lines, &next_break)
 }
 
+/// Breaks code at spaces only, so that a name stays whole however long it is.
+pub(crate) fn wrap_at_spaces(code: &str, size: f64, max_width: f64) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in code.split_whitespace() {
+        let fits =
+            |line: &&mut String| Line::new(&format!("{line} {word}"), size).max_width <= max_width;
+        match lines.last_mut().filter(fits) {
+            Some(line) => *line += &format!(" {word}"),
+            None => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
 /// Like [`wrap`], but breaks a name at `_` only if it is longer than a line.
-#[cfg(feature = "source")]
 pub(crate) fn wrap_between_names(
     text: &str,
     size: f64,

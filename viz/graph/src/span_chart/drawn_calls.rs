@@ -7,12 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::operation_names::shape;
 
-use super::contexts::{ContextTree, Operation};
+use super::contexts::{ContextId, ContextTree, Operation};
 use super::growth::TreeChart;
+use super::names;
+use super::source_words::SourceWords;
 use crate::graph::annotations::{DrawnCalls, NamedCall};
+use crate::graph::span_source::{CallWords, Placement};
 
 impl ContextTree {
-    pub(super) fn drawn_calls(&self, chart: &TreeChart) -> DrawnCalls {
+    pub(super) fn drawn_calls(&self, chart: &TreeChart, words: &SourceWords<'_>) -> DrawnCalls {
         let names = stable_names(self.operations());
         let mut calls = DrawnCalls::default();
 
@@ -30,10 +33,40 @@ impl ContextTree {
 
             if chart.nodes.contains_key(&id) {
                 calls.drawn.insert(call.clone());
+                calls.words.extend(self.words_text(id, words).map(|text| (call.clone(), text)));
             }
             calls.recorded.insert(call);
         }
         calls
+    }
+
+    /// Returns all that the source says about a context, if it has a place there.
+    fn words_text(&self, id: ContextId, words: &SourceWords<'_>) -> Option<String> {
+        let Placement::Found(step) = &self.operation(id).placement else { return None };
+        let CallWords { conditions, queue, .. } = words.call(id);
+        let usages = words.usages(self.contexts[id].operation);
+
+        let states = usages.iter().filter_map(|(name, _)| words.state(name));
+        let states = states.chain(queue.iter().map(|queue| &queue.state)).flat_map(|state| {
+            [&state.name]
+                .into_iter()
+                .chain(&state.type_name)
+                .chain(&state.note)
+                .chain(&state.fields)
+        });
+
+        let ends = queue.iter().flat_map(|queue| [&queue.put, &queue.take]);
+        let has_note = words.edits.notes.keys().any(|name| names::is_context(self, id, name));
+        let texts = step
+            .note
+            .iter()
+            .filter(|_| !has_note)
+            .chain(&step.fields)
+            .chain(&conditions)
+            .chain(states);
+        let texts = texts.chain(ends.flat_map(|end| [&end.method, &end.function]));
+        let texts = texts.chain(usages.iter().map(|(_, usage)| usage));
+        Some(Vec::from_iter(texts.map(String::as_str)).join("\n"))
     }
 }
 

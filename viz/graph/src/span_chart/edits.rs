@@ -15,6 +15,7 @@ use crate::input::from_trace::similar_names;
 
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
 #[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize))]
 #[doc(hidden)]
 pub struct Edits {
     /// Steps, modules and services whose callees go to their callers.
@@ -85,6 +86,19 @@ impl Edits {
         listed.chain(self.notes.keys()).chain(self.names.keys())
     }
 
+    /// Removes a name wherever it asks for a step. Returns whether it did.
+    pub fn remove_step(&mut self, name: &str) -> bool {
+        let before = self.named_steps().count();
+        for list in
+            [&mut self.show, &mut self.highlight].into_iter().chain(self.groups.values_mut())
+        {
+            list.retain(|own| own != name);
+        }
+        self.notes.remove(name);
+        self.names.remove(name);
+        self.named_steps().count() < before
+    }
+
     /// Adds the notes, highlights and groups to the nodes that `is_named` accepts for their names.
     pub(super) fn annotate(&self, graph: &mut FlowGraph, is_named: &dyn Fn(NodeId, &str) -> bool) {
         graph.annotations.screen_width = self.width;
@@ -94,7 +108,10 @@ impl Edits {
         let mut groups: Vec<Option<&String>> = Vec::new();
 
         for id in Vec::from_iter(graph.nodes().map(|(id, _)| id)) {
-            for (_, note) in self.notes.iter().filter(|(name, _)| is_named(id, name)) {
+            // An empty note only removes the doc comment.
+            for (_, note) in
+                self.notes.iter().filter(|(name, it)| !it.is_empty() && is_named(id, name))
+            {
                 graph.node_mut(id).add_note(note.clone());
             }
             if self.highlight.iter().any(|name| is_named(id, name)) {

@@ -6,8 +6,10 @@ use raftlens_model::assemble::Assembly;
 use super::contexts::ContextTree;
 use super::edits::{StepError, unused_hide};
 use super::growth::{Growth, Limits, TreeChart};
+use super::source_words::SourceWords;
 use crate::change::collapse::DEFAULT_MAX_NODES;
 use crate::graph::flow_graph::FlowGraph;
+use crate::graph::span_source::SpanSource;
 use crate::input::from_trace::{FromTraceError, Options, Scope};
 use crate::output::legible::is_legible;
 
@@ -39,7 +41,34 @@ impl FlowGraph {
             return FlowGraph::from_trace(traces, options);
         }
 
-        ContextTree::of(traces, options)?.default_chart(options)
+        ContextTree::of(traces, None, options)?.default_chart(options)
+    }
+
+    /// Like [`call_flow`](Self::call_flow), with words from the program's source: types as clusters, doc
+    /// comments as notes, the condition of a call that only some callers make, and the queue of a hand-off.
+    /// It adds no call. [`warnings`](Self::warnings) counts the spans that the source has no place for.
+    ///
+    /// ```no_run
+    /// # #[cfg(feature = "source")] {
+    /// # use {raftlens_formats as raftlens_tracer, raftlens_graph as raftlens_viz};
+    /// use raftlens_viz::FlowGraph;
+    /// use raftlens_viz::from_source::SourceModel;
+    ///
+    /// let traces = raftlens_tracer::format::read(&std::fs::read("spans.json")?[..])?.traces;
+    /// let source = SourceModel::read(&["src".into()])?.into();
+    /// let graph = FlowGraph::call_flow_with_source(&traces, &source, &Default::default())?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Fails if there are no spans, or `options` excludes all of them.
+    pub fn call_flow_with_source(
+        traces: &TraceSet,
+        source: &SpanSource,
+        options: &Options,
+    ) -> Result<FlowGraph, FromTraceError> {
+        ContextTree::of(traces, Some(source), options)?.default_chart(options)
     }
 
     /// Like [`call_flow`](Self::call_flow), but nothing in the chart depends on a duration.
@@ -48,15 +77,20 @@ impl FlowGraph {
         traces: &TraceSet,
         options: &Options,
     ) -> Result<FlowGraph, FromTraceError> {
-        let mut tree = ContextTree::of(traces, options)?;
+        let mut tree = ContextTree::of(traces, None, options)?;
         tree.forget_times();
         tree.default_chart(options)
     }
 }
 
 impl ContextTree {
-    fn of(traces: &TraceSet, options: &Options) -> Result<ContextTree, FromTraceError> {
+    fn of(
+        traces: &TraceSet,
+        source: Option<&SpanSource>,
+        options: &Options,
+    ) -> Result<ContextTree, FromTraceError> {
         let mut tree = ContextTree::default();
+        tree.set_source(source.cloned());
         tree.add(&Assembly::new(traces), &Scope::new(traces, options, |_| true)?);
         Ok(tree)
     }
@@ -84,7 +118,8 @@ impl ContextTree {
     ) -> Result<TreeChart, StepError> {
         // What is expanded is added to the chart that would be drawn without it.
         let unexpanded = Limits { expand: Vec::new(), ..limits.clone() };
-        let growth = Growth::new(self, &unexpanded)?;
+        let words = SourceWords::new(self, &limits.edits);
+        let growth = Growth::new(self, &unexpanded, &words)?;
         let build = |growth: &Growth<'_>, (count, has_chains): (usize, bool)| {
             let mut chart = growth.chart(count, has_chains);
             describe(&mut chart);
@@ -92,9 +127,9 @@ impl ContextTree {
         };
 
         let fits = |size: (usize, bool)| {
-            let graph = build(&growth, size).graph;
+            let TreeChart { graph, state_count, .. } = build(&growth, size);
             match limits.max_nodes {
-                Some(max) => graph.node_count() <= max,
+                Some(max) => graph.node_count() - state_count <= max,
                 None => graph.node_count() <= DEFAULT_MAX_NODES && is_legible(&graph),
             }
         };
@@ -119,9 +154,16 @@ impl ContextTree {
 
         let mut chart = match limits.expand.is_empty() {
             true => build(&growth, size),
-            false => build(&Growth::new(self, limits)?, (size.0, false)),
+            false => build(&Growth::new(self, limits, &words)?, (size.0, false)),
         };
-        chart.graph.annotations.calls = Some(Box::new(self.drawn_calls(&chart)));
+        let mut contexts = Vec::from_iter(chart.nodes.keys().copied());
+        contexts.sort_unstable();
+        if let Some(drawn) = words.drawn(&contexts) {
+            chart.graph.annotations.warnings.extend(words.warnings(&drawn));
+            chart.graph.annotations.words = Some(Box::new(drawn));
+        }
+
+        chart.graph.annotations.calls = Some(Box::new(self.drawn_calls(&chart, &words)));
         chart.graph.annotations.warnings.extend(self.unused_hide().map(|name| unused_hide(name)));
         if !limits.edits.show.is_empty() && size.0 < growth.len() {
             chart.graph.annotations.warnings.push(

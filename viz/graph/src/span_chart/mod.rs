@@ -7,6 +7,7 @@
 //! | merge the contexts of shared code | `steps.rs` |
 //! | order the calls, and build the graph of the first ones | `growth/` |
 //! | choose how many fit a screen | `fit.rs` |
+//! | ask a source for conditions, queues and fields | `source_words.rs` |
 //! | add an author's notes, names and groups | `edits.rs` |
 //! | list the drawn calls, for `check` | `drawn_calls.rs` |
 //!
@@ -18,6 +19,7 @@ mod edits;
 mod fit;
 mod growth;
 mod names;
+mod source_words;
 mod steps;
 
 pub use contexts::{ContextId, ContextTree};

@@ -5,8 +5,9 @@ use std::collections::{HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
-use super::contexts::Operation;
+use super::contexts::{ContextId, ContextTree, Operation};
 use crate::graph::flow_graph::FlowNode;
+use crate::graph::span_source::Placement;
 use crate::input::from_trace::similar_names;
 
 /// Maximum length of a node's title, in characters: two lines.
@@ -46,7 +47,10 @@ fn short_module(module: &str) -> &str {
 /// Whether a user's name means an operation: as a chart writes it, or with or without its module.
 pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
     let Operation { node, module, .. } = operation;
-    if is_node(node, name) || without_directory(&node.title).is_some_and(|title| title == name) {
+    if is_node(node, name)
+        || matches(name, operation.recorded_name())
+        || without_directory(&node.title).is_some_and(|title| title == name)
+    {
         return true;
     }
 
@@ -54,11 +58,22 @@ pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
     {
         return line.parse().ok() == node.line && is_operation(operation, name);
     }
+    if let Some((name, input)) = name.strip_suffix(')').and_then(|name| name.split_once('('))
+        && input_of(operation) == Some(input)
+    {
+        return is_operation(operation, name);
+    }
     name.rsplit_once("::").is_some_and(|(path, function)| {
         let outer = module.strip_suffix(path);
         is_node(node, function)
             && outer.is_some_and(|it| it.is_empty() || it.ends_with([':', '.', '\\']))
     })
+}
+
+/// Returns the type of the first parameter of an operation's function, if a source says it.
+fn input_of(operation: &Operation) -> Option<&str> {
+    let Placement::Found(words) = &operation.placement else { return None };
+    words.input.as_deref()
 }
 
 /// Whether a user's name is that of a node, with or without its type.
@@ -85,6 +100,17 @@ fn matches(name: &str, text: &str) -> bool {
 /// Whether a user's name means an operation, or its module or service.
 pub(super) fn is_part(operation: &Operation, name: &str) -> bool {
     is_operation(operation, name) || !name.is_empty() && is_owner(operation, name)
+}
+
+/// Whether a user's name means a context. `a > b` means `b` only where `a` is its caller.
+pub(super) fn is_context(tree: &ContextTree, id: ContextId, name: &str) -> bool {
+    if is_part(tree.operation(id), name) {
+        return true;
+    }
+
+    let Some((outer, own)) = name.rsplit_once(" > ") else { return false };
+    is_operation(tree.operation(id), own)
+        && tree.contexts[id].caller.is_some_and(|caller| is_context(tree, caller, outer))
 }
 
 /// Returns the names of operations, modules and services that are most like `name`.
@@ -141,7 +167,7 @@ pub(super) fn titles(operations: &[&Operation]) -> Vec<String> {
     full.iter().map(|name| short[name.as_str()].clone()).collect()
 }
 
-/// Returns the titles, with the module or else the line of those that have a namesake in their service.
+/// Returns the titles, with the module, the parameter or else the line of those that have a namesake in their service.
 fn qualified(operations: &[&Operation]) -> Vec<String> {
     let mut names: Vec<String> = operations.iter().map(|one| one.node.title.clone()).collect();
 
@@ -156,12 +182,18 @@ fn qualified(operations: &[&Operation]) -> Vec<String> {
         Some((first, _)) => format!("{first}::{name}"),
         None => name.to_owned(),
     };
+    let with_input = |name: &str, one: &Operation| match input_of(one) {
+        Some(input) => format!("{name}({input})"),
+        None => name.to_owned(),
+    };
     let with_line = |name: &str, one: &Operation| match one.node.line {
         Some(line) => format!("{name} (line {line})"),
         None => name.to_owned(),
     };
 
-    for qualify in [&with_module as &dyn Fn(&str, &Operation) -> String, &with_crate, &with_line] {
+    for qualify in
+        [&with_module as &dyn Fn(&str, &Operation) -> String, &with_crate, &with_input, &with_line]
+    {
         let mut namesakes: HashMap<_, Vec<usize>> = HashMap::new();
         for (at, one) in operations.iter().enumerate() {
             namesakes

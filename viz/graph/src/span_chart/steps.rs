@@ -9,6 +9,7 @@
 use foldhash::HashMap;
 
 use super::contexts::{Arrivals, Context, ContextId, ContextTree, Merged, Operation, Recursion};
+use super::source_words::SourceWords;
 
 /// Two calls are concurrent if 1/N of the rarer one overlap the other. Less would be an exception.
 const CONCURRENT_DIVISOR: u64 = 4;
@@ -73,8 +74,14 @@ pub(super) struct Steps<'a> {
 }
 
 impl<'a> Steps<'a> {
-    /// A client span is only the edge to its server span, unless it `needs_node`.
-    pub(super) fn new(tree: &'a ContextTree, needs_node: &dyn Fn(ContextId) -> bool) -> Steps<'a> {
+    /// A client span is only the edge to its server span, unless it `needs_node`. A context that an author
+    /// has left out adds nothing to the figures of shared code.
+    pub(super) fn new(
+        tree: &'a ContextTree,
+        needs_node: &dyn Fn(ContextId) -> bool,
+        is_shown: &[bool],
+        words: &SourceWords<'_>,
+    ) -> Steps<'a> {
         let mut callees = vec![Vec::new(); tree.contexts.len()];
         for (id, context) in tree.contexts.iter().enumerate() {
             context.caller.inspect(|caller| callees[*caller].push(id));
@@ -90,9 +97,17 @@ impl<'a> Steps<'a> {
             call_of: vec![0; callees.len()],
             has_totals: is_one_run(tree),
         };
-        steps.add_contexts(&is_edge, &shared_code(tree, &callees));
+        let mut codes = shared_code(tree, &callees);
+        codes
+            .iter_mut()
+            .zip(is_shown)
+            .for_each(|(code, is_shown)| *code = code.filter(|_| *is_shown));
+
+        steps.add_contexts(&is_edge, &codes);
         steps.add_figures(&is_edge);
-        steps.order_calls(&is_edge);
+        steps.order_calls(&is_edge, &|id| {
+            if is_shown[id] { words.call(id).position } else { Vec::new() }
+        });
         steps.find_concurrent();
         if tree.is_timeless {
             steps.sort_concurrent_by_name();
@@ -102,6 +117,11 @@ impl<'a> Steps<'a> {
 
     pub(super) fn operation(&self, step: StepId) -> &'a Operation {
         &self.tree.operations()[self.steps[step].operation]
+    }
+
+    /// Returns the number of steps, with each client span that is only an edge.
+    pub(super) fn full_node_count(&self) -> usize {
+        self.steps.len() + self.calls.iter().filter(|call| call.transit_ns.is_some()).count()
     }
 
     /// Returns the step of a context.
@@ -186,13 +206,14 @@ impl<'a> Steps<'a> {
         }
     }
 
-    fn order_calls(&mut self, is_edge: &[bool]) {
+    fn order_calls(&mut self, is_edge: &[bool], in_source: &dyn Fn(ContextId) -> Vec<usize>) {
         // The place of a call among its siblings is that of its client span.
         let placed = self.tree.contexts.iter().zip(&self.call_of).map(|(context, call)| {
             context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
         });
 
-        for call in self.tree.order.sort(&Vec::from_iter(placed), self.calls.len()) {
+        let in_source = Vec::from_iter(self.calls.iter().map(|call| in_source(call.context)));
+        for call in self.tree.order.sort(&Vec::from_iter(placed), &in_source) {
             if let Some(caller) = self.calls[call].caller {
                 self.steps[caller].calls.push(call);
             }

@@ -81,6 +81,14 @@ impl Walker<'_, '_> {
         ty
     }
 
+    /// Walks a future that is polled where it stands.
+    pub(super) fn awaited_expr(&mut self, expr: &Expr) -> Ty {
+        let was_awaited = std::mem::replace(&mut self.recorder.context.is_awaited, true);
+        let ty = self.expr(expr);
+        self.recorder.context.is_awaited = was_awaited;
+        ty
+    }
+
     /// Walks an expression that a pattern binds, and returns its type and its origins.
     pub(super) fn value(&mut self, expr: &Expr) -> (Ty, Vec<Origin>) {
         let mark = self.value_mark();
@@ -117,7 +125,7 @@ impl Walker<'_, '_> {
             }
             Expr::Await(expr) => {
                 let pending = self.recorder.closures.len();
-                let base = self.expr(&expr.base);
+                let base = self.awaited_expr(&expr.base);
                 // An async block that is awaited here is no argument of a later call.
                 self.recorder.closures.truncate(pending);
                 self.awaited(&base, line(expr.await_token.span))

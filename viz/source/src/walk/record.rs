@@ -21,7 +21,7 @@ pub(super) struct Recorder {
     pub(super) outline: Outline,
     /// The innermost open block.
     pub(super) block: usize,
-    /// Flags of the enclosing expressions: `decides`, `is_logging`, `is_metric` and `is_expanded`.
+    /// Flags of the enclosing expressions: `decides`, `is_awaited`, `is_logging`, `is_metric` and `is_expanded`.
     pub(super) context: StepContext,
     /// Number of walker variables that are `self` and the parameters.
     pub(super) parameters: usize,
@@ -52,6 +52,8 @@ struct CallSite {
     lazy_arguments: Vec<usize>,
     /// The types of the source that a sending call is given.
     sent: Vec<NameId>,
+    /// The item type of its receiver, if that is one end of a channel.
+    channel: Option<String>,
 }
 
 /// The role of a callee with respect to its arguments.
@@ -87,8 +89,14 @@ impl CallRole {
 impl Walker<'_, '_> {
     /// Adds a step to the innermost block.
     pub(super) fn step(&mut self, kind: StepKind, line: u32, site: StepContext) {
+        let is_async = match kind {
+            StepKind::Call { to, .. } => self.tables.functions[to].signature.asyncness.is_some(),
+            _ => false,
+        };
+
         let recorder = &mut self.recorder;
         let context = StepContext {
+            is_async,
             passes_input: site.passes_input,
             is_on_self: site.is_on_self,
             is_reference: site.is_reference,
@@ -146,6 +154,7 @@ impl Walker<'_, '_> {
             name: name.to_owned(),
             has_arguments: site.has_arguments,
             is_unresolved,
+            channel: site.channel.clone(),
         };
         self.recorder.outline.mark_fallback(name, &site.lazy_arguments);
         for sent in site.sent.clone() {
@@ -230,9 +239,13 @@ impl Walker<'_, '_> {
         let mark = self.value_mark();
         // A closure that a timer measures holds real work.
         let was_metric = std::mem::take(&mut self.recorder.context.is_metric);
-        let (block, result) = self.in_block(Block { kind, line, ..Block::default() }, |walker| {
-            walker.in_jump_scope(ScopeKind::Closure, None, inner)
-        });
+        let was_awaited = std::mem::take(&mut self.recorder.context.is_awaited);
+        let is_deferred = kind != BlockKind::Inline || !was_awaited;
+
+        let block = Block { kind, line, is_deferred, ..Block::default() };
+        let (block, result) =
+            self.in_block(block, |walker| walker.in_jump_scope(ScopeKind::Closure, None, inner));
+        self.recorder.context.is_awaited = was_awaited;
         self.recorder.context.is_metric = was_metric;
         self.recorder.closures.truncate(pending);
         // The call that takes a closure does not take the closure's result.
@@ -296,7 +309,14 @@ impl Walker<'_, '_> {
         {
             self.receive_from(receiver);
         }
-        let mut site = CallSite { role, receiver: Some(String::new()), ..CallSite::default() };
+        let channel = match self.unwrap_wrappers(receiver) {
+            Ty::Foreign(name, items) if naming::is_channel(&name) => {
+                items.first().and_then(|item| self.tables.type_text(item))
+            }
+            _ => None,
+        };
+        let mut site =
+            CallSite { role, channel, receiver: Some(String::new()), ..CallSite::default() };
         let (mut origin, mut is_named) = (&*call.receiver, true);
         for _ in 0..RECEIVER_HOPS {
             let (ident, inner) = match origin {
@@ -357,7 +377,6 @@ impl Walker<'_, '_> {
                 self.in_block(Block { is_error_path: true, ..Block::default() }, evaluate).1
             }
             CallRole::Spawn => {
-                let mark = self.value_mark();
                 let (block, types) = self.in_block(Block::default(), |walker| {
                     let types = evaluate(walker);
                     let line = walker.recorder.outline.steps.last().map_or(0, |step| step.line);
@@ -367,9 +386,6 @@ impl Walker<'_, '_> {
                     types
                 });
                 self.mark_spawned(block, first_block, pending, &types);
-                if types.iter().any(|ty| ty.is_named("Future")) {
-                    self.mark_spawned_futures(mark);
-                }
                 types
             }
             _ => evaluate(self),

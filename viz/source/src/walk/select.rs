@@ -99,7 +99,7 @@ impl Walker<'_, '_> {
         let block = Block { kind: BlockKind::Join, line, ..Block::default() };
         let (_, outputs) = self.in_block(block, |walker| {
             let outputs = futures.iter().map(|future| {
-                let future = walker.expr(future);
+                let future = walker.awaited_expr(future);
                 let output = walker.awaited(&future, line);
                 if is_fallible { output.argument(0) } else { output }
             });
@@ -112,7 +112,7 @@ impl Walker<'_, '_> {
         match operation {
             Operation::Await(pattern, future, guard) => {
                 guard.iter().for_each(|guard| drop(self.condition(guard)));
-                let future = self.expr(future);
+                let future = self.awaited_expr(future);
                 let output = self.awaited(&future, line);
                 self.bind_arm(pattern, (&output, &[]));
             }

@@ -181,17 +181,6 @@ impl Walker<'_, '_> {
         self.values.stack.push(result);
     }
 
-    /// Marks the calls of an `async fn` that the variables above `mark` come from, which are spawned.
-    pub(super) fn mark_spawned_futures(&mut self, mark: usize) {
-        for value in self.values.stack.iter().skip(mark).filter(|value| value.variable.is_some()) {
-            let Origin::Steps(steps) = &value.origin else { continue };
-            for step in &mut self.recorder.outline.steps[steps.clone()] {
-                let StepKind::Call { to, .. } = step.kind else { continue };
-                step.context.is_spawned |= self.tables.functions[to].signature.asyncness.is_some();
-            }
-        }
-    }
-
     /// Adds the step that reads a field.
     pub(super) fn field_step(&mut self, id: NameId, line: u32) {
         self.step(StepKind::Field { id, access: Access::Read }, line, StepContext::default());

@@ -11,6 +11,7 @@ pub(crate) mod edges;
 pub(crate) mod node_map;
 mod roots;
 mod scope;
+pub(crate) mod sites;
 pub(crate) mod times;
 mod workers;
 

@@ -23,6 +23,8 @@ pub struct Scope<'a> {
     pub spans: Vec<usize>,
     /// Whether the user has chosen one trace.
     pub(crate) is_one_trace: bool,
+    /// The spans that have the name of the root, if the user has chosen one.
+    pub(crate) roots: BTreeSet<usize>,
     all: &'a [Span],
     // Stores only indices. The IDs are in the spans, and a million-entry table with IDs would
     // exceed the CPU caches. It is built on first use.
@@ -50,12 +52,17 @@ impl<'a> Scope<'a> {
         let mut scope = Scope {
             spans,
             is_one_trace: options.trace_id.is_some(),
+            roots: BTreeSet::new(),
             all: &traces.spans,
             by_id: OnceLock::new(),
             state: RandomState::default(),
         };
         if let Some(root) = &options.root {
-            scope.spans = scope.reachable(traces, root)?;
+            // In `a > b`, only the spans `b` that follow from `a` are roots.
+            let is_name = !root.contains(" > ") || traces.spans.iter().any(|it| *it.name == **root);
+            for name in root.splitn(if is_name { 1 } else { usize::MAX }, " > ") {
+                scope.select_from(traces, name)?;
+            }
         }
         sort_by_start(traces, &mut scope.spans);
         Ok(scope)
@@ -88,8 +95,8 @@ impl<'a> Scope<'a> {
         span.parent_span_id.and_then(|id| self.index_of(span.trace_id, id))
     }
 
-    /// The spans called `root` with all their descendants, and all that follow from those by links.
-    fn reachable(&self, traces: &TraceSet, root: &str) -> Result<Vec<usize>, FromTraceError> {
+    /// Keeps the spans called `root` with all their descendants, and all that follow from those by links.
+    fn select_from(&mut self, traces: &TraceSet, root: &str) -> Result<(), FromTraceError> {
         let is_root = |span: &Span| {
             is_name_of(root, &span.name)
                 || span.text(conventions::FUNCTION) == Some(root)
@@ -108,7 +115,8 @@ impl<'a> Scope<'a> {
             });
         }
         let next = self.successors(traces);
-        let mut reached: BTreeSet<usize> = stack.iter().copied().collect();
+        self.roots = stack.iter().copied().collect();
+        let mut reached = self.roots.clone();
         // Links may form cycles between traces; each span is entered once.
         while let Some(index) = stack.pop() {
             for successor in next.get(&index).into_iter().flatten() {
@@ -117,7 +125,8 @@ impl<'a> Scope<'a> {
                 }
             }
         }
-        Ok(reached.into_iter().collect())
+        self.spans = reached.into_iter().collect();
+        Ok(())
     }
 
     /// For each span, its children and the spans that link to it.

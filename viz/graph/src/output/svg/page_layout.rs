@@ -6,6 +6,7 @@ use super::markup::{Markup, TextStyle};
 use crate::graph::annotations::CallTree;
 use crate::graph::distribution::Distribution;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
+use crate::graph::source_link::sanitize_link;
 use crate::graph::style::{HEADING_SIZE, SECONDARY_TEXT, TEXT};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{Placed, Point, Rect, Size};
@@ -265,10 +266,15 @@ impl PageLayout {
         if graph.is_report() {
             out.close("g");
         }
+
+        let link = graph.annotations.overview.as_deref().and_then(sanitize_link);
+        link.iter()
+            .for_each(|link| out.open("a", &[("href", link), ("text-decoration", "underline")]));
         for line in &self.subtitle {
             y += SUBTITLE.1;
             out.text(SUBTITLE_STYLE, line, Point { x: MARGIN, y: y + 2.0 });
         }
+        link.iter().for_each(|_| out.close("a"));
     }
 }
 

@@ -112,6 +112,8 @@ fn union_ns(periods: &mut [Range<u64>]) -> u64 {
 pub(crate) struct Arrivals {
     /// The number of spans, without recursive calls.
     pub(crate) count: u64,
+    /// The number of spans of the caller that have any of them.
+    pub(crate) callers: u64,
     /// The number that ran on another task, thread or process than their caller.
     pub(crate) hand_offs: u64,
     /// Of those, the number whose task is recorded, and is not that of their caller.
@@ -130,6 +132,7 @@ pub(crate) struct Arrivals {
 impl Arrivals {
     pub(crate) fn merge(&mut self, other: &Arrivals) {
         self.count += other.count;
+        self.callers += other.callers;
         self.hand_offs += other.hand_offs;
         self.spawned += other.spawned;
         self.detached += other.detached;

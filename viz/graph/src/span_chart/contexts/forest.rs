@@ -65,6 +65,11 @@ impl<'a, 'b> Forest<'a, 'b> {
 
         for at in &scope.spans {
             if let (None, Some((from, kind))) = (forest.parent(*at), forest.source(*at)) {
+                // A span that the user has chosen as a root stays one, whatever it links to.
+                if scope.roots.contains(at) {
+                    continue;
+                }
+
                 let is_inferred = kind == Some(profile::INFERRED);
                 forest.attach(
                     *at,

@@ -10,6 +10,7 @@ mod forest;
 mod operations;
 mod order;
 mod overlaps;
+mod placing;
 mod walk;
 
 use foldhash::HashMap;
@@ -18,6 +19,7 @@ use raftlens_model::view::recorded::Dropped;
 
 use super::names;
 use crate::graph::flow_graph::Omitted;
+use crate::graph::span_source::SpanSource;
 use crate::input::from_trace::Scope;
 pub(crate) use figures::{Arrivals, Figures, Merged};
 pub(crate) use operations::Operation;
@@ -57,6 +59,8 @@ pub(crate) struct Context {
     open_until_ns: u64,
     /// The last request that had such a span.
     last_request: u64,
+    /// The number of spans that its caller had when it last had a span.
+    last_caller: u64,
 }
 
 /// The way from a context back to itself or to an ancestor.
@@ -78,6 +82,7 @@ pub struct ContextTree {
     pub(super) overlaps: Overlaps,
     /// The names of the operations, modules and services whose spans are skipped.
     hide: Vec<String>,
+    pub(super) source: Option<SpanSource>,
     /// The number of root spans.
     requests: u64,
     is_streamed: bool,
@@ -169,7 +174,7 @@ impl ContextTree {
     }
 
     /// Returns, for each operation, whether it is hidden.
-    fn hidden_operations(&self) -> Vec<bool> {
+    pub(super) fn hidden_operations(&self) -> Vec<bool> {
         let is_hidden = |one| self.hide.iter().any(|name| names::is_part(one, name));
         self.operations.all.iter().map(is_hidden).collect()
     }

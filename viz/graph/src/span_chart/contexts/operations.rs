@@ -11,13 +11,15 @@ use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, profile};
 
-use crate::graph::flow_graph::{EdgeKind, FlowNode};
+use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
+use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_trace::Scope;
 use crate::input::from_trace::discriminators::Discriminators;
 use crate::input::from_trace::edges::edge_kind;
 use crate::input::from_trace::node_map::{
     event_kind, event_text, node_title, span_to_node, split_owner,
 };
+use crate::input::from_trace::sites::site_of;
 
 /// What the spans, events or waits of one operation have in common.
 #[derive(Clone, Debug, Default)]
@@ -42,8 +44,22 @@ pub(crate) struct Operation {
     pub(crate) is_rest: bool,
     /// Whether it stands for a whole run, whose steps have no common parent.
     pub(crate) is_run: bool,
+    /// The code that creates its spans. In a comparison, that is of the later run.
+    pub(crate) site: SpanSite,
+    /// For an event or a wait: the operation of its span.
+    pub(crate) outer: Option<usize>,
+    /// What a source says about it, and its node without that.
+    pub(crate) placement: Placement,
+    pub(super) recorded: Option<Box<FlowNode>>,
     /// Its name with the IDs that do not vary, if it has any IDs.
     pattern: Option<OperationName>,
+}
+
+impl Operation {
+    /// Returns the name of its spans, as they were recorded.
+    pub(crate) fn recorded_name(&self) -> &str {
+        &self.recorded.as_deref().unwrap_or(&self.node).identity
+    }
 }
 
 /// What tells an operation from all others, in any chunk.
@@ -144,7 +160,9 @@ impl Operations {
                 node.owner = outer.owner;
             }
             (node.file, node.line) = (outer.file, outer.line);
-            Operation { node, service, module, ..Operation::default() }
+            let is_record = matches!(node.kind, NodeKind::Struct { .. });
+            let site = SpanSite { name: node.identity.clone(), is_record, ..SpanSite::default() };
+            Operation { node, service, module, site, outer: Some(of), ..Operation::default() }
         })
     }
 
@@ -221,7 +239,9 @@ impl<'a> Namer<'a> {
         });
 
         // Only an ID that varies is replaced.
-        let Operation { node, pattern, .. } = &mut operations.all[index];
+        let Operation { node, pattern, site, recorded, .. } = &mut operations.all[index];
+        let node = recorded.as_deref_mut().unwrap_or(node);
+        *site = site_of(span);
         if let Some(pattern) = pattern
             && pattern.add(&name)
         {

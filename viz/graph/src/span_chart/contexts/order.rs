@@ -2,7 +2,8 @@
 //!
 //! Mean start times would depend on which requests were slow, and mean positions on which optional steps
 //! they took. So each pair of successive callees votes, and a topological sort (Kahn, 1962) follows the
-//! majorities. Mean positions only decide what the votes leave open.
+//! majorities. What the votes leave open, such as the order of two branches, is decided by a source, or else
+//! by the mean positions.
 
 use std::collections::BTreeSet;
 
@@ -64,9 +65,10 @@ impl CallOrder {
         current.clear();
     }
 
-    /// Returns `count` calls in their order, each of which merges some contexts. `calls` has the call of
-    /// each context that has a place among its siblings.
-    pub(crate) fn sort(&self, calls: &[Option<usize>], count: usize) -> Vec<usize> {
+    /// Returns the calls in their order, each of which merges some contexts. `calls` has the call of
+    /// each context that has a place among its siblings, and `in_source` the position of each call, if any.
+    pub(crate) fn sort(&self, calls: &[Option<usize>], in_source: &[Vec<usize>]) -> Vec<usize> {
+        let count = in_source.len();
         let mut votes: HashMap<(usize, usize), u64> = HashMap::default();
         for ((first, second), own) in &self.votes {
             if let Some(pair) = calls[*first].zip(calls[*second]) {
@@ -86,7 +88,15 @@ impl CallOrder {
         // Calls without a predecessor come first. In a cycle of votes there is none, and the lowest
         // position breaks it.
         let positions = self.mean_positions(calls, count);
-        let key = |id: usize, earlier: &[usize]| (earlier[id] > 0, positions[id], id);
+
+        // An event has no line, so it stands with the first call that follows it.
+        let source_position = |id: usize| {
+            let next = later[id].iter().map(|next| &in_source[*next]).filter(|it| !it.is_empty());
+            next.min().filter(|_| in_source[id].is_empty()).unwrap_or(&in_source[id])
+        };
+        let in_source = Vec::from_iter((0..count).map(source_position));
+        let key =
+            |id: usize, earlier: &[usize]| (earlier[id] > 0, in_source[id], positions[id], id);
         let mut waiting: BTreeSet<_> = (0..count).map(|id| key(id, &earlier)).collect();
 
         let mut order = Vec::with_capacity(count);

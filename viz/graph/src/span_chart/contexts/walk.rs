@@ -28,6 +28,8 @@ enum Visit {
     Enter { span: usize, direct_from: usize },
     /// A context, with the value of `open_until_ns` before its span.
     Leave(ContextId, u64),
+    /// An event of a span that follows from something below that span.
+    Event { span: usize, position: usize, direct_from: usize },
 }
 
 /// The spans of a chunk with their callers and operations, ready to be counted.
@@ -53,6 +55,7 @@ impl<'a, 'b> Chunk<'a, 'b> {
             operations[*at] = namer.of_span(&mut tree.operations, forest.span(*at)) as u32;
         }
 
+        tree.place_operations();
         if !tree.hide.is_empty() {
             let is_hidden = tree.hidden_operations();
             forest.hide(|at| is_hidden[operations[at] as usize]);
@@ -111,6 +114,9 @@ impl<'a, 'b> Chunk<'a, 'b> {
         } else {
             tops.iter().for_each(|top| walk.request(top.span));
         }
+
+        // Events and waits have become operations only now.
+        walk.tree.place_operations();
         walk.contexts
     }
 }
@@ -164,6 +170,9 @@ impl Walk<'_, '_, '_> {
             match visit {
                 Visit::Enter { span, direct_from } => self.enter(span, direct_from),
                 Visit::Leave(id, until_ns) => self.tree.contexts[id].open_until_ns = until_ns,
+                Visit::Event { span, position, direct_from } => {
+                    self.add_event(span, position, direct_from);
+                }
             }
         }
 
@@ -197,9 +206,16 @@ impl Walk<'_, '_, '_> {
 
         self.add_waits(at, id, direct_from);
 
-        let mut events = Vec::new();
-        for position in 0..span.events.len() {
-            self.add_event(at, position, direct_from, &mut events);
+        // An event may follow from a later one of the same span, or from a callee.
+        for (position, event) in span.events.iter().enumerate().rev() {
+            if event_text(event, FROM).is_some() {
+                self.stack.push(Visit::Event { span: at, position, direct_from });
+            }
+        }
+        for (position, event) in span.events.iter().enumerate() {
+            if event_text(event, FROM).is_none() {
+                self.add_event(at, position, direct_from);
+            }
         }
 
         let mut callees = std::mem::take(&mut self.callees);
@@ -321,11 +337,14 @@ impl Walk<'_, '_, '_> {
             let parent = assembly.parent(at);
             parent.is_some() && parent != Some(*from) && parent != assembly.parent(*from)
         });
+        let number = self.tree.contexts[caller].figures.calls;
         let context = &mut self.tree.contexts[id];
         context.follows = context.follows.or(other.map(|from| self.operations[from] as usize));
 
         let arrivals = &mut context.arrivals;
         arrivals.count += 1;
+        arrivals.callers +=
+            u64::from(std::mem::replace(&mut context.last_caller, number) != number);
         arrivals.hand_offs += u64::from(is_hand_off);
         arrivals.spawned += u64::from(is_spawned);
         arrivals.detached += u64::from(is_detached);
@@ -371,14 +390,8 @@ impl Walk<'_, '_, '_> {
         }
     }
 
-    /// Adds the node of a branch, value or record. `earlier` has those of the same span by their title.
-    fn add_event(
-        &mut self,
-        at: usize,
-        position: usize,
-        direct_from: usize,
-        earlier: &mut Vec<ContextId>,
-    ) {
+    /// Adds the node of a branch, value or record, below its span or below the step that it follows from.
+    fn add_event(&mut self, at: usize, position: usize, direct_from: usize) {
         let (function, event) =
             (self.contexts.0[at] as ContextId, &self.forest.span(at).events[position]);
         let own = self.tree.contexts[function].operation;
@@ -386,10 +399,15 @@ impl Walk<'_, '_, '_> {
             return;
         };
 
-        let is_named = |id: &&ContextId| {
-            Some(&*self.tree.operation(**id).node.identity) == event_text(event, FROM)
+        let contexts = &self.tree.contexts;
+        let is_source = |id: &ContextId| {
+            let mut callers = std::iter::successors(Some(*id), |id| contexts[*id].caller);
+            Some(self.tree.operation(*id).recorded_name()) == event_text(event, FROM)
+                && callers.any(|caller| caller == function)
         };
-        let caller = earlier.iter().rfind(is_named).copied().unwrap_or(function);
+        let mut visited = self.visited.iter().rev().map(|(id, _)| *id);
+        let caller =
+            event_text(event, FROM).and_then(|_| visited.find(is_source)).unwrap_or(function);
 
         let id = self.tree.callee(Call::new(Some(caller), operation), false);
         if id <= caller {
@@ -401,9 +419,6 @@ impl Walk<'_, '_, '_> {
         let context = &mut self.tree.contexts[id];
         if context.figures.calls == 1 {
             context.arrivals.via = event_text(event, PORT).map(str::to_owned);
-        }
-        if !earlier.contains(&id) {
-            earlier.push(id);
         }
     }
 }

@@ -21,8 +21,10 @@ use raftlens_model::sorting::Order as _;
 use super::contexts::{ContextId, ContextTree};
 use super::edits::{Edits, StepError};
 use super::names;
+use super::source_words::SourceWords;
 use super::steps::{CallId, Steps};
 use crate::change::collapse::ExpandError;
+use crate::graph::span_source::Placement;
 pub use chart::TreeChart;
 
 /// A step is a stage from 1/N of all time. The golden file `deep_stage` needs it.
@@ -58,6 +60,7 @@ enum Tier {
 pub(super) struct Growth<'a> {
     steps: Steps<'a>,
     edits: &'a Edits,
+    words: &'a SourceWords<'a>,
     /// By call: the most time of it or of any call below it, in nanoseconds, and their highest tier.
     weights: Vec<u128>,
     tiers: Vec<Tier>,
@@ -75,22 +78,43 @@ pub(super) struct Growth<'a> {
 }
 
 impl<'a> Growth<'a> {
-    pub(super) fn new(tree: &'a ContextTree, limits: &'a Limits) -> Result<Growth<'a>, StepError> {
+    pub(super) fn new(
+        tree: &'a ContextTree,
+        limits: &'a Limits,
+        words: &'a SourceWords<'a>,
+    ) -> Result<Growth<'a>, StepError> {
+        let is_shown = shown_contexts(tree, &limits.edits.show, &[]);
         let mut pinned = limits.pinned.clone();
-        for name in limits.edits.named_steps() {
-            pinned.push(longest_named(tree, name)?);
+        for name in limits.edits.named_steps().filter(|name| !words.is_state(name)) {
+            pinned.push(longest_named(tree, name, &is_shown)?);
         }
 
-        // With room for every context, each client span is drawn as it was recorded.
-        let has_room = limits.max_nodes.is_some_and(|max| max >= tree.node_count());
-        let steps = Steps::new(tree, &|id| {
-            has_room
-                || pinned.contains(&id)
+        let mut is_shown = shown_contexts(tree, &limits.edits.show, &pinned);
+
+        // If only fields and records are to be shown, the chart leads to the steps that use them.
+        if limits.edits.show.iter().all(|name| words.is_state(name)) {
+            let all = is_shown.iter().zip(&tree.contexts);
+            let users =
+                all.map(|(is_shown, it)| *is_shown || !words.usages(it.operation).is_empty());
+            is_shown = with_callers(tree, users.collect());
+        }
+
+        // A client span that the source explains is a step of the program.
+        let needs_node = |id: ContextId| {
+            pinned.contains(&id)
                 || limits.expand.contains(&tree.operation(id).node.identity)
-        });
+                || matches!(tree.operation(id).placement, Placement::Found(_))
+        };
+        let mut steps = Steps::new(tree, &needs_node, &is_shown, words);
+
+        // With room for all of them, each client span is drawn as it was recorded.
+        if limits.max_nodes.is_some_and(|max| max >= steps.full_node_count()) {
+            steps = Steps::new(tree, &|_| true, &is_shown, words);
+        }
 
         let mut growth = Growth {
             edits: &limits.edits,
+            words,
             weights: Vec::new(),
             tiers: Vec::new(),
             is_pinned: vec![false; steps.steps.len()],
@@ -109,7 +133,7 @@ impl<'a> Growth<'a> {
         growth.weigh();
         growth.find_roots(&pinned);
         growth.add_required(&pinned);
-        growth.add_others(&growth.allowed_calls(limits, &pinned));
+        growth.add_others(&growth.allowed_calls(limits, &is_shown));
         Ok(growth)
     }
 
@@ -215,17 +239,9 @@ impl<'a> Growth<'a> {
     }
 
     /// Returns, for each call, whether it is near enough to a root, and on a path to a step to show.
-    fn allowed_calls(&self, limits: &Limits, pinned: &[ContextId]) -> Vec<bool> {
-        let (tree, show) = (self.steps.tree, &limits.edits.show);
-        let is_shown = |id: ContextId| {
-            show.is_empty()
-                || pinned.contains(&id)
-                || show.iter().any(|name| names::is_part(tree.operation(id), name))
-        };
-        let is_on_path = with_callers(tree, (0..tree.node_count()).map(is_shown).collect());
-
+    fn allowed_calls(&self, limits: &Limits, is_shown: &[bool]) -> Vec<bool> {
         let mut is_allowed = vec![false; self.steps.calls.len()];
-        for call in self.calls_of(&is_on_path) {
+        for call in self.calls_of(is_shown) {
             is_allowed[call] =
                 limits.max_depth.is_none_or(|max| self.steps.calls[call].depth <= max);
         }
@@ -267,14 +283,30 @@ impl<'a> Growth<'a> {
     }
 }
 
-/// Returns the context with the most time among those that an author's name means.
-fn longest_named(tree: &ContextTree, name: &str) -> Result<ContextId, StepError> {
-    let named = (0..tree.node_count()).filter(|id| names::is_part(tree.operation(*id), name));
+/// Returns, for each context, whether it is on a path to a step to `show`, or to a pinned one.
+fn shown_contexts(tree: &ContextTree, show: &[String], pinned: &[ContextId]) -> Vec<bool> {
+    let is_shown = |id: ContextId| {
+        show.is_empty()
+            || pinned.contains(&id)
+            || show.iter().any(|name| names::is_context(tree, id, name))
+    };
+    with_callers(tree, (0..tree.node_count()).map(is_shown).collect())
+}
+
+/// Returns the context with the most time among those that an author's name means; if possible, one that
+/// `is_shown` anyway.
+fn longest_named(
+    tree: &ContextTree,
+    name: &str,
+    is_shown: &[bool],
+) -> Result<ContextId, StepError> {
+    let named = (0..tree.node_count()).filter(|id| names::is_context(tree, *id, name));
 
     // An operation comes before a module or a service of its name, and a server span before its client.
     let key = |id: &ContextId| {
         let operation = tree.operation(*id);
-        (names::is_operation(operation, name), !operation.is_client, tree.total_time_ns(*id))
+        let is_own = names::is_operation(operation, name);
+        (is_own, is_shown[*id], !operation.is_client, tree.total_time_ns(*id))
     };
     named.rev().max_by_key(key).ok_or_else(|| StepError::Unknown {
         name: name.to_owned(),

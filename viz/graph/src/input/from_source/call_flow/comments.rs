@@ -5,6 +5,8 @@ use raftlens_source::outline::TextRange;
 
 /// Most lines of one attribute, or of a statement before a call, that are skipped to find a comment.
 const MAX_SKIPPED_LINES: usize = 12;
+/// Most lines of the attribute or the macro that makes a span, which has one for each field.
+const MAX_STATEMENT_LINES: usize = 40;
 
 /// The lines of a source file.
 pub(super) struct SourceText<'a> {
@@ -77,6 +79,47 @@ impl<'a> SourceText<'a> {
             parent = start.checked_sub(1)?;
         }
         self.comment_ending_on(parent)
+    }
+
+    /// Returns the first paragraph of the doc comment of the item whose name is on `line`.
+    pub(super) fn doc_comment(&self, line: u32) -> Option<String> {
+        // A plain comment may stand between it and the item, or head a whole group of items.
+        let mut last = line as usize;
+        loop {
+            last = last.checked_sub(1).filter(|last| *last > 0)?;
+            let text = self.line(last);
+            if text.starts_with("///") || text.ends_with("*/") {
+                return self.comment_ending_on(last).map(|comment| comment.text);
+            }
+            if without_comment(text).trim_end().ends_with(']') {
+                let earlier = last.saturating_sub(MAX_STATEMENT_LINES)..=last;
+                last = earlier.rev().find(|at| self.line(*at).starts_with("#["))?;
+            } else if !text.starts_with("//") {
+                return None;
+            }
+        }
+    }
+
+    /// Returns the code from `line` on, on one line, until its brackets are closed.
+    pub(super) fn statement(&self, line: u32) -> String {
+        let (mut code, mut depth) = (String::new(), 0);
+        for number in (line as usize..).take(MAX_STATEMENT_LINES) {
+            let text = without_comment(self.line(number));
+            code.push_str(text);
+
+            depth += text.matches(['(', '[']).count() as isize;
+            depth -= text.matches([')', ']']).count() as isize;
+            if depth <= 0 {
+                break;
+            }
+        }
+        code
+    }
+
+    /// Whether no item ends between an attribute on `line` and the item on `item_line`.
+    pub(super) fn leads_to_item(&self, line: u32, item_line: u32) -> bool {
+        let mut between = (line..item_line).map(|at| without_comment(self.line(at as usize)));
+        between.all(|text| !text.trim_end().ends_with([';', '}']))
     }
 
     /// Returns the comment above the statement that includes `line`.

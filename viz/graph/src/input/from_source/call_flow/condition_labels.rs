@@ -3,7 +3,7 @@
 //! A label replaces only the operands of `&&` and `||` that its piece of code touches, and keeps a `!`
 //! that the piece leaves out. So it cannot drop or invert a part that the author did not look at.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
 use super::comments::{tokens, without_self};
@@ -63,6 +63,33 @@ pub(super) fn relabel(
         {
             replace(part);
         }
+    }
+    labelled
+}
+
+/// Like [`relabel`] for one function, where a piece may fit several conditions. Those that fit any are `used`.
+pub(super) fn relabel_all(
+    program: &Program<'_>,
+    function: usize,
+    labels: &BTreeMap<String, String>,
+    used: &mut BTreeSet<String>,
+) -> HashMap<String, String> {
+    let mut codes = operands(program, &BTreeSet::from([function]));
+    codes.extend(
+        (1..program.outline(function).blocks.len())
+            .filter_map(|block| program.code((function, block))),
+    );
+
+    let mut labelled = HashMap::new();
+    for code in codes {
+        let mut text = code.clone();
+        for (piece, label) in labels {
+            if let Some(range) = find_piece(&text, piece) {
+                text = with_label(&text, range, label);
+                used.insert(piece.clone());
+            }
+        }
+        labelled.insert(code, text);
     }
     labelled
 }

@@ -7,7 +7,7 @@ use super::relevance::Noise;
 use super::site_names::SiteName;
 use super::{CallFlowOptions, SourceModel};
 
-/// Most implementations that a chart draws for one call. Two are a choice that a reader can follow;
+/// Most implementations that a chart of steps draws for one call. Two are a choice that a reader can follow;
 /// more become one node.
 const MAX_IMPLEMENTATIONS: usize = 2;
 
@@ -81,11 +81,7 @@ impl Program<'_> {
 
             match (strongest, step(&call[0]).map(|step| &step.kind)) {
                 (Some(edge), Some(StepKind::Call { declared: Some(declared), .. }))
-                    if callees().count() > MAX_IMPLEMENTATIONS
-                        && self
-                            .joined_methods
-                            .as_ref()
-                            .is_none_or(|all| all.contains(declared)) =>
+                    if self.is_one_node(function, *declared, &Vec::from_iter(callees())) =>
                 {
                     joined.push(Edge {
                         to: Node::Method(*declared),
@@ -98,6 +94,20 @@ impl Program<'_> {
             }
         }
         joined
+    }
+
+    /// Whether a call of a trait's method in `caller` is drawn as that method, and not as its `callees`.
+    fn is_one_node(&self, caller: usize, declared: usize, callees: &[&Edge]) -> bool {
+        if !self.is_map {
+            return callees.len() > MAX_IMPLEMENTATIONS
+                && self.joined_methods.as_ref().is_none_or(|all| all.contains(&declared));
+        }
+
+        // A generic wrapper is an implementation itself, and nothing says which others it wraps.
+        let mut functions = callees.iter().filter_map(|edge| edge.to.function());
+        let is_wrapper = functions.clone().any(|callee| callee == caller);
+        let is_named = |callee| callee != declared && self.named_functions.contains(&callee);
+        callees.len() > 1 && (is_wrapper || !functions.any(is_named))
     }
 
     /// Returns the edges from a trait's method to its implementations.

@@ -1,6 +1,6 @@
 //! The fields of structs as nodes: their names, and what a step does with one.
 
-use raftlens_source::data_flow::Access;
+use raftlens_source::data_flow::{Access, Input, Origin};
 use raftlens_source::naming;
 use raftlens_source::outline::{NameId, StepKind};
 
@@ -55,6 +55,42 @@ impl Program<'_> {
         (first..steps.len()).find(|step| !matches!(steps[*step].kind, StepKind::Send(_)))
     }
 
+    /// Returns the foreign method that a step calls on its field. If that gives a lock guard or an entry, it
+    /// is the first that puts a value into that, or removes one.
+    pub(super) fn collection_method(&self, function: usize, step: usize) -> Option<&str> {
+        let outline = self.outline(function);
+        let call = |step: usize| match &outline.steps[step].kind {
+            StepKind::Boundary(call) => Some(&**call),
+            _ => None,
+        };
+
+        let first = self.method_on_field(function, step)?;
+        let mut accesses = vec![first];
+        if !naming::gives_access(&call(first)?.name) {
+            return Some(&call(first)?.name);
+        }
+
+        // A flow comes after those into the step that it starts at.
+        for flow in &outline.flows {
+            let Origin::Steps(from) = &flow.from else { continue };
+            let Some((to, user)) = flow.to.clone().find_map(|to| Some((to, call(to)?))) else {
+                continue;
+            };
+
+            // `PeekMut::pop(top)` has no receiver.
+            let is_receiver = flow.input == Input::Operand || !user.is_method;
+            if !is_receiver || !accesses.iter().any(|access| from.contains(access)) {
+                continue;
+            }
+            if naming::gives_access(&user.name) {
+                accesses.push(to);
+            } else if naming::puts_value(&user.name) || naming::removes_value(&user.name) {
+                return Some(&user.name);
+            }
+        }
+        Some(&call(first)?.name)
+    }
+
     /// Returns which way the method that a step calls on its field moves values.
     pub(super) fn transfer(&self, function: usize, step: usize) -> Transfer {
         self.transfer_within(function, step, MAX_WRAPPERS)
@@ -64,8 +100,11 @@ impl Program<'_> {
         let Some(method) = self.method_on_field(function, step) else { return Transfer::Unknown };
 
         match &self.outline(function).steps[method].kind {
-            StepKind::Boundary(call) if naming::puts_value(&call.name) => Transfer::In,
-            StepKind::Boundary(call) if naming::takes_value(&call.name) => Transfer::Out,
+            StepKind::Boundary(_) => match self.collection_method(function, step) {
+                Some(name) if naming::puts_value(name) => Transfer::In,
+                Some(name) if naming::takes_value(name) => Transfer::Out,
+                _ => Transfer::Unknown,
+            },
             // A method that hands nothing back only looks at its values, or drops them.
             StepKind::Call { to, .. } if depth > 0 => {
                 let inner = (0..self.outline(*to).steps.len())
@@ -90,7 +129,7 @@ impl Program<'_> {
 
         Some(match self.method_on_field(function, step).map(|method| &steps[method].kind) {
             Some(StepKind::Call { to, .. }) => self.model.graph.functions[*to].short_name(),
-            Some(StepKind::Boundary(call)) => &call.name,
+            Some(StepKind::Boundary(_)) => self.collection_method(function, step)?,
             _ if access == Access::Write => "writes",
             _ if access == Access::Borrow => "&mut",
             _ => "reads",

@@ -8,7 +8,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, NameId, Outline, StepKind};
+use raftlens_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
 
 use super::SourceModel;
 
@@ -20,6 +20,8 @@ pub(super) type Site = (usize, usize);
 pub(super) struct HandOffs {
     /// By variant or struct. Block 0 stands for the whole function.
     pub(super) receivers: HashMap<NameId, Vec<Site>>,
+    /// The functions that receive from a channel, by the text of its item type.
+    channel_receivers: HashMap<String, BTreeSet<usize>>,
     /// By the field or variant that they are stored in.
     pub(super) callbacks: HashMap<NameId, Vec<Site>>,
     /// Callbacks by the function that they are passed to.
@@ -37,6 +39,11 @@ impl HandOffs {
         let mut found = HandOffs { message_enums: message_enums(model), ..HandOffs::default() };
         for (function, outline) in model.outlines.functions.iter().enumerate() {
             found.add_callbacks(model, function, outline);
+            for (item, _) in channel_calls(outline).filter(|(_, name)| naming::removes_value(name))
+            {
+                found.channel_receivers.entry(item.to_owned()).or_default().insert(function);
+            }
+
             let declared = &model.graph.functions[function];
             if !declared.of_trait.as_deref().is_some_and(naming::is_conversion_trait) {
                 found.add_receivers(model, function, outline);
@@ -133,11 +140,47 @@ impl HandOffs {
         }
     }
 
+    /// Returns the only function that receives what a step sends, if no type of the source is the message.
+    pub(super) fn channel_receiver(&self, outline: &Outline, step: usize) -> Option<usize> {
+        let (item, name) = channel_call(&outline.steps[step])?;
+        let has_message = step
+            .checked_sub(1)
+            .is_some_and(|before| matches!(outline.steps[before].kind, StepKind::Send(_)));
+
+        // Unrelated channels share `()`, `bool` and the numbers.
+        let is_specific = item.contains(char::is_uppercase);
+        let receivers = self.channel_receivers.get(item).filter(|all| all.len() == 1)?;
+        receivers.first().copied().filter(|_| naming::is_send(name) && is_specific && !has_message)
+    }
+
     /// Whether `variant` belongs to a message enum.
     pub(super) fn is_message(&self, model: &SourceModel, variant: NameId) -> bool {
         let enum_id = model.outlines.data.get(&variant).and_then(|data| data.enum_id);
         enum_id.is_some_and(|id| self.message_enums.contains(&id))
     }
+}
+
+/// Returns the item type and the method of a step that calls one end of a channel.
+pub(super) fn channel_call(step: &Step) -> Option<(&str, &str)> {
+    let StepKind::Boundary(call) = &step.kind else { return None };
+    Some((call.channel.as_deref()?, &call.name))
+}
+
+fn channel_calls(outline: &Outline) -> impl Iterator<Item = (&str, &str)> {
+    outline.steps.iter().filter_map(channel_call)
+}
+
+/// Whether a function sends anything or puts it into a collection, itself or within `depth` calls.
+pub(super) fn may_send(model: &SourceModel, function: usize, depth: usize) -> bool {
+    model.outlines.functions[function].steps.iter().any(|step| match &step.kind {
+        StepKind::Send(_) | StepKind::Invoke | StepKind::InvokeParameter => true,
+        StepKind::Boundary(call) => naming::is_send(&call.name) || naming::puts_value(&call.name),
+        StepKind::Call { to, .. } => {
+            naming::is_send(model.graph.functions[*to].short_name())
+                || depth > 0 && may_send(model, *to, depth - 1)
+        }
+        _ => false,
+    })
 }
 
 /// Returns the enums that are sent, and those that are the sole payload of their variants.

@@ -1,7 +1,7 @@
-//! Lays the measurements of a trace over a chart of the source.
+//! Adds measurements to a chart of the source.
 //!
-//! A span matches a function by its qualified name, or by its last segment if only one node has that
-//! name. A node without a span stays as it is: the function may simply not be instrumented.
+//! The two released functions take a graph, which has lost the files and lines of its spans, and so match
+//! by name. Nothing else calls them; see `path_times.rs`.
 
 use std::collections::HashMap;
 
@@ -13,6 +13,7 @@ use crate::input::from_source::flow;
 impl SourceModel {
     /// Returns the name of the function with the most total time in `run`, if any span of `run` names
     /// exactly one function of the source.
+    #[deprecated = "it confuses functions of one name; use `FlowGraph::call_flow_with_source`"]
     pub fn measured_root(&self, run: &FlowGraph) -> Option<String> {
         let mut nodes: Vec<_> = run.nodes().map(|(_, measured)| measured).collect();
         nodes.sort_by_key(|measured| std::cmp::Reverse(measured.latency.sum_ns()));
@@ -29,6 +30,7 @@ impl SourceModel {
 impl FlowGraph {
     /// Adds the call counts and latencies of `run`, a graph of a trace, to the functions of the same
     /// name in this graph. Returns the number of nodes that were measured.
+    #[deprecated = "it confuses functions of one name; use `FlowGraph::call_flow_with_source`"]
     pub fn add_measurements(&mut self, run: &FlowGraph) -> usize {
         let mut by_name: HashMap<String, Vec<NodeId>> = HashMap::new();
         for (id, node) in self.nodes().filter(|(_, node)| node.kind == NodeKind::Function) {
@@ -71,7 +73,7 @@ impl FlowGraph {
 }
 
 /// Strips the module path: `Type::method` of a method, `function` of a free function.
-pub(super) fn function_name(identity: &str) -> &str {
+fn function_name(identity: &str) -> &str {
     let Some((path, short)) = identity.rsplit_once("::") else { return identity };
     let owner = path.rsplit("::").next().unwrap_or(path);
     if owner.starts_with(char::is_uppercase) {

@@ -19,6 +19,7 @@ mod hand_offs;
 mod labels;
 mod measured;
 mod names;
+mod of_spans;
 mod omitted;
 mod options;
 mod path_times;

@@ -56,8 +56,6 @@ pub struct CallFlowOptions {
     /// Short labels, by a piece of the condition that they replace.
     pub(crate) conditions: BTreeMap<String, String>,
     pub(crate) emphasis: Emphasis,
-    /// Whether a map is worded as 0.1.1 did, so that `check` can recognize the pictures of that release.
-    pub(crate) has_first_wording: bool,
 }
 
 /// The two views of one selection of calls.
@@ -103,7 +101,6 @@ impl Default for CallFlowOptions {
             groups: BTreeMap::new(),
             edges: Vec::new(),
             hidden_edges: Vec::new(),
-            has_first_wording: false,
             conditions: BTreeMap::new(),
             emphasis: Emphasis::default(),
         }

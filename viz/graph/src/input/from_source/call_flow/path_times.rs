@@ -1,22 +1,34 @@
-//! Gives each call site of a chart the times of the spans that ran along its own path.
+//! Gives each node of a chart of the source the times of the spans that ran along its own path.
 //!
-//! The spans are walked from their roots, beside the chart. A span matches a site of its name directly
-//! below the site of its nearest matched ancestor; functions without spans in between are skipped. A span
-//! of another function of the source ends the path, because what runs below it has another caller.
+//! `of_spans/places.rs` finds the function of each span. The spans are then walked from their roots, beside
+//! the chart. In a chart of steps, a span matches a site of its function directly below the site of its
+//! nearest matched ancestor; a span of another function ends the path, because what runs below it has
+//! another caller. In a map, a span counts if it ran below a root of the map.
 
 use std::collections::{HashMap, HashSet};
 
 use raftlens_model::conventions::FUNCTION;
-use raftlens_model::{Attribute, Span, TraceSet, Value};
+use raftlens_model::{Attribute, TraceSet, Value};
 
 use super::SourceModel;
-use super::measured::{base_name, function_name};
+use super::measured::base_name;
+use super::of_spans::places::{Places, stated_function};
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId, NodeKind};
+use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_trace::FromTraceError;
+use crate::input::from_trace::sites::{site_of, unplaced};
 
 /// Starts the name under which the spans of one site are aggregated; its node's index follows.
 const SITE_PREFIX: &str = "raftlens.site.";
+
+/// The function that a span stands for.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Callee<'a> {
+    name: &'a str,
+    /// Its index; none for a function of another crate, which the span names.
+    function: Option<usize>,
+}
 
 /// A site that a span may match, with the functions without a node on the way to it.
 #[derive(Clone)]
@@ -38,11 +50,10 @@ struct Position<'a> {
 
 struct Matcher<'a> {
     chart: &'a FlowGraph,
-    /// The names, with and without their type, of all functions of the source and of those that lead to a root.
-    functions: HashSet<&'a str>,
+    /// The function of each node that has any span.
+    callees: HashMap<NodeId, Callee<'a>>,
+    /// The names of the functions that lead to a root.
     root_callers: HashSet<&'a str>,
-    /// The name of each trait method's implementation, with that of its trait.
-    implementations: HashSet<(&'a str, &'a str)>,
     /// The sites that a path can start with, and those that can follow each site.
     entries: Vec<Candidate<'a>>,
     next: HashMap<NodeId, Vec<Candidate<'a>>>,
@@ -50,9 +61,76 @@ struct Matcher<'a> {
     merged: HashMap<NodeId, usize>,
 }
 
+/// The distinct sites of some spans.
+struct Sites {
+    all: Vec<SpanSite>,
+    /// By span.
+    indices: Vec<usize>,
+}
+
+impl Sites {
+    fn new(traces: &TraceSet) -> Sites {
+        let mut known = HashMap::new();
+        let mut sites = Sites { all: Vec::new(), indices: Vec::new() };
+        for span in &traces.spans {
+            sites.indices.push(*known.entry(site_of(span)).or_insert_with_key(|site| {
+                sites.all.push(site.clone());
+                sites.all.len() - 1
+            }));
+        }
+        sites
+    }
+
+    /// Returns the function of each span, and warnings about those that have no place.
+    fn callees<'a>(&'a self, model: &'a SourceModel) -> (Vec<Option<Callee<'a>>>, Vec<String>) {
+        let all = Places::new(model);
+        let mut places = all.find_all(&Vec::from_iter(&self.all));
+
+        // Released recipes have traces without lines. A name that no other function has is enough for them.
+        for (place, site) in places.iter_mut().zip(&self.all) {
+            if *place == Err(Placement::NoLocation) {
+                *place = all.only_function(site).ok_or(Placement::NoLocation);
+            }
+        }
+
+        let callee = |site: usize| {
+            let function = places[site].as_ref().ok()?.function;
+            let name = function.map(|function| &*model.graph.functions[function].name);
+            Some(Callee { name: name.or(stated_function(&self.all[site]))?, function })
+        };
+
+        let mut counts = vec![0; self.all.len()];
+        self.indices.iter().for_each(|site| counts[*site] += 1);
+        let found = Placement::Found(Default::default());
+        let reasons = places.iter().map(|place| place.as_ref().err().unwrap_or(&found));
+
+        let warnings = unplaced(self.all.iter().zip(reasons).zip(counts));
+        (self.indices.iter().map(|site| callee(*site)).collect(), warnings)
+    }
+}
+
 impl SourceModel {
+    /// Returns the name of the function whose spans have the most time.
+    #[doc(hidden)]
+    pub fn longest_function(&self, traces: &TraceSet) -> Option<String> {
+        let sites = Sites::new(traces);
+        let mut totals: HashMap<usize, u128> = HashMap::new();
+        for (span, callee) in traces.spans.iter().zip(sites.callees(self).0) {
+            if let Some(function) = callee.and_then(|callee| callee.function) {
+                *totals.entry(function).or_default() += u128::from(span.duration_ns());
+            }
+        }
+
+        let (longest, _) = totals.into_iter().max_by_key(|(function, ns)| (*ns, *function))?;
+        let function = &self.graph.functions[longest];
+        Some(match self.find_functions(&function.name).len() {
+            1 => function.name.clone(),
+            _ => format!("{}::{}", function.module, function.name),
+        })
+    }
+
     /// Adds the call counts and latencies in `traces` to a chart of this source. Returns the number of
-    /// nodes that were measured.
+    /// nodes that were measured. The warnings of the chart count the spans without a place.
     ///
     /// # Errors
     /// Fails if there are no spans.
@@ -62,16 +140,20 @@ impl SourceModel {
         chart: &mut FlowGraph,
         traces: &TraceSet,
     ) -> Result<usize, FromTraceError> {
+        let sites = Sites::new(traces);
+        let (callees, warnings) = sites.callees(self);
+        let mut matcher = Matcher::new(self, chart, &callees);
+
         // Only a tree of callees has paths.
-        if chart.annotations.call_tree.is_none_or(|tree| tree.is_inverted) {
-            return Ok(chart.add_measurements(&FlowGraph::from_trace(traces, &Default::default())?));
-        }
-
-        let mut matcher = Matcher::new(self, chart, traces);
-        let renamed = with_site_names(traces, &matcher.match_spans(traces));
+        let is_tree = chart.annotations.call_tree.is_some_and(|tree| !tree.is_inverted);
+        let roots = matcher.roots_with_spans().filter(|_| chart.annotations.map_width.is_some());
+        let nodes = match is_tree {
+            true => matcher.match_paths(self, traces, &callees),
+            false => matcher.match_functions(traces, &callees, roots.as_ref()),
+        };
         let merged = matcher.merged;
-        let run = FlowGraph::from_trace(&renamed, &Default::default())?;
 
+        let run = FlowGraph::from_trace(&with_site_names(traces, &nodes), &Default::default())?;
         for (id, measured) in run.nodes() {
             let number =
                 measured.identity.strip_prefix(SITE_PREFIX).and_then(|rest| rest.split(' ').next());
@@ -82,12 +164,14 @@ impl SourceModel {
         for (site, count) in merged {
             chart.node_mut(site).add_note(format!("times of all {count} call sites"));
         }
-        Ok(chart.finish_measurements())
-    }
-}
 
-fn span_name(span: &Span) -> &str {
-    function_name(span.text(FUNCTION).unwrap_or(&span.name))
+        let measured = chart.finish_measurements();
+        if measured > 0 && !is_tree && roots.is_none() {
+            chart.annotations.legend.push("a function has the calls of all callers".to_owned());
+        }
+        chart.annotations.warnings.extend(warnings);
+        Ok(measured)
+    }
 }
 
 /// Copies the spans, and names each matched one after its site.
@@ -102,11 +186,6 @@ fn with_site_names(traces: &TraceSet, sites: &[Option<NodeId>]) -> TraceSet {
     renamed
 }
 
-/// Returns a function's name with and without its type.
-fn both_names(name: &str) -> [&str; 2] {
-    [name, name.rsplit("::").next().unwrap_or(name)]
-}
-
 /// Returns the names of the functions that lead to any of `roots`.
 fn caller_names<'a>(model: &'a SourceModel, roots: &HashSet<&str>) -> HashSet<&'a str> {
     let functions = &model.graph.functions;
@@ -119,38 +198,130 @@ fn caller_names<'a>(model: &'a SourceModel, roots: &HashSet<&str>) -> HashSet<&'
     while let Some(function) = stack.pop() {
         stack.extend(callers[function].iter().filter(|caller| found.insert(**caller)));
     }
-    found.into_iter().flat_map(|function| both_names(&functions[function].name)).collect()
+    found.into_iter().map(|function| &*functions[function].name).collect()
+}
+
+/// Visits each span after its parent, with what `visit` has returned for that.
+fn walk<T: Copy + Default>(traces: &TraceSet, mut visit: impl FnMut(usize, T) -> T) {
+    let spans = &traces.spans;
+    let indices: HashMap<_, usize> =
+        (0..).zip(spans).map(|(index, span)| ((span.trace_id, span.span_id), index)).collect();
+
+    let mut children = vec![Vec::new(); spans.len()];
+    let mut stack = Vec::new();
+    for (index, span) in spans.iter().enumerate() {
+        match span.parent_span_id.and_then(|parent| indices.get(&(span.trace_id, parent))) {
+            Some(parent) => children[*parent].push(index),
+            None => stack.push((index, T::default())),
+        }
+    }
+
+    while let Some((index, above)) = stack.pop() {
+        let own = visit(index, above);
+        stack.extend(children[index].iter().map(|child| (*child, own)));
+    }
 }
 
 impl<'a> Matcher<'a> {
-    fn new(model: &'a SourceModel, chart: &'a FlowGraph, traces: &TraceSet) -> Matcher<'a> {
-        let functions =
-            model.graph.functions.iter().flat_map(|function| both_names(&function.name));
-        let all = model.graph.functions.iter();
-        let implementations =
-            all.filter_map(|function| Some((&*function.name, function.of_trait.as_deref()?)));
-        let mut matcher = Matcher {
+    fn new(model: &SourceModel, chart: &'a FlowGraph, spans: &[Option<Callee<'a>>]) -> Matcher<'a> {
+        let distinct: HashSet<&Callee<'a>> = spans.iter().flatten().collect();
+
+        let mut callees = HashMap::new();
+        for (id, node) in chart.nodes().filter(|(_, node)| node.kind == NodeKind::Function) {
+            let is_external = chart.annotations.mark(&node.identity) == Some(Mark::External);
+            let is_own = |callee: &&&Callee<'a>| match callee.function {
+                Some(function) => {
+                    let declared = &model.graph.functions[function];
+                    !is_external
+                        && node.file.as_deref() == Some(&declared.file)
+                        && node.line == Some(declared.line)
+                        && node.identity.contains(declared.short_name())
+                }
+                None => is_external && base_name(&node.identity) == callee.name,
+            };
+            callees.extend(distinct.iter().find(is_own).map(|callee| (id, **callee)));
+        }
+
+        Matcher {
             chart,
-            functions: functions.collect(),
+            callees,
             root_callers: HashSet::new(),
-            implementations: implementations.collect(),
             entries: Vec::new(),
             next: HashMap::new(),
             merged: HashMap::new(),
+        }
+    }
+
+    /// Returns the nodes that nothing calls, if those without any edge into them all have spans.
+    fn roots_with_spans(&self) -> Option<HashSet<NodeId>> {
+        let edges = || self.chart.edges().filter(|(_, from, to, _)| from != to);
+        let entered: HashSet<NodeId> = edges().map(|(_, _, to, _)| to).collect();
+        let calls = edges().filter(|(.., edge)| edge.kind == EdgeKind::Call);
+        let called: HashSet<NodeId> = calls.map(|(_, _, to, _)| to).collect();
+
+        let functions = self.chart.nodes().filter(|(_, node)| node.kind == NodeKind::Function);
+        let roots = Vec::from_iter(functions.map(|(id, _)| id).filter(|id| !called.contains(id)));
+        let is_known = |id: &NodeId| entered.contains(id) || self.callees.contains_key(id);
+        (!roots.is_empty() && roots.iter().all(is_known)).then(|| roots.into_iter().collect())
+    }
+
+    /// Returns the node of each span in a chart that has one for each function. With `roots`, only the
+    /// spans of those and below them count.
+    fn match_functions(
+        &self,
+        traces: &TraceSet,
+        spans: &[Option<Callee<'a>>],
+        roots: Option<&HashSet<NodeId>>,
+    ) -> Vec<Option<NodeId>> {
+        let mut by_callee: HashMap<Callee<'a>, NodeId> = HashMap::new();
+        for (id, callee) in &self.callees {
+            by_callee.entry(*callee).and_modify(|first| *first = *id.min(first)).or_insert(*id);
+        }
+
+        let mut nodes = vec![None; spans.len()];
+        walk(traces, |index, is_below_root: bool| {
+            let node = spans[index].and_then(|callee| by_callee.get(&callee).copied());
+            let is_root = |id: NodeId| roots.is_none_or(|roots| roots.contains(&id));
+
+            nodes[index] = node.filter(|id| is_below_root || is_root(*id));
+            is_below_root || nodes[index].is_some()
+        });
+        nodes
+    }
+
+    /// Returns the site of each span in a tree of callees.
+    fn match_paths(
+        &mut self,
+        model: &'a SourceModel,
+        traces: &TraceSet,
+        spans: &[Option<Callee<'a>>],
+    ) -> Vec<Option<NodeId>> {
+        self.find_candidates(model);
+
+        let mut sites = vec![None; spans.len()];
+        walk(traces, |index, above: Position<'a>| {
+            let Some(callee) = spans[index] else { return above };
+            sites[index] = self.find_site(callee, above);
+
+            match sites[index] {
+                Some(site) => Position { site: Some(site), other_function: None },
+                None if callee.function.is_none() => above,
+                None => Position { other_function: Some(callee.name), ..above },
+            }
+        });
+        sites
+    }
+
+    fn find_candidates(&mut self, model: &'a SourceModel) {
+        let (chart, parents) = (self.chart, self.chart.tree_parents());
+        let is_entry = |site: NodeId| {
+            parents[site.index()].is_none_or(|(_, edge)| chart.edge(edge).kind != EdgeKind::Call)
         };
 
-        let span_names: HashSet<&str> = traces.spans.iter().map(span_name).collect();
-        let parents = chart.tree_parents();
         let mut entry_names = HashSet::new();
         for (site, node) in chart.nodes() {
-            let is_entry = |site: NodeId| {
-                parents[site.index()]
-                    .is_none_or(|(_, edge)| chart.edge(edge).kind != EdgeKind::Call)
-            };
-            if is_entry(site) {
-                entry_names.insert(base_name(&node.identity));
-            }
-            if !span_names.iter().any(|name| matcher.has_name(site, name)) {
+            entry_names.extend(is_entry(site).then(|| base_name(&node.identity)));
+            if !self.callees.contains_key(&site) {
                 continue;
             }
 
@@ -161,88 +332,28 @@ impl<'a> Matcher<'a> {
                 let via = chart.annotations.via.get(&chart.node(below).identity);
                 candidate.via.extend(via.into_iter().flatten().map(String::as_str));
                 if is_entry(below) {
-                    matcher.entries.push(candidate.clone());
+                    self.entries.push(candidate.clone());
                 }
 
                 let Some((parent, _)) = parents[below.index()] else { break };
-                if span_names.iter().any(|name| matcher.has_name(parent, name)) {
-                    matcher.next.entry(parent).or_default().push(candidate);
+                if self.callees.contains_key(&parent) {
+                    self.next.entry(parent).or_default().push(candidate);
                     break;
                 }
                 below = parent;
             }
         }
-
-        matcher.root_callers = caller_names(model, &entry_names);
-        matcher
+        self.root_callers = caller_names(model, &entry_names);
     }
 
-    /// Whether a span of this name may be that of a site. A bare name is more likely that of our own
-    /// function than that of a foreign one.
-    fn has_name(&self, site: NodeId, name: &str) -> bool {
-        let node = self.chart.node(site);
-        let function = base_name(&node.identity);
-        match self.chart.annotations.mark(&node.identity) {
-            _ if node.kind != NodeKind::Function => false,
-            Some(Mark::External) => function == name,
-            _ => self.is_name_of(function, name),
-        }
-    }
-
-    /// Whether a span name means a function of the source: with its type, with its trait, or alone.
-    fn is_name_of(&self, function: &str, name: &str) -> bool {
-        let [whole, short] = both_names(function);
-        let is_by_trait = name.rsplit_once("::").is_some_and(|(owner, method)| {
-            method == short && self.implementations.contains(&(function, owner))
-        });
-        name == whole || name == short || is_by_trait
-    }
-
-    /// Returns the site of each span.
-    fn match_spans(&mut self, traces: &TraceSet) -> Vec<Option<NodeId>> {
-        let spans = &traces.spans;
-        let indices: HashMap<_, usize> = spans
-            .iter()
-            .enumerate()
-            .map(|(index, span)| ((span.trace_id, span.span_id), index))
-            .collect();
-
-        let mut children = vec![Vec::new(); spans.len()];
-        let mut stack = Vec::new();
-        for (index, span) in spans.iter().enumerate() {
-            match span.parent_span_id.and_then(|parent| indices.get(&(span.trace_id, parent))) {
-                Some(parent) => children[*parent].push(index),
-                None => stack.push((index, Position::default())),
-            }
-        }
-
-        let mut sites = vec![None; spans.len()];
-        while let Some((index, above)) = stack.pop() {
-            let name = span_name(&spans[index]);
-            sites[index] = self.find_site(name, above);
-
-            let position = match sites[index] {
-                Some(site) => Position { site: Some(site), other_function: None },
-                None if self.functions.contains(name) => {
-                    Position { other_function: Some(name), ..above }
-                }
-                None => above,
-            };
-            stack.extend(children[index].iter().map(|child| (*child, position)));
-        }
-        sites
-    }
-
-    fn find_site(&mut self, name: &str, above: Position<'_>) -> Option<NodeId> {
-        let has_name = |candidate: &&Candidate<'_>| self.has_name(candidate.site, name);
+    fn find_site(&mut self, callee: Callee<'a>, above: Position<'_>) -> Option<NodeId> {
+        let is_own = |candidate: &&Candidate<'_>| self.callees[&candidate.site] == callee;
         let is_on_path = |candidate: &&Candidate<'_>| {
-            above
-                .other_function
-                .is_none_or(|other| candidate.via.iter().any(|via| self.is_name_of(via, other)))
+            above.other_function.is_none_or(|other| candidate.via.contains(&other))
         };
         let next = above.site.and_then(|site| self.next.get(&site)).into_iter().flatten();
         let mut found: Vec<NodeId> =
-            next.filter(has_name).filter(is_on_path).map(|next| next.site).collect();
+            next.filter(is_own).filter(is_on_path).map(|next| next.site).collect();
 
         // Below a root without spans, any span that could lead to that root may be the parent.
         if found.is_empty() {
@@ -251,18 +362,11 @@ impl<'a> Matcher<'a> {
                     above.other_function.is_some_and(|other| self.root_callers.contains(other));
                 candidate.is_entry || is_from_root || is_on_path(candidate)
             };
-            found.extend(
-                self.entries.iter().filter(has_name).filter(may_start).map(|entry| entry.site),
-            );
+            found.extend(self.entries.iter().filter(is_own).filter(may_start).map(|it| it.site));
             found.dedup();
         }
 
-        // A bare name that fits several functions says too little.
         let (first, others) = found.split_first()?;
-        let function = |site: &NodeId| base_name(&self.chart.node(*site).identity);
-        if others.iter().any(|other| function(other) != function(first)) {
-            return None;
-        }
         if !others.is_empty() {
             self.merged.insert(*first, found.len());
         }

@@ -12,7 +12,7 @@ use raftlens_source::outline::{BlockKind, NameId, Outline, SelfType, Step, StepK
 use super::comments::SourceText;
 use super::dispatch::shown_methods;
 use super::fields::find_fields;
-use super::hand_offs::{HandOffs, Site};
+use super::hand_offs::{HandOffs, Site, may_send};
 use super::names::{Pattern, last_segment};
 use super::relevance::{Noise, Rating, Relevance};
 use super::site_names::SiteName;
@@ -23,6 +23,8 @@ use crate::input::from_source::UnresolvedReason;
 pub(super) const WRAPPERS: &str = "wrappers";
 /// Maximum number of wrappers that one edge runs through.
 const MAX_WRAPPERS: usize = 8;
+/// Maximum number of calls between the function that builds a message and the one that sends it.
+const MAX_SEND_DEPTH: usize = 2;
 /// Factor for a struct that is built to be returned.
 const RESULT: f64 = 0.5;
 /// Weight of a message that has a receiver.
@@ -109,8 +111,8 @@ pub(super) enum Relation {
     Inferred,
     /// Builds or returns a value.
     Build,
-    /// A call in a spawned task.
-    Spawn,
+    /// A call that runs later or on another task. In a map, that is any in a closure.
+    Deferred,
     /// From a function to the callback that it creates.
     Store,
     /// From a message to its receiver; inferred.
@@ -165,6 +167,9 @@ pub(super) struct Program<'a> {
     unpicked: Vec<SiteName<'a>>,
     /// The trait methods whose implementations are one node if they are many; `None` for all.
     pub(super) joined_methods: Option<Vec<usize>>,
+    /// For a map: the functions that `show` names.
+    pub(super) named_functions: Vec<usize>,
+    pub(super) is_map: bool,
     /// Kinds of noise that are drawn like other calls.
     shown: Vec<Noise>,
     /// The functions that are drawn even if they are wrappers; `None` for all.
@@ -189,6 +194,11 @@ impl<'a> Program<'a> {
             picks,
             unpicked,
             joined_methods: (!options.is_draft()).then(|| shown_methods(model, options)),
+            named_functions: options
+                .required_names()
+                .flat_map(|name| model.find_functions(name))
+                .collect(),
+            is_map: options.is_map(),
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
             roots: options.roots().flat_map(|root| Pattern::new(model, root).functions).collect(),
@@ -303,7 +313,7 @@ impl<'a> Program<'a> {
         let through_wrappers = |mut edge: Edge| {
             while let Node::Function(wrapper) = edge.to
                 && edge.noise.is_none()
-                && matches!(edge.kind, Relation::Call | Relation::Spawn)
+                && matches!(edge.kind, Relation::Call | Relation::Deferred)
                 && edge.condition.is_none()
                 && edge.via.len() < MAX_WRAPPERS
                 && !kept.contains(&wrapper)
@@ -452,7 +462,9 @@ impl<'a> Program<'a> {
             if blocks.iter().any(|block| self.hand_offs.deferred.contains(&(function, *block))) {
                 continue;
             }
-            let is_spawned = step.context.is_spawned
+            // Steps have a frame for a closure, so only its own task sets it apart there.
+            let is_deferred = outline.makes_future(index)
+                || self.is_map && outline.is_deferred(body, index)
                 || blocks.iter().any(|block| outline.blocks[*block].kind == BlockKind::Spawn);
             let context_weight = Relevance::context_weight(outline, step, &blocks);
             let callee_type = match step.context.self_type {
@@ -469,8 +481,8 @@ impl<'a> Program<'a> {
                     edge.weight *= OTHER_BUILD;
                 }
                 edge.noise = Relevance::context_noise(step).or(edge.noise);
-                if is_spawned && edge.kind == Relation::Call {
-                    edge.kind = Relation::Spawn;
+                if is_deferred && edge.kind == Relation::Call {
+                    edge.kind = Relation::Deferred;
                 }
 
                 // A message is drawn where it is sent, and not again where it was built.
@@ -480,6 +492,11 @@ impl<'a> Program<'a> {
                     edges.remove(built);
                 }
                 edges.push(edge);
+            }
+
+            if let Some(receiver) = self.hand_offs.channel_receiver(outline, index) {
+                let edge = Edge::new(Node::Function(receiver), Relation::Receive, (MESSAGE, None));
+                edges.push(Edge { step: Some(index), ..edge });
             }
         }
 
@@ -541,7 +558,14 @@ impl<'a> Program<'a> {
                     |id| !step.context.decides && self.outline(function).returns.contains(&id);
                 let node = match data.enum_id {
                     None => Node::Data(*id),
-                    Some(_) if self.hand_offs.is_message(self.model, *id) => Node::Data(*id),
+                    Some(enum_id) if self.hand_offs.is_message(self.model, *id) => {
+                        // A variant that stays in its function is only a value.
+                        if is_returned(enum_id) || may_send(self.model, function, MAX_SEND_DEPTH) {
+                            Node::Data(*id)
+                        } else {
+                            Node::Returned((function, 0), *id)
+                        }
+                    }
                     Some(enum_id) if is_returned(enum_id) => {
                         Node::Returned((function, self.outline(function).branch(step.block)), *id)
                     }

@@ -25,14 +25,9 @@ pub(super) struct PassedValue<'a> {
 }
 
 impl PassedValue<'_> {
-    /// Names what the head takes: `id`, `from id`, or `key, from id`.
+    /// Names the variable that the head takes, or else the one that its argument is computed from.
     pub(super) fn label(&self) -> Option<String> {
-        let name = self.name?;
-        Some(match self.taken {
-            Some(taken) if taken == name => name.to_owned(),
-            Some(taken) => format!("{taken}, from {name}"),
-            None => format!("from {name}"),
-        })
+        self.taken.map(str::to_owned).or_else(|| Some(format!("from {}", self.name?)))
     }
 }
 
@@ -47,16 +42,18 @@ pub(super) fn passed_values<'a>(
 ) -> Vec<PassedValue<'a>> {
     let mut by_function: BTreeMap<usize, Vec<(usize, usize)>> = BTreeMap::new();
     for (index, call) in tree.calls.iter().enumerate() {
-        let Some((function, step)) = call.step().filter(|_| selection.is_named(&call.node)) else {
-            continue;
-        };
+        let Some((function, step)) = call.step() else { continue };
         let own = building_step(program.outline(function), step).map(|step| (step, index));
         by_function.entry(function).or_default().extend(own);
     }
 
     let bodies =
         by_function.into_iter().map(|(function, calls)| Body { program, tree, function, calls });
-    bodies.flat_map(|body| body.values()).collect()
+
+    // Any drawn call ends the way of a value, but only a named one has its edge.
+    let is_named = |call: usize| selection.is_named(&tree.calls[call].node);
+    let values = bodies.flat_map(|body| body.values());
+    values.filter(|value| is_named(value.from) && is_named(value.to)).collect()
 }
 
 /// Returns the step that makes the value of a node. A message is drawn where it is sent, which is later.
@@ -67,7 +64,7 @@ fn building_step(outline: &Outline, step: usize) -> Option<usize> {
     )
 }
 
-/// The shown calls of one function, each after its step.
+/// The drawn calls of one function, each after its step.
 struct Body<'p, 'a> {
     program: &'p Program<'a>,
     tree: &'p SiteTree,
@@ -106,7 +103,7 @@ impl<'a> Body<'_, 'a> {
         values
     }
 
-    /// Returns the shown calls among `steps`. A record stands for its constructor, which shares its step.
+    /// Returns the drawn calls among `steps`. A record stands for its constructor, which shares its step.
     fn calls_in(&self, steps: &Range<usize>) -> Vec<usize> {
         let within = self.calls.iter().filter(|(step, _)| steps.contains(step));
         let is_record = |call: &usize| matches!(self.tree.calls[*call].node, Node::Data(_));

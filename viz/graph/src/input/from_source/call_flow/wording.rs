@@ -1,6 +1,6 @@
 //! Writes the titles of frames: the conditions of branches and guards, with an author's short labels.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use raftlens_source::outline::{BlockKind, Exit, Jump, ShortCircuit, TextRange};
 
@@ -15,6 +15,9 @@ const MAX_GUARD_CHARS: usize = 120;
 
 /// Most characters of the value that a `match` tests, which leaves half a line for the pattern.
 const MAX_SUBJECT_CHARS: usize = 50;
+
+/// Most characters of the arguments that a long label keeps: one name.
+const MAX_ARGUMENT_CHARS: usize = 12;
 
 /// Most earlier patterns that the title of an arm names; with more, `_` reads as "any other".
 const MAX_EXCLUDED_PATTERNS: usize = 2;
@@ -41,6 +44,17 @@ impl<'a, 'm> Wording<'a, 'm> {
         Wording { program, labels: condition_labels::relabel(program, functions, options, errors) }
     }
 
+    /// Gives each of `labels` to every condition of a function that has its piece, and adds it to `used` if
+    /// there is one.
+    pub(super) fn of_function(
+        program: &'a Program<'m>,
+        function: usize,
+        labels: &BTreeMap<String, String>,
+        used: &mut BTreeSet<String>,
+    ) -> Wording<'a, 'm> {
+        Wording { program, labels: condition_labels::relabel_all(program, function, labels, used) }
+    }
+
     /// Returns the code of a block's condition, or its label.
     fn code(&self, site: Site) -> String {
         let code = self.program.code(site).unwrap_or_default();
@@ -58,18 +72,28 @@ impl<'a, 'm> Wording<'a, 'm> {
         let outline = self.program.outline(function);
         let operator = outline.steps[step].context.short_circuit?;
 
-        let around = outline.short_circuits.iter().rev().filter(|own| own.steps.contains(&step));
-        let term = |ShortCircuit { operator, left, .. }: &ShortCircuit| match *operator {
-            "||" => negation(&self.code_in(function, *left)),
-            _ => self.code_in(function, *left),
-        };
-        let terms: Vec<String> = around.map(term).collect();
+        let terms = self.left_operands(function, step);
 
         // The operands in the body of a macro have no text.
         Some(match terms.is_empty() {
             true => format!("may be skipped by {operator}"),
             false => format!("only if {}", shortened(&conjunction(&terms), MAX_GUARD_CHARS)),
         })
+    }
+
+    /// Says the same as the label of an edge.
+    pub(super) fn operand_label(&self, function: usize, step: usize) -> String {
+        edge_label(&self.left_operands(function, step), false)
+    }
+
+    /// Returns what holds when a step to the right of `&&` or `||` runs.
+    fn left_operands(&self, function: usize, step: usize) -> Vec<String> {
+        let all = &self.program.outline(function).short_circuits;
+        let term = |ShortCircuit { operator, left, .. }: &ShortCircuit| match *operator {
+            "||" => negation(&self.code_in(function, *left)),
+            _ => self.code_in(function, *left),
+        };
+        all.iter().rev().filter(|own| own.steps.contains(&step)).map(term).collect()
     }
 
     /// Returns the branches of an `if` or `match` before this one, in source order.
@@ -166,6 +190,35 @@ impl<'a, 'm> Wording<'a, 'm> {
             .filter(|arm| may_overlap(&self.program.code(*arm).unwrap_or_default(), &own))
             .map(|arm| self.code(arm))
             .collect()
+    }
+
+    /// Returns the condition of a branch as the label of an edge, which no other branch stands beside.
+    pub(super) fn branch_label(&self, site: Site) -> String {
+        // A pattern that names its type says enough, and `self` may be that of an undrawn function.
+        let (block, pattern) = (&self.program.outline(site.0).blocks[site.1], self.code(site));
+        let subject = block.subject.map(|range| self.code_in(site.0, range));
+        let is_self =
+            subject.as_ref().is_some_and(|it| it.trim_start_matches(['*', '&']) == "self");
+        if subject.is_some() && pattern.contains("::") || is_self && !is_catch_all(&pattern) {
+            return format!("case {}", without_arguments(&pattern));
+        }
+
+        let mut terms = self.terms(site);
+        if matches!(block.kind, BlockKind::ElseIfTest(_)) && terms.is_empty() {
+            terms.push(negation(&pattern));
+        }
+        edge_label(&terms, false)
+    }
+
+    /// Returns the same for the steps after a jump, which lies in `blocks`; none if that is a loop.
+    pub(super) fn guard_label(&self, function: usize, blocks: &[usize]) -> Option<String> {
+        let all = &self.program.outline(function).blocks;
+        if blocks.iter().any(|block| matches!(all[*block].kind, BlockKind::Loop(_))) {
+            return None;
+        }
+
+        let terms = Vec::from_iter(blocks.iter().flat_map(|block| self.terms((function, *block))));
+        (!terms.is_empty()).then(|| edge_label(&terms, true))
     }
 
     /// Returns all that decides whether a block runs, however long that is.
@@ -268,6 +321,50 @@ fn destination(jump: &Jump, from: &str) -> String {
         None if jump.exit != Exit::Return || from.is_empty() => String::new(),
         None => format!(" from {from}"),
     }
+}
+
+/// Writes that a call runs if all `terms` hold or, if `is_negated`, unless they do.
+fn edge_label(terms: &[String], is_negated: bool) -> String {
+    let (is_negated, terms) = match terms {
+        [only] if is_negated || only.starts_with("!(") => match positive_form(only) {
+            Some(positive) => (!is_negated, vec![positive]),
+            None => (is_negated, terms.to_vec()),
+        },
+        _ => (is_negated, terms.to_vec()),
+    };
+
+    let terms = Vec::from_iter(terms.iter().map(|term| as_statement(term)));
+    let keyword = if is_negated { "unless" } else { "if" };
+    format!("{keyword} {}", shortened(&without_arguments(&conjunction(&terms)), MAX_GUARD_CHARS))
+}
+
+/// Replaces the long arguments of calls and patterns by an ellipsis, if the code is long too.
+fn without_arguments(code: &str) -> String {
+    if code.chars().count() <= MAX_SUBJECT_CHARS {
+        return code.to_owned();
+    }
+
+    let (mut short, mut arguments, mut depth) = (String::new(), String::new(), 0);
+    for character in code.chars() {
+        if depth == 0 {
+            let follows_name = short.trim_end().ends_with(char::is_alphanumeric);
+            let is_call = character == '(' && short.ends_with(char::is_alphanumeric);
+            depth = i32::from(is_call || character == '{' && follows_name);
+            short.push(character);
+            continue;
+        }
+
+        depth += i32::from("({".contains(character)) - i32::from(")}".contains(character));
+        if depth > 0 {
+            arguments.push(character);
+            continue;
+        }
+        let is_short = arguments.chars().count() <= MAX_ARGUMENT_CHARS;
+        short += if is_short { &arguments } else { "…" };
+        short.push(character);
+        arguments.clear();
+    }
+    short + &arguments
 }
 
 /// Returns the opposite of a term that [`negation`] could have written.

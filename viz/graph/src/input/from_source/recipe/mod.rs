@@ -227,32 +227,47 @@ impl Recipe {
             return Some(("names", format!("must have 1 to {MAX_LABEL_CHARS} characters each")));
         }
 
-        let unset = [
+        if self.trace.is_none() {
+            return Some((
+                "trace",
+                "is missing; style = \"spans\" draws the spans of a trace".to_owned(),
+            ));
+        }
+
+        let of_code = [
             ("to", self.to.is_none()),
-            ("style", self.style.is_none()),
+            ("style", matches!(self.style.as_deref(), None | Some("spans"))),
             ("guards", self.guards.is_none()),
             ("edges", self.edges.is_empty()),
             ("hide-edges", self.hide_edges.is_empty()),
-            ("conditions", self.conditions.is_empty()),
             ("quote", self.quote.is_empty()),
             ("number", self.number.is_empty()),
             ("branches", self.branches.is_empty()),
+            ("all-calls", !self.all_calls),
+            ("by", self.by.is_none()),
+        ];
+        let of_words = [
+            ("conditions", self.conditions.is_empty()),
             ("comments", self.comments.is_none()),
             ("features", self.features.is_empty()),
             ("all-features", !self.all_features),
             ("no-default-features", !self.no_default_features),
             ("target-os", self.target_os.is_none()),
             ("precise", self.precise.is_none()),
-            ("all-calls", !self.all_calls),
-            ("by", self.by.is_none()),
         ];
-        let (key, _) = unset.into_iter().find(|(_, is_unset)| !is_unset)?;
-        Some((key, "needs `source`; it does not apply to a chart of spans".to_owned()))
+        let of_words = of_words.into_iter().filter(|_| self.source.is_empty());
+        let (key, _) = of_code.into_iter().chain(of_words).find(|(_, is_unset)| !is_unset)?;
+
+        let reason = match self.source.is_empty() {
+            true => "needs `source`; it does not apply to a chart of spans",
+            false => "does not apply to a chart of spans, whose calls are recorded",
+        };
+        Some((key, reason.to_owned()))
     }
 
-    /// Whether it draws the spans of its trace, and no source.
+    /// Whether it draws the spans of its trace. A source then gives only words.
     pub fn is_of_spans(&self) -> bool {
-        self.source.is_empty()
+        self.source.is_empty() || self.style.as_deref() == Some("spans")
     }
 
     /// Returns a key that does not fit the style, and why.
@@ -267,8 +282,8 @@ impl Recipe {
             _ if self.all_calls && !self.other_roots.is_empty() => {
                 ("root", "takes one name with `all-calls`")
             }
-            None | Some("steps" | "map") => return None,
-            Some(_) => ("style", "must be \"steps\" or \"map\""),
+            None | Some("steps" | "map" | "spans") => return None,
+            Some(_) => ("style", "must be \"steps\", \"map\" or \"spans\""),
         };
         Some((key, reason.to_owned()))
     }
@@ -329,7 +344,6 @@ impl Recipe {
             groups,
             edges,
             hidden_edges: self.hide_edges.clone(),
-            has_first_wording: false,
         }
     }
 

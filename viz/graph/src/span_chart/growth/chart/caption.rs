@@ -1,9 +1,11 @@
 //! Writes the title, the subtitle and the legend of a chart of calling contexts.
 
 use std::cmp::Reverse;
+use std::collections::HashSet;
 
 use super::{Builder, total_time};
 use crate::graph::emphasis::ReportSummary;
+use crate::graph::span_source::Placement;
 use crate::graph::units;
 use crate::span_chart::steps::{Call, CallId};
 
@@ -32,8 +34,7 @@ impl Builder<'_> {
 
         let operations = || self.nodes.keys().map(|step| self.steps.operation(*step));
         let has_forks = self.nodes.keys().any(|step| self.calls(*step, true).len() > 1);
-        let has_chains =
-            self.nodes.len() + self.graph.collapsed_groups().len() > self.graph.node_count();
+        let has_chains = self.nodes.values().collect::<HashSet<_>>().len() < self.nodes.len();
         let entries = [
             (has_forks, "callees in order of start"),
             (has_chains, "→: then calls this"),
@@ -131,12 +132,17 @@ impl Builder<'_> {
             return format!("{} and {others}", self.title(self.steps.calls[*longest].step));
         }
 
+        // The title has no cluster around it that would name the type.
+        let (title, identity) = (self.title(first.step), &operation.node.identity);
+        let has_type =
+            matches!(operation.placement, Placement::Found(_)) && identity.ends_with(title);
+        let title = if has_type { identity } else { title };
+
         match count - 1 {
-            0 if operation.node.identity.is_empty() => operation.service.clone(),
-            0 => self.title(first.step).to_owned(),
+            0 if identity.is_empty() => operation.service.clone(),
+            0 => title.to_owned(),
             others => format!(
-                "{} and {}",
-                self.title(first.step),
+                "{title} and {}",
                 units::pluralize(others, "other root operation", "other root operations")
             ),
         }

@@ -77,6 +77,7 @@ impl Builder<'_> {
         let is_plain = |id: StepId| {
             let step = &self.steps.steps[id];
             !self.growth.is_pinned[id]
+                && self.growth.words.usages(step.operation).is_empty()
                 && self.share(step.figures.own_ns) < MIN_PRINTED_SHARE
                 && step.recursion.is_none()
                 && step.figures.cancellations == 0

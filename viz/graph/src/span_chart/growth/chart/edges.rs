@@ -27,13 +27,15 @@ impl Builder<'_> {
             _ => edge.to_port.clone_from(&arrivals.via),
         }
 
+        let tail = self.add_source_words(caller, id, &mut edge);
+
         // A call of a shared step can be new or gone although that step is not.
         if self.tree.is_comparison {
             let change = presence(&call.before, &call.figures).or(self.change(call.step));
             edge.provenance = change.map(ChangeKind::provenance).unwrap_or_default();
         }
 
-        let edge = self.graph.add_parallel_edge(self.nodes[&caller], self.nodes[&call.step], edge);
+        let edge = self.graph.add_parallel_edge(tail, self.nodes[&call.step], edge);
         self.edges.insert(id, edge);
         self.graph.add_edge_failures(edge, call.figures.failures);
 
@@ -48,7 +50,7 @@ impl Builder<'_> {
         if arrivals.inferred > 0 {
             self.graph.emphasis.inferred_edges.insert(edge);
         }
-        if call.concurrent.iter().any(|other| self.is_drawn[*other]) {
+        if self.concurrent(id).iter().any(|other| self.is_drawn[*other]) {
             self.graph.emphasis.concurrent_edges.insert(edge);
         }
     }
@@ -82,9 +84,17 @@ impl Builder<'_> {
         words
     }
 
+    /// Returns the calls that one overlaps. Behind a queue, that goes without saying.
+    fn concurrent(&self, id: CallId) -> Vec<CallId> {
+        let mut others = self.steps.calls[id].concurrent.clone();
+        others
+            .retain(|other| [id, *other].iter().all(|call| self.call_words(*call).queue.is_none()));
+        others
+    }
+
     /// Says that a call overlaps others of its own or earlier callees of its caller, and names a single one.
     pub(super) fn concurrency_note(&self, id: CallId) -> Option<String> {
-        let others = &self.steps.calls[id].concurrent;
+        let others = self.concurrent(id);
         let earlier = Vec::from_iter(others.iter().filter(|call| self.edges.contains_key(call)));
 
         match (others.contains(&id), &earlier[..]) {

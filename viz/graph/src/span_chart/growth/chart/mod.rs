@@ -4,9 +4,10 @@ mod caption;
 mod chains;
 mod edges;
 mod figures;
+mod words;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
@@ -40,6 +41,8 @@ pub struct TreeChart {
     pub workers: u64,
     /// The number of nodes that it would have without a limit.
     pub full_node_count: usize,
+    /// The number of its nodes that are queues, fields or records of a source.
+    pub(in crate::span_chart) state_count: usize,
 }
 
 struct Builder<'a> {
@@ -61,6 +64,12 @@ struct Builder<'a> {
     numbers: HashMap<(Vec<String>, String), usize>,
     /// The operations of each repeated chain of middleware, and whether a node has named them.
     repeated_chains: HashMap<Vec<usize>, bool>,
+    /// The node of each field and record, by its name, and of the queue before a call.
+    states: HashMap<String, NodeId>,
+    queues: HashMap<CallId, NodeId>,
+    state_count: usize,
+    /// The doc comments that a node has, each after its file and line.
+    described: HashSet<(Option<&'a str>, Option<u32>, &'a Option<String>)>,
     has_services: bool,
     has_chains: bool,
 }
@@ -104,14 +113,9 @@ impl Growth<'_> {
             roots: roots.iter().map(name).collect(),
             other_roots: self.roots.len() - roots.len(),
             workers: below_steps.map(|call| call.arrivals.inferred).sum(),
-            full_node_count: self.full_node_count(),
+            full_node_count: self.steps.full_node_count(),
+            state_count: builder.state_count,
         }
-    }
-
-    /// Returns the number of steps, with each client span that is only an edge.
-    fn full_node_count(&self) -> usize {
-        let clients = self.steps.calls.iter().filter(|call| call.transit_ns.is_some());
-        self.steps.steps.len() + clients.count()
     }
 }
 
@@ -160,6 +164,10 @@ impl<'a> Builder<'a> {
             operation_ns,
             numbers: HashMap::new(),
             repeated_chains: HashMap::new(),
+            states: HashMap::new(),
+            queues: HashMap::new(),
+            state_count: 0,
+            described: HashSet::new(),
             has_services: services.any(|name| Some(name) != first_service),
             has_chains,
         };
@@ -205,10 +213,11 @@ impl<'a> Builder<'a> {
 
     /// Adds the nodes below a root in pre-order, as the layout expects them.
     fn add_tree(&mut self, root: CallId) {
-        /// A call to add, or the undrawn calls of a step.
+        /// A call to add, the undrawn calls of a step, or the fields and records of a chain of steps.
         enum Next {
             Call(CallId),
             Group(StepId, Vec<CallId>),
+            States(Vec<StepId>),
         }
 
         let mut open = vec![Next::Call(root)];
@@ -219,6 +228,10 @@ impl<'a> Builder<'a> {
                     self.add_group(caller, members);
                     continue;
                 }
+                Next::States(steps) => {
+                    steps.into_iter().for_each(|step| self.add_states(step));
+                    continue;
+                }
             };
 
             // A shared step stands below its first caller.
@@ -227,8 +240,10 @@ impl<'a> Builder<'a> {
                 let chain = self.chain(call.step);
                 let last = chain.steps[chain.steps.len() - 1];
                 let group = self.grouped_calls(last, root);
+                self.add_queue(id);
                 self.add_node(id, &chain, group.len());
 
+                open.push(Next::States(chain.steps));
                 open.extend((!group.is_empty()).then_some(Next::Group(last, group)));
                 open.extend(self.calls(last, true).into_iter().rev().map(Next::Call));
             }
@@ -272,8 +287,9 @@ impl<'a> Builder<'a> {
             (node.file, node.line) = (None, None);
         }
 
-        let notes = change.map(|change| change.as_str().to_owned()).into_iter();
-        notes.chain(self.notes(call, chain)).for_each(|note| node.add_note(note));
+        change.inspect(|change| node.add_note(change.as_str().to_owned()));
+        self.add_doc_comment(first, &mut node);
+        self.notes(call, chain).into_iter().for_each(|note| node.add_note(note));
 
         let mut undrawn = Vec::from_iter(chain.steps.iter().flat_map(|id| self.calls(*id, false)));
         undrawn.truncate(undrawn.len() - grouped);
@@ -300,7 +316,7 @@ impl<'a> Builder<'a> {
 
         let details = ContextNode {
             service: operation.service.clone(),
-            operation: operation.node.identity.clone(),
+            operation: operation.recorded_name().to_owned(),
             measurement,
             tooltip: self.tooltip(first, &undrawn),
             self_ns: chain.steps.iter().map(|id| self.steps.steps[*id].figures.self_ns()).sum(),
@@ -366,10 +382,13 @@ impl<'a> Builder<'a> {
     }
 
     fn tooltip(&self, step: StepId, undrawn: &[CallId]) -> Vec<String> {
-        let module = &self.steps.operation(step).module;
+        let operation = self.steps.operation(step);
         let mut lines = Vec::new();
-        if !module.is_empty() {
-            lines.push(describe::truncate(module));
+        if !operation.module.is_empty() {
+            lines.push(describe::truncate(&operation.module));
+        }
+        if !operation.node.identity.ends_with(operation.recorded_name()) {
+            lines.push(format!("span: {}", describe::truncate(operation.recorded_name())));
         }
 
         for call in undrawn.iter().take(MAX_LISTED).map(|call| &self.steps.calls[*call]) {
@@ -448,11 +467,18 @@ impl<'a> Builder<'a> {
         self.nodes.iter().for_each(|(step, id)| steps[id.index()].push(*step));
 
         self.growth.edits.annotate(&mut self.graph, &|id, name| {
-            steps[id.index()]
-                .iter()
-                .any(|step| names::is_operation(self.steps.operation(*step), name))
+            let state = self.growth.words.state(name).and_then(|it| self.states.get(&it.name));
+            state == Some(&id)
+                || steps[id.index()].iter().any(|step| is_named(self.steps, *step, name))
         });
     }
+}
+
+/// Whether an author's name means a step itself, and not its module or service.
+fn is_named(steps: &Steps<'_>, step: StepId, name: &str) -> bool {
+    let mut contexts = steps.steps[step].callers.iter().map(|call| steps.calls[*call].context);
+    names::is_operation(steps.operation(step), name)
+        || name.contains(" > ") && contexts.any(|id| names::is_context(steps.tree, id, name))
 }
 
 /// Returns the title of each of some operations: the author's, or else a short and distinct one.

@@ -80,7 +80,7 @@ pub(super) fn relation_edge(kind: Relation) -> FlowEdge {
         Relation::Dispatch => (EdgeKind::Call, None, &["trait"]),
         Relation::ByName => (EdgeKind::Call, None, &["by name"]),
         Relation::Inferred => (EdgeKind::Data, Some("name"), &["by name (inferred)"]),
-        Relation::Spawn => (EdgeKind::Data, Some("spawn"), &[]),
+        Relation::Deferred => (EdgeKind::Data, Some("a closure or a future"), &[]),
         Relation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
         Relation::Receive => (EdgeKind::Data, Some("message"), &["message (inferred)"]),
         Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes (inferred)"]),

@@ -107,7 +107,7 @@ impl<'m> Renderer<'_, 'm> {
 
     /// Wraps a text. In the steps style, line breaks are part of what `check` compares with stored pictures.
     fn wrap(&self, text: &str, size: f64, width: f64, max_lines: usize) -> Vec<Line> {
-        match self.options.is_map() && !self.options.has_first_wording {
+        match self.options.is_map() {
             true => wrap_between_names(text, size, width, max_lines),
             false => wrap(text, size, width, max_lines),
         }

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::renames::{normalized, normalized_condition};
 use super::sites::{self, Difference};
-use super::{CurrentStep, DrawnFunction, Rename, Snapshot, Step, current_steps, version_1};
+use super::{
+    CurrentStep, DrawnFunction, Rename, Snapshot, Step, VERSION, current_steps, version_1,
+};
 use crate::input::from_source::call_flow::program::Program;
 use crate::input::from_source::call_flow::{CallFlowOptions, SourceModel};
 
@@ -127,7 +129,10 @@ impl Snapshot {
         differences.retain(|(kind, ..)| matches!(kind, ChangeKind::New | ChangeKind::Gone));
 
         // A map says nothing about either. Its numbers and branches are part of its digest.
-        if options.is_map() {
+        // That of an earlier version cannot be computed again.
+        let has_order =
+            !options.emphasis.number.is_empty() || !options.emphasis.branches.is_empty();
+        if options.is_map() && (self.version == VERSION || !has_order) {
             return differences;
         }
         let mut old_calls = old.calls.clone();

@@ -8,6 +8,7 @@ mod sites;
 mod spans;
 mod version_1;
 mod version_2;
+mod version_3;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,17 +30,14 @@ use sites::DrawnCall;
 const ELEMENT: &str = "<metadata class=\"raftlens-snapshot\">";
 
 /// The version of the format. The first had no number, and no call sites. The second has today's facts,
-/// in a picture that words its conditions differently.
-const VERSION: u32 = 3;
+/// in a picture that words its conditions differently. The maps of the third have other edges.
+const VERSION: u32 = 4;
 
 /// The facts behind one picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot {
     /// Hash of the visible texts and edges or, for a chart of spans, of its recipe.
     digest: String,
-    /// For a map: the digest that 0.1.1 gave it, unless that drew a false edge.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    first_digest: String,
     functions: Vec<DrawnFunction>,
     /// For a chart of spans: its calls, and the undrawn ones of its steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -117,12 +115,7 @@ impl SourceModel {
             .map(|function| drawn_function(&program, function, &drawn))
             .collect();
 
-        let mut snapshot = Snapshot::new(&graph, functions);
-        if options.is_map() {
-            let first = CallFlowOptions { has_first_wording: true, ..options.clone() };
-            snapshot.first_digest = digest(&render::render(&program, &selection, &tree, &first));
-        }
-        snapshot.store(&mut graph);
+        Snapshot::new(&graph, functions).store(&mut graph);
         Ok(CallFlow { graph, collapsed: selection.collapsed })
     }
 }
@@ -169,7 +162,7 @@ impl Snapshot {
     ) -> bool {
         match self.version {
             _ if self.digest == current.digest => true,
-            VERSION if self.first_digest.is_empty() && self.digest == current.first_digest => true,
+            3 => version_3::has_recipe_texts(self, options),
             _ if version_2::has_later_options(options) => false,
             0 | 1 => version_1::has_same_content(self, current, chart, options),
             2 => version_2::has_same_content(self, current, chart, options),

@@ -12,12 +12,14 @@ use crate::graph::flow_graph::FlowGraph;
 impl Snapshot {
     /// Returns the snapshot of a chart of spans, which was drawn from the text `recipe`, and stores it there.
     pub fn of_spans(graph: &mut FlowGraph, recipe: &str) -> Snapshot {
-        let calls = graph.annotations.calls.take().map_or_else(|| stages(graph), |calls| *calls);
+        let mut calls =
+            graph.annotations.calls.take().map_or_else(|| stages(graph), |calls| *calls);
+        calls.words = calls.words.into_iter().map(|(call, text)| (call, hash(&text))).collect();
 
-        // Neither the layout of a recipe nor the name of its trace changes the chart.
+        // Neither the layout of a recipe nor the paths of its inputs change the chart.
         let mut keys: BTreeMap<String, serde_json::Value> =
             toml::from_str(recipe).unwrap_or_default();
-        keys.remove("trace");
+        keys.retain(|key, _| key != "trace" && key != "source");
         let digest = hash(&serde_json::to_string(&keys).unwrap_or_default());
 
         // The picture keeps only the calls of its own steps.
@@ -48,7 +50,17 @@ impl Snapshot {
         };
         let gone = old.drawn.difference(&new.recorded).map(|call| change(ChangeKind::Gone, call));
         let added = new.drawn.iter().filter(is_new).map(|call| change(ChangeKind::New, call));
-        gone.chain(added).collect()
+
+        // A span that has lost its place has lost its words too.
+        let reworded =
+            old.words.difference(&new.words).filter(|(call, _)| new.drawn.contains(call));
+        let reworded = reworded.map(|(NamedCall(_, callee), _)| Change {
+            kind: ChangeKind::Outdated,
+            text: format!(
+                "the source now has another note, condition, queue or field for {callee}"
+            ),
+        });
+        gone.chain(added).chain(reworded).collect()
     }
 }
 
@@ -63,7 +75,7 @@ fn stages(graph: &FlowGraph) -> DrawnCalls {
     let stages = names.filter(|name| graph.annotations.mark(name) != Some(Mark::Wait));
 
     let drawn: BTreeSet<_> = stages.map(|name| NamedCall(String::new(), name.clone())).collect();
-    DrawnCalls { recorded: drawn.clone(), drawn }
+    DrawnCalls { recorded: drawn.clone(), drawn, words: BTreeSet::new() }
 }
 
 fn change(kind: ChangeKind, NamedCall(caller, callee): &NamedCall) -> Change {

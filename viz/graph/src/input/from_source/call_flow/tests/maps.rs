@@ -117,8 +117,9 @@ fn a_value_follows_its_variable_and_no_namesake() {
         ("match a() { Ok(x) => sink(x), Err(e) => b(e) }", &["a -> sink: x"]),
         ("for x in a() { sink(x) } b();", &["a -> sink: x"]),
         ("let (x, y) = (a(), b()); sink(x);", &[]),
-        ("let x = a(); list.each(|x| sink(x)); b();", &[]),
-        ("sink(|| a()); b();", &[]),
+        // The only dashed edge leads to the call in the closure.
+        ("let x = a(); list.each(|x| sink(x)); b();", &["run -> sink: "]),
+        ("sink(|| a()); b();", &["run -> a: in a closure"]),
         ("sink({ a(); b() });", &["b -> sink: "]),
     ] {
         assert_eq!(values(body), expected, "{body}");
@@ -141,12 +142,12 @@ fn an_edge_says_what_syntax_shows_of_borrows_messages_and_closures() {
     let expected = [
         "Desk::run -> Desk.last: writes",
         "Desk::run -> Desk.inbox: &mut",
+        "Desk::run -> work: in a closure",
         "ticket -> Job.id: ",
         "Job -> Sender::send: ",
         "ticket -> Desk.last: result is stored",
     ];
     assert_eq!(data_edges(&graph), expected);
-    assert!(graph.edges().any(|(.., edge)| edge.words.join(" ") == "in a closure"));
 }
 
 #[test]
@@ -189,7 +190,7 @@ fn a_branch_holds_only_the_calls_that_run_nowhere_else() {
     let graph = lift("show = ['wake', 'light']\nbranches = 'press under is_parked'").unwrap();
     let title = &graph.annotations.cluster_titles[&node(&graph, "wake").owner];
     assert_eq!(title, "if is_parked()");
-    assert_eq!(node(&graph, "light").owner, ["Lift"]);
+    assert!(node(&graph, "light").owner.is_empty());
 
     let error = lift("show = 'wake'\nbranches = 'press under is_moving'").unwrap_err();
     assert!(error.to_string().ends_with("one of: if is_parked()"), "{error}");

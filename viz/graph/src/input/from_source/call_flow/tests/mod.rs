@@ -5,7 +5,9 @@ mod call_sites;
 mod control_flow;
 mod executions;
 mod facts;
+mod guesses;
 mod maps;
+mod of_spans;
 mod omissions;
 mod wording;
 
@@ -329,6 +331,7 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
 }
 
 #[test]
+#[expect(deprecated, reason = "released functions must keep working")]
 fn spans_measure_the_functions_of_the_same_name() {
     let mut run = FlowGraph::new("");
     for (identity, duration_ns) in [("bakery::Shop::take", 900), ("turn", 20), ("GET /", 5_000)] {

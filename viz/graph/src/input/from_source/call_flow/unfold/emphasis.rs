@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::sorting::Order as _;
 
-use super::{Cluster, Unfolder};
+use super::{Call, Cluster, Unfolder};
 use crate::input::from_source::call_flow::CallFlowError;
 use crate::input::from_source::call_flow::hand_offs::Site;
 use crate::input::from_source::call_flow::program::{Node, Relation};
@@ -55,7 +55,8 @@ impl Unfolder<'_, '_> {
             let mut children = calls[index].children.clone();
             children.retain(|child| {
                 let call = &calls[*child];
-                call.node.is_call() && call.relation() != Some(Relation::Stated)
+                let has_edge = !self.has_hidden_edge(index, *child);
+                call.node.is_call() && has_edge && self.runs_in_place(call)
             });
 
             // The implementations that one call may run share its number.
@@ -74,6 +75,23 @@ impl Unfolder<'_, '_> {
             for (run, (_, number)) in runs.into_iter().zip(numbered) {
                 run.iter().for_each(|child| self.tree.calls[*child].number = Some(number));
             }
+        }
+    }
+
+    /// Whether an author has removed the edge between the nodes of two calls.
+    fn has_hidden_edge(&self, tail: usize, head: usize) -> bool {
+        let node = |call: usize| self.tree.calls[call].node.displayed_as();
+        let has = |calls: &[usize], call: usize| calls.iter().any(|own| node(*own) == node(call));
+        self.tree.hidden_edges.iter().any(|(tails, heads)| has(tails, tail) && has(heads, head))
+    }
+
+    /// Whether the source says when a call runs. Steps show the place of a closure by its frame.
+    fn runs_in_place(&self, call: &Call) -> bool {
+        let is_deferred = |(function, step)| self.program.outline(function).is_deferred(0, step);
+        match call.relation() {
+            Some(Relation::Stated | Relation::Receive) => false,
+            Some(Relation::Deferred) if self.options.is_map() => false,
+            _ => !self.options.is_map() || !call.step().is_some_and(is_deferred),
         }
     }
 

@@ -44,7 +44,7 @@ impl Renderer<'_, '_> {
         let model = self.program.model;
         let own = &model.graph.names[id];
         let namesakes = model.graph.names.iter().filter(|other| other.name == own.name);
-        if self.options.has_first_wording || namesakes.count() == 1 {
+        if namesakes.count() == 1 {
             return own.name.clone();
         }
 
@@ -83,7 +83,8 @@ impl Renderer<'_, '_> {
     /// they are in one cluster, so that its edges stay short.
     fn place_unowned(&self, nodes: &Nodes, paths: &mut [Vec<String>]) {
         for (position, members) in nodes.all.iter().enumerate() {
-            if !paths[position].is_empty() {
+            // A function of the root module would seem to be in the module of its caller.
+            if !paths[position].is_empty() || members.node.function().is_some() {
                 continue;
             }
 

@@ -7,7 +7,7 @@ use raftlens_source::outline::NameId;
 use super::{Nodes, TEXT_WIDTH};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge};
 use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::Line;
+use crate::graph::text::wrap_at_spaces;
 use crate::input::from_source::call_flow::fields::Transfer;
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
 use crate::input::from_source::call_flow::render::Renderer;
@@ -143,17 +143,9 @@ impl Renderer<'_, '_> {
             let (from, to) = ends(value);
             let mut link = Link::new(from, to, None);
 
-            // Several values on one edge are named by where they come from, which they mostly share.
+            // Of several values between two steps, the first names the edge.
             let mut beside = values.iter().filter(|other| ends(other) == (from, to));
-            let is_alone = beside.all(|other| other.label() == value.label());
-            let label = match (self.options.has_first_wording, value.taken) {
-                (true, None) => value.name.map(str::to_owned),
-                (false, taken) if !is_alone && taken != value.name => {
-                    PassedValue { taken: None, ..*value }.label()
-                }
-                _ => value.label(),
-            };
-            link.labels.extend(label);
+            link.labels.extend(beside.find_map(PassedValue::label));
 
             // Otherwise the edge would say that the step itself uses the field.
             let is_stored = matches!(self.tree.calls[value.to].node, Node::Field(_));
@@ -167,11 +159,9 @@ impl Renderer<'_, '_> {
             }
         }
 
-        if !self.options.has_first_wording {
-            links.extend(self.conversions(nodes));
-            remove_uses_against_the_flow(&mut links);
-            remove_guesses_beside_stated(&mut links);
-        }
+        links.extend(self.conversions(nodes));
+        remove_uses_against_the_flow(&mut links);
+        remove_guesses_beside_stated(&mut links);
         self.remove_hidden(nodes, &mut links);
         merged(links)
     }
@@ -242,11 +232,7 @@ impl Renderer<'_, '_> {
             .map_or(Transfer::Unknown, |(function, step)| self.program.transfer(function, step));
         let is_taken = transfer == Transfer::Out;
         let link = |user: usize| {
-            let (from, to) = if is_taken && !self.options.has_first_wording {
-                (index, user)
-            } else {
-                (user, index)
-            };
+            let (from, to) = if is_taken { (index, user) } else { (user, index) };
             Link {
                 from_field: self.field_in_record(nodes, from),
                 field: self.field_in_record(nodes, to),
@@ -322,13 +308,8 @@ impl Renderer<'_, '_> {
 
     /// Names one hidden function. Several are in the tooltip.
     pub(super) fn via_label(&self, via: &[usize]) -> Option<String> {
-        let (first, others) = via.split_first()?;
-        let name = self.program.model.graph.functions[*first].short_name();
-        match others.len() {
-            0 => Some(format!("via {name}")),
-            more if self.options.has_first_wording => Some(format!("via {name} and {more} more")),
-            _ => None,
-        }
+        let [only] = via else { return None };
+        Some(format!("via {}", self.program.model.graph.functions[*only].short_name()))
     }
 
     /// Returns the edge of a link. `names_via` is false if the note of its head names the hidden functions.
@@ -347,17 +328,17 @@ impl Renderer<'_, '_> {
         labels.extend(link.is_in_closure.then(|| "in a closure".to_owned()));
 
         // Beside another label, the hidden function is left to the tooltip.
-        let has_room = labels.is_empty() || self.options.has_first_wording;
+        let has_room = labels.is_empty();
         labels.extend(self.via_label(&link.via).filter(|_| names_via && has_room));
 
         // A stated edge is dotted instead.
-        if link.relation == Some(Relation::Stated) && !self.options.has_first_wording {
+        if link.relation == Some(Relation::Stated) {
             labels.retain(|label| label != "stated");
             labels
                 .iter_mut()
                 .for_each(|label| *label = label.trim_end_matches(" (stated)").to_owned());
         }
-        edge.words = label_lines(&labels.join(", "));
+        edge.words = wrap_at_spaces(&labels.join(", "), TREE_TEXT_SIZE, LABEL_WIDTH);
 
         if !link.via.is_empty() {
             let functions = &self.program.model.graph.functions;
@@ -370,19 +351,4 @@ impl Renderer<'_, '_> {
         (edge.from_port, edge.to_port) = (link.from_field.and_then(row), link.field.and_then(row));
         edge
     }
-}
-
-/// Breaks a label at spaces only, so that a name stays whole however long it is.
-fn label_lines(label: &str) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in label.split_whitespace() {
-        let fits = |line: &&mut String| {
-            Line::new(&format!("{line} {word}"), TREE_TEXT_SIZE).max_width <= LABEL_WIDTH
-        };
-        match lines.last_mut().filter(fits) {
-            Some(line) => *line += &format!(" {word}"),
-            None => lines.push(word.to_owned()),
-        }
-    }
-    lines
 }

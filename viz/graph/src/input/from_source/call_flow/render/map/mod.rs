@@ -71,7 +71,7 @@ impl Renderer<'_, '_> {
             has_unnamed_via |= !link.via.is_empty() && names_via && !is_labelled;
             let id = self.graph.add_parallel_edge(ids[link.from], ids[link.to], edge);
 
-            if link.relation == Some(Relation::Stated) && !self.options.has_first_wording {
+            if link.relation == Some(Relation::Stated) {
                 self.graph.emphasis.inferred_edges.insert(id);
             }
             self.graph.annotations.numbered_calls.extend(link.number.map(|number| (id, number)));
@@ -97,11 +97,7 @@ impl Renderer<'_, '_> {
     /// Returns the hidden function that every edge into a node runs through. Its note then names that.
     fn common_via<'a>(&self, node: usize, attached: &[&'a Link]) -> Option<&'a [usize]> {
         let mut entering = attached.iter().filter(|link| link.to == node);
-        let is_named = |link: &&&Link| {
-            link.via.len() == 1 || (self.options.has_first_wording && !link.via.is_empty())
-        };
-
-        let first = entering.next().filter(is_named)?;
+        let first = entering.next().filter(|link| link.via.len() == 1)?;
         entering.all(|link| link.via == first.via).then_some(&first.via)
     }
 
@@ -154,11 +150,8 @@ impl Renderer<'_, '_> {
         let mut lines = Vec::new();
         match members.node {
             Node::Data(id) => {
-                let rows: BTreeSet<usize> = attached
-                    .iter()
-                    .filter(|link| link.to == position || !self.options.has_first_wording)
-                    .filter_map(|link| self.row_of(link, position))
-                    .collect();
+                let rows: BTreeSet<usize> =
+                    attached.iter().filter_map(|link| self.row_of(link, position)).collect();
                 node.kind = NodeKind::Struct { fields: self.fields(id, TEXT_WIDTH, &rows) };
             }
             Node::Field(id) => {

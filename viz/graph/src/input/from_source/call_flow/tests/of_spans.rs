@@ -1,0 +1,290 @@
+//! Charts of spans that take their words from a source, and charts of a source with the times of spans.
+
+use std::ops::Range;
+
+use raftlens_model::conventions::{FILE, LINE};
+use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
+
+use super::*;
+use crate::input::from_source::recipe::Recipe;
+use crate::internal::{ContextTree, Limits, Scope};
+use crate::{Options, SpanSource};
+
+/// The spans that `tracing` would record of a source.
+struct Run<'a> {
+    source: &'a str,
+    traces: TraceSet,
+}
+
+impl<'a> Run<'a> {
+    fn new(source: &'a str) -> Run<'a> {
+        let traces = TraceSet { resources: vec![Default::default()], spans: Vec::new() };
+        Run { source, traces }
+    }
+
+    /// Adds a span on the first line that has `code`, and returns its index. Times are in milliseconds.
+    fn span(
+        &mut self,
+        parent: Option<usize>,
+        name: &str,
+        code: &str,
+        time_ms: Range<u64>,
+    ) -> Option<usize> {
+        let line = self.source.lines().position(|line| line.contains(code)).unwrap() + 1;
+        let number = self.traces.spans.len() as u64 + 1;
+        let parent = parent.map(|index| &self.traces.spans[index]);
+
+        let span = Span {
+            trace_id: parent.map_or(TraceId(number.into()), |parent| parent.trace_id),
+            span_id: SpanId(number),
+            parent_span_id: parent.map(|parent| parent.span_id),
+            name: name.into(),
+            start_ns: time_ms.start * 1_000_000,
+            end_ns: time_ms.end * 1_000_000,
+            attributes: vec![
+                Attribute { key: FILE.into(), value: Value::Str("lib.rs".into()) },
+                Attribute { key: LINE.into(), value: Value::Int(line as i64) },
+            ],
+            ..Span::default()
+        };
+        self.traces.spans.push(span);
+        Some(self.traces.spans.len() - 1)
+    }
+
+    fn chart(&self, source: &str) -> FlowGraph {
+        let source = model(source).into();
+        FlowGraph::call_flow_with_source(&self.traces, &source, &Options::default()).unwrap()
+    }
+
+    fn edited_chart(&self, keys: &str) -> FlowGraph {
+        let recipe = Recipe::parse(&format!("trace = 't'\nsource = '.'\nstyle = 'spans'\n{keys}"));
+        let recipe = recipe.unwrap();
+        let mut tree = ContextTree::new(&recipe.hide);
+        tree.set_source(Some(SpanSource::new(model(self.source).into(), &recipe.options())));
+
+        let scope = Scope::new(&self.traces, &Options::default(), |_| true).unwrap();
+        tree.add(&raftlens_model::assemble::Assembly::new(&self.traces), &scope);
+        tree.chart(&Limits { edits: recipe.edits(), ..Limits::default() }, &|_| {}).unwrap().graph
+    }
+}
+
+/// Returns each edge as `tail > head: label`.
+fn edges(graph: &FlowGraph) -> Vec<String> {
+    let title = |id| &graph.node(id).title;
+    let edges = graph.edges().map(|(_, from, to, edge)| {
+        format!("{} > {}: {}", title(from), title(to), edge.words.join(" "))
+    });
+    edges.collect()
+}
+
+const FERRY: &str = r#"
+pub struct Car { span: Span }
+pub struct Quay { lane: Mutex<VecDeque<Car>>, fares: Vec<u32>, has_room: bool }
+pub struct Gate;
+pub struct Ramp;
+impl Gate {
+    /// Lets one car in. It then closes.
+    #[instrument(skip_all)] // gate
+    pub fn open() {}
+}
+impl Ramp {
+    /// Lowers the ramp.
+    #[instrument(skip_all)] // ramp
+    pub fn open() {}
+}
+impl Quay {
+    /// Receives a car.
+    #[instrument( // arrive
+        name = "quay.arrival",
+        skip_all
+    )]
+    pub fn arrive(&mut self) {
+        Gate::open();
+        if self.has_room { self.load() } else { self.wait() }
+        info_span!("count").in_scope(|| self.fares.push(1));
+    }
+    fn load(&self) { Ramp::open() }
+
+    // Waiting
+    #[instrument(skip_all)] // wait
+    fn wait(&self) { self.lane.lock().unwrap().push_back(Car { span: Span::current() }); }
+    pub fn sail(&self) {
+        while let Some(car) = self.lane.lock().unwrap().pop_front() { self.board(&car) }
+    }
+    #[instrument(parent = &car.span)]
+    fn board(&self, car: &Car) {}
+}
+"#;
+
+/// Returns four arrivals, of which the first has to wait.
+fn arrivals() -> Run<'static> {
+    let mut run = Run::new(FERRY);
+    for start in [0, 100, 200, 300] {
+        let root = run.span(None, "quay.arrival", "// arrive", start..start + 40);
+        run.span(root, "open", "// gate", start..start + 10);
+        if start == 0 {
+            let wait = run.span(root, "wait", "// wait", 10..20);
+            run.span(wait, "board", "&car.span", 60..70);
+        } else {
+            run.span(root, "open", "// ramp", start + 10..start + 20);
+        }
+        run.span(root, "count", "info_span!", start + 20..start + 30);
+    }
+    run
+}
+
+#[test]
+fn the_source_gives_names_conditions_and_queues_and_no_call() {
+    let graph = arrivals().chart(FERRY);
+    assert_eq!(
+        edges(&graph),
+        [
+            "arrive > open: ",
+            "arrive > open: if self.has_room",
+            "arrive > wait: if !self.has_room",
+            "wait > Quay.lane: push_back",
+            "Quay.lane > board: pop_front in Quay::sail",
+            "arrive > count: ",
+        ]
+    );
+    assert_eq!(graph.warnings(), [] as [&str; 0]);
+
+    let words = |name| (node(&graph, name).owner.concat(), node(&graph, name).note.clone());
+    assert_eq!(words("Gate::open"), ("Gate".into(), Some("Lets one car in.".into())));
+    assert_eq!(words("Ramp::open"), ("Ramp".into(), Some("Lowers the ramp.".into())));
+    assert_eq!(words("Quay::arrive").1.unwrap(), "span: quay.arrival\nReceives a car.");
+
+    // Neither a heading nor the comment of the function around a span describes it.
+    assert_eq!(
+        [words("Quay::wait"), words("count")],
+        [("Quay".into(), None), ("Quay".into(), None)]
+    );
+    assert!(graph.edges().any(|(.., edge)| edge.via.as_deref() == Some("Quay::load")));
+}
+
+#[test]
+fn a_span_takes_no_words_from_a_namesake_that_has_moved_to_its_line() {
+    // `Gate::open` now stands where `Ramp::open` stood.
+    let newer = format!("{}{FERRY}", "\n".repeat(5));
+    let graph = arrivals().chart(&newer);
+
+    assert!(graph.nodes().all(|(_, node)| node.note.is_none()), "{graph:?}");
+    assert!(graph.warnings()[0].starts_with("17 of 17 spans"), "{:?}", graph.warnings());
+    assert!(graph.warnings()[1].contains("has changed"));
+}
+
+#[test]
+fn a_span_of_a_dependency_is_counted_and_keeps_its_name() {
+    let mut run = arrivals();
+    let span = run.span(Some(0), "open", "// gate", 31..39).unwrap();
+    run.traces.spans[span].attributes[0].value = Value::Str("/deps/toll-1.0.0/src/lib.rs".into());
+    let module = Attribute { key: "code.module.name".into(), value: Value::Str("toll".into()) };
+    run.traces.spans[span].attributes.push(module);
+
+    let graph = run.chart(FERRY);
+    assert_eq!(
+        (node(&graph, "open").owner.concat(), &node(&graph, "open").note),
+        ("toll".into(), &None)
+    );
+    assert!(
+        graph.warnings()[0].starts_with("1 of 18 spans were not placed"),
+        "{:?}",
+        graph.warnings()
+    );
+}
+
+#[test]
+fn a_recipe_names_steps_as_the_chart_does_and_shows_fields() {
+    let keys = "show = ['arrive > Ramp::open', 'wait', 'Quay.fares']
+        hide = 'Gate::open'
+        conditions = { has_room = 'has_space' }
+        notes = { 'Ramp::open' = 'Slow.' }";
+    let graph = arrivals().edited_chart(keys);
+
+    assert_eq!(
+        edges(&graph),
+        [
+            "arrive > open: if has_space",
+            "arrive > wait: if !has_space",
+            "arrive > Quay.fares: push"
+        ]
+    );
+    assert_eq!(node(&graph, "Ramp::open").note.as_deref(), Some("Slow."));
+}
+
+#[test]
+fn a_label_holds_for_every_way_to_its_call() {
+    // (the body of the caller, the label)
+    let cases = [
+        ("if a { if b { leaf() } }", "if a and b"),
+        ("if a { if b { leaf() } else { leaf() } }", "if a"),
+        ("if a { leaf() } else { other() }", ""),
+        ("if a { leaf() } unknown().leaf();", ""),
+        ("match k { Kind::One => leaf(), _ => {} }", "case Kind::One"),
+        ("match self { One(n) => leaf(), _ => {} }", "case One(n)"),
+        ("if let Some(n) = find() { leaf() }", "if find() is Some(n)"),
+        ("let _ = a || leaf();", "if !a"),
+        ("if a == b { return } leaf()", "unless a == b"),
+        ("if a { return } if b { return } leaf()", ""),
+        ("if a { return } find()?;\n leaf()", ""),
+        ("for _ in 0..n { leaf() }", ""),
+    ];
+    for (body, label) in cases {
+        let source = format!(
+            "#[instrument] fn root() {{ {body} }}
+            fn other() {{ leaf() }}
+            #[instrument] fn leaf() {{}}
+            struct A; impl A {{ fn leaf(&self) {{}} }} struct B; impl B {{ fn leaf(&self) {{}} }}
+            fn unknown<T>() -> T {{}}"
+        );
+        let mut run = Run::new(&source);
+        let root = run.span(None, "root", "fn root", 0..10);
+        run.span(root, "leaf", "] fn leaf", 1..9);
+        run.span(None, "root", "fn root", 20..30);
+        assert_eq!(edges(&run.chart(&source)), [format!("root > leaf: {label}")], "{body}");
+    }
+}
+
+#[test]
+fn a_hand_off_goes_through_the_one_channel_that_fits() {
+    let source = |stop: &str, more: &str| {
+        format!(
+            "pub struct Job(Span); pub struct Stop({stop});
+            #[instrument] fn submit(jobs: &Sender<Job>, stops: &Sender<Stop>) {{ jobs.send(Job); stops.send(Stop); }}
+            fn work(jobs: Receiver<Job>, stops: Receiver<Stop>) {{ let job = jobs.recv(); {more} perform(job) }}
+            #[instrument] fn perform(job: Job) {{}}"
+        )
+    };
+    let edges_of = |source: String| {
+        let mut run = Run::new(&source);
+        let root = run.span(None, "submit", "fn submit", 0..10);
+        run.span(root, "perform", "fn perform", 20..30);
+        edges(&run.chart(&source))
+    };
+
+    let through = ["submit > channel: send", "channel > perform: recv in work"];
+    assert_eq!(edges_of(source("Span", "")), through);
+    assert_eq!(edges_of(source("bool", "stops.try_recv();")), through);
+    assert_eq!(edges_of(source("Span", "stops.try_recv();")), ["submit > perform: "]);
+}
+
+#[test]
+fn a_map_has_the_times_of_its_own_functions_below_its_root() {
+    let mut run = arrivals();
+    run.span(None, "open", "// ramp", 900..990);
+    let recipe =
+        "source = '.'\nstyle = 'map'\nroot = 'arrive'\nshow = ['Ramp::open', 'Gate::open']";
+
+    let model = model(FERRY);
+    let mut graph = model.call_flow(&Recipe::parse(recipe).unwrap().options()).unwrap().graph;
+    model.add_times(&mut graph, &run.traces).unwrap();
+
+    let names = ["Quay::arrive", "Gate::open", "Quay::load", "Ramp::open"];
+    assert_eq!(names.map(|name| node(&graph, name).calls), [4, 4, 0, 3]);
+    assert_eq!(model.longest_function(&run.traces).as_deref(), Some("Quay::arrive"));
+
+    // Without lines, nothing tells the two functions `open` apart.
+    run.traces.spans.iter_mut().for_each(|span| span.attributes.clear());
+    let mut graph = model.call_flow(&Recipe::parse(recipe).unwrap().options()).unwrap().graph;
+    assert_eq!(model.add_times(&mut graph, &run.traces), Ok(0));
+}

@@ -1,0 +1,187 @@
+//! Adds what a source says to a chart of spans: notes, conditions, queues, fields and records.
+
+use super::{Builder, is_named};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
+use crate::graph::span_source::{CallWords, Placement, QueueEnd, State};
+use crate::graph::style::MEASUREMENT_SIZE;
+use crate::graph::text::{wrap_at_spaces, wrap_between_names};
+use crate::span_chart::steps::{CallId, StepId};
+
+/// Width of a note and of the label of an edge, in points. Five nodes with notes then fit a laptop.
+const NOTE_WIDTH: f64 = 230.0;
+const LABEL_WIDTH: f64 = 170.0;
+/// Most lines of a note. A first sentence is mostly shorter.
+const MAX_NOTE_LINES: usize = 4;
+
+fn note_lines(text: &str) -> impl Iterator<Item = String> + use<> {
+    let lines = wrap_between_names(text, MEASUREMENT_SIZE, NOTE_WIDTH, MAX_NOTE_LINES);
+    lines.into_iter().map(|line| line.text)
+}
+
+fn label_lines(code: &str) -> Vec<String> {
+    wrap_at_spaces(code, MEASUREMENT_SIZE, LABEL_WIDTH)
+}
+
+impl Builder<'_> {
+    /// Adds the doc comment to the first node of a function, unless an author has a note for it.
+    pub(super) fn add_doc_comment(&mut self, step: StepId, node: &mut FlowNode) {
+        let operation = self.steps.operation(step);
+        let Placement::Found(words) = &operation.placement else { return };
+        if !self.described.insert((
+            operation.node.file.as_deref(),
+            operation.node.line,
+            &words.note,
+        )) {
+            return;
+        }
+
+        // Jaeger and `--root` know a span by its own name.
+        let (name, function) = (operation.recorded_name(), node.identity.rsplit("::").next());
+        if function.is_some_and(|function| !name.contains(function)) {
+            node.add_note(format!("span: {name}"));
+        }
+        if !self.growth.edits.notes.keys().any(|name| is_named(self.steps, step, name)) {
+            words
+                .note
+                .iter()
+                .flat_map(|note| note_lines(note))
+                .for_each(|line| node.add_note(line));
+        }
+    }
+
+    /// Returns the words of a call. The edge from a client span that has no node has none.
+    pub(super) fn call_words(&self, id: CallId) -> CallWords {
+        let call = &self.steps.calls[id];
+        if call.transit_ns.is_some() {
+            CallWords::default()
+        } else {
+            self.growth.words.call(call.context)
+        }
+    }
+
+    /// Adds the queue before the step of a call, with the edge into it.
+    pub(super) fn add_queue(&mut self, id: CallId) {
+        let Some((caller, queue)) = self.steps.calls[id].caller.zip(self.call_words(id).queue)
+        else {
+            return;
+        };
+
+        // If the last node is the very function that puts the value in, the edge starts there.
+        let last = NodeId::new(self.graph.node_count() - 1);
+        let is_putter =
+            last > self.nodes[&caller] && self.graph.node(last).identity == queue.put.function;
+        let tail = if is_putter { last } else { self.nodes[&caller] };
+
+        let step = if is_putter {
+            &queue.put.function
+        } else {
+            &self.steps.operation(caller).node.identity
+        };
+        let label = end_label(&queue.put, step);
+        let node = self.add_state(&queue.state, tail);
+        self.add_usage(tail, node, &label);
+        self.queues.insert(id, node);
+    }
+
+    /// Labels the edge of a call, and returns its tail: the caller, or the queue in between.
+    pub(super) fn add_source_words(
+        &self,
+        caller: StepId,
+        id: CallId,
+        edge: &mut FlowEdge,
+    ) -> NodeId {
+        let (call, outer) = (&self.steps.calls[id], &self.steps.steps[caller].figures);
+        let CallWords { conditions, via, queue, position } = self.call_words(id);
+
+        // A condition that has always held explains nothing.
+        if call.arrivals.callers < outer.calls + self.steps.steps[caller].before.calls {
+            edge.words.extend(label_lines(&conditions.join(" and ").replace(" and if ", " and ")));
+        }
+        if !via.is_empty() {
+            edge.via = Some(via.join(", "));
+        }
+
+        // The recorder sees only that the task is another one. Without a spawn, it may be a worker's.
+        let is_placed = |step| matches!(self.steps.operation(step).placement, Placement::Found(_));
+        if position.is_empty() && is_placed(caller) && is_placed(call.step) {
+            edge.words
+                .iter_mut()
+                .for_each(|word| *word = word.replace("spawned", "on another task"));
+        }
+
+        // A shared step has its node already, and so the queue can have none before it.
+        let node = self.queues.get(&id).copied();
+        if let Some(queue) = queue {
+            let label = match node {
+                Some(_) => end_label(&queue.take, &self.steps.operation(call.step).node.identity),
+                None => format!("through {}", queue.state.name),
+            };
+            edge.words.retain(|word| !word.ends_with("on another task"));
+            edge.words.extend(label_lines(&label));
+        }
+        node.unwrap_or(self.nodes[&caller])
+    }
+
+    /// Adds the edges from a step to the fields and records to show, and the nodes of those that have none.
+    pub(super) fn add_states(&mut self, step: StepId) {
+        for (name, usage) in self.growth.words.usages(self.steps.steps[step].operation) {
+            let Some(state) = self.growth.words.state(&name) else { continue };
+            let known = self.states.get(&state.name).copied();
+
+            // A drawn method stands for what it does with the field. Only the last callee can get a new node.
+            let last = self.calls(step, true).pop().map(|call| self.steps.calls[call].step);
+            let method = last.filter(|last| {
+                self.title(*last) == usage && self.steps.steps[*last].callers.len() == 1
+            });
+            let (user, usage) = match method {
+                Some(method) => (self.nodes[&method], String::new()),
+                None => (self.nodes[&step], usage),
+            };
+            let node = known.unwrap_or_else(|| self.add_state(state, user));
+
+            if self.graph.edges_between(user, node).next().is_none() {
+                self.add_usage(user, node, &usage);
+            }
+        }
+    }
+
+    /// Adds the node of a state. It joins the cluster of its user if that is the type which has it.
+    fn add_state(&mut self, state: &State, user: NodeId) -> NodeId {
+        let kind = match state.type_name {
+            Some(_) => NodeKind::Variable,
+            None => NodeKind::Struct { fields: state.fields.clone() },
+        };
+        let (file, line) = state.location.clone().unzip();
+        let mut owner = self.graph.node(user).owner.clone();
+        if owner.last().map(String::as_str) != state.name.split(['.', ':']).next() {
+            owner.clear();
+        }
+
+        let (identity, title) = (state.name.clone(), state.name.clone());
+        let mut node = FlowNode { identity, title, kind, owner, file, line, ..FlowNode::default() };
+
+        let mut named = self.growth.edits.notes.keys().filter_map(|it| self.growth.words.state(it));
+        let note = state.note.iter().filter(|_| !named.any(|named| named == state));
+        let lines = state.type_name.iter().cloned().chain(note.flat_map(|text| note_lines(text)));
+        lines.for_each(|line| node.add_note(line));
+
+        let id = self.add_distinct(node);
+        self.state_count += 1;
+        self.states.entry(state.name.clone()).or_insert(id);
+        id
+    }
+
+    fn add_usage(&mut self, user: NodeId, state: NodeId, label: &str) {
+        let edge = FlowEdge { words: label_lines(label), ..FlowEdge::new(EdgeKind::Data) };
+        self.graph.add_parallel_edge(user, state, edge);
+    }
+}
+
+/// Names the method of one end of a queue, and its function if that is not the `step` beside it.
+fn end_label(end: &QueueEnd, step: &str) -> String {
+    if end.function == step {
+        end.method.clone()
+    } else {
+        format!("{} in {}", end.method, end.function)
+    }
+}

@@ -1,0 +1,132 @@
+//! Asks the source of a tree about its calls and about an author's fields and records, once for each.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
+
+use super::contexts::{ContextId, ContextTree};
+use super::edits::Edits;
+use super::names;
+use crate::graph::span_source::{CallWords, DrawnWords, Placement, Reader, State};
+
+/// A caller and its callee, as operations, and whether the call is a hand-off.
+type CallKey = (usize, usize, bool);
+
+/// The words for the charts of one tree. Without a source, there are none.
+pub(super) struct SourceWords<'a> {
+    tree: &'a ContextTree,
+    reader: Option<Box<dyn Reader + 'a>>,
+    /// The fields and records that an author names, by those names.
+    states: BTreeMap<&'a str, State>,
+    calls: RefCell<HashMap<CallKey, CallWords>>,
+    /// By operation: what it does with each state to show.
+    usages: RefCell<HashMap<usize, Vec<(String, String)>>>,
+    pub(super) edits: &'a Edits,
+}
+
+impl<'a> SourceWords<'a> {
+    pub(super) fn new(tree: &'a ContextTree, edits: &'a Edits) -> SourceWords<'a> {
+        let reader = tree.source.as_ref().map(|source| {
+            let all = tree.operations().iter().zip(tree.hidden_operations());
+            source.0.reader(&Vec::from_iter(
+                all.map(|(one, is_hidden)| (!is_hidden).then_some(&one.site)),
+            ))
+        });
+
+        // A type is the record only if no step has its name, and not the cluster of its methods.
+        let is_step =
+            |name: &str| tree.operations().iter().any(|one| names::is_operation(one, name));
+        let named = edits.named_steps().filter(|name| !is_step(name));
+        let states = named.filter_map(|name| Some((name.as_str(), reader.as_ref()?.state(name)?)));
+
+        SourceWords {
+            tree,
+            states: states.collect(),
+            reader,
+            calls: RefCell::default(),
+            usages: RefCell::default(),
+            edits,
+        }
+    }
+
+    pub(super) fn is_state(&self, name: &str) -> bool {
+        self.states.contains_key(name)
+    }
+
+    pub(super) fn state(&self, name: &str) -> Option<&State> {
+        self.states.get(name)
+    }
+
+    /// Returns the words of the edge into a context. One that only the times suggest has none.
+    pub(super) fn call(&self, id: ContextId) -> CallWords {
+        let context = &self.tree.contexts[id];
+        let (Some(reader), Some(caller), 0) =
+            (&self.reader, context.caller, context.arrivals.inferred)
+        else {
+            return CallWords::default();
+        };
+
+        let is_hand_off = context.arrivals.are_most(context.arrivals.hand_offs);
+        let key = (self.tree.contexts[caller].operation, context.operation, is_hand_off);
+        self.calls
+            .borrow_mut()
+            .entry(key)
+            .or_insert_with(|| reader.call(key.0, key.1, key.2))
+            .clone()
+    }
+
+    /// Returns the names of the states to show that an operation uses, each with what it does.
+    pub(super) fn usages(&self, operation: usize) -> Vec<(String, String)> {
+        let Some(reader) = &self.reader else { return Vec::new() };
+        let find = || {
+            let shown = self.edits.show.iter().filter(|name| self.is_state(name));
+            shown.filter_map(|name| Some((name.clone(), reader.usage(name, operation)?))).collect()
+        };
+        self.usages.borrow_mut().entry(operation).or_insert_with(find).clone()
+    }
+
+    /// Returns the words of some contexts, if there is a source.
+    pub(super) fn drawn(&self, contexts: &[ContextId]) -> Option<DrawnWords> {
+        self.reader.as_ref()?;
+        let states = self.states.iter().map(|(name, state)| ((*name).to_owned(), state.clone()));
+        let mut words = DrawnWords { states: states.collect(), ..DrawnWords::default() };
+
+        let mut all = self.tree.operations().iter();
+        words.has_changed_source = all.any(|one| one.placement == Placement::Changed);
+
+        for id in contexts.iter().copied() {
+            let (context, operation) = (&self.tree.contexts[id], self.tree.operation(id));
+            let name = &operation.node.identity;
+            if let Placement::Found(step) = &operation.placement {
+                words.steps.insert(name.clone(), (**step).clone());
+            }
+            for (state, usage) in self.usages(context.operation) {
+                words.usages.entry(state).or_default().insert(name.clone(), usage);
+            }
+
+            let call = self.call(id);
+            if let Some(caller) = context.caller.filter(|_| call != CallWords::default()) {
+                let caller = self.tree.operation(caller).node.identity.clone();
+                words.calls.entry(caller).or_default().insert(name.clone(), call);
+            }
+        }
+        Some(words)
+    }
+
+    /// Returns the warnings about a chart with these words.
+    pub(super) fn warnings(&self, drawn: &DrawnWords) -> Vec<String> {
+        let mut warnings = self.tree.unplaced();
+
+        let queues = drawn.calls.values().flat_map(|calls| calls.values().flat_map(|it| &it.queue));
+        for (name, state) in &self.states {
+            if !drawn.usages.contains_key(*name) && !queues.clone().any(|it| it.state == *state) {
+                let is_shown = self.edits.show.iter().any(|own| own == name);
+                let reason = if is_shown { "no drawn step uses it" } else { "it is not in `show`" };
+                warnings.push(format!("{name:?} has no node: {reason}"));
+            }
+        }
+
+        let labels = self.reader.iter().flat_map(|reader| reader.unused_labels());
+        warnings.extend(labels.map(|piece| format!("no drawn condition has {piece:?}")));
+        warnings
+    }
+}
