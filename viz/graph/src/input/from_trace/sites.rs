@@ -1,10 +1,15 @@
 //! Reads where a span was created, and counts the spans that a source has no place for.
 
+use std::collections::HashSet;
+
 use raftlens_model::conventions::{FILE, FUNCTION, LINE};
 use raftlens_model::{Span, profile};
 
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::graph::units;
+
+/// Most sites that a warning names for one reason.
+const MAX_EXAMPLES: usize = 3;
 
 /// Returns the site of a span. The second names of the attributes are those of earlier semantic conventions.
 pub(crate) fn site_of(span: &Span) -> SpanSite {
@@ -43,10 +48,17 @@ pub(crate) fn unplaced<'a>(
     ];
     let mut parts = Vec::new();
     for (reason, words) in &reasons {
-        let mut own = sites.iter().filter(|((_, place), _)| *place == reason);
-        let count: u64 = own.clone().map(|(_, count)| count).sum();
-        if let Some(((site, _), _)) = own.next() {
-            parts.push(format!("{} {words}, such as {}", units::count(count), describe(site)));
+        let own = sites.iter().filter(|((_, place), _)| *place == reason);
+        let count = units::count(own.clone().map(|(_, count)| count).sum());
+
+        // Each crate needs a source of its own.
+        let mut crates = HashSet::new();
+        let firsts = own
+            .map(|((site, _), _)| *site)
+            .filter(|site| crates.insert(site.module.split("::").next()));
+        let examples = Vec::from_iter(firsts.take(MAX_EXAMPLES).map(describe));
+        if !examples.is_empty() {
+            parts.push(format!("{count} {words}, such as {}", examples.join(", ")));
         }
     }
     if parts.is_empty() {

@@ -100,7 +100,9 @@ fn names(graph: &FlowGraph, id: NodeId) -> Path {
 }
 
 fn is_solid(edge: &FlowEdge) -> bool {
-    let is_weaker = |word: &String| word.ends_with("during") || word == "via recursion";
+    let is_weaker = |word: &String| {
+        word.ends_with("during") || word == "via recursion" || word == "on a later pass"
+    };
     edge.kind == EdgeKind::Call && !edge.words.iter().any(is_weaker)
 }
 

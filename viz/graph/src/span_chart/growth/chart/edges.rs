@@ -5,6 +5,7 @@ use super::figures::presence;
 use crate::change::diff::ChangeKind;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
+use crate::span_chart::contexts::ContextId;
 use crate::span_chart::steps::{Call, CallId, StepId};
 
 impl Builder<'_> {
@@ -70,7 +71,8 @@ impl Builder<'_> {
             words.push(if is_always { "spawned" } else { "some spawned" }.to_owned());
         }
         if call.is_after_recursion {
-            words.push("via recursion".to_owned());
+            let is_recursion = self.has_recursion_above(call.context);
+            words.push(if is_recursion { "via recursion" } else { "on a later pass" }.to_owned());
         }
 
         // Only the chart of an analysis has shares.
@@ -82,6 +84,14 @@ impl Builder<'_> {
             }
         }
         words
+    }
+
+    /// Whether a call returns to a context above this one. A loop of messages or tasks is no recursion.
+    fn has_recursion_above(&self, id: ContextId) -> bool {
+        let contexts = &self.tree.contexts;
+        let above = Vec::from_iter(std::iter::successors(Some(id), |id| contexts[*id].caller));
+        let mut loops = contexts.iter().filter_map(|context| context.recursion);
+        loops.any(|recursion| recursion.is_call && above.contains(&recursion.to))
     }
 
     /// Returns the calls that one overlaps. Behind a queue, that goes without saying.

@@ -10,8 +10,8 @@ use crate::span_chart::steps::{CallId, StepId};
 /// Width of a note and of the label of an edge, in points. Five nodes with notes then fit a laptop.
 const NOTE_WIDTH: f64 = 230.0;
 const LABEL_WIDTH: f64 = 170.0;
-/// Most lines of a note. A first sentence is mostly shorter.
-const MAX_NOTE_LINES: usize = 4;
+/// Most lines of a note, as for a full one in a map.
+const MAX_NOTE_LINES: usize = 10;
 
 fn note_lines(text: &str) -> impl Iterator<Item = String> + use<> {
     let lines = wrap_between_names(text, MEASUREMENT_SIZE, NOTE_WIDTH, MAX_NOTE_LINES);

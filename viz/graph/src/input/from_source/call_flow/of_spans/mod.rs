@@ -26,6 +26,9 @@ use crate::graph::span_source::{
 };
 use places::{Place, Places};
 
+/// Most characters of a short note: four lines. A longer first sentence is rarely a summary.
+const MAX_NOTE_CHARS: usize = 160;
+
 /// A source, with an author's choice of notes and labels.
 struct Source {
     model: Arc<SourceModel>,
@@ -58,7 +61,9 @@ impl Source {
         let comment = self.text(file).doc_comment(line)?;
         let note = match self.options.notes {
             Notes::Off => return None,
-            Notes::Short => first_sentence(&comment),
+            Notes::Short => {
+                Some(first_sentence(&comment)).filter(|it| it.chars().count() <= MAX_NOTE_CHARS)?
+            }
             Notes::Full => &comment,
         };
         (!repeats_name(note, name)).then(|| note.to_owned())
@@ -182,7 +187,7 @@ impl Reader for Chart<'_> {
         // A plain call does not lead to another task, so that took another way.
         let distances = self.distances_to(to);
         match self.route(from, to, &distances) {
-            Some(route) if route.is_deferred || !is_hand_off => self.route_words(&route),
+            Some(route) if route.is_deferred || !is_hand_off => self.route_words(from, &route),
             _ if is_hand_off => {
                 CallWords { queue: self.queue(from, to, &distances), ..CallWords::default() }
             }

@@ -125,7 +125,7 @@ impl Chart<'_> {
         Some(route)
     }
 
-    pub(super) fn route_words(&self, route: &Route) -> CallWords {
+    pub(super) fn route_words(&self, from: Place, route: &Route) -> CallWords {
         // An early exit would seem to be the reason, so it is named only if there can be no other.
         let is_guard =
             matches!(route.conditions[..], [Condition::Guard(..)]) && !route.has_other_reason;
@@ -133,7 +133,7 @@ impl Chart<'_> {
         shown.retain(|condition| is_guard || !matches!(condition, Condition::Guard(..)));
 
         let functions = &self.program.model.graph.functions;
-        let mut conditions = Vec::from_iter(shown.iter().filter_map(|it| self.label(it)));
+        let mut conditions = Vec::from_iter(shown.iter().filter_map(|it| self.label(from, it)));
         conditions.dedup();
         CallWords {
             position: route.position.clone(),
@@ -143,7 +143,7 @@ impl Chart<'_> {
         }
     }
 
-    fn label(&self, condition: &Condition) -> Option<String> {
+    fn label(&self, from: Place, condition: &Condition) -> Option<String> {
         let (Condition::Branch(function, _)
         | Condition::Operand(function, _)
         | Condition::Guard(function, ..)) = *condition;
@@ -151,11 +151,18 @@ impl Chart<'_> {
         let (labels, mut used) = (&self.source.options.conditions, self.used_labels.borrow_mut());
         let wording = Wording::of_function(&self.program, function, labels, &mut used);
 
-        match condition {
-            Condition::Branch(_, block) => Some(wording.branch_label((function, *block))),
-            Condition::Operand(_, step) => Some(wording.operand_label(function, *step)),
-            Condition::Guard(_, _, blocks) => wording.guard_label(function, blocks),
+        let label = match condition {
+            Condition::Branch(_, block) => wording.branch_label((function, *block)),
+            Condition::Operand(_, step) => wording.operand_label(function, *step),
+            Condition::Guard(_, _, blocks) => wording.guard_label(function, blocks)?,
+        };
+
+        // A reader would take `self` for that of the drawn caller.
+        let [own, drawn] = [function, from.host].map(|it| self.program.outline(it).self_type);
+        if own == drawn || !label.contains("self.") {
+            return Some(label);
         }
+        Some(format!("{label} (in {})", self.program.model.graph.functions[function].name))
     }
 }
 

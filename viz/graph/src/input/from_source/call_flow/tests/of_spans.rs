@@ -222,6 +222,7 @@ fn a_label_holds_for_every_way_to_its_call() {
         ("if a { leaf() } unknown().leaf();", ""),
         ("match k { Kind::One => leaf(), _ => {} }", "case Kind::One"),
         ("match self { One(n) => leaf(), _ => {} }", "case One(n)"),
+        ("A.relay()", "if self.is_up (in A::relay)"),
         ("if let Some(n) = find() { leaf() }", "if find() is Some(n)"),
         ("let _ = a || leaf();", "if !a"),
         ("if a == b { return } leaf()", "unless a == b"),
@@ -234,7 +235,8 @@ fn a_label_holds_for_every_way_to_its_call() {
             "#[instrument] fn root() {{ {body} }}
             fn other() {{ leaf() }}
             #[instrument] fn leaf() {{}}
-            struct A; impl A {{ fn leaf(&self) {{}} }} struct B; impl B {{ fn leaf(&self) {{}} }}
+            struct A; impl A {{ fn leaf(&self) {{}} fn relay(&self) {{ if self.is_up {{ leaf() }} }} }}
+            struct B; impl B {{ fn leaf(&self) {{}} }}
             fn unknown<T>() -> T {{}}"
         );
         let mut run = Run::new(&source);
