@@ -171,6 +171,10 @@ fn inline(svg: &str, number: usize) -> String {
         if !is_style && !line.starts_with('<') {
             html += "&#10;";
         }
+        // The style sheet of a later chart may lack this rule, and would override it.
+        if is_style && line.starts_with(".highlight ") {
+            html += ".raftlens ";
+        }
         // A later preprocessor must not take a note for a directive such as `{{#include}}`.
         html += &if is_style { with_themes(line) } else { line.replace('{', "&#123;") };
     }
@@ -188,4 +192,13 @@ fn inline(svg: &str, number: usize) -> String {
         "<div class=\"raftlens\">{}</div>",
         html.replacen("<svg ", "<svg style=\"max-width:100%;height:auto\" ", 1)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_highlight_outranks_the_style_sheet_of_a_later_chart() {
+        let svg = "<svg >\n<style>\n.box .shape{}\n.highlight .shape{}\n</style>\n</svg>";
+        assert!(super::inline(svg, 1).contains("}.raftlens .highlight .shape{}"));
+    }
 }
