@@ -290,3 +290,31 @@ fn a_map_has_the_times_of_its_own_functions_below_its_root() {
     let mut graph = model.call_flow(&Recipe::parse(recipe).unwrap().options()).unwrap().graph;
     assert_eq!(model.add_times(&mut graph, &run.traces), Ok(0));
 }
+
+#[test]
+fn a_root_may_be_limited_to_the_spans_below_another() {
+    let mut run = arrivals();
+    run.span(None, "count", "info_span!", 900..990);
+
+    let calls = |root: &str| {
+        let options = Options { root: Some(root.to_owned()), ..Options::default() };
+        node(&FlowGraph::call_flow(&run.traces, &options).unwrap(), "count").calls
+    };
+    assert_eq!([calls("count"), calls("quay.arrival > count")], [5, 4]);
+}
+
+#[test]
+fn a_loop_of_hand_offs_is_no_recursion() {
+    let source = "#[instrument] fn actor() {}";
+    let mut run = Run::new(source);
+
+    // Each span starts after its parent has ended.
+    let names = ["receive", "relay", "receive", "relay", "receive", "reply"];
+    let mut parent = None;
+    for (name, start) in names.into_iter().zip((0..).step_by(100)) {
+        parent = run.span(parent, name, "fn actor", start..start + 10);
+    }
+
+    let edges = edges(&FlowGraph::call_flow(&run.traces, &Options::default()).unwrap());
+    assert_eq!(edges.last().unwrap(), "receive > reply: on a later pass");
+}
