@@ -168,7 +168,7 @@ fn kubernetes_logs_agree_with_upstream() {
         (update.replace("About to write a response", "Transaction prepared"), "cause[quorum_slow]"),
         (CLIENT_TRACE.replace("Reflector ListAndWatch", "Call Audit Events webhook"), "no findings"),
         (json!({"ts": 1_746_518_412_000.25, "caller": "trace/trace.go:236", "msg": message, "v": 0}).to_string(), "1 slow read"),
-        (r#"E0506 08:00:01.000000 1 wrap.go:53] "Timeout or abort while handling" method="GET""#.to_owned(), "cause[quorum_slow]"),
+        (r#"E0506 08:00:01.000000 1 wrap.go:53] "Timeout or abort while handling" method="GET""#.to_owned(), "to its database timed out, and the log does not show why"),
         (audit(429, "00.001", json!({})), "cause[store_busy]"),
         (audit(429, "00.001", json!({"objectRef": {"subresource": "eviction"}})), "no findings"),
         (audit(200, "02", authentication), "cause[authentication]"),

@@ -40,7 +40,7 @@ fn runs_are_compared_and_drawn() {
     let at = |name: &str| directory.path().join(name);
     fs::write(at("before.json"), run(100, Some("c"))).unwrap();
     fs::write(at("after.json"), run(250, Some("d"))).unwrap();
-    let output = diff(&["before.json", "after.json", "-o", "diff.svg"], directory.path());
+    let output = diff(&["before.json", "after.json", "-v", "-o", "diff.svg"], directory.path());
     let text = String::from_utf8(output.stdout).unwrap();
     assert_eq!(output.status.code(), Some(1), "{text}");
     let text = text.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
@@ -97,4 +97,27 @@ fn incomparable_inputs_are_rejected() {
         assert_eq!(output.status.code(), Some(2), "{text}");
         assert!(text.contains(message), "{text}");
     }
+}
+
+#[test]
+fn a_shorter_lease_is_one_table_of_read_modes() {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, world) in [("before", "world"), ("after", "world lease=5ms renew-by-tick=off")] {
+        let script =
+            format!("{world}\nelect n1\nwrite n1 k v0\n{}", "read n1 k\nrun 7ms\n".repeat(100));
+        fs::write(directory.path().join("script.txt"), script).unwrap();
+        let mut sim = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+        sim.args(["sim", "--script", "script.txt", "-o", name]).current_dir(directory.path());
+        assert!(sim.output().unwrap().status.success());
+    }
+
+    let output = diff(&["before/script.otlp.jsonl", "after/script.otlp.jsonl"], directory.path());
+    let text = String::from_utf8(output.stdout).unwrap();
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        words.contains("100 100 reads 0 99 - ReadIndex, lease expired 100 1 - lease read"),
+        "{text}"
+    );
+    assert!(words.contains("- quorum wait") && !text.contains('%'), "{text}");
+    assert!(text.lines().count() <= 24, "{text}");
 }

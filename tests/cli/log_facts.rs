@@ -192,7 +192,10 @@ fn a_guess_gets_one_metric_and_no_advice_to_buy_a_disk() {
         .collect();
     let text = words(&[file("n1.log", log)], &[]);
     assert_eq!(text.matches("etcd_disk_wal_fsync_duration_seconds").count(), 1, "{text}");
-    assert!(text.contains("cause: not shown") && !text.contains("SSD"), "{text}");
+    assert!(
+        text.contains("does not show why") && !text.contains("cause[") && !text.contains("SSD"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -217,8 +220,13 @@ fn a_slow_lease_revocation_is_a_candidate_and_no_cause() {
     };
     let log = apply(30.0, "header:<ID:1 > lease_revoke:<id:77>") + &read(30.001, 3.5);
     let text = words(&[file("n1.log", log)], &[]);
-    assert!(text.contains("cause: not shown"), "{text}");
-    assert!(text.contains("candidates: disk_sync, runtime_stall, large_write"), "{text}");
+    assert!(text.contains("does not show why") && !text.contains("cause["), "{text}");
+    assert!(
+        ["(disk_sync);", "(runtime_stall);", "(large_write)"]
+            .iter()
+            .all(|label| text.contains(label)),
+        "{text}"
+    );
 }
 
 #[test]
@@ -484,6 +492,7 @@ fn short_events_remove_no_finding_and_explain_no_long_request() {
         lines.sort_by(|one, other| one.0.total_cmp(&other.0));
         let log: String = lines.into_iter().map(|(_, line)| line).collect();
         let text = words(&[file("n1.log", log)], &["-v", "--top", "20"]);
+        let text = text.replace("n1 was slow, and the log does not show why", "cause[unknown]");
 
         ["1.73 s", "2.80 s", "5.00 s"].map(|took| {
             let block =

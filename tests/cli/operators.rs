@@ -188,7 +188,10 @@ fn one_slow_fsync_is_no_p99() {
 fn a_slow_list_without_a_size_is_only_a_candidate_for_a_large_one() {
     let event = audit_event("list", 900, &json!({}));
     let text = sandbox(&[("audit.log", &event)]).stdout(&["slow", "."]);
-    assert!(text.contains("candidates: quorum_slow, large_range"), "{text}");
+    assert!(
+        text.contains("candidates: ") && text.contains("(large_range)") && !text.contains("cause["),
+        "{text}"
+    );
 }
 
 #[test]

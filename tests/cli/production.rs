@@ -259,7 +259,7 @@ fn more_evidence_keeps_a_right_answer_and_less_is_never_confidently_wrong() {
 #[test]
 fn the_headline_names_the_mechanism() {
     let rows = [
-        ("packet-loss", "quorum_network", "constant", "packet loss store"),
+        ("packet-loss", "quorum_network", "constant", "packet loss "),
         ("large-entries", "quorum_network", "none", "large messages"),
         ("hot-group", "poller_busy", "none", "busy with region 1"),
         ("overload", "poller_busy", "none", "load rose from"),

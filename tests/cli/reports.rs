@@ -129,9 +129,7 @@ fn slow_and_explain_on_raft_reads() {
         .find(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
     fs::rename(traces.unwrap(), directory.join("reads.jsonl")).unwrap();
     let report = raftlens(directory, "slow reads.jsonl");
-    // The findings end within 25 lines, and the budget of the writes and the last help add at most eight.
-    let findings = report.lines().take_while(|line| !line.contains(" writes, ")).count();
-    assert!(findings <= 25 && report.lines().count() <= findings + 8, "{report}");
+    assert!(report.lines().count() <= 24, "{report}");
     assert_golden("reads.txt", &report);
     assert_golden("read.txt", &example(directory, &report));
 }

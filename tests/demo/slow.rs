@@ -50,7 +50,7 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
     let story = text(&raftlens(&["explain", trace, id], folder.path()));
     assert!(
-        story.contains("cause[read_index_late]") && story.contains("─ wait without response"),
+        story.contains("cause[read_index_late]") && story.contains("ms  wait without response"),
         "{story}"
     );
     assert!(!story.contains("none recorded"), "{story}");
@@ -257,7 +257,7 @@ fn a_trace_need_not_be_named_in_full() {
     let [one, other] = [0x4bf9_2f35_u128 << 96, 0x4bff_u128 << 112];
     let spans = [(one, 1, 0, "GET /cart", 0, 300), (other, 1, 0, "POST /order", 0, 900)];
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
-    let alone = text(&raftlens(&["explain", "trace.json"], folder.path()));
+    let alone = text(&raftlens(&["explain", "trace.json", "--verbose"], folder.path()));
     assert!(alone.starts_with("trace 4bff"), "{alone}");
     assert!(alone.contains("the slowest of 2 traces") && alone.contains("GET /cart"), "{alone}");
     let short = text(&raftlens(&["explain", "trace.json", "4bf92f35"], folder.path()));

@@ -136,7 +136,7 @@
 pub use raftlens_analysis::analysis::{self, analyze};
 pub use raftlens_analysis::explain;
 #[doc(hidden)]
-pub use raftlens_analysis::show::{document, incident, span_tree, text, waterfall};
+pub use raftlens_analysis::show::{document, incident, span_tree, text, waits, waterfall};
 pub use raftlens_analysis::show::{reader_view, selection, sequence, viewer};
 pub use raftlens_formats::{format, logs};
 pub use raftlens_model as model;

@@ -2,6 +2,7 @@
 //! diagram.
 
 mod two_reads;
+mod two_runs;
 
 use std::cmp::Reverse;
 use std::path::PathBuf;
@@ -10,6 +11,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
+use raftlens_tracer::analysis::figures::TwoRuns;
 use raftlens_tracer::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::document::Align::{Left, Right};
@@ -17,7 +19,7 @@ use raftlens_tracer::document::figures::{self, duration};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::{budget, findings};
+use raftlens_tracer::text::findings;
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
@@ -43,8 +45,8 @@ use crate::output::{self, note};
 const SAME_SHARE: f64 = 0.1;
 /// Maximum number of differing parts listed for two requests without `--verbose`.
 const PARTS_MAX: usize = 10;
-/// Rows of a time budget, as in `raftlens slow`.
-const BUDGET_ROWS: usize = 4;
+/// Maximum number of changed nodes and edges of two runs without `--verbose`, to fit a screen.
+const CHANGES_MAX: usize = 8;
 
 /// The arguments of `raftlens diff`.
 #[derive(Debug, Args)]
@@ -219,32 +221,49 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
         return document;
     }
 
-    if let Some(after) = compared.many {
-        let report = after.report();
-        let found: Vec<&Finding> = report.findings.iter().collect();
-        if !found.is_empty() {
-            findings::render(
-                &mut document,
-                &found,
-                &after.breakdown().requests.search,
-                found.len(),
-            );
-        }
-        for budget in &report.budgets {
-            budget::summary(&mut document, budget);
-            document.table(budget::table(
-                budget,
-                &report.findings,
-                BUDGET_ROWS,
-                args.report.verbose,
-            ));
-        }
-        document.blank();
-        if found.is_empty() && !difference.changes.is_empty() {
-            document.heading("no cause identified; changed operations:");
+    let Some(after) = compared.many else {
+        render_changes(&mut document, difference);
+        return document;
+    };
+
+    // The answer comes first, and its advice after the figures.
+    let (report, is_verbose) = (after.report(), document.is_verbose());
+    let found: Vec<&Finding> = report.findings.iter().collect();
+    let first = report.first_finding().filter(|_| !is_verbose);
+    match (first, report.first_finding()) {
+        (Some(first), _) => findings::headline(&mut document, first),
+        (None, Some(_)) => findings::blocks(&mut document, &found, found.len(), false),
+        (None, None) => {
+            document.paragraph("There is no new cause of slow or failed requests.");
         }
     }
-    render_changes(&mut document, difference);
+    document.blank().table(two_runs::table(&compared.populations, is_verbose)).blank();
+
+    if let Some(id) = first.and_then(|first| first.examples.first()) {
+        document.example("example", *id);
+    }
+    for help in first.iter().flat_map(|first| &first.help) {
+        document.help(help);
+    }
+    findings::remarks(&mut document, &found, &after.breakdown().requests.search, PARTS_MAX);
+
+    if is_verbose {
+        render_changes(&mut document, difference);
+        return document;
+    }
+
+    let more = [
+        (found.len() - usize::from(first.is_some()), "other finding"),
+        (difference.changes.len(), "changed chart element"),
+    ];
+    let more: Vec<String> = more
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, noun)| figures::count(*count, noun))
+        .collect();
+    if !more.is_empty() {
+        document.note(format!("--verbose lists {}", more.join(" and ")));
+    }
     document
 }
 
@@ -266,6 +285,8 @@ struct Compared<'a> {
     requests: Option<Comparison>,
     /// The later run, if the inputs have more than one request.
     many: Option<&'a Analysis>,
+    /// The figures of both runs then.
+    populations: Vec<TwoRuns>,
 }
 
 impl Runs {
@@ -301,7 +322,8 @@ impl Runs {
 
         let reads = TwoReads::new(&self.before, &self.after);
         let many = (reads.is_none() && requests.is_none()).then_some(&self.after);
-        Compared { reads, requests, many }
+        let populations = many.map(|after| after.side_by_side(&self.before)).unwrap_or_default();
+        Compared { reads, requests, many, populations }
     }
 }
 
@@ -397,7 +419,8 @@ fn render_changes(report: &mut Document, difference: &Difference) {
     let figures = ["p50", "p99", "calls"].into_iter().filter(|_| is_measured);
     let titles = ["change"].into_iter().chain(figures).chain(["node or edge"]);
     let mut table = Table::new(titles.map(|title| (title, Left)));
-    for change in &difference.changes {
+    let limit = if is_measured && !report.is_verbose() { CHANGES_MAX } else { usize::MAX };
+    for change in difference.changes.iter().take(limit) {
         let mut cells = vec![change.how.as_str().to_owned()];
         cells.extend(measurements(change).into_iter().filter(|_| is_measured));
         let arrow = if change.kind == Some(EdgeKind::Data) { "~>" } else { "->" };
@@ -407,12 +430,18 @@ fn render_changes(report: &mut Document, difference: &Difference) {
         });
         table.row(cells);
     }
+
+    report.table(table);
+    if let more @ 1.. = difference.changes.len().saturating_sub(limit) {
+        report.detail(format!("{}: --verbose", figures::count(more, "smaller change")));
+    }
+
     let count =
         |how: ChangeKind| difference.changes.iter().filter(|change| change.how == how).count();
     let [new, gone, slower, faster] =
         [ChangeKind::Added, ChangeKind::Removed, ChangeKind::Slower, ChangeKind::Faster].map(count);
     let same = difference.same;
-    report.table(table).paragraph(format!(
+    report.paragraph(format!(
         "{new} new, {gone} gone, {slower} slower, {faster} faster; {same} unchanged or within noise"
     ));
 }
@@ -424,7 +453,10 @@ fn measurements(change: &Change) -> [String; 3] {
     let times = |[before, after]: [u64; 2]| format!("{} -> {}", duration(before), duration(after));
     [
         shift
-            .map(|shift| format!("{} (×{:.2})", times(shift.p50_ns), shift.ratio))
+            .map(|shift| match shift.p50_ns {
+                [0, _] => times(shift.p50_ns),
+                _ => format!("{} (×{:.2})", times(shift.p50_ns), shift.ratio),
+            })
             .unwrap_or_default(),
         shift.map(|shift| times(shift.p99_ns)).unwrap_or_default(),
         format!("{} -> {}", change.counts[0], change.counts[1]),
@@ -457,6 +489,8 @@ fn as_json(difference: &Difference, compared: &Compared<'_>) -> Value {
         "findings": found.findings,
         "reasons": current.map(Finding::to_reason).collect::<Vec<_>>(),
         "budgets": json::budgets(&found.budgets, PARTS_MAX),
+        "causes": found.causes,
+        "populations": compared.populations,
         "changes": changes,
         "same": difference.same,
     });

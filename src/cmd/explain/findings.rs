@@ -4,9 +4,10 @@ use raftlens_tracer::analysis::spans::{RequestReasons, TimeReason};
 use raftlens_tracer::analysis::{Analysis, Finding, ReasonKind};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Document;
-use raftlens_tracer::document::figures::{count, duration, percent, share};
+use raftlens_tracer::document::figures::{count, duration, share};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::model::client_names::STATEMENT_KEYS;
+use raftlens_tracer::text::findings;
 
 use super::rows;
 
@@ -80,13 +81,10 @@ fn own(
 }
 
 fn shared(report: &mut Document, finding: &Finding, id: TraceId) {
-    report.finding(finding.label, &finding.headline);
-    let size = match finding.is_counted() {
-        true => String::new(),
-        false => format!(", which explains {} of {}", percent(finding.share), finding.share_of),
-    };
-    let affected = count(finding.affected, "request");
-    report.detail(format!("{}; one of {affected} with this finding{size}", finding.confidence));
+    findings::headline(report, finding);
+    if let Some(size) = finding.size() {
+        report.detail(format!("in the whole input: {size}"));
+    }
     let shown = if report.is_verbose() { usize::MAX } else { 0 };
     for line in finding.evidence.iter().take(shown) {
         report.item(line);
@@ -101,7 +99,7 @@ fn shared(report: &mut Document, finding: &Finding, id: TraceId) {
 pub(super) fn without_request(report: &mut Document, analysis: &Analysis) {
     let Some(finding) = analysis.report().first_finding() else { return };
     report.summary(["no slow request was logged".to_owned()]);
-    report.finding(format!("cause[{}]", finding.label), &finding.headline);
+    findings::headline(report, finding);
     for line in &finding.cited {
         report.item(line.to_string());
     }

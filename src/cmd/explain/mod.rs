@@ -1,5 +1,6 @@
 //! `raftlens explain`: where the time of one trace went, and why.
 
+mod bar;
 mod findings;
 mod others;
 mod picture;
@@ -7,6 +8,7 @@ mod read;
 mod request;
 mod rows;
 mod tree;
+mod waits;
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;

@@ -61,9 +61,14 @@ impl Choice {
         self.why?.describe(self.others.len() + 1)
     }
 
-    /// Says why the trace was chosen, and lists the slowest others.
+    /// Says why the trace was chosen. With `--verbose`, also lists the slowest others.
     pub(super) fn render_others(&self, report: &mut Document) {
         let Some(description) = self.describe() else { return };
+        if !report.is_verbose() {
+            report.note(format!("this is {description}; --verbose lists others"));
+            return;
+        }
+
         let others = &self.others;
         let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
         for TraceSummary { id, name, total_ns, .. } in others.iter().take(LISTED) {

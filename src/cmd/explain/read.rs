@@ -1,18 +1,20 @@
-//! Explains one Raft read or logged request: its cause, the evidence, and its waits as a tree.
+//! Explains one Raft read or logged request: its cause, the evidence, and its waits.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use raftlens_tracer::analysis::spans::{Attribution, ThreadActivity, critical_path};
-use raftlens_tracer::analysis::{Analysis, Population, Request, WaitState};
+use raftlens_tracer::analysis::{
+    Analysis, Confidence, Explanation, Population, Request, WaitState,
+};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{count, dated_time_range, short_id, time_range};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::ArcStr;
-use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::reader_view::{ReaderView, wait_label};
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
+use raftlens_tracer::{waits, write_duration};
 use serde_json::{Value, json};
 
 use super::{request, tree};
@@ -31,10 +33,10 @@ pub(super) fn render_all(
     let Some(first) = reads.first() else { return };
     let mut view =
         ReaderView::from_retained(&analysis.spans_around(first.trace_id), analysis).traces;
-    for span in &mut view.spans {
+    for span in view.spans.iter_mut().filter(|span| analysis.store_request(span).is_some()) {
         // The name of a read in that view repeats its cause.
-        if let Some(read) = analysis.store_request(span) {
-            span.name = noun(read).into();
+        if let Some(at) = assembly.find(span.trace_id, span.span_id) {
+            span.name = assembly.traces().spans[at].name.clone();
         }
     }
     let view = Assembly::new(&view);
@@ -42,12 +44,12 @@ pub(super) fn render_all(
     let mut reads = reads.to_vec();
     reads.order_by_key(|read| Reverse((read.class, read.duration_ns)));
     if reads.len() <= MAX_SHOWN {
-        return reads.iter().for_each(|read| render(report, assembly, &view, read));
+        return reads.iter().for_each(|read| render(report, analysis, assembly, &view, read));
     }
 
     let groups = group(&reads);
     for members in groups.iter().take(MAX_SHOWN) {
-        render(report, assembly, &view, members[0]);
+        render(report, analysis, assembly, &view, members[0]);
     }
 
     let mut table =
@@ -88,29 +90,31 @@ fn noun(read: &Request) -> &'static str {
 }
 
 /// Adds one read. `view` has its waits as spans, as Jaeger and the page show them.
-fn render(report: &mut Document, assembly: &Assembly<'_>, view: &Assembly<'_>, request: &Request) {
+fn render(
+    report: &mut Document,
+    analysis: &Analysis,
+    assembly: &Assembly<'_>,
+    view: &Assembly<'_>,
+    request: &Request,
+) {
     let Some(read) = &request.waits_in(assembly) else { return };
     summary(report, assembly, request, read);
-    match request.explanation() {
-        Some(explanation) => {
-            report.finding(format!("cause[{}]", explanation.label), &explanation.headline);
-            for line in &explanation.evidence {
-                report.item(line);
-            }
-        }
-        None => {
-            report.blank().paragraph(NOT_SLOW);
-        }
+    verdict(report, analysis, request);
+
+    if !request.is_logged() {
+        report.blank().table(super::waits::table(read));
     }
 
     // The spans of a logged request are its waits already.
-    let (spans, root) = match view.find(request.trace_id, request.span_id) {
-        Some(root) if !request.is_logged() => (view, root),
-        _ => (assembly, read.root),
-    };
-    let end_ns = spans.traces().spans[root].end_ns;
-    let waits = tree::table(spans, &critical_path(spans, root), end_ns, report.is_verbose(), false);
-    report.blank().table(waits);
+    if request.is_logged() || report.is_verbose() {
+        let (spans, root) = match view.find(request.trace_id, request.span_id) {
+            Some(root) if !request.is_logged() => (view, root),
+            _ => (assembly, read.root),
+        };
+        let (path, end_ns) = (critical_path(spans, root), spans.traces().spans[root].end_ns);
+        let tree = tree::table(spans, &path, end_ns, report.is_verbose(), false);
+        report.blank().table(tree);
+    }
 
     if report.is_verbose() && !request.is_logged() && request.population == Population::Reads {
         let mut table = Table::new([("", Left), ("", Left)]);
@@ -122,38 +126,55 @@ fn render(report: &mut Document, assembly: &Assembly<'_>, view: &Assembly<'_>, r
     }
 
     report.blank();
-    if request.is_tail() {
-        report.note("this cause is within the ordinary latency tail, and so is no finding of `raftlens slow`");
-    }
     report.help(request.explanation().map_or(
         "if all of them are too slow, set --threshold or --baseline to get a cause",
         |explanation| explanation.help,
     ));
 }
 
+/// Adds the cause with its evidence. It has a label only if `raftlens slow` has that cause.
+fn verdict(report: &mut Document, analysis: &Analysis, request: &Request) {
+    let Some(Explanation { headline, confidence, evidence, wait_state, .. }) =
+        request.explanation()
+    else {
+        report.blank().paragraph(NOT_SLOW);
+        return;
+    };
+
+    match analysis.cause_tag(request) {
+        Some(tag) if *confidence == Confidence::Confirmed => report.finding(tag, headline),
+        Some(tag) => report.finding(tag, format!("{headline} ({confidence})")),
+        None if request.is_tail() => report.heading(format!(
+            "within the ordinary latency tail, so no finding; this one: {headline}"
+        )),
+        None => report.heading(headline),
+    };
+
+    // The table has the longest wait.
+    let longest =
+        wait_state.filter(|_| !request.is_logged()).map(|state| format!("{}: ", wait_label(state)));
+    let is_in_table =
+        |line: &&String| longest.as_ref().is_some_and(|start| line.starts_with(start));
+    for line in evidence.iter().filter(|line| !is_in_table(line)) {
+        report.item(line);
+    }
+}
+
 fn summary(report: &mut Document, assembly: &Assembly<'_>, request: &Request, read: &Attribution) {
     let facts = &read.facts;
-    let mode = facts.mode.as_deref();
-    let what = match &facts.logged {
-        Some(logged) => {
-            let root = assembly.traces().spans.get(read.root);
-            format!("{} on {}", root.map_or("request", |span| &span.name), logged.node.name)
-        }
-        None => {
-            let region = facts.region.map(|region| format!(" of region {region}"));
-            let store = facts.store.map(|store| format!(" on store {store}"));
-            let noun = noun(request);
-            let mode = mode.filter(|mode| *mode != noun).map(|mode| format!(" ({mode})"));
-            [noun.to_owned()].into_iter().chain(region).chain(store).chain(mode).collect()
-        }
+    let root = assembly.traces().spans.get(read.root).map_or("request", |span| &span.name);
+    let what = match (&facts.logged, facts.region) {
+        (Some(logged), _) => format!("{root} on {}", logged.node.name),
+        (None, Some(region)) => format!("{root}: {}, region {region}", waits::subject(read)),
+        (None, None) => format!("{root}: {}", waits::subject(read)),
     };
-    let p50 = request.p50_ns.map(|ns| format!(" (p50 {})", write_duration(ns))).unwrap_or_default();
+    let median = request.p50_ns.map(|ns| waits::median(read, ns)).unwrap_or_default();
     let time = match facts.logged {
         Some(_) => dated_time_range(read.start_ns, read.start_ns),
         None => time_range(read.start_ns, read.start_ns),
     };
     let id = format!("trace {}", short_id(read.trace_id));
-    report.summary([id, what, write_duration(read.duration_ns) + &p50, time]);
+    report.summary([id, what, write_duration(read.duration_ns), time, median]);
 }
 
 /// Returns one read as JSON, with the steps of its read path and its time by wait state.

@@ -184,13 +184,14 @@ impl<'a> Requests<'a> {
             .analysis
             .request(span)
             .and_then(|request| request.p50_ns)
-            .map(|ns| format!(" (p50 {})", duration(ns)));
+            .map(|ns| format!("the median of this operation is {}", duration(ns)));
         let failed = if span.has_failed() { "failed after " } else { "" };
         report.summary([
             format!("trace {}", short_id(span.trace_id)),
             operation,
-            format!("{failed}{}{}", duration(path.duration_ns()), p50.unwrap_or_default()),
+            format!("{failed}{}", duration(path.duration_ns())),
             time_range(span.start_ns, span.start_ns),
+            p50.unwrap_or_default(),
         ]);
 
         self.render_idle_time(report);

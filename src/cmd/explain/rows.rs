@@ -3,10 +3,10 @@
 use raftlens_tracer::analysis::spans::TimeRow;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::Table;
-use raftlens_tracer::document::figures::{count, duration, percent};
+use raftlens_tracer::document::figures::{count, duration, percents, whole_percent};
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::output::columns::truncate;
+use crate::output::columns::{truncate, truncate_among};
 
 /// Maximum number of rows, without and with `--verbose`.
 const MAX_ROWS: [usize; 2] = [5, 100];
@@ -20,7 +20,7 @@ const NAME_WIDTHS: [usize; 2] = [36, 64];
 const MIN_TARGET_WIDTH: usize = 16;
 const MAX_REMARK_WIDTH: usize = 24;
 
-/// Returns the table of rows, which are sorted by time. The last line adds up those that do not fit.
+/// Returns the table of rows, which are sorted by time. One line adds up those that do not fit.
 pub(super) fn table(rows: &[TimeRow], is_verbose: bool) -> Table {
     let large = rows.iter().take_while(|row| is_verbose || row.share >= MIN_SHARE).count();
     let mut shown = large.clamp(1, MAX_ROWS[usize::from(is_verbose)]).min(rows.len());
@@ -49,14 +49,26 @@ pub(super) fn table(rows: &[TimeRow], is_verbose: bool) -> Table {
     columns.extend((remark_width > 0).then_some(("remark", Left)));
     let mut table = Table::new(columns);
 
-    // The service of all rows is in the summary line, so it gives way to what tells them apart.
-    let omits_service = widest(TimeRow::label) > limit(name_width)
-        && rows.iter().all(|row| row.service == rows[0].service && !row.operation.is_empty());
+    // The service of the largest row gives way to what tells the rows apart. The tree has it too.
+    let is_tight = widest(TimeRow::label) > limit(name_width);
+    let name = |row: &TimeRow| match is_tight
+        && row.service == rows[0].service
+        && !row.operation.is_empty()
+    {
+        true => row.operation.clone(),
+        false => row.label(),
+    };
+    let names: Vec<String> = rows.iter().map(name).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
 
-    for row in rows {
-        let name = if omits_service { row.operation.clone() } else { row.label() };
-        let mut cells = vec![duration(row.ns), percent(row.share), row.calls.to_string()];
-        cells.push(truncate(&name, limit(name_width)));
+    let rest_ns: u64 = rest.iter().map(|row| row.ns).sum();
+    let times_ns: Vec<u64> = rows.iter().map(|row| row.ns).chain([rest_ns]).collect();
+    let percents = percents(&times_ns);
+
+    for ((row, name), percent) in rows.iter().zip(&names).zip(&percents) {
+        let mut cells =
+            vec![duration(row.ns), whole_percent(*percent, row.ns), row.calls.to_string()];
+        cells.push(truncate_among(name, &names, limit(name_width)));
         if target_width > 0 {
             cells.push(truncate(row.distinct_target().unwrap_or_default(), limit(target_width)));
         }
@@ -66,11 +78,14 @@ pub(super) fn table(rows: &[TimeRow], is_verbose: bool) -> Table {
 
     if !rest.is_empty() {
         table.row([
-            duration(rest.iter().map(|row| row.ns).sum()),
-            percent(rest.iter().map(|row| row.share).sum()),
+            duration(rest_ns),
+            whole_percent(percents[rows.len()], rest_ns),
             rest.iter().map(|row| row.calls).sum::<u64>().to_string(),
             count(rest.len(), "more row"),
         ]);
+    }
+    if rows.len() > 1 {
+        table.row([&*duration(times_ns.iter().sum()), "100%", "", "total"]);
     }
     table
 }

@@ -1,7 +1,5 @@
 //! The span tree of one request as a table, with a bar on the request's time axis.
 
-use std::ops::Range;
-
 use raftlens_tracer::analysis::spans::CriticalPath;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
@@ -12,12 +10,12 @@ use raftlens_tracer::span_tree::{TreeOptions, TreeRow, span_tree};
 use raftlens_tracer::view::SpanView as _;
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::output::columns::truncate;
+use super::bar::bar;
+use crate::output::columns::truncate_among;
 
 /// Maximum number of spans shown, without and with `--verbose`.
 const MAX_ROWS: [usize; 2] = [16, 500];
 /// Widths in columns, so that a row fits into 100. The column `critical` takes its width from the names.
-const BAR_WIDTH: usize = 20;
 const NAME_WIDTH: usize = 56;
 const CRITICAL_WIDTH: usize = 10;
 /// The indentation leaves at least this many columns for a name and its suffix.
@@ -56,6 +54,7 @@ pub(super) fn table(
 
     let mut table = Table::new(columns);
     table.preformatted();
+    let names: Vec<&str> = rows.iter().map(|row| &*row.name).collect();
     for row in &rows {
         let mut cells = vec![duration(row.total_ns), duration(row.self_ns)];
         if has_critical {
@@ -72,8 +71,9 @@ pub(super) fn table(
         }
 
         let prefix = branches(&row.is_last, level_width, width - MIN_NAME_WIDTH);
-        cells.push(name(prefix, row, if is_verbose { usize::MAX } else { width }));
-        cells.push(bar(assembly, row, &axis_ns));
+        cells.push(name(prefix, row, &names, if is_verbose { usize::MAX } else { width }));
+        let spans = row.spans.iter().chain(&row.hidden).map(|at| &assembly.traces().spans[*at]);
+        cells.push(bar(spans.map(|span| span.start_ns..span.end_ns), &axis_ns));
         table.row(cells);
     }
     table
@@ -87,25 +87,9 @@ pub(super) fn label(assembly: &Assembly<'_>, span: &Span) -> String {
 }
 
 /// Returns the name of a row after its branches, in about `width` columns.
-fn name(prefix: String, row: &TreeRow, width: usize) -> String {
+fn name(prefix: String, row: &TreeRow, names: &[&str], width: usize) -> String {
     let room = width.saturating_sub(prefix.width() + row.suffix.width()).max(MIN_NAME_WIDTH / 3);
-    prefix + &truncate(&row.name, room) + &row.suffix
-}
-
-/// Fills each cell of the time axis in which one of the spans ran; each span fills at least one.
-fn bar(assembly: &Assembly<'_>, row: &TreeRow, axis_ns: &Range<u64>) -> String {
-    let cell = |ns: u64| {
-        let position =
-            ns.saturating_sub(axis_ns.start) as f64 / (axis_ns.end - axis_ns.start) as f64;
-        (position * BAR_WIDTH as f64).round() as usize
-    };
-
-    let mut cells = [' '; BAR_WIDTH];
-    for span in row.spans.iter().chain(&row.hidden).map(|at| &assembly.traces().spans[*at]) {
-        let first = cell(span.start_ns).min(BAR_WIDTH - 1);
-        cells[first..cell(span.end_ns).clamp(first + 1, BAR_WIDTH)].fill('█');
-    }
-    cells.iter().collect()
+    prefix + &truncate_among(&row.name, names, room) + &row.suffix
 }
 
 /// The lines that connect a row to its ancestors. Each level takes `level_width` columns, and all of them

@@ -112,6 +112,7 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
         object["read_budgets"] = json!(first.map_or(&[][..], |finding| finding.read_budgets()));
     }
     object["budgets"] = budgets(&report.budgets, top);
+    object["causes"] = json!(report.causes);
     if let added @ 1.. = analysis.options().origin.context_spans {
         object["spans"] = json!(breakdown.input.spans.saturating_sub(added));
         object["context_spans"] = json!(added);

@@ -1,6 +1,7 @@
 //! Invariants of the command: its subcommands agree with each other, and their output is safe to share.
 
 mod agreement;
+mod cause_table;
 pub(crate) mod command;
 mod exports;
 mod joined;

@@ -65,7 +65,7 @@ fn assert_says(reported: &[String; 2], expected: &str) {
 #[test]
 fn reasons_have_the_counts_of_all_requests() {
     let input = serve(office(12_000), None);
-    let reported = raftlens(&["slow", &input]);
+    let reported = raftlens(&["slow", &input, "--verbose"]);
     assert_says(&reported, "hall=opera in 600 of 612 slow requests, 0 of 11388 others");
     assert_says(&reported, "nearly all of them ");
     assert_says(&reported, "12 of the 12 requests with visitor=77 are slow");
@@ -84,7 +84,8 @@ fn reasons_have_the_counts_of_all_requests() {
 #[test]
 fn a_service_selects_the_requests_and_a_least_duration_the_slow_ones() {
     let input = serve(office(4_000), None);
-    let reported = raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms")]);
+    let reported =
+        raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms"), "--verbose"]);
     assert_says(&reported, "hall=opera in 200 of 200 slow requests, 0 of 2800 others");
     assert_says(&reported, "     300 ms  ");
     assert_says(&reported, " 200/3000 ");
@@ -102,7 +103,7 @@ fn failures_and_rare_operations_are_counted() {
         trace[0].extend([("name", format!("GET /{at}").into()), ("duration", 900_000.into())]);
     }
     let reported = raftlens(&["slow", &serve(traces, None)]);
-    assert_says(&reported, "1000 of 1000 failed requests, 0 of 3000 others");
+    assert_says(&reported, "1000    1000         0%  errors: ");
     assert_says(&reported, "4000 requests");
     assert_says(&reported, "   204 slow");
 }

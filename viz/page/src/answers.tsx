@@ -22,20 +22,20 @@ export function Answers({ store, data }: { store: Store; data: Overview }) {
       <h2>Findings</h2>
       {answers.length + tail === 0 && <p class="nothing">None</p>}
       <ul>
-        {listed.map(({ word, label, headline, summary, affected }) => (
+        {listed.map(({ word, label, headline, summary, size }) => (
           <Choice key={word} store={store} by="answer" value={word}>
             <span class="sentence">
               <b>{plain(label)}:</b> {plain(inShownZone(headline, BigInt(data.base_ns)), 160)}
             </span>
             <span class="detail">
               {summary[0]}
-              {affected > 0 && ` · ${counted(affected, "request")}`}
+              {size && ` · ${size}`}
             </span>
           </Choice>
         ))}
         {tail > 0 && (
           <Choice store={store} by="answer" value={TAIL}>
-            <span class="sentence">{data.live ? "Other slow requests" : "Ordinary tail"}</span>
+            <span class="sentence">{data.live ? "Other slow requests" : "No common cause"}</span>
             <span class="detail">
               {counted(tail, data.streamed ? "listed request" : "request")} without a finding
             </span>

@@ -112,6 +112,8 @@ export interface Answer {
   headline: string;
   /** Its confidence, size and episodes, and what a fix would gain. `evidence` starts with them. */
   summary: string[];
+  /** Its row in the table by cause, such as `31 requests, 30% of the lost time`. */
+  size: string | null;
   /** The number of its requests. */
   affected: number;
   /** Label and headline, as in the JSON of `raftlens slow`. */

@@ -209,23 +209,12 @@ pub(super) fn describe(
 /// Returns the confidence and the size of a finding.
 fn details(finding: &Finding, plot: Option<&Distribution>) -> Vec<String> {
     let mut details = vec![finding.confidence.to_string()];
-    let percent = finding.share * 100.0;
-    if percent >= 0.5 {
-        details.push(match finding.is_counted() {
-            true => format!("{percent:.0}% of requests"),
-            false => format!("explains {percent:.0}% of {}", finding.share_of),
-        });
-    }
-    if finding.affected > 0 {
-        let noun = if finding.affected == 1 { "request" } else { "requests" };
-        let mut size = format!("affects {} {noun}", units::count(finding.affected));
+    details.extend(finding.size());
 
-        // A finding on a store may have both reads and writes, but its plot has only one kind.
-        let plotted = plot.map_or(0, |plot| plot.series[1].samples.len() as u64);
-        if finding.is_on_store() && (1..finding.affected).contains(&plotted) {
-            size += &format!(", {} of them plotted", units::count(plotted));
-        }
-        details.push(size);
+    // A finding on a store may have both reads and writes, but its plot has only one kind.
+    let plotted = plot.map_or(0, |plot| plot.series[1].samples.len() as u64);
+    if finding.is_on_store() && (1..finding.affected).contains(&plotted) {
+        details.push(format!("{} of them plotted", units::count(plotted)));
     }
     details
 }

@@ -43,7 +43,7 @@ pub(super) const LEASE_VALID: &str = "lease valid";
 /// Maximum number of conditions on one edge: the four that a healthy store has.
 const MAX_CONDITIONS: usize = 4;
 /// The cluster of the steps.
-const MESSAGES: &str = "Raft messages";
+const MESSAGES: &str = "Raft messages (time in the handler)";
 /// The identity of the node in which all reads end.
 const RESPONSE: &str = "response of a read";
 /// An edge is rare if it brings less than 1/N of the steps of a message, or of the responses.

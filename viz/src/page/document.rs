@@ -111,6 +111,7 @@ pub(super) struct PageFinding<'a> {
     pub(super) headline: &'a str,
     pub(super) at_fault: &'a [Place],
     pub(super) summary: Vec<String>,
+    pub(super) size: Option<String>,
     pub(super) affected: u64,
     pub(super) sentence: String,
     pub(super) evidence: Vec<String>,

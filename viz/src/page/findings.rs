@@ -106,6 +106,7 @@ pub(super) fn to_page_findings<'a>(
             sentence,
             evidence: summary(finding).into_iter().chain(evidence(finding)).collect(),
             summary: summary(finding),
+            size: finding.size(),
             affected: finding.affected,
             help: &finding.help,
             key: finding.predicate.as_ref().map(|predicate| &*predicate.key),

@@ -300,7 +300,7 @@ impl Svg {
             (Some(FAILED), "failed", bars.iter().any(|bar| bar.has_failed)),
             (Some(INK), "critical path", true),
             (Some(WAIT), "waiting", true),
-            (Some(FAINT), "context", has_context),
+            (Some(FAINT), "not waited for", has_context),
             (None, "dotted: inferred", has_inferred),
         ];
 

@@ -202,6 +202,8 @@ pub struct CauseSearch {
     pub thresholds: Vec<RequestLimit>,
     /// The error messages that the baseline lacks, most frequent first.
     pub new_errors: Vec<NewError>,
+    /// The number of requests that succeeded although a call failed, and the call that most often did.
+    pub failed_calls: Option<(u64, String)>,
     /// The defects of the instrumentation.
     pub defects: Vec<Defect>,
     /// The findings in the flat form of the JSON field `reasons`.

@@ -8,6 +8,7 @@ pub use super::breakdown::{
     Breakdown, CauseSearch, InputBreakdown, NodeBreakdown, RecordCounts, RequestBreakdown,
     SlowGroup, SlowRequest, StoreBreakdown, StoreThreshold,
 };
+pub use super::two_runs::{Pair, TwoRuns};
 pub use crate::account::what_if::{Outcome, WhatIf};
 pub use crate::prepare::clocks::{ClockPair, Clocks};
 pub use crate::results::cause::CauseId;

@@ -27,9 +27,11 @@ pub(crate) mod pipeline;
 mod replay;
 mod rounds;
 mod single_pass;
+mod slow_rule;
 #[doc(hidden)]
 pub mod spans;
 mod summarize;
+mod two_runs;
 mod warnings;
 
 use std::mem;
@@ -61,6 +63,7 @@ pub(crate) use crate::requests::explanation::Subject;
 pub use crate::requests::request::{Class, Request};
 pub use crate::results::budget::{Budget, BudgetRow, Population};
 pub use crate::results::cause::{Cause, MetricCause};
+pub use crate::results::cause_table::{CauseRow, CauseTable, Section};
 pub use crate::results::changes::{Change, Unit};
 pub use crate::results::confidence::Confidence;
 pub use crate::results::estimate::Estimate;

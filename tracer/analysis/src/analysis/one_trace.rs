@@ -24,6 +24,8 @@ use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::names::label_of;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
+use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding, ReasonKind};
 use crate::results::one_request::{Comparison, TimeReason, TimeRow, most_specific};
 use crate::results::wait_labels::wait_label;
@@ -133,6 +135,19 @@ impl Analysis {
                 time_ns: step.from_ns..step.to_ns,
             })
             .collect()
+    }
+
+    /// Returns the label of the cause of a read or write as reports print it, such as `cause[disk_sync]`.
+    /// It has none if it is within the ordinary latency tail, or if the input does not show why.
+    #[doc(hidden)]
+    pub fn cause_tag(&self, request: &Request) -> Option<String> {
+        let verdict = request.explanation().filter(|_| !request.is_tail())?;
+        match request.findings.first().and_then(|at| self.report.findings.get(*at)) {
+            Some(finding) => finding.tag(),
+            // Too few requests make no finding, but each still has its verdict.
+            None if request.is_logged() && verdict.confidence == Confidence::Possible => None,
+            None => (verdict.id != CauseId::Unknown).then(|| format!("cause[{}]", verdict.label)),
+        }
     }
 
     /// Copies the retained spans of a trace, and of the traces that are linked with it.

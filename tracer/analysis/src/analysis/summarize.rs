@@ -132,6 +132,7 @@ fn search(found: &Reasons) -> CauseSearch {
         explained_by_reads: found.explained_by_reads,
         thresholds: found.limits.clone(),
         new_errors: found.new_errors.clone(),
+        failed_calls: found.failed_calls.clone(),
         defects: found.defects.clone(),
         reasons: found.reasons.clone(),
     }

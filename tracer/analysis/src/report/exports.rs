@@ -14,6 +14,7 @@ use raftlens_model::sorting::Order as _;
 use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::services::reason::Reasons;
 use crate::prepare::stored::{Export, Stored, StoredReport, migrate_places};
+use crate::report::causes::propose_counted_row;
 use crate::results::finding::Finding;
 use crate::results::report::{Report, Scope};
 use crate::stats::significance::Counts;
@@ -65,6 +66,8 @@ pub(crate) fn restore(stored: &Stored, paths: &mut PathTotals) {
     reasons.slow_requests = slow.into_iter().collect();
     if !is_unchanged {
         findings = recounted(findings, reasons);
+        // Without normal requests, the input cannot show what its other requests lost.
+        reasons.largest_unexplained = None;
     }
     reasons.set_findings(findings);
 }
@@ -105,9 +108,7 @@ fn held_part(mut finding: Finding) -> Option<Finding> {
     let held = finding.requests.len() as u64;
     let fraction = (held as f64 / finding.affected.max(1) as f64).min(1.0);
 
-    finding
-        .evidence
-        .push("its latencies and its share were measured in the source of the export".to_owned());
+    finding.evidence.push("its latencies were measured in the source of the export".to_owned());
     finding.excess_ns = (finding.excess_ns as f64 * fraction) as u64;
     finding.affected = held;
     finding.counts = Counts { slow_with: held, ..Counts::default() };
@@ -145,6 +146,7 @@ fn recounted(findings: Vec<Finding>, all: &Reasons) -> Vec<Finding> {
         let group = if finding.is_counted() { all.failed } else { all.slow };
         finding.counts.slow = group.max(finding.counts.slow_with);
         finding.counts.others = all.requests.saturating_sub(finding.counts.slow);
+        propose_counted_row(finding);
     }
     merged.order_by_key(|finding| Reverse((finding.is_counted(), finding.excess_ns)));
     merged

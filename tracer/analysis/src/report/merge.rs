@@ -205,6 +205,7 @@ fn joined(
     (finding.affected, finding.counts, finding.examples) =
         (logged.affected, logged.counts, logged.examples);
     (finding.wait_state, finding.waits) = (logged.wait_state, logged.waits);
+    finding.row = logged.row;
     (finding.evidence, finding.cited) = (logged.evidence, logged.cited);
     if finding.windows_ns.is_empty() {
         finding.windows_ns = logged.windows_ns;

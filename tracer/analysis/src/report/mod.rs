@@ -1,12 +1,13 @@
 //! Stage 4: makes one report of what the detectors propose.
 //!
 //! It gets their totals and findings. It decides the order of the findings (`merge.rs`, `rank.rs`), which budget
-//! rows and requests each one belongs to, and what an export can still claim (`exports.rs`).
+//! rows and requests each one belongs to (`causes.rs`), and what an export can still claim (`exports.rs`).
 //!
 //! Every source of evidence adds to the report, and none replaces another. Choosing the "best" source
 //! would be simpler, but one healthy log line could then hide the fault in a million spans.
 
 pub(crate) mod catalog;
+mod causes;
 pub(crate) mod exports;
 pub(crate) mod merge;
 mod rank;
@@ -15,11 +16,12 @@ use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
 
-use crate::detect::store;
 use crate::detect::totals::Totals;
+use crate::detect::{logs, store};
 use crate::report::merge::Merged;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
+use crate::results::cause_table::{CauseRow, CauseTable, Section};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding};
 use crate::results::gap::GapKind;
@@ -30,7 +32,9 @@ use crate::stats::bursts::period_ns;
 pub(crate) fn build(totals: &Totals, logged: Option<&Merged>) -> Report {
     let Totals { reads, writes, paths, .. } = totals;
     if let Some(report) = &paths.source_report {
-        return report.clone();
+        let mut report = report.clone();
+        causes::restore(&mut report);
+        return report;
     }
 
     let mut on_requests = paths.reasons().findings.clone();
@@ -47,6 +51,9 @@ pub(crate) fn build(totals: &Totals, logged: Option<&Merged>) -> Report {
     for finding in &mut findings {
         finding.period_ns = period_ns(&finding.windows_ns);
         finding.estimate = finding.estimate.filter(|_| !paths.is_export);
+        if finding.help.is_empty() {
+            finding.help.extend(general_advice(finding.label));
+        }
     }
 
     let mut budgets =
@@ -67,12 +74,46 @@ pub(crate) fn build(totals: &Totals, logged: Option<&Merged>) -> Report {
             && (is_in_doubt || !matches!(gap.kind, GapKind::NoStalls | GapKind::ShortFsyncs))
     });
 
-    Report {
-        budgets,
-        findings,
-        gaps,
-        scope: if is_selection { Scope::Selection } else { Scope::All },
+    let scope = if is_selection { Scope::Selection } else { Scope::All };
+    let mut report = Report { budgets, findings, causes: Vec::new(), gaps, scope };
+    add_cause_tables(&mut report, totals, logged);
+    report
+}
+
+/// Returns the catalog's advice for a label, for a finding whose detector has none.
+fn general_advice(label: &str) -> Option<String> {
+    let advice = catalog::find(label)?.advice();
+    advice.iter().find(|step| step.store.is_none()).map(|step| step.text.to_owned())
+}
+
+fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Merged>) {
+    let Totals { reads, writes, paths, .. } = totals;
+    let total_of = |report: &Report, populations: &[Population]| {
+        let budgets = populations.iter().filter_map(|population| report.budget(*population));
+        budgets.fold(CauseRow::default(), |sum, budget| sum.plus(&causes::divided(budget)))
+    };
+    let table = |section, total, largest_unexplained| CauseTable {
+        section,
+        total,
+        largest_unexplained,
+        rows: Vec::new(),
+    };
+
+    // The budgets of a store with traces have its logged requests too.
+    if reads.request_count() + writes.request_count() > reads.logged + writes.logged {
+        let total = total_of(report, &[Population::Reads, Population::Writes]);
+        let largest = store::findings::largest_unexplained(reads, writes);
+        causes::add_table(report, table(Section::Store, total, largest), &Finding::is_on_store);
+    } else if let Some(logged) = logged {
+        let total = logs::findings::row(&logged.details.durations);
+        let is_logged = |finding: &Finding| finding.basis.is_logged();
+        causes::add_table(report, table(Section::Logs, total, None), &is_logged);
     }
+
+    let total = total_of(report, &[Population::Requests]);
+    let largest = paths.reasons().largest_unexplained.clone();
+    let is_on_requests = |finding: &Finding| Section::of(finding) == Section::Requests;
+    causes::add_table(report, table(Section::Requests, total, largest), &is_on_requests);
 }
 
 /// Points each request at its findings. `requests` are sorted by trace.
@@ -101,6 +142,10 @@ pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
             findings.iter().position(is_same_place).or_else(|| findings.iter().position(has_cause));
         let Some(index) = own else { continue };
 
+        // One request can be more or less clear than all of them, but its cause has one confidence.
+        if let Some(explanation) = &mut request.explanation {
+            explanation.confidence = report.findings[index].confidence;
+        }
         request.findings.push(index);
         if request.is_logged() {
             report.findings[index].requests.push(request.trace_id);

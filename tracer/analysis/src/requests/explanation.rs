@@ -52,6 +52,8 @@ pub(crate) enum Subject {
     Region(i64),
     /// The name of a span that blocked a worker, or that was still open.
     Span(ArcStr),
+    /// The caller's thread, as opposed to the Raft thread.
+    Caller,
     /// Messages of a measured size that held up a link.
     LargeMessages,
 }

@@ -1,6 +1,7 @@
 //! The finding for an attribute value that only a backend's counts reveal.
 
 use super::finding::{Finding, Predicate, ReasonKind};
+use crate::results::cause_table::CauseRow;
 use crate::results::confidence::Confidence;
 use crate::results::label::FindingLabel;
 use crate::stats::significance::Counts;
@@ -19,6 +20,7 @@ impl Finding {
             share: slow as f64 / counts.slow.max(1) as f64,
             affected: slow,
             counts,
+            row: Some(CauseRow::new(slow, 0, 0)),
             ..Finding::empty()
         }
     }

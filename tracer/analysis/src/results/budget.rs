@@ -8,6 +8,7 @@ use raftlens_model::redact::Redaction;
 use raftlens_model::sorting::Order as _;
 use serde::{Deserialize, Serialize};
 
+use crate::results::figures::apportion;
 use crate::results::finding::{Component, Finding, Part, Pattern};
 use crate::results::finding_json::by_name;
 
@@ -41,6 +42,8 @@ pub struct Budget {
     pub slow: u64,
     /// The number of failed ones.
     pub failed: u64,
+    /// The number of those that `slow` counts too. A store counts a failed request as failed only.
+    pub slow_and_failed: u64,
     /// The first and the last start of a request, in nanoseconds since the Unix epoch.
     pub period_ns: Option<Range<u64>>,
     /// The median latency in nanoseconds; `None` if a backend returned only a biased sample.
@@ -95,6 +98,18 @@ impl Budget {
         rows.order_by(|a, b| weight(b).total_cmp(&weight(a)).then_with(|| a.name.cmp(&b.name)));
         rows.truncate(MAX_ROWS);
         Budget { time_ns, excess_ns, rows, ..Budget::default() }
+    }
+
+    /// Sets the excess time to what the requests lost as a whole, in nanoseconds. Time that they saved
+    /// in one component is no row, so the rows shrink in proportion.
+    pub(crate) fn set_excess(&mut self, lost_ns: u64) {
+        let mut weights: Vec<u64> = self.rows.iter().map(|row| row.excess_ns).collect();
+        weights.push(self.excess_ns.saturating_sub(sum(&self.rows, |row| row.excess_ns)));
+
+        for (row, excess_ns) in self.rows.iter_mut().zip(apportion(&weights, lost_ns)) {
+            row.excess_ns = excess_ns;
+        }
+        self.excess_ns = lost_ns;
     }
 
     /// Returns the `count` most important rows and a row `other`, so that time and excess time each

@@ -1,6 +1,9 @@
 //! Formats the figures of a report: counts, percentages, durations, times and trace IDs.
 
+use std::cmp::Reverse;
+
 use raftlens_model::TraceId;
+use raftlens_model::sorting::Order as _;
 
 pub use raftlens_model::duration::write_duration as duration;
 
@@ -33,6 +36,44 @@ pub fn percent(fraction: f64) -> String {
 /// `part` as a percentage of `whole`.
 pub fn share(part: impl Into<u128>, whole: impl Into<u128>) -> String {
     percent(part.into() as f64 / whole.into().max(1) as f64)
+}
+
+/// Divides `total` in proportion to `weights` by the largest remainder method, so that the parts add up
+/// to it. They are all zero if the weights are.
+pub fn apportion(weights: &[u64], total: u64) -> Vec<u64> {
+    let sum: u128 = weights.iter().copied().map(u128::from).sum();
+    if sum == 0 {
+        return vec![0; weights.len()];
+    }
+
+    let scaled = |at: usize| u128::from(weights[at]) * u128::from(total);
+    let mut parts: Vec<u64> = (0..weights.len()).map(|at| (scaled(at) / sum) as u64).collect();
+    let missing = total - parts.iter().sum::<u64>();
+
+    let mut by_remainder: Vec<usize> = (0..weights.len()).collect();
+    by_remainder.order_by_key(|at| Reverse(scaled(*at) % sum));
+    by_remainder.into_iter().take(missing as usize).for_each(|at| parts[at] += 1);
+    parts
+}
+
+/// Returns whole percentages that add up to 100. Each is rounded by itself, so that equal parts are
+/// equal, if the last part can take up the error; that is usually the rest.
+pub fn percents(parts: &[u64]) -> Vec<u64> {
+    let sum: f64 = parts.iter().map(|part| *part as f64).sum();
+    let exact = |part: &u64| *part as f64 / sum * 100.0;
+    let Some(last) = parts.iter().rposition(|part| *part > 0) else { return vec![0; parts.len()] };
+
+    let mut rounded: Vec<u64> = parts.iter().map(|part| exact(part).round() as u64).collect();
+    match 100_u64.checked_sub(rounded[..last].iter().sum()) {
+        Some(rest) if (rest as f64 - exact(&parts[last])).abs() <= 1.5 => rounded[last] = rest,
+        _ => return apportion(parts, 100),
+    }
+    rounded
+}
+
+/// A percentage from [`percents`]. `part` is what it stands for, which tells `<1%` from `0%`.
+pub fn whole_percent(percent: u64, part: u64) -> String {
+    if percent == 0 && part > 0 { "<1%".to_owned() } else { format!("{percent}%") }
 }
 
 /// Two durations and their relative change: `159 ms -> 247 ms (+55%)`.

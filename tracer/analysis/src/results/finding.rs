@@ -10,10 +10,12 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::finding_json::{by_name, hexadecimal, label};
 use crate::results::cause::{Cause, CauseId, MetricCause};
+use crate::results::cause_table::CauseRow;
 use crate::results::changes::Change;
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::evidence::Evidence;
+use crate::results::figures::{count, percent, whole_percent};
 use crate::results::measured::MeasuredIncident;
 use crate::results::place::Place;
 use crate::stats::significance::Counts;
@@ -79,7 +81,8 @@ pub struct Finding {
     pub window: Option<Window>,
 
     // How much.
-    /// Critical-path time above the baseline, summed over all requests, in nanoseconds.
+    /// The time that its requests lost, in nanoseconds: that of its row in the
+    /// [table by cause](crate::analysis::Report::causes), if it has one.
     pub excess_ns: u64,
     /// The fraction that it accounts for, of the total that `share_of` names.
     pub share: f64,
@@ -135,6 +138,12 @@ pub struct Finding {
     pub help: Vec<String>,
 
     // For the ranking and the pictures.
+    /// Its row in the table by cause. A detector proposes it, and the report has the last word.
+    #[serde(skip)]
+    pub(crate) row: Option<CauseRow>,
+    /// Whether it only says where logged requests waited, because no line shows why.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_unexplained: bool,
     /// All wait states and places in which they lost much time.
     #[serde(skip)]
     pub(crate) waits: Vec<(WaitState, String)>,
@@ -173,6 +182,8 @@ impl Finding {
             callers: Vec::new(),
             cited: Vec::new(),
             basis: Basis::Traces,
+            row: None,
+            is_unexplained: false,
             waits: Vec::new(),
             verdicts: Vec::new(),
             measured: None,
@@ -271,7 +282,7 @@ pub enum Novelty {
     Preexisting,
 }
 
-/// The total that the share of a finding is a fraction of. It displays as `excess latency`.
+/// The total that the share of a finding is a fraction of. It displays as `the lost time`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -288,7 +299,7 @@ pub enum ShareOf {
 impl fmt::Display for ShareOf {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            ShareOf::ExcessTime => "excess latency",
+            ShareOf::ExcessTime => "the lost time",
             ShareOf::AllTime => "all time",
             ShareOf::Requests => "requests",
         })
@@ -604,6 +615,57 @@ impl Finding {
     /// Whether it is reported as a cause: it matters, and a baseline does not have it too.
     pub fn is_current(&self) -> bool {
         self.novelty != Some(Novelty::Preexisting) && !self.is_inconclusive && !self.is_minor
+    }
+
+    /// Returns what reports print before the headline: `cause[disk_sync]` or `N+1`. It is `None` if the
+    /// input shows where the requests waited, but not why.
+    #[doc(hidden)]
+    pub fn tag(&self) -> Option<String> {
+        match self.cause {
+            None => Some(self.label.to_owned()),
+            Some(_) if self.is_unexplained || self.label == Cause::Unknown.as_str() => None,
+            Some(_) => Some(format!("cause[{}]", self.label)),
+        }
+    }
+
+    /// Returns the headline, and in brackets whatever weakens it: `... (likely)`.
+    #[doc(hidden)]
+    pub fn qualified_headline(&self) -> String {
+        // The time of one trace is a fact; it only lacks a comparison.
+        let is_claim = self.tag().is_some() && self.basis != Basis::OneTrace;
+        let is_doubtful = is_claim && self.confidence < Confidence::Confirmed;
+        let standing = match self.novelty {
+            Some(Novelty::Preexisting) => Some("already in the baseline"),
+            _ if self.is_minor => Some("minor"),
+            _ => self.is_inconclusive.then_some("too rare to compare"),
+        };
+
+        let remarks = is_doubtful.then(|| self.confidence.as_str()).into_iter().chain(standing);
+        match remarks.collect::<Vec<_>>().join(", ") {
+            remarks if remarks.is_empty() => self.headline.clone(),
+            remarks => format!("{} ({remarks})", self.headline),
+        }
+    }
+
+    /// Describes its size as every output does: `31 requests, 30% of the lost time`. It is `None` for a
+    /// finding that has no requests of its own.
+    #[doc(hidden)]
+    pub fn size(&self) -> Option<String> {
+        let (requests, share) = match self.row {
+            Some(row) if row.lost_ns == 0 => return Some(count(row.requests, "request")),
+            Some(row) => (
+                row.requests,
+                format!("{} of {}", whole_percent(row.percent, row.lost_ns), ShareOf::ExcessTime),
+            ),
+            None if self.affected == 0 || !self.is_current() => return None,
+            None if self.basis == Basis::OneTrace && self.counts.others == 0 => return None,
+            None if self.is_counted() => return Some(count(self.affected, "request")),
+            None if self.share_of == ShareOf::AllTime => {
+                (self.affected, percent(self.share) + " of all time")
+            }
+            None => return None,
+        };
+        Some(format!("{}, {share}", count(requests, "request")))
     }
 
     /// Describes [`counts`](Self::counts); `None` if no request is slow or failed.

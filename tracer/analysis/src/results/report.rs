@@ -7,6 +7,7 @@ use raftlens_model::redact::Redaction;
 use serde::{Deserialize, Serialize};
 
 use crate::results::budget::{Budget, Population};
+use crate::results::cause_table::{CauseTable, Section};
 use crate::results::finding::Finding;
 use crate::results::gap::Gap;
 
@@ -20,6 +21,8 @@ pub struct Report {
     /// The findings of all detectors, ranked by the request time that they explain.
     /// Those that the baseline has too come last.
     pub findings: Vec<Finding>,
+    /// One table for each section that has slow or failed requests, or a baseline.
+    pub causes: Vec<CauseTable>,
     /// Which part of the traffic the report describes.
     pub scope: Scope,
     /// What the input lacks.
@@ -37,7 +40,15 @@ impl Report {
         self.budgets.iter().find(|budget| budget.population == population)
     }
 
+    /// Returns the table by cause of a section, if it has one.
+    pub fn cause_table(&self, section: Section) -> Option<&CauseTable> {
+        self.causes.iter().find(|table| table.section == section)
+    }
+
     pub(crate) fn redact(&mut self, redaction: Redaction) {
+        for name in self.causes.iter_mut().flat_map(|table| &mut table.largest_unexplained) {
+            *name = redaction.text(name).into_owned();
+        }
         self.findings.iter_mut().for_each(|finding| finding.redact(redaction));
         self.budgets.iter_mut().for_each(|budget| budget.redact(redaction));
     }

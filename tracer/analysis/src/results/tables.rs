@@ -73,6 +73,9 @@ pub struct RequestLimit {
     pub limit_ns: u64,
     /// The median duration, in nanoseconds.
     pub median_ns: u64,
+    /// Whether the threshold is the usual multiple of the normal duration.
+    #[serde(skip)]
+    pub(crate) is_by_ratio: bool,
     /// The service, and the operation without the IDs in its name.
     #[serde(skip)]
     pub(crate) identity: (String, String),
@@ -93,6 +96,7 @@ impl RequestLimit {
             slow,
             limit_ns,
             median_ns,
+            is_by_ratio: false,
             identity: Default::default(),
         }
     }

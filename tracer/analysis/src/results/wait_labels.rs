@@ -1,4 +1,4 @@
-//! The names of wait states in reports.
+//! The names of wait states and read modes in reports.
 
 use raftlens_model::WaitState;
 
@@ -25,5 +25,28 @@ pub fn wait_label(state: WaitState) -> &'static str {
         WaitState::Client => "send to client",
         WaitState::NoAnswer => "wait without response",
         other => other.as_str(),
+    }
+}
+
+/// Returns the path of a read in words, for a value of the attribute `read.mode`.
+pub fn mode_label(mode: &str) -> String {
+    match mode {
+        "lease_local" | "lease_shared" => "lease read",
+        "read_local" => "lease read on the Raft thread",
+        "read_index" | "read_index_batched" => "ReadIndex",
+        "read_quorum" => "ReadIndex on request",
+        "replica_lease" => "follower read, under the leader's lease",
+        "replica_quorum" => "follower read, with a quorum",
+        other => return other.replace('_', " "),
+    }
+    .to_owned()
+}
+
+/// Returns in words why the local reader rejected a read.
+pub(crate) fn reject_label(reason: &str) -> String {
+    match reason {
+        "lease_expire" => "lease expired".to_owned(),
+        "read_quorum" => "quorum read requested".to_owned(),
+        other => other.replace('_', " "),
     }
 }

@@ -18,4 +18,6 @@ pub mod span_tree;
 pub mod text;
 pub mod viewer;
 #[doc(hidden)]
+pub mod waits;
+#[doc(hidden)]
 pub mod waterfall;

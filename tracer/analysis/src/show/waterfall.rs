@@ -107,9 +107,11 @@ fn of_request(assembly: &Assembly<'_>, reasons: &RequestReasons<'_>) -> Waterfal
     subtitle.extend(reasons.with_async_work.as_ref().map(|_| "with its async work".to_owned()));
     subtitle.extend(reasons.failure.clone());
     subtitle.extend(reasons.own.first().and_then(|first| first.inferred.clone()));
-    subtitle.extend(reasons.findings.first().map(|finding| match finding.affected {
-        1 => format!("{}: {}", finding.label, finding.headline),
-        all => format!("one of {all} requests with {}: {}", finding.label, finding.headline),
+    subtitle.extend(reasons.findings.first().map(|finding| {
+        match finding.row.map_or(finding.affected, |row| row.requests) {
+            1 => format!("{}: {}", finding.label, finding.headline),
+            all => format!("one of {all} requests with {}: {}", finding.label, finding.headline),
+        }
     }));
     waterfall
 }

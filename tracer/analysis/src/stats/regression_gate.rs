@@ -102,9 +102,13 @@ impl fmt::Display for Worse {
         let Worse { requests, what, count_before, count } = self;
         match what.values() {
             Ok((percent, before_ns, now_ns)) => {
-                let increase = (now_ns as f64 / before_ns.max(1) as f64 - 1.0) * 100.0;
                 let [before, now] = [before_ns, now_ns].map(write_duration);
-                write!(f, "{requests}: p{percent} {before} -> {now} ({increase:+.0}%, ")?;
+                write!(f, "{requests}: p{percent} {before} -> {now} (")?;
+
+                // No percentage leads from nothing to something.
+                if before_ns > 0 {
+                    write!(f, "{:+.0}%, ", (now_ns as f64 / before_ns as f64 - 1.0) * 100.0)?;
+                }
             }
             Err(rates) => {
                 let [before, now] = rates.map(|rate| rate * 100.0);

@@ -1,8 +1,11 @@
 //! Turns a cause in logs into a [`Finding`] of the report.
 
+use std::collections::BTreeMap;
+
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
+use crate::results::cause_table::CauseRow;
 use crate::results::finding::{Basis, Finding};
 use crate::results::logs::{LogFinding, LogReport, RecordKind};
 use crate::stats::significance::Counts;
@@ -26,8 +29,10 @@ pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
 
     // A log has no normal requests, so the whole time of its requests or events is excess time.
     finding.excess_ns = found.time_ns;
-    finding.affected = requests(found.durations.iter());
-    let slow = requests(report.durations.iter());
+    let own = row(&found.durations);
+    (finding.affected, finding.row) = (own.requests, Some(own));
+    finding.is_unexplained = diagnosis.is_not_shown();
+    let slow = row(&report.durations).requests;
     finding.counts = Counts { slow_with: finding.affected, slow, others_with: 0, others: 0 };
     finding.windows_ns = found.bursts.windows_ns();
 
@@ -45,7 +50,11 @@ pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
     finding
 }
 
-/// Counts the records that are requests.
-fn requests<'a>(durations: impl Iterator<Item = (&'a RecordKind, &'a Sketch)>) -> u64 {
-    durations.filter(|(kind, _)| **kind != RecordKind::Event).map(|(_, times)| times.count()).sum()
+/// Adds up the records that are requests.
+pub(crate) fn row(durations: &BTreeMap<RecordKind, Sketch>) -> CauseRow {
+    let requests = durations.iter().filter(|(kind, _)| **kind != RecordKind::Event);
+    requests.fold(CauseRow::default(), |sum, (_, times)| {
+        let time_ns = u64::try_from(times.sum_ns()).unwrap_or(u64::MAX);
+        sum.plus(&CauseRow::new(times.count(), 0, time_ns))
+    })
 }

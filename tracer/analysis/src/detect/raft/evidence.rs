@@ -6,6 +6,7 @@ use raftlens_model::duration::write_duration;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::engine::EngineUse;
 use crate::account::raft::facts::{Ack, Facts, MailboxWait, RETRIED, ThreadActivity, WRITE};
+use crate::results::wait_labels::{reject_label, wait_label};
 
 /// Minimum mailbox wait that is listed as evidence, in nanoseconds: half the minimum latency of a
 /// slow read.
@@ -26,31 +27,10 @@ pub(super) fn the_leader(store: Option<i64>) -> String {
     store.map_or_else(|| "the leader".to_owned(), |store| format!("the leader (store {store})"))
 }
 
-/// Describes the share of a read's latency that one wait state took.
+/// Describes the part of a read's latency that one wait state took.
 pub(super) fn time_in_state(read: &Attribution, state: WaitState, ns: u64) -> String {
-    let is_write = read.facts.is_traced_write();
-    let label = match state {
-        WaitState::Mailbox if is_write => "proposal queue",
-        WaitState::RaftLog if is_write => "Raft log fsync",
-        WaitState::Quorum if is_write => "replication",
-        WaitState::Agreement if is_write => "commit and apply",
-        WaitState::Mailbox => "mailbox wait",
-        WaitState::AskLeader => "ReadIndex request in transit",
-        WaitState::HopMailbox => "ReadIndex message queued",
-        WaitState::Quorum => "quorum wait",
-        WaitState::LeaderAnswer => "ReadIndex response in transit",
-        WaitState::ApplyLag => "apply wait",
-        WaitState::HeadOfLine => "head-of-line wait",
-        WaitState::Answer => "serving the read",
-        WaitState::Wake => "waking the caller",
-        WaitState::Queue => "socket wait",
-        WaitState::Backoff => "waiting to retry",
-        WaitState::NoAnswer => "no answer",
-        other => other.as_str(),
-    };
-    let percent = u128::from(ns) * 100 / u128::from(read.duration_ns.max(1));
     let (part, whole) = (write_duration(ns), write_duration(read.duration_ns));
-    format!("{label}: {part} of {whole} ({percent}%)")
+    format!("{}: {part} of {whole}", wait_label(state))
 }
 
 /// Appends the facts of a read that bear on its latency.
@@ -62,7 +42,10 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
         evidence.push(match facts.mode.as_deref() {
             Some(RETRIED) => format!("a ReadIndex attempt failed ({reason})"),
             Some(WRITE) => format!("a proposal failed ({reason})"),
-            _ => format!("not a local lease read ({reason}), so it went to the Raft thread"),
+            _ => format!(
+                "not a local lease read ({}), so it went to the Raft thread",
+                reject_label(reason)
+            ),
         });
     }
     if let Some(lease) = &facts.lease {

@@ -321,7 +321,9 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
             Blame::new(CauseId::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
         }
         WaitState::LocalReader | WaitState::Wake => {
-            Blame::new(CauseId::RuntimeStall, format!("caller thread{on} off-CPU")).on(facts.store)
+            Blame::new(CauseId::RuntimeStall, format!("caller thread{on} off-CPU"))
+                .on(facts.store)
+                .about(Subject::Caller)
         }
         WaitState::Propose | WaitState::Answer => {
             Blame::new(CauseId::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)

@@ -1,7 +1,7 @@
 //! Runs the five stages: [`Collector`] the first two while spans stream in, and [`Analyzer`] the
 //! others on the result.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_model::TraceId;
@@ -22,7 +22,7 @@ use super::extract::series::AllSeries;
 use super::reason::{CallsBetween, Reasons};
 use super::select::attributes::Splitter;
 use super::select::slow::{Affected, Slow, Thresholds};
-use super::{budget, compare, detect, keys, render};
+use super::{budget, compare, detect, keys, losses, render};
 use crate::account::ledger::Ledger;
 use crate::account::ledger::queues::late_start_ns;
 use crate::detect::services::extract::census::{Census, Durations};
@@ -228,7 +228,13 @@ impl Analyzer {
         }
         let (restated, candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
-        let findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
+        let mut findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
+
+        let losses = losses::assign(&cx, &slow, &mut findings);
+        let mut budget = budget::budget(data, &slow.is_slow);
+        budget.set_excess(losses.lost_ns);
+        budget.slow_and_failed = losses.slow_and_failed;
+
         let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|pair| *pair.1).map(|pair| pair.0);
         let requests = cx.requests.round() as u64;
         let mut report = Reasons {
@@ -243,13 +249,15 @@ impl Analyzer {
                 .map(|row| row.trace_id)
                 .collect(),
             explained_by_reads: restated.len() as u64,
-            budget: budget::budget(data, &slow.is_slow),
+            budget,
+            largest_unexplained: losses.largest_unexplained,
+            failed_calls: failed_calls(data),
             limits: slow.limits,
             defects: self.defects.clone(),
             ..Reasons::default()
         };
         report.new_errors = compare::new_errors::find(data);
-        report.set_findings(findings);
+        report.set_findings(findings.into_iter().map(|(finding, _)| finding).collect());
         report
     }
 
@@ -291,4 +299,17 @@ impl Analyzer {
 fn recorder_threshold_ns(rows: &[Row]) -> Option<u64> {
     let kept_ns = rows.iter().filter(|row| row.is_kept_as_slow).map(|row| row.duration_ns);
     kept_ns.clone().min().filter(|_| kept_ns.count() >= TUNING.min_requests)
+}
+
+/// Returns the number of requests that succeeded although a call failed, and the call that most often did.
+fn failed_calls(data: &Dataset) -> Option<(u64, String)> {
+    let mut by_operation: BTreeMap<u32, f64> = BTreeMap::new();
+    for row in data.current().iter().filter(|row| !row.has_failed) {
+        if let Some(call) = row.calls.iter().find(|call| call.has_failed) {
+            *by_operation.entry(call.operation).or_default() += row.weight;
+        }
+    }
+
+    let (operation, _) = by_operation.iter().max_by(|a, b| a.1.total_cmp(b.1))?;
+    Some((by_operation.values().sum::<f64>().round() as u64, data.label(*operation)))
 }

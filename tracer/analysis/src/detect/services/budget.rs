@@ -10,10 +10,11 @@ use std::collections::{BTreeMap, HashMap};
 use foldhash::fast::RandomState;
 
 use super::extract::dataset::Dataset;
-use super::extract::row::{Detail, Row};
+use super::extract::row::{Call, Detail, Row};
 use super::extract::series::ComponentKey;
 use crate::prepare::attributes::NONE;
 use crate::results::budget::{Budget, BudgetRow};
+use crate::results::figures::apportion;
 use crate::results::finding::{Component, Part, Pattern};
 
 /// Indices of the groups of requests.
@@ -30,12 +31,36 @@ struct Sums {
 
 /// Returns the budget of the input's rows, of which `is_slow` marks the slow ones.
 pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
+    budget_of(data, is_slow, &|_| true)
+}
+
+/// Returns the name of the component in which the rows that `is_wanted` marks have the most excess time.
+pub(super) fn largest_excess(
+    data: &Dataset,
+    is_slow: &[bool],
+    is_wanted: &[bool],
+) -> Option<String> {
+    if !is_wanted.contains(&true) {
+        return None;
+    }
+
+    // The normal rows are the reference, unless a baseline is.
+    let is_counted = |at: usize| is_wanted[at] || !is_slow[at] && !data.has_baseline();
+    let rows = budget_of(data, is_slow, &is_counted).rows.into_iter();
+    rows.filter(|row| row.excess_ns > 0).max_by_key(|row| row.excess_ns).map(|row| row.name)
+}
+
+/// Returns the budget of the input's rows whose index `is_counted` accepts.
+fn budget_of(data: &Dataset, is_slow: &[bool], is_counted: &dyn Fn(usize) -> bool) -> Budget {
     let mut requests: HashMap<u32, [f64; 3], RandomState> = HashMap::default();
     let mut sums: HashMap<(ComponentKey, u32), Sums, RandomState> = HashMap::default();
     let mut total_ns = 0.0;
     for (at, row) in data.rows.iter().enumerate() {
         let group =
             is_slow.get(at).map_or(BASELINE, |is_slow| if *is_slow { SLOW } else { NORMAL });
+        if group != BASELINE && !is_counted(at) {
+            continue;
+        }
         let weight = if group == BASELINE { 0.0 } else { row.weight };
         requests.entry(row.root).or_default()[group] += row.weight;
         total_ns += weight * row.duration_ns as f64;
@@ -99,6 +124,11 @@ fn times(row: &Row) -> Vec<(ComponentKey, u64)> {
         {
             let ns = label.ns.min(*path_ns);
             *path_ns -= ns;
+
+            // While one call waits for a slot, the critical path runs through its siblings.
+            let is_behind_siblings = limit.is_fan_out && limit.handoffs.is_some();
+            let rest_ns = if is_behind_siblings { label.ns - ns } else { 0 };
+            let ns = ns + take_from_siblings(row, call, rest_ns, &mut times);
             times.push((
                 ComponentKey { operation: call.operation, part: Part::Queue, callee: NONE },
                 ns,
@@ -106,6 +136,25 @@ fn times(row: &Row) -> Vec<(ComponentKey, u64)> {
         }
     }
     times
+}
+
+/// Takes up to `ns` nanoseconds from the calls of the same operation and parent, and from their
+/// descendants, in proportion to their time. Returns what it took.
+fn take_from_siblings(row: &Row, call: &Call, ns: u64, times: &mut [(ComponentKey, u64)]) -> u64 {
+    let Some(parent) = row.call(call.parent).filter(|_| ns > 0) else { return 0 };
+    let is_same = |at: &u32| row.call(*at).is_some_and(|other| other.operation == call.operation);
+    let calls: Vec<u32> =
+        parent.children.clone().filter(is_same).flat_map(|top| row.subtree(top)).collect();
+
+    let times_ns: Vec<u64> =
+        calls.iter().map(|at| times.get(*at as usize).map_or(0, |time| time.1)).collect();
+    let taken_ns = ns.min(times_ns.iter().copied().fold(0, u64::saturating_add));
+    for (at, part_ns) in calls.iter().zip(apportion(&times_ns, taken_ns)) {
+        if let Some((_, path_ns)) = times.get_mut(*at as usize) {
+            *path_ns = path_ns.saturating_sub(part_ns);
+        }
+    }
+    taken_ns
 }
 
 /// Returns the name and the component of a row.

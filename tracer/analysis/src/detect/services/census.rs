@@ -138,6 +138,10 @@ impl Census {
         }
 
         finding.counts = counts;
+        if let Some(row) = &mut finding.row {
+            row.requests = counts.slow_with;
+            row.failed = if is_failure { counts.slow_with } else { 0 };
+        }
         finding.evidence.extend(criterion.iter().map(|text| format!("counted as {text}")));
         if finding.window.is_none() {
             finding.evidence.extend(onset(matches, &self.period_ns));

@@ -23,6 +23,7 @@ pub(crate) mod detect;
 pub(crate) mod diff;
 pub(crate) mod extract;
 pub mod keys;
+mod losses;
 pub(crate) mod one_run;
 pub(crate) mod paths;
 pub(crate) mod reason;

@@ -61,6 +61,12 @@ pub struct Reasons {
     #[doc(hidden)]
     #[serde(skip)]
     pub budget: Budget,
+    /// The component in which the slow requests without a finding lost the most time.
+    #[serde(skip)]
+    pub(crate) largest_unexplained: Option<String>,
+    /// The number of requests that succeeded although a call failed, and the call that most often did.
+    #[serde(skip)]
+    pub(crate) failed_calls: Option<(u64, String)>,
 }
 
 impl Reasons {
@@ -76,6 +82,8 @@ impl Reasons {
         let redact = |text: &mut String| *text = redaction.text(text).into_owned();
         self.findings.iter_mut().for_each(|finding| finding.redact(redaction));
         self.budget.redact(redaction);
+        self.largest_unexplained.iter_mut().for_each(redact);
+        self.failed_calls.iter_mut().for_each(|(_, operation)| redact(operation));
         for reason in &mut self.reasons {
             let Reason { what, sentence, also, evidence, changed, .. } = reason;
             let operations = changed

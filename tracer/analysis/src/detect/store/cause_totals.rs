@@ -239,6 +239,12 @@ impl CauseTotals {
         Confidence::Possible
     }
 
+    /// Returns the name of the wait in which its requests spent the most time.
+    pub(crate) fn longest_wait(&self) -> Option<String> {
+        let ((state, site), _) = self.waits.iter().max_by_key(|(_, ns)| **ns)?;
+        Some(site.describe(*state))
+    }
+
     /// Returns the wait states and places in which the cause costs time, the longest first.
     pub(crate) fn main_waits(&self) -> Vec<(WaitState, String)> {
         let mut all: Vec<_> = self.waits.iter().collect();

@@ -7,24 +7,28 @@ use std::collections::BTreeMap;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
-use super::{outages, placement};
-use crate::detect::store::cause_totals::{CauseKey, CauseTotals, PlaceTotals};
+use super::{headline, outages, placement};
+use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
 use crate::results::cause::{Cause, CauseId};
+use crate::results::cause_table::CauseRow;
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
+use crate::results::figures::count;
 use crate::results::finding::{Component, Finding, Novelty, ReasonKind};
 use crate::results::label::FindingLabel;
-use crate::results::place::{Place, list_stores};
+use crate::results::place::Place;
 use crate::results::wait_labels::wait_label;
 use crate::stats::periods;
 use crate::stats::regression_gate::WorseThan;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
-/// Maximum number of further verdicts in the evidence, and of examples.
+/// Maximum number of examples.
 const MAX_LISTED: usize = 2;
+/// Maximum number of places that the evidence counts: the links of a leader of three, both ways.
+const MAX_PLACES: usize = 4;
 /// A cause with this share of the excess time comes before unexplained waits for the same store.
 const MIN_NAMED_SHARE: f64 = 0.15;
 
@@ -80,6 +84,19 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         findings.extend(regression(writes, Population::Writes));
     }
     findings
+}
+
+/// Returns the wait in which the slow requests without a finding spent the most time.
+pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Option<String> {
+    let all = || reads.causes.iter().chain(&writes.causes);
+    let is_finding = |key: &CauseKey| {
+        key.cause != CauseId::Unknown
+            && all().any(|(own, totals)| own == key && totals.stands_out())
+    };
+
+    let mut tail = CauseTotals::default();
+    all().filter(|(key, _)| !is_finding(key)).for_each(|(_, totals)| tail.merge(totals));
+    tail.longest_wait()
 }
 
 /// Weakens each inferred finding that is small beside the first one, on a store of it and within its
@@ -146,18 +163,15 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     parts.iter().for_each(|part| totals.merge(part.totals));
 
     let places = totals.places();
-    let (main, others) = places.split_first()?;
-    let headline = headline(&totals, main);
-    let others = others
-        .iter()
-        .take(MAX_LISTED)
-        .map(|place| format!("also {}", with_count(place, totals.count)));
+    let main = places.first()?;
+    let callers = callers(&totals);
+    let headline = headline::headline(&totals, &callers);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     finding.estimate = estimate;
-    finding.callers = callers(&totals);
+    finding.callers = callers;
     finding.at_fault = totals.at_fault();
-    finding.verdicts = verdicts(&totals, main);
+    finding.verdicts = headline::verdicts(&totals);
     finding.windows_ns = totals.bursts.windows_ns();
 
     finding.waits = totals.main_waits();
@@ -181,6 +195,7 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     finding.excess_ns = totals.excess_ns;
     finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
     finding.affected = totals.count;
+    finding.row = Some(CauseRow::new(totals.count, totals.failed, totals.excess_ns));
     let total = |value: fn(&ReadTotals) -> usize| {
         parts.iter().map(|part| value(part.all) as u64).sum::<u64>()
     };
@@ -197,74 +212,17 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
             .iter()
             .filter_map(|place| totals.evidence.get(&place.store_id()?).cloned()),
     );
-    if is_shared(&totals, main) {
-        finding.evidence.extend(main.explanation.evidence.iter().cloned().chain(others));
-    } else {
-        finding.evidence.extend(others.chain(main.explanation.evidence.iter().cloned()));
+    let of_example = main.explanation.evidence.iter();
+    finding.evidence.extend(of_example.map(|line| format!("in the example: {line}")));
+    if places.len() > 1 {
+        finding.evidence.extend(places.iter().take(MAX_PLACES).map(|place| {
+            format!("{}: {}", count(place.count, "request"), place.explanation.headline)
+        }));
     }
     finding.help = vec![main.explanation.help.to_owned()];
     finding.examples = places.iter().take(MAX_LISTED).map(|place| place.example).collect();
     finding.requests = totals.traces;
     Some(finding)
-}
-
-/// Whether several stores have the same fault, so that one headline names them all.
-fn is_shared(totals: &CauseTotals, main: &PlaceTotals) -> bool {
-    let is_alike = match main.explanation.id {
-        CauseId::DiskSync | CauseId::QuorumVoter => true,
-        CauseId::RuntimeStall => {
-            main.explanation.blocker.is_some() && main.explanation.subject.is_none()
-        }
-        _ => false,
-    };
-    is_alike && totals.at_fault().len() > 1
-}
-
-/// Names the cause, its places, and the application's request that it slows.
-fn headline(totals: &CauseTotals, main: &PlaceTotals) -> String {
-    let mut stores: Vec<i64> = totals.at_fault().iter().filter_map(Place::store_id).collect();
-    stores.sort_unstable();
-    let names = list_stores(&stores);
-
-    // One of several places is named only with the number of requests that had it.
-    let is_shared = is_shared(totals, main);
-    let cause = match main.explanation.id {
-        CauseId::DiskSync if is_shared => format!("slow Raft log fsync on {names}"),
-        CauseId::QuorumVoter if is_shared => format!("{names} slow to ack"),
-        CauseId::RuntimeStall if is_shared => {
-            format!("{names} stalled (blocked worker, GC pause or CPU starvation)")
-        }
-        _ if main.count == totals.count => main.explanation.headline.clone(),
-        _ => with_count(main, totals.count),
-    };
-
-    match &callers(totals)[..] {
-        [] => cause,
-        [caller] => format!("{cause}, which slows {caller}"),
-        [caller, others @ ..] => format!(
-            "{cause}, which slows {caller} and {}",
-            count(others.len() as u64, "other operation")
-        ),
-    }
-}
-
-/// Returns the verdict with the most excess time on each place.
-fn verdicts(totals: &CauseTotals, main: &PlaceTotals) -> Vec<(Place, String)> {
-    let is_counted = main.count < totals.count && !is_shared(totals, main);
-
-    let mut verdicts: Vec<(Place, String)> = Vec::new();
-    for group in totals.places() {
-        let Some(place) = group.explanation.at_fault.first() else { continue };
-        if verdicts.iter().all(|(known, _)| known != place) {
-            let line = if is_counted {
-                with_count(group, totals.count)
-            } else {
-                group.explanation.headline.clone()
-            };
-            verdicts.push((place.clone(), line));
-        }
-    }
-    verdicts
 }
 
 /// Returns the root operations around the requests of a cause, the most frequent first.
@@ -286,14 +244,6 @@ fn estimate(cause: CauseId, totals: &ReadTotals) -> Option<Estimate> {
         p99_ns,
         p99_without_ns: totals.gains.without(cause)?.quantile_ns(0.99)?.min(p99_ns),
     })
-}
-
-fn with_count(place: &PlaceTotals, all: u64) -> String {
-    format!("{}, in {} of {all} requests", place.explanation.headline, place.count)
-}
-
-fn count(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// A cause is already present if it is a finding of the baseline too, and costs a request less than
@@ -325,11 +275,12 @@ fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
     let worse = gate.sorted().worse.into_iter().find(|worse| worse.is_latency())?;
     let budget = totals.budget(population);
     let row = budget.rows.iter().max_by_key(|row| row.excess_ns).filter(|row| row.excess_ns > 0)?;
-    let added = write_duration(row.excess_ns / row.calls.max(1));
+    let added = write_duration(row.excess_ns / budget.requests.max(1));
+    let noun = if population == Population::Writes { "write" } else { "read" };
     Some(Finding {
         kind: ReasonKind::Changed,
         label: FindingLabel::Regression.as_str(),
-        headline: format!("{} takes {added} longer than in the baseline", row.name),
+        headline: format!("{} adds {added} to the average {noun}", row.name),
         confidence: Confidence::Confirmed,
         novelty: Some(Novelty::New),
         component: row.component.clone(),
@@ -343,6 +294,7 @@ fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
         excess_ns: row.excess_ns,
         share: row.excess_ns as f64 / budget.excess_ns.max(1) as f64,
         affected: row.calls,
+        row: Some(CauseRow::new(row.calls, 0, row.excess_ns)),
         evidence: vec![worse.to_string()],
         help: vec![
             "set --threshold to the baseline's p99 for a verdict on each request".to_owned(),

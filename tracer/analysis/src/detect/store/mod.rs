@@ -5,6 +5,7 @@ pub(crate) mod component_test;
 pub mod contrast;
 pub(crate) mod findings;
 mod gains;
+mod headline;
 mod history;
 pub(crate) mod judge;
 mod norms;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{TraceId, WaitState};
+use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use super::gains::Gains;
 use super::judge::Pending;
@@ -101,6 +101,8 @@ pub struct ReadTotals {
     /// The latencies and failures per kind.
     kinds: BTreeMap<ReadKind, Outcomes>,
     pub(crate) limits: BTreeMap<ReadKind, Limit>,
+    /// The number of requests by read mode, and by the reason for which the local reader rejected them.
+    pub(crate) modes: BTreeMap<[Option<ArcStr>; 2], u64>,
     slow: Sums,
     normal: Sums,
     count: usize,
@@ -175,6 +177,12 @@ impl ReadTotals {
         self.logged += usize::from(read.facts.logged.is_some());
         self.failed += usize::from(read.facts.error.is_some());
         self.durations.add(read.duration_ns);
+
+        let mode = [read.facts.mode.clone(), read.facts.reject.clone()];
+        if self.modes.len() < MAX_KINDS || self.modes.contains_key(&mode) {
+            *self.modes.entry(mode).or_default() += 1;
+        }
+
         let kind = self.kinds.entry(read.facts.asked).or_default();
         kind.durations.add(read.duration_ns);
         kind.failed += u64::from(read.facts.error.is_some());
@@ -336,7 +344,7 @@ impl ReadTotals {
     /// Returns the time budget, without its findings.
     pub(crate) fn budget(&self, population: Population) -> Budget {
         let rows = self.waits.rows(self.baseline.as_ref().map(|baseline| &baseline.waits));
-        Budget {
+        let mut budget = Budget {
             population,
             requests: self.count as u64,
             slow: (self.slow.count() - self.failed) as u64,
@@ -347,7 +355,13 @@ impl ReadTotals {
             has_baseline: self.baseline.is_some(),
             is_tail_sampled: self.is_tail_sampled,
             ..Budget::from_rows(rows, u64::try_from(self.durations.sum_ns()).unwrap_or(u64::MAX))
+        };
+
+        if self.baseline.is_none() {
+            let lost_ns = self.causes.values().map(|totals| totals.excess_ns);
+            budget.set_excess(lost_ns.fold(0, u64::saturating_add));
         }
+        budget
     }
 
     /// Whether a slow read would be reported as one of the slowest of its group.

@@ -54,6 +54,17 @@ impl WaitSite {
             _ => WaitSite::Unknown,
         }
     }
+
+    /// Names a wait here, such as `quorum wait on store 1`.
+    pub(crate) fn describe(&self, state: WaitState) -> String {
+        let label = wait_label(state);
+        match self {
+            WaitSite::Unknown => label.to_owned(),
+            WaitSite::Follower(_) => format!("ReadIndex wait on {self} (link or quorum)"),
+            WaitSite::Link(..) => format!("{label}, {self}"),
+            WaitSite::Store(_) | WaitSite::Node(_) => format!("{label} on {self}"),
+        }
+    }
 }
 
 impl fmt::Display for WaitSite {
@@ -153,12 +164,7 @@ impl WaitTotals {
             // A negative excess becomes zero.
             let [time_ns, excess_ns, calls] = totals.map(|total| total.round() as u64);
             let (label, service) = (wait_label(state), place.to_string());
-            let name = match place {
-                WaitSite::Unknown => label.to_owned(),
-                WaitSite::Follower(_) => format!("ReadIndex wait on {service} (link or quorum)"),
-                WaitSite::Link(..) => format!("{label}, {service}"),
-                WaitSite::Store(_) | WaitSite::Node(_) => format!("{label} on {service}"),
-            };
+            let name = place.describe(state);
             let component =
                 Component { service, operation: label.to_owned(), ..Component::default() };
             let wait_state = Some(state);

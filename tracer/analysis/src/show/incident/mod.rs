@@ -18,7 +18,7 @@ use raftlens_model::sorting::Order as _;
 use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;
 use crate::analysis::{Analysis, Finding};
-use crate::results::figures::{count, dated_time_range, duration, percent};
+use crate::results::figures::{count, dated_time_range, duration};
 use crate::results::measured::{Plot, Recency};
 use crate::stats::periods::{Period, hull, length, overlap, widened};
 
@@ -156,12 +156,7 @@ pub fn summary(finding: &Finding) -> Vec<String> {
         parts.push("ongoing".to_owned());
     }
 
-    // Events and metrics have no requests to take a share of.
-    if finding.affected > 0 {
-        let verb = if finding.is_counted() { "" } else { "explains " };
-        parts.push(format!("{verb}{} of {}", percent(finding.share), finding.share_of));
-        parts.push(count(finding.affected, "request"));
-    }
+    parts.extend(finding.size());
     if finding.windows_ns.len() > 1 {
         let period =
             finding.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();

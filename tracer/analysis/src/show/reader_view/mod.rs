@@ -45,10 +45,13 @@ use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use crate::account::raft::attribution::{is_read, is_store_span, is_write};
 use crate::analysis::options::{Options, Retain};
-use crate::analysis::{Analysis, Request};
+use crate::analysis::{Analysis, Finding, Request};
 use crate::show::viewer::enclosed::{SCOPE, enclose};
 
 pub use names::{cause_label, wait_label};
+
+/// The attribute of a slow request that has the row of its cause in the table of `raftlens slow`.
+const ROW: &str = "cause.in_all";
 
 /// Traces redrawn for a viewer; see the [module](self).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -174,7 +177,10 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
             continue;
         };
 
-        let root = read::root(span, request, &waits, events);
+        let mut root = read::root(span, request, &waits, events);
+        let finding = request.findings.first().and_then(|at| analysis.report().findings.get(*at));
+        root.attributes
+            .extend(finding.and_then(Finding::size).map(|size| builder::text(ROW, size)));
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
         read::draw(&mut builder, &waits, &stages::find(&assembly, at), read::explanation(request));
         if is_write(span) {

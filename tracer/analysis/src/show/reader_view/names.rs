@@ -10,6 +10,7 @@ use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
 use crate::analysis::{Explanation, Place};
 use crate::results::cause::{Cause, CauseId};
 use crate::results::place::list_stores;
+use crate::results::wait_labels::reject_label;
 
 pub use crate::results::wait_labels::wait_label;
 
@@ -70,7 +71,7 @@ pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&MailboxWait
     let has_stalled = share.to_ns.saturating_sub(share.from_ns) >= STALL_NS;
     let detail = match share.state {
         WaitState::Wake if has_stalled => Some("thread off-CPU".to_owned()),
-        WaitState::LocalReader => facts.reject.as_deref().map(reject),
+        WaitState::LocalReader => facts.reject.as_deref().map(reject_label),
         WaitState::AskLeader => return format!("{label} to {leader}"),
         WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {
             return format!("{label} at the sender");
@@ -79,15 +80,6 @@ pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&MailboxWait
         _ => None,
     };
     detail.map_or_else(|| label.to_owned(), |detail| format!("{label}: {detail}"))
-}
-
-/// Describes why the local reader rejected a read.
-fn reject(reason: &str) -> String {
-    match reason {
-        "lease_expire" => "lease expired".to_owned(),
-        "read_quorum" => "quorum read requested".to_owned(),
-        other => other.replace('_', " "),
-    }
 }
 
 /// Prepares attributes for display: omits `code.*`, `wait.*` and `owner`, and formats durations.

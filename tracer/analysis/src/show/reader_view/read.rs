@@ -206,7 +206,9 @@ fn draw_interval(
 ) -> Option<SpanId> {
     let stay = mailbox_wait_during(read, share);
     let name = match (share.state, explanation.map(|explanation| explanation.cause)) {
-        (WaitState::NoAnswer, Some(Cause::NoLeader)) => "wait for a leader".to_owned(),
+        (WaitState::NoAnswer, Some(Cause::NoLeader)) => {
+            format!("{}: no leader", names::wait_label(share.state))
+        }
         _ => names::share_name(share, &read.facts, stay),
     };
 

@@ -110,7 +110,7 @@ fn draw_with_caller(
     let sentence = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
     sequence.title =
         verdict_title(&headline(&sequence, sentence), what, (0, sequence.duration_ns()), request);
-    sequence.subtitle.extend(strength(request));
+    sequence.subtitle.extend(strength(analysis, request));
     sequence.subtitle.push(format!("{} {operation} on {}", entry.store, entry.node.name));
     sequence.subtitle.push(cited.first().map_or_else(|| trace(request.trace_id), location));
     Some(sequence)

@@ -21,7 +21,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Facts;
 use crate::account::raft::stages::Stages;
 use crate::prepare::roles::MessageKind as RaftMessage;
-use crate::stats::periods::length;
+use crate::stats::periods::{length, overlap};
 
 /// Maximum number of messages drawn: two rounds of a follower read with five voters.
 const MAX_MESSAGES: usize = 20;
@@ -112,7 +112,7 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
             Some(kept_ns) => caused_ns.saturating_add(kept_ns),
             None => work.persisted_by(step.from, caused_ns..step.arrived_ns),
         };
-        let transit_ns = sent_ns.min(step.arrived_ns)..step.arrived_ns;
+        let transit_ns = accounted(read, step, sent_ns.min(step.arrived_ns)..step.arrived_ns);
         let is_needed = is_needed(step, deciding, read);
         let emphasis = if is_needed { Emphasis::Critical } else { Emphasis::Context };
         let is_slow = stores.sequence.covers(&transit_ns, LABEL_DIVISOR);
@@ -133,6 +133,20 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
         }
     }
     draw_unrecorded(stores, steps);
+}
+
+/// Returns the transit time of a follower's ReadIndex message as the read's own waits have it, so that
+/// the diagram and the text have one figure.
+fn accounted(read: &Attribution, step: &Step, transit_ns: Range<u64>) -> Range<u64> {
+    let state = match step.kind {
+        Some(RaftMessage::ReadIndex) => WaitState::AskLeader,
+        Some(RaftMessage::ReadIndexResponse) => WaitState::LeaderAnswer,
+        _ => return transit_ns,
+    };
+
+    let is_same =
+        |wait: &Range<u64>| overlap(wait, &transit_ns) > length(wait).max(length(&transit_ns)) / 2;
+    read.longest_interval(state).filter(is_same).unwrap_or(transit_ns)
 }
 
 /// Returns the ack that completed the quorum: the last one before the quorum wait ended.
@@ -232,10 +246,7 @@ fn label(
     let remark = match (deciding.filter(|_| step.is_ack()), read.facts.read_index) {
         (Some(ack), _) if std::ptr::eq(step, ack) => "completes the quorum".to_owned(),
         (Some(ack), _) if step.handled_ns.start >= ack.handled_ns.start => {
-            match step.arrived_ns.saturating_sub(ack.arrived_ns) {
-                0 => "after the quorum".to_owned(),
-                late_ns => format!("{} after the quorum", write_duration(late_ns)),
-            }
+            "after the quorum".to_owned()
         }
         (_, Some(index)) if step.kind == Some(RaftMessage::ReadIndexResponse) => {
             let is_lease = read.facts.mode.as_deref() == Some("replica_lease");

@@ -2,18 +2,16 @@
 
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
 
 use super::model::{ActivationKind, Emphasis, Label, Sequence};
 use super::stages::Callers;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork, blockers, messages};
 use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::facts::ReadKind;
 use crate::analysis::{Analysis, Explanation, Place, Request};
 use crate::results::cause::Cause;
-use crate::show::reader_view::wait_label;
 use crate::show::sequence::wording::NOT_SLOW;
+use crate::show::waits::{self, noun};
 use crate::stats::periods::length;
 
 /// An interval gets a label if it is at least 1/N of the read.
@@ -81,12 +79,12 @@ pub(super) fn draw(
     callers.draw_response(&mut stores);
 
     let mut sequence = stores.sequence;
-    add_titles(&mut sequence, request, read);
+    add_titles(&mut sequence, analysis, request, read);
     Some(sequence)
 }
 
-fn add_titles(sequence: &mut Sequence, request: &Request, read: &Attribution) {
-    let (facts, what) = (&read.facts, noun(read));
+fn add_titles(sequence: &mut Sequence, analysis: &Analysis, request: &Request, read: &Attribution) {
+    let what = noun(read);
     let headline = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
     let times = (sequence.finding_ns().min(read.duration_ns), read.duration_ns);
     sequence.title = verdict_title(&capitalized(headline), what, times, request);
@@ -98,26 +96,11 @@ fn add_titles(sequence: &mut Sequence, request: &Request, read: &Attribution) {
         sequence.title = sequence.title.replace(" -> ", " <-> ");
     }
 
-    let mode = facts
-        .mode
-        .as_deref()
-        .filter(|mode| *mode != what)
-        .map(|mode| format!(" ({mode})"))
-        .unwrap_or_default();
-    let place = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
     let p50_ns = request.p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
-    sequence.subtitle.extend(strength(request));
-    sequence.subtitle.push(format!("{what}{place}{mode}"));
-    sequence.subtitle.extend(p50_ns.map(|ns| format!("p50 {}", write_duration(ns))));
+    sequence.subtitle.extend(strength(analysis, request));
+    sequence.subtitle.push(waits::subject(read));
+    sequence.subtitle.extend(p50_ns.map(|ns| waits::median(read, ns)));
     sequence.subtitle.push(trace(read.trace_id));
-}
-
-pub(super) fn noun(read: &Attribution) -> &'static str {
-    match read.facts.asked {
-        _ if read.facts.is_write() => "write",
-        ReadKind::Scan => "scan",
-        _ => "read",
-    }
 }
 
 /// Adds the lifelines, with the leader between its followers so that few arrows cross one.
@@ -176,43 +159,20 @@ fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reques
     }
 }
 
-/// Returns how the serving store spends a wait state, and its name there. Where the time of a
-/// ReadIndex request goes is shown by its messages, so its states are one wait.
+/// Returns how the serving store spends a wait state, and its name there.
 pub(super) fn describe(state: WaitState, read: &Attribution) -> (ActivationKind, &'static str) {
     use WaitState as State;
-    // A write without child spans is one wait, unless its store measured an apply.
-    let is_bare = read.facts.is_write() && read.facts.role.is_none();
-    if is_bare && !matches!(state, State::Queue | State::Mailbox | State::NoAnswer) {
-        let is_apply = |state| matches!(state, State::ApplyLag | State::Applying);
-        let name = match is_apply(state) {
-            true => "apply wait",
-            false if read.shares.iter().any(|share| is_apply(share.state)) => "commit wait",
-            false => "commit and apply",
-        };
-        return (ActivationKind::Wait, name);
-    }
-    match state {
-        State::Mailbox if read.facts.is_write() => (ActivationKind::Queued, "proposal queue"),
-        State::RaftLog | State::Quorum if read.facts.is_write() => {
-            (ActivationKind::Wait, "commit wait")
-        }
-        State::Applying => (ActivationKind::Wait, wait_label(State::ApplyLag)),
-        State::AskLeader | State::HopMailbox | State::LeaderAnswer | State::Quorum
-            if read.facts.asked_leader() =>
-        {
-            (ActivationKind::Wait, "ReadIndex wait")
-        }
-        State::Mailbox | State::PollBatch => (ActivationKind::Queued, wait_label(state)),
-        State::Queue => (ActivationKind::Queued, "socket wait"),
-        State::EngineRead => (ActivationKind::Work, "storage read"),
-        State::NoAnswer => (ActivationKind::Wait, "no response for"),
+    let kind = match state {
+        State::Mailbox | State::PollBatch | State::Queue => ActivationKind::Queued,
         State::LocalReader
         | State::EngineSnapshot
+        | State::EngineRead
         | State::Propose
         | State::Answer
-        | State::Wake => (ActivationKind::Work, wait_label(state)),
-        _ => (ActivationKind::Wait, wait_label(state)),
-    }
+        | State::Wake => ActivationKind::Work,
+        _ => ActivationKind::Wait,
+    };
+    (kind, waits::name(state, read))
 }
 
 /// Returns the intervals of a read, merging neighbours that [`describe`] does not tell apart.

@@ -164,10 +164,11 @@ impl Drawing<'_> {
         sequence.subtitle.extend(reasons.failure.clone());
         sequence.subtitle.extend(reasons.own.iter().find_map(|own| own.inferred.clone()));
         if let Some(finding) = reasons.findings.first() {
-            let Finding { affected, confidence, headline, .. } = finding;
-            let mut line = format!("one of {affected} such requests ({confidence})");
+            let Finding { affected, confidence, headline, row, .. } = finding;
+            let requests = row.map_or(*affected, |row| row.requests);
+            let mut line = format!("one of {requests} such requests ({confidence})");
             if !matches!(reasons.lead(), Some(Lead::Own(_))) {
-                line += &format!("; typically {headline}");
+                line += &format!("; {headline}");
             }
             sequence.subtitle.push(line);
         }

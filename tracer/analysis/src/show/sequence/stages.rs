@@ -8,10 +8,11 @@ use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, WaitState};
 
 use super::model::{ActivationKind, Emphasis, Label, MessageKind};
-use super::raft::{Stores, noun};
+use super::raft::Stores;
 use super::wording::timed;
 use crate::account::raft::attribution::is_store_span;
 use crate::account::raft::stages::Stages;
+use crate::show::waits::noun;
 use crate::stats::periods::{Period, hull, length, overlap};
 
 /// The lifelines to the left of the stores.

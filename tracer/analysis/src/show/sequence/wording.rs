@@ -6,7 +6,7 @@ use raftlens_model::TraceId;
 use raftlens_model::duration::write_duration;
 
 use super::model::Label;
-use crate::analysis::{Class, Confidence, Request};
+use crate::analysis::{Analysis, Class, Confidence, Request};
 use crate::stats::periods::length;
 
 /// Returns a label such as `fsync 25.3 ms`.
@@ -58,11 +58,11 @@ pub(super) fn verdict_title(
 /// The start of the title of a request that has no cause.
 pub(super) const NOT_SLOW: &str = "Not slow";
 
-/// Returns the label of a request's cause, and how sure that is.
-pub(super) fn strength(request: &Request) -> Option<String> {
-    let verdict = request.explanation()?;
+/// Returns the label of a request's cause and how sure that is, if `raftlens slow` has that cause.
+pub(super) fn strength(analysis: &Analysis, request: &Request) -> Option<String> {
     if request.is_tail() {
-        return Some(format!("{} (not significant among all requests)", verdict.label));
+        return Some("no significant cause among all requests".to_owned());
     }
+    let verdict = request.explanation().filter(|_| analysis.cause_tag(request).is_some())?;
     Some(format!("{} ({})", verdict.label, verdict.confidence))
 }

@@ -1,17 +1,10 @@
-//! Renders the first lines of a report: what was read, and where the time went.
-
-use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
+//! Renders the first line of a report, and the time budget of all requests.
 
 use crate::results::budget::{Budget, Population};
-use crate::results::figures::{count, duration, share, time_range};
-use crate::results::finding::Finding;
+use crate::results::figures::{count, duration, share, time_range, whole_percent};
+use crate::results::parts::parts;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
-
-/// Maximum width of a component's name without `--verbose`, so that a row fits 100 columns.
-const NAME_COLUMNS: usize = 52;
-/// Maximum width of several labels in one row, likewise.
-const LABEL_COLUMNS: usize = 20;
 
 pub(super) fn noun(population: Population) -> &'static str {
     match population {
@@ -21,66 +14,68 @@ pub(super) fn noun(population: Population) -> &'static str {
     }
 }
 
-/// Adds the summary line. Figures that are not known for all requests are omitted.
-pub fn summary(document: &mut Document, budget: &Budget) {
-    let period = budget.period_ns.as_ref();
-    let period = period.map(|period| format!(", {}", time_range(period.start, period.end)));
-    let percentile = |name: &str, ns: Option<u64>| {
-        ns.map(|ns| format!("{name} {}", duration(ns))).unwrap_or_default()
+/// Adds the line that counts the requests of the budgets. The percentiles are those of the first.
+pub(super) fn summary(document: &mut Document, budgets: &[&Budget]) {
+    let Some(first) = budgets.first() else { return };
+    let sum = |value: fn(&Budget) -> u64| budgets.iter().map(|budget| value(budget)).sum::<u64>();
+
+    let counts = budgets.iter().map(|budget| count(budget.requests, noun(budget.population)));
+    let sample = if first.is_tail_sampled { "a sample of " } else { "" };
+    let periods = budgets.iter().filter_map(|budget| budget.period_ns.clone());
+    let period = periods.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end));
+    let period = period.map(|ns| format!(", {}", time_range(ns.start, ns.end))).unwrap_or_default();
+
+    let percentile = |name: &str, ns: Option<u64>| Some(format!("{name} {}", duration(ns?)));
+    let percentiles = match budgets.len() {
+        1 => [percentile("p50", first.p50_ns), percentile("p99", first.p99_ns)],
+        _ => [percentile(&format!("{} p99", noun(first.population)), first.p99_ns), None],
     };
-    let sample = if budget.is_tail_sampled { "a sample of " } else { "" };
-    document.summary([
-        sample.to_owned()
-            + &count(budget.requests, noun(budget.population))
-            + &period.unwrap_or_default(),
-        percentile("p50", budget.p50_ns),
-        percentile("p99", budget.p99_ns),
-        format!("{} slow", budget.slow),
-        format!("{} failed", budget.failed),
-    ]);
+    let failed = match (sum(|budget| budget.failed), sum(|budget| budget.slow_and_failed)) {
+        (failed, 0) => format!("{failed} failed"),
+        (failed, both) => format!("{failed} failed ({both} both)"),
+    };
+
+    let what = format!("{sample}{}{period}", counts.collect::<Vec<_>>().join(" and "));
+    let counted = [format!("{} slow", sum(|budget| budget.slow)), failed];
+    document.summary([what].into_iter().chain(percentiles.into_iter().flatten()).chain(counted));
 }
 
-/// Returns the first `rows` components and the rest, each with the labels of its findings.
-pub fn table(budget: &Budget, findings: &[Finding], rows: usize, is_verbose: bool) -> Table {
-    let rows = budget.top(rows);
-    // Without normal requests, as in a slow log, all time is excess time.
-    let has_reference = budget.has_baseline || budget.slow + budget.failed < budget.requests;
-    let has_excess = budget.excess_ns > 0 && has_reference;
-    let has_findings = rows.iter().any(|row| !row.findings.is_empty());
-    let mut columns = vec![("time".to_owned(), Right)];
-    columns.extend(has_excess.then(|| ("excess".to_owned(), Right)));
-    columns.push((format!("per {}", noun(budget.population)), Right));
-    columns.push(("where the time goes".to_owned(), Left));
-    columns.extend(has_findings.then(|| ("finding".to_owned(), Left)));
-    let mut table = Table::new(columns);
-    for row in rows {
-        let mut cells = vec![share(row.time_ns, budget.time_ns)];
-        cells.extend(has_excess.then(|| share(row.excess_ns, budget.excess_ns)));
-        cells.push(duration(row.time_ns / budget.requests.max(1)));
-        let repeats = (row.calls as f64 / budget.requests.max(1) as f64).round();
-        let name = if is_verbose { row.name } else { shorten(row.name) };
-        cells.push(if repeats >= 2.0 { format!("{name} ×{repeats}") } else { name });
-        let labels =
-            row.findings.iter().filter_map(|at| findings.get(*at)).map(|finding| finding.label);
-        let mut labels: Vec<&str> = labels.collect();
-        labels.dedup();
-        while !is_verbose && labels.len() > 1 && labels.join(", ").len() > LABEL_COLUMNS {
-            labels.pop();
-        }
-        cells.extend(has_findings.then(|| labels.join(", ")));
-        table.row(cells);
+/// Returns the time of the average request, by component.
+pub(super) fn average(budget: &Budget) -> Table {
+    let each = |ns: u64| duration(ns / budget.requests.max(1));
+    let title = format!("per {}", noun(budget.population));
+    let mut table = Table::new([("time", Right), (&*title, Right), ("where the time goes", Left)]);
+
+    let parts = parts(budget.rows.clone(), budget.time_ns, |row| row.time_ns);
+    for part in &parts {
+        table.row([whole_percent(part.percent, part.ns), each(part.ns), part.name.clone()]);
+    }
+    if parts.len() > 1 {
+        table.row(["100%".to_owned(), each(budget.time_ns), "total, on average".to_owned()]);
     }
     table
 }
 
-fn shorten(name: String) -> String {
-    if name.width() <= NAME_COLUMNS {
-        return name;
+/// Adds the first `rows` components with their shares of all time and of lost time, for `--verbose`.
+pub(super) fn in_full(document: &mut Document, budget: &Budget, rows: usize) {
+    let (noun, requests) = (noun(budget.population), budget.requests.max(1));
+    let [each, calls] = [format!("per {noun}"), format!("calls per {noun}")];
+    let figures = ["time", "lost time", &each, &calls].map(|title| (title, Right));
+    let mut table = Table::new(figures.into_iter().chain([("where the time goes", Left)]));
+
+    for row in budget.top(rows) {
+        table.row([
+            share(row.time_ns, budget.time_ns),
+            share(row.excess_ns, budget.excess_ns),
+            duration(row.time_ns / requests),
+            if row.calls > 0 {
+                format!("{:.2}", row.calls as f64 / requests as f64)
+            } else {
+                String::new()
+            },
+            row.name,
+        ]);
     }
-    let mut columns = 0;
-    let fits = |character: &char| {
-        columns += character.width().unwrap_or(0);
-        columns < NAME_COLUMNS
-    };
-    name.chars().take_while(fits).chain(['…']).collect()
+    summary(document, &[budget]);
+    document.table(table);
 }

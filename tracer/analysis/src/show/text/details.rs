@@ -25,7 +25,6 @@ pub(super) fn group_table(groups: &[SlowGroup], noun: &str, options: &Options) -
         (if is_by_cause { "cause" } else { "group" }, Left),
         (&format!("{noun}s"), Right),
         ("total", Right),
-        ("share", Right),
         ("max", Right),
         ("what happened", Left),
     ]);
@@ -36,9 +35,7 @@ pub(super) fn group_table(groups: &[SlowGroup], noun: &str, options: &Options) -
         let reads: usize = members.iter().map(|group| group.count).sum();
         let slowest = members.iter().filter_map(|group| group.slowest.first());
         let max_ns = slowest.map(|slowest| slowest.duration_ns).max().unwrap_or(0);
-        let ns = total_ns(members);
-        let share = share(ns, total_ns(groups));
-        table.row([name, reads.to_string(), duration(ns), share, duration(max_ns), what]);
+        table.row([name, reads.to_string(), duration(total_ns(members)), duration(max_ns), what]);
     };
     let (shown, rest) = groups.split_at(rows.min(groups.len()));
     for group in shown {
@@ -60,7 +57,7 @@ pub(super) fn correlated_attributes(
     top: usize,
 ) {
     let mut table =
-        Table::new([("excess", Right), ("slow", Right), ("normal", Right), ("attribute", Left)]);
+        Table::new([("share", Right), ("slow", Right), ("normal", Right), ("attribute", Left)]);
     for found in differences.iter().take(top) {
         table.row([
             percent(found.share),
@@ -70,7 +67,7 @@ pub(super) fn correlated_attributes(
         ]);
     }
     if !differences.is_empty() {
-        document.heading("correlated attributes, by share of excess latency:").table(table);
+        document.heading("correlated attributes, by share of lost time:").table(table);
     }
 }
 

@@ -1,157 +1,90 @@
-//! Renders findings, one block each.
+//! Renders findings on traces: a block for the first, and a line for each that no table has.
 
+use super::causes;
 use crate::analysis::breakdown::CauseSearch;
-use crate::results::figures::{count, duration, percent, time_range};
-use crate::results::finding::{Basis, Finding, FindingTable, Novelty};
+use crate::results::figures::{count, duration, time_range};
+use crate::results::finding::{Basis, Finding, FindingTable, Novelty, Pattern};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
-/// Findings that get a block without `--verbose`, so that the answer fits a terminal of 24 lines.
-const BRIEF_BLOCKS: usize = 2;
+/// Further findings that are listed without `--verbose`.
+const BRIEF_LINES: usize = 3;
 
-/// Adds the findings on requests other than those of a Raft store, and what they are based on.
-pub fn render(document: &mut Document, findings: &[&Finding], found: &CauseSearch, top: usize) {
-    if !findings.iter().any(|finding| finding.is_current())
-        && found.requests > 1
-        && found.explained_by_reads == 0
-    {
-        document.blank().paragraph(match findings.iter().all(|finding| finding.is_minor) {
-            true if findings.is_empty() => "no statistically significant cause of slow requests",
-            true => "no cause of slow requests; the differences below are too small to matter",
-            false => "nothing new against the baseline",
-        });
+/// Adds the first current finding, or with `--verbose` the first `top`, and lists the others.
+/// `has_table` is set if the table by cause is above, and so has those with a row.
+pub fn blocks(document: &mut Document, all: &[&Finding], top: usize, has_table: bool) {
+    // The findings on one trace are its largest steps, and the second often names the culprit.
+    let is_one_trace = all.first().is_some_and(|first| first.basis == Basis::OneTrace);
+    let current = all
+        .iter()
+        .take(1 + usize::from(is_one_trace))
+        .filter(|finding| finding.is_current())
+        .count();
+    let told = if document.is_verbose() { all.len() } else { current }.min(top);
+    for finding in &all[..told] {
+        block(document, finding, has_table);
     }
-    blocks(document, findings, top);
-    if !found.new_errors.is_empty() {
-        let mut table = Table::new([("requests", Right), ("error", Left)]);
-        for error in found.new_errors.iter().take(top) {
-            table.row([
-                error.requests.to_string(),
-                format!("{}: {}", error.operation, error.message),
-            ]);
-        }
-        document.heading("errors that the baseline lacks:").table(table);
+    list(document, &all[told..], top - told, has_table);
+}
+
+/// Lists at most `limit` findings, other than those in the table by cause.
+pub(super) fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_table: bool) {
+    let listed: Vec<_> =
+        findings.iter().filter(|finding| !has_table || finding.row.is_none()).collect();
+    if !listed.is_empty() {
+        document.heading("other findings (--verbose for details):");
     }
-    if let Some(traces) = found.sampled_traces {
-        document
-            .blank()
-            .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));
+
+    let limit = limit.min(BRIEF_LINES);
+    for finding in listed.iter().take(limit) {
+        let size = size(finding, false).map(|size| format!("; {size}")).unwrap_or_default();
+        document.item(causes::name(finding) + &size);
     }
-    if let Some(compared) = found.compared {
-        let sample = count(compared, "request");
-        if document.is_verbose() {
-            document.blank().note(format!(
-                "the input is large, so causes were sought in a sample of {sample} that favours slow and \
-                 failed ones; the time budget and the counts in findings are estimates"
-            ));
-        } else if !findings.is_empty() {
-            document.blank().note(format!("counts in findings are estimated from {sample}"));
-        }
+    if let more @ 1.. = listed.len().saturating_sub(limit) {
+        document.item(count(more, "more finding"));
     }
 }
 
-/// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
-pub fn blocks(document: &mut Document, all: &[&Finding], top: usize) {
-    let findings = &all[..top.min(all.len())];
-    let is_new = |finding: &&&Finding| finding.is_current();
-    let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
-    let (main, others) =
-        findings.split_at(if document.is_verbose() { findings.len() } else { brief });
-    for (rank, finding) in main.iter().enumerate() {
-        match finding.cause {
-            Some(_) => cause_block(document, finding, rank == 0, others.is_empty()),
-            None => block(document, finding, rank == 0 || document.is_verbose()),
-        }
-    }
-    let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
-    for finding in others {
-        let text = format!("{}: {}", finding.label, finding.headline);
-        table.row([percent(finding.share), status(finding), text]);
-    }
-    if let more @ 1.. = all.len() - findings.len() {
-        table.row([String::new(), String::new(), format!("{more} more: --top {}", all.len())]);
-    }
-    if main.len() < all.len() {
-        document.heading("other findings (--verbose for details):").table(table);
+/// Returns the size of a finding, unless the table by cause has it. Without that table, a share of lost
+/// time would have no total.
+fn size(finding: &Finding, has_table: bool) -> Option<String> {
+    match finding.row {
+        Some(row) => (!has_table).then(|| count(row.requests, "request")),
+        None => finding.size(),
     }
 }
 
-/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts, and
-/// the second is shown if the report `has_room`.
-fn cause_block(document: &mut Document, finding: &Finding, is_first: bool, has_room: bool) {
-    document.finding(format!("cause[{}]", finding.label), &finding.headline);
-    let mut evidence = finding.evidence.iter();
-    let size = match finding.affected {
-        0 => "no traced request shows its cost".to_owned(),
-        _ => format!("explains {} of {}", percent(finding.share), finding.share_of),
+/// Starts the block of a finding. One without a cause has no label.
+pub fn headline(document: &mut Document, finding: &Finding) {
+    match finding.tag() {
+        Some(tag) => document.finding(tag, finding.qualified_headline()),
+        None => document.heading(finding.qualified_headline()),
     };
-    let parts = [status(finding), size].into_iter().chain(evidence.next().cloned());
-    document.detail(parts.collect::<Vec<_>>().join("; "));
-    if is_first || document.is_verbose() {
-        when_and_gain(document, finding);
-    }
-    if let Some(id) = finding.examples.first() {
-        document.example("example", *id);
-    }
-    for line in evidence.take(if document.is_verbose() {
-        usize::MAX
-    } else {
-        usize::from(is_first && has_room)
-    }) {
-        document.item(line);
-    }
-    for help in &finding.help {
-        document.help(help);
-    }
-}
-
-/// Adds the episodes of a finding, and what a fix would gain.
-fn when_and_gain(document: &mut Document, finding: &Finding) {
-    let gain = finding.estimate.map(|estimate| format!("without this, {estimate}"));
-    let parts: Vec<String> = episodes(finding).into_iter().chain(gain).collect();
-    if !parts.is_empty() {
-        document.detail(parts.join("; "));
-    }
-}
-
-/// Describes when a finding occurred, as in `4 episodes every 7.00 s, 14:13:24-14:13:46 UTC`.
-pub(super) fn episodes(finding: &Finding) -> Option<String> {
-    let windows = &finding.windows_ns;
-    let time = time_range(windows.first()?.start, windows.last()?.end);
-    let every = finding.period_ns.map(|ns| format!(" every {}", duration(ns))).unwrap_or_default();
-    Some(format!("{}{every}, {time}", count(windows.len(), "episode")))
-}
-
-/// Returns the confidence, and with a baseline whether the finding is new.
-fn status(finding: &Finding) -> String {
-    match finding.novelty {
-        None if finding.is_minor => format!("{}, minor", finding.confidence),
-        None if finding.is_inconclusive => format!("{}, too rare to compare", finding.confidence),
-        None => finding.confidence.to_string(),
-        Some(Novelty::New) => format!("{}, new", finding.confidence),
-        Some(Novelty::Preexisting) => format!("{}, already present", finding.confidence),
-    }
 }
 
 fn block(document: &mut Document, finding: &Finding, has_table: bool) {
-    document.finding(finding.label, &finding.headline);
-    let size = match finding.is_counted() {
-        true => format!("{} of requests", percent(finding.share)),
-        false => format!("explains {} of {}", percent(finding.share), finding.share_of),
+    let is_verbose = document.is_verbose();
+    headline(document, finding);
+
+    // The evidence on a store starts with its counts, and goes on with the facts of one example.
+    let mut evidence = finding.evidence.iter();
+    let mut parts: Vec<String> = match finding.cause {
+        Some(_) => evidence.next().cloned().into_iter().chain(when(finding)).collect(),
+        None => Vec::from_iter(finding.period_ns.and(when(finding))),
     };
-    let counts = finding
-        .describe_counts()
-        // Nothing shows that a single request was slow.
-        .filter(|_| finding.basis != Basis::OneTrace)
-        .unwrap_or_else(|| format!("affects {}", count(finding.affected, "request")));
-    document.detail(format!("{}; {size}; {counts}", status(finding)));
-    if finding.period_ns.is_some() || document.is_verbose() {
-        when_and_gain(document, finding);
+    parts.splice(..0, size(finding, has_table).filter(|_| finding.cause.is_none()));
+    if !parts.is_empty() {
+        document.detail(parts.join("; "));
     }
-    for line in &finding.evidence {
+    if is_verbose {
+        document.detail(details(finding).join("; "));
+    }
+
+    let lines = if finding.cause.is_some() && !is_verbose { 1 } else { usize::MAX };
+    for line in evidence.take(lines) {
         document.item(line);
     }
-    if let Some(latencies) = finding.table.as_ref().filter(|_| has_table) {
+    if let Some(latencies) = finding.table.as_ref().filter(|_| is_verbose) {
         document.blank().table(table(latencies)).blank();
     }
     if let Some(id) = finding.examples.first() {
@@ -160,6 +93,25 @@ fn block(document: &mut Document, finding: &Finding, has_table: bool) {
     for help in &finding.help {
         document.help(help);
     }
+}
+
+/// Describes when a finding occurred, as in `14:13:24-14:13:46 UTC, every 7.00 s`.
+fn when(finding: &Finding) -> Option<String> {
+    let time = time_range(finding.windows_ns.first()?.start, finding.windows_ns.last()?.end);
+    let every = finding.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();
+    Some(time + &every)
+}
+
+/// Returns the confidence, the counts, the episodes and the gain of a fix, for `--verbose`.
+fn details(finding: &Finding) -> Vec<String> {
+    let is_new = finding.novelty == Some(Novelty::New);
+    let is_compared = finding.basis != Basis::OneTrace && !finding.is_on_store();
+
+    let mut parts = vec![format!("{}{}", finding.confidence, if is_new { ", new" } else { "" })];
+    parts.extend(finding.describe_counts().filter(|_| is_compared));
+    parts.extend(when(finding).map(|_| count(finding.windows_ns.len(), "episode")));
+    parts.extend(finding.estimate.map(|estimate| format!("without this, {estimate}")));
+    parts
 }
 
 fn table(latencies: &FindingTable) -> Table {
@@ -173,4 +125,35 @@ fn table(latencies: &FindingTable) -> Table {
         table.row([name.clone()].into_iter().chain(cells));
     }
     table
+}
+
+/// Adds what the search for causes saw besides its findings, and what those are based on.
+pub fn remarks(document: &mut Document, findings: &[&Finding], found: &CauseSearch, top: usize) {
+    if !found.new_errors.is_empty() {
+        let mut table = Table::new([("requests", Right), ("error", Left)]);
+        for error in found.new_errors.iter().take(top) {
+            table.row([
+                error.requests.to_string(),
+                format!("{}: {}", error.operation, error.message),
+            ]);
+        }
+        document.heading("errors that the baseline lacks:").table(table);
+    }
+
+    document.blank();
+    let has_errors = findings
+        .iter()
+        .any(|finding| finding.is_counted() || finding.pattern == Some(Pattern::Retries));
+    if let Some((requests, call)) = found.failed_calls.as_ref().filter(|_| !has_errors) {
+        let requests = count(*requests, "request");
+        document.note(format!("{requests} succeeded although a call failed, most often {call}"));
+    }
+    if let Some(traces) = found.sampled_traces {
+        document
+            .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));
+    }
+    if let Some(compared) = found.compared {
+        let sample = count(compared, "request");
+        document.note(format!("the input is large, so the rows are estimated from {sample}"));
+    }
 }

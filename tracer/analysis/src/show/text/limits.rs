@@ -1,5 +1,7 @@
 //! How much of each part a report on logs shows, so that it fits one screen.
 
+use super::causes::BRIEF_ROWS;
+
 /// The most lines of a default report on logs: a terminal that is as high as a laptop's screen.
 pub(super) const SCREEN_LINES: usize = 50;
 
@@ -13,8 +15,6 @@ pub(super) struct Limits {
     pub(super) messages: usize,
     /// Rows of the table of causes.
     pub(super) causes: usize,
-    /// Findings that are told in full.
-    pub(super) findings: usize,
     /// Rows of digests under a finding.
     pub(super) digests: usize,
     /// Cited lines, and notes, of a finding.
@@ -32,7 +32,6 @@ impl Limits {
         bursts: usize::MAX,
         messages: usize::MAX,
         causes: usize::MAX,
-        findings: usize::MAX,
         digests: usize::MAX,
         evidence: usize::MAX,
         context: usize::MAX,
@@ -41,15 +40,12 @@ impl Limits {
 
     /// The limits without `--verbose`, if the report fits.
     pub(super) const DEFAULT: Limits =
-        Limits { bursts: 3, messages: 3, digests: 5, ..Limits::NONE };
+        Limits { bursts: 3, messages: 3, causes: BRIEF_ROWS, digests: 5, ..Limits::NONE };
 
     /// Iterates over ever tighter limits. Details go first, and the table of slow operations last.
     pub(super) fn tightening() -> impl Iterator<Item = Limits> {
-        let steps: [fn(&mut Limits); 10] = [
-            |limits| (limits.findings, limits.context) = (3, 7),
-            |limits| (limits.findings, limits.evidence) = (2, 4),
-            |limits| limits.has_budgets = false,
-            |limits| (limits.findings, limits.has_budgets) = (1, true),
+        let steps: [fn(&mut Limits); 7] = [
+            |limits| (limits.context, limits.evidence) = (7, 4),
             |limits| limits.has_budgets = false,
             |limits| (limits.messages, limits.causes, limits.context) = (2, 4, 3),
             |limits| (limits.evidence, limits.digests) = (2, 3),

@@ -1,4 +1,4 @@
-//! The tables that lead a report on logs: the slow operations, and their bursts.
+//! The tables of a report on logs that need no cause: the slow operations, and their bursts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -25,13 +25,16 @@ pub(super) fn is_dated(epoch_ns: u64) -> bool {
     !epoch_ns.is_multiple_of(DAY_NS)
 }
 
-/// Adds the table of slow operations, and that of the bursts.
-pub(super) fn add(document: &mut Document, facts: &LogFacts, limits: Limits) {
+/// Adds the table of slow operations. That of the bursts is a detail, unless no cause is known: what else
+/// was logged then is the only lead.
+pub(super) fn add(document: &mut Document, facts: &LogFacts, limits: Limits, has_cause: bool) {
     let times = facts.operations.iter().flat_map(|row| [row.period_ns.start, row.period_ns.end]);
     let has_dates = times.map(date).collect::<BTreeSet<_>>().len() > 1;
 
     add_operations(document, facts, limits, has_dates);
-    add_bursts(document, facts, limits, has_dates);
+    if document.is_verbose() || !has_cause {
+        add_bursts(document, facts, limits, has_dates);
+    }
     document.blank();
 }
 

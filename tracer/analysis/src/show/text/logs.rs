@@ -2,15 +2,15 @@
 
 use std::cmp::Reverse;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use raftlens_model::sketch::Sketch;
 
-use crate::analysis::Analysis;
 use crate::analysis::figures::{
     DigestTotals, Example, GroupBy, LogFinding, LogReport, Occurrence, RecordKind,
 };
 use crate::analysis::options::Options;
+use crate::analysis::{Section, catalog};
 use crate::results::evidence::Evidence;
 use crate::results::figures::{count, dated_time_range, duration, share, time_of_day_ms};
 use crate::results::finding::Finding;
@@ -19,7 +19,7 @@ use crate::show::document::{Document, Table};
 use crate::show::incident::IncidentList;
 use crate::show::text::limits::Limits;
 use crate::show::text::log_facts::{self, is_dated};
-use crate::show::text::{Text, changes, read_budget, sources};
+use crate::show::text::{Text, budget, causes, changes, details, findings, read_budget, sources};
 
 /// A digest gets percentiles from this many calls on.
 const PERCENTILE_CALLS: u64 = 5;
@@ -29,7 +29,7 @@ const TEXT_CHARS_MAX: usize = 160;
 /// A finding of the report, with its durations, digests and cited lines.
 type Detailed<'a> = (&'a Finding, &'a LogFinding);
 
-/// Adds what was read, the table of causes, and one block for each of the report's `findings`.
+/// Adds what was read, one table, and the first of the report's `findings`.
 pub(super) fn render(
     document: &mut Document,
     text: &Text<'_>,
@@ -38,7 +38,8 @@ pub(super) fn render(
     limits: Limits,
 ) {
     let Options { top, group_by, .. } = *text.analysis.options();
-    let nodes = &text.analysis.breakdown().nodes;
+    let breakdown = text.analysis.breakdown();
+    let nodes = &breakdown.nodes;
     let mut findings: Vec<Detailed<'_>> = findings
         .iter()
         .filter_map(|finding| Some((*finding, details_of(finding, found)?)))
@@ -55,7 +56,7 @@ pub(super) fn render(
 
     // The overview.
     add_summaries(document, found, &lists);
-    log_facts::add(document, &found.facts, limits);
+    let has_table = add_table(document, text, limits);
     if let Some((first, _)) = findings.first() {
         read_budget::add(document, first.read_budgets());
     }
@@ -63,24 +64,43 @@ pub(super) fn render(
     if text.is_by_digest && found.digests.is_empty() {
         document.note("--group-by digest needs TiDB statements; the input has none");
     } else if text.is_by_digest {
+        document.blank();
         document.table(digest_table(&found.digests, top, total_ns, true, max_chars(document)));
     } else if group_by != GroupBy::Cause {
-        document.table(group_table(text.analysis, top));
-    } else if findings.len() > 1 && findings.iter().any(|(finding, _)| start_ns(finding).is_none())
-    {
-        document.table(cause_table(&findings, top.min(limits.causes)));
+        for (noun, store) in [("read", &breakdown.reads), ("write", &breakdown.writes)] {
+            document.blank().table(details::group_table(
+                &store.groups,
+                noun,
+                text.analysis.options(),
+            ));
+        }
     }
 
-    // The findings or, without any, what else the logs have.
-    let told = told_in_full(&findings, top.min(limits.findings), document.is_verbose());
-    for finding in &told {
-        add_finding(document, *finding, (!text.is_by_digest).then_some(total_ns), limits);
+    // Without a cause, the facts lead. A smaller finding with a cause is then told too.
+    let has_cause = findings.first().is_some_and(|(first, _)| first.tag().is_some());
+    let first_cause = findings.iter().position(|(finding, _)| finding.tag().is_some());
+    if !has_cause {
+        log_facts::add(document, &found.facts, limits, has_cause);
     }
-    if let more @ 1.. = findings.len() - told.len() {
-        let top =
-            if findings.len() > top { format!(" --top {}", findings.len()) } else { String::new() };
-        document.blank().paragraph(format!("{}: --verbose{top}", count(more, "more finding")));
+
+    let mut others = Vec::new();
+    for (at, (finding, details)) in findings.iter().copied().enumerate() {
+        if at < top && (at == 0 || first_cause == Some(at) || document.is_verbose()) {
+            add_finding(
+                document,
+                (finding, details),
+                (!text.is_by_digest).then_some(total_ns),
+                limits,
+            );
+        } else if finding.tag().is_some() || finding.affected == 0 {
+            // Requests without a cause all have the same evidence, and the same next step.
+            others.push(finding);
+        }
     }
+    if has_cause {
+        log_facts::add(document, &found.facts, limits, has_cause);
+    }
+    findings::list(document, &others, top.saturating_sub(1).min(limits.causes), has_table);
     changes::point_to_another(document, &lists);
     if findings.is_empty() {
         add_occurrences(document, &nodes.occurrences, top.min(limits.context));
@@ -126,21 +146,36 @@ fn details_of<'a>(finding: &Finding, found: &'a LogReport) -> Option<&'a LogFind
     same_cause.min_by_key(|own| Reverse(closeness(own)))
 }
 
-/// Returns the findings that get a block. Requests of a store whose cause is not shown get one only as
-/// the first finding, since all of them have the same evidence and the same next step.
-fn told_in_full<'a>(
-    findings: &[Detailed<'a>],
-    limit: usize,
-    is_verbose: bool,
-) -> Vec<Detailed<'a>> {
-    let is_told = |(index, (_, details)): &(usize, &Detailed<'a>)| {
-        *index == 0
-            || is_verbose
-            || !details.diagnosis.is_not_shown()
-            || details.example.is_none()
-            || !details.digests.is_empty()
-    };
-    findings.iter().enumerate().filter(is_told).map(|(_, finding)| *finding).take(limit).collect()
+/// Adds the table by cause or, if no request has a cause, the waits of the average one. Returns which.
+fn add_table(document: &mut Document, text: &Text<'_>, limits: Limits) -> bool {
+    let (report, options) = (text.analysis.report(), text.analysis.options());
+    let Some(table) = report.cause_table(Section::Logs) else { return false };
+    if text.is_by_digest || options.group_by != GroupBy::Cause {
+        return false;
+    }
+
+    if table.rows.iter().all(|row| row.finding.is_none()) {
+        let budgets = text.store_budgets(Section::Logs).into_iter();
+        let budget =
+            budgets.max_by_key(|budget| budget.time_ns).filter(|budget| budget.rows.len() > 1);
+        if let Some(budget) = budget.filter(|_| limits.has_budgets && !document.is_verbose()) {
+            let requests =
+                count(budget.requests, &format!("slow {}", budget::noun(budget.population)));
+            document
+                .paragraph(format!("Where the time of {requests} went:"))
+                .table(budget::average(budget));
+        }
+        return false;
+    }
+
+    if table.total.requests == 1 {
+        return false;
+    }
+
+    let (time, limit) = (duration(table.total.lost_ns), options.top.min(limits.causes));
+    document.paragraph(format!("Slow means that it was logged as slow. These took {time} in all."));
+    document.blank().table(causes::table(table, &report.findings, Vec::new(), limit));
+    true
 }
 
 /// Returns the store that the first finding is about, if that is certain.
@@ -197,8 +232,9 @@ fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentLi
 
     if has_logs {
         document.summary(summary(found));
+    } else {
+        document.blank();
     }
-    document.blank();
 }
 
 /// An input with failed or very slow requests is never given the all-clear.
@@ -225,11 +261,7 @@ fn summary(found: &LogReport) -> Vec<String> {
     }
 
     fields.extend(slow_requests(found));
-    fields.push(match found.findings.first().map(|finding| &finding.diagnosis) {
-        Some(first) if first.is_not_shown() => "cause: not shown".to_owned(),
-        Some(first) => format!("cause: {} ({})", first.id.as_str(), first.confidence),
-        None => no_findings(has_failed).to_owned(),
-    });
+    fields.extend(found.findings.is_empty().then(|| no_findings(has_failed).to_owned()));
     fields
 }
 
@@ -265,54 +297,6 @@ fn total(durations: &Sketch) -> String {
 
 fn quantile(durations: &Sketch, quantile: f64) -> String {
     durations.quantile_ns(quantile).map(duration).unwrap_or_default()
-}
-
-fn cause_table(findings: &[Detailed<'_>], top: usize) -> Table {
-    let mut table = Table::new([
-        ("cause", Left),
-        ("n", Right),
-        ("time", Right),
-        ("confidence", Left),
-        ("what happened", Left),
-    ]);
-    for (finding, LogFinding { count, time_ns, diagnosis, .. }) in findings.iter().take(top) {
-        table.row([
-            finding.label.to_owned(),
-            if *count > 0 { count.to_string() } else { "-".to_owned() },
-            if *time_ns > 0 { duration(*time_ns) } else { "-".to_owned() },
-            if diagnosis.is_not_shown() {
-                "not shown".to_owned()
-            } else {
-                finding.confidence.to_string()
-            },
-            finding.headline.clone(),
-        ]);
-    }
-    table
-}
-
-fn group_table(analysis: &Analysis, top: usize) -> Table {
-    let mut table = Table::new([
-        ("group", Left),
-        ("n", Right),
-        ("total", Right),
-        ("max", Right),
-        ("cause of the slowest", Left),
-    ]);
-    for store in [&analysis.breakdown().reads, &analysis.breakdown().writes] {
-        for group in store.groups.iter().take(top) {
-            let Some(slowest) = group.slowest.first() else { continue };
-            let (max, cause) = (duration(slowest.duration_ns), slowest.cause.as_str());
-            table.row([
-                &*group.name,
-                &group.count.to_string(),
-                &duration(group.total_ns),
-                &max,
-                cause,
-            ]);
-        }
-    }
-    table
 }
 
 /// Returns the first `rows` digests, with their share of `total_ns`.
@@ -358,22 +342,6 @@ fn digest_table(
     table
 }
 
-fn duration_table(durations: &BTreeMap<RecordKind, Sketch>) -> Table {
-    let mut table =
-        Table::new([("", Left), ("n", Right), ("p50", Right), ("max", Right), ("total", Right)]);
-    for (kind, times) in durations.iter().filter(|(_, times)| times.most_ns() > 0) {
-        let plural = count(0, noun(*kind)).split_off("0 ".len());
-        table.row([
-            plural,
-            times.count().to_string(),
-            quantile(times, 0.5),
-            duration(times.most_ns()),
-            total(times),
-        ]);
-    }
-    table
-}
-
 /// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
 fn add_finding(
     document: &mut Document,
@@ -382,35 +350,20 @@ fn add_finding(
     limits: Limits,
 ) {
     let diagnosis = &details.diagnosis;
-    let label = format!("cause[{}]", finding.label);
-    let headline = match diagnosis.is_not_shown() {
-        true => finding.headline.clone(),
-        false => format!("{} ({})", finding.headline, finding.confidence),
-    };
-    document.finding(label, headline).blank();
+    findings::headline(document, finding);
+    document.blank();
     if !finding.changes.is_empty() {
         changes::add_table(document, &finding.changes);
         document.blank();
     }
 
     let rows = limits.digests;
-    match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
-        Some(total_ns) => {
-            document.table(digest_table(
-                &details.digests,
-                rows,
-                total_ns,
-                false,
-                max_chars(document),
-            ));
-            if let more @ 1.. = details.digests.len().saturating_sub(rows) {
-                document.detail(format!("{}: --verbose", count(more, "more digest")));
-            }
+    let has_statements = details.digests.iter().any(|digest| !digest.statement.is_empty());
+    if let Some(total_ns) = total_ns.filter(|_| has_statements) {
+        document.table(digest_table(&details.digests, rows, total_ns, false, max_chars(document)));
+        if let more @ 1.. = details.digests.len().saturating_sub(rows) {
+            document.detail(format!("{}: --verbose", count(more, "more digest")));
         }
-        None if details.count > 1 && document.is_verbose() => {
-            document.table(duration_table(&details.durations));
-        }
-        None => {}
     }
     document.blank();
     let example =
@@ -447,10 +400,12 @@ fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: 
 
     // The advice has the one metric that decides between the candidates.
     if diagnosis.is_not_shown() && !document.is_verbose() {
-        let causes: Vec<&str> =
-            diagnosis.alternatives.iter().map(|other| other.cause.as_str()).collect();
+        let entries =
+            diagnosis.alternatives.iter().filter_map(|other| catalog::find(other.cause.as_str()));
+        let causes: Vec<String> =
+            entries.map(|entry| format!("{} ({})", entry.summary, entry.label)).collect();
         if !causes.is_empty() {
-            document.note(format!("candidates: {}", causes.join(", ")));
+            document.note(format!("candidates: {}", causes.join("; ")));
         }
         return;
     }
@@ -458,11 +413,14 @@ fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: 
         document.note(alternative.to_string());
     }
 
-    let measured = finding.measured.iter().flat_map(|incident| incident.tests());
-    let tests: Vec<String> =
-        measured.chain(diagnosis.tests()).filter(|_| document.is_verbose()).collect();
-    for line in tests {
-        document.note(line);
+    if document.is_verbose() {
+        let measured = finding.measured.iter().flat_map(|incident| incident.tests());
+        let confidence = format!("the cause is {}", finding.confidence);
+        for line in
+            finding.tag().map(|_| confidence).into_iter().chain(measured).chain(diagnosis.tests())
+        {
+            document.note(line);
+        }
     }
 }
 

@@ -1,6 +1,7 @@
-//! The text of `raftlens slow`: the time budgets, the findings, and details on request.
+//! The text of `raftlens slow`: one table, the first finding, and details on request.
 
-pub mod budget;
+mod budget;
+mod causes;
 pub mod caveats;
 mod changes;
 mod details;
@@ -10,23 +11,22 @@ mod log_facts;
 mod logs;
 mod read_budget;
 mod sources;
+mod traced;
 
 use std::fmt;
 
 use raftlens_model::sorting::Order as _;
 
 use crate::analysis::Analysis;
-use crate::analysis::breakdown::{Breakdown, StoreBreakdown};
+use crate::analysis::breakdown::StoreBreakdown;
 use crate::analysis::options::Options;
-use crate::results::budget::{Budget, BudgetRow, Population};
-use crate::results::figures::{count, duration};
+use crate::results::budget::{Budget, Population};
+use crate::results::cause_table::Section;
+use crate::results::figures::count;
 use crate::results::finding::Finding;
 use crate::results::tables::GroupBy;
 use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
 use limits::{Limits, SCREEN_LINES};
-
-/// Rows of a budget without `--verbose`, so that the report fits a terminal of 24 lines.
-const BRIEF_ROWS: usize = 4;
 
 /// An analysis, and the options that choose what is shown of it.
 pub struct Text<'a> {
@@ -35,26 +35,6 @@ pub struct Text<'a> {
     pub is_by_digest: bool,
     /// Whether to add the time of all requests by wait state or operation.
     pub has_totals: bool,
-}
-
-/// The part of the text on one kind of evidence. Without findings, they come in this order.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Section {
-    Store,
-    Requests,
-    Logs,
-}
-
-impl Section {
-    fn of(finding: &Finding) -> Section {
-        if finding.basis.is_logged() {
-            Section::Logs
-        } else if finding.is_on_store() {
-            Section::Store
-        } else {
-            Section::Requests
-        }
-    }
 }
 
 impl fmt::Display for Analysis {
@@ -74,6 +54,7 @@ impl Text<'_> {
     /// Adds the sections in the order of their first findings.
     pub fn render(&self, document: &mut Document) {
         let report = self.analysis.report();
+        // Without findings, they come in this order.
         let mut sections = [Section::Store, Section::Requests, Section::Logs];
         sections.order_by_key(|section| {
             report.findings.iter().take_while(|finding| Section::of(finding) != *section).count()
@@ -138,22 +119,6 @@ impl Text<'_> {
         document.point_to_catalog();
     }
 
-    fn budget(&self, document: &mut Document, budget: &Budget) {
-        // A row that would print as `<1%` in both columns belongs to `other`.
-        let is_visible = |row: &&BudgetRow| {
-            row.time_ns >= budget.time_ns / 200 || row.excess_ns > budget.excess_ns / 200
-        };
-        let visible = budget.rows.iter().take_while(is_visible).take(BRIEF_ROWS).count();
-        let top = self.analysis.options().top;
-        let rows = if document.is_verbose() { top } else { top.min(visible) };
-        document.table(budget::table(
-            budget,
-            &self.analysis.report().findings,
-            rows,
-            document.is_verbose(),
-        ));
-    }
-
     fn repairs(&self, document: &mut Document) {
         for note in caveats::repair_notes(self.analysis.repairs().clone()) {
             document.note(note);
@@ -165,14 +130,13 @@ impl Text<'_> {
         self.analysis.breakdown().store(budget.population)
     }
 
-    /// Returns the budgets of reads and writes in a section, that of the first finding first.
+    /// Returns the budgets of reads and writes in a section.
     fn store_budgets(&self, section: Section) -> Vec<&Budget> {
         let mut budgets: Vec<&Budget> = self.analysis.report().budgets.iter().collect();
         budgets.retain(|budget| {
             budget.population != Population::Requests
                 && self.is_logged(budget) == (section == Section::Logs)
         });
-        budgets.order_by_key(|budget| budget.rows.iter().all(|row| !row.findings.contains(&0)));
         budgets
     }
 
@@ -192,42 +156,15 @@ impl Text<'_> {
 
         logs::render(document, self, logged, found, limits);
         let budgets = self.store_budgets(Section::Logs);
-        for budget in &budgets {
-            if budget.rows.len() > 1 && limits.has_budgets || document.is_verbose() {
-                document.heading(format!(
-                    "where the time of {} went:",
-                    count(budget.requests, budget::noun(budget.population))
-                ));
-                self.budget(document, budget);
-            }
-        }
         self.store_details(document, &budgets, self.has_totals);
-    }
-
-    /// Adds the section on the traces of a Raft store. The findings follow the first budget.
-    fn store(&self, document: &mut Document, found: &[&Finding]) {
-        let budgets = self.store_budgets(Section::Store);
-        for (at, budget) in budgets.iter().enumerate() {
-            budget::summary(document, budget);
-            self.budget(document, budget);
-            if at == 0 {
-                self.causes(document, found);
-            }
-        }
-
-        if document.is_verbose() && !budgets.is_empty() {
-            details::correlated_attributes(
-                document,
-                &self.analysis.breakdown().reads.correlations,
-                self.analysis.options().top,
-            );
-        }
-        self.store_details(document, &budgets, self.has_totals || document.is_verbose());
     }
 
     fn store_details(&self, document: &mut Document, budgets: &[&Budget], has_totals: bool) {
         for budget in budgets {
             let (store, noun) = (self.figures(budget), budget::noun(budget.population));
+            if document.is_verbose() {
+                budget::in_full(document, budget, self.analysis.options().top);
+            }
             if has_totals {
                 details::wait_states(document, store, budget.population);
             }
@@ -238,107 +175,6 @@ impl Text<'_> {
                     .blank()
                     .warning(format!("{omitted} omitted: there are more than {groups} groups"));
             }
-        }
-    }
-
-    /// Adds the findings on a store, and its slow requests that belong to none.
-    fn causes(&self, document: &mut Document, found: &[&Finding]) {
-        let Breakdown { reads, writes, .. } = self.analysis.breakdown();
-        let options = self.analysis.options();
-
-        document.blank();
-        if found.is_empty() {
-            document.paragraph(
-                match (reads.slow_or_failed + writes.slow_or_failed, writes.requests) {
-                    (0, 0) => "no slow or failed reads",
-                    (0, _) => "no slow or failed reads or writes",
-                    _ => "no statistically significant cause",
-                },
-            );
-        }
-        findings::blocks(document, found, options.top);
-
-        for (noun, StoreBreakdown { groups, .. }) in [("read", reads), ("write", writes)] {
-            if !groups.is_empty() && (document.is_verbose() || options.group_by != GroupBy::Cause) {
-                document
-                    .heading(format!("slow and failed {noun}s:"))
-                    .table(details::group_table(groups, noun, options));
-                continue;
-            }
-
-            let tail = groups.iter().filter(|group| {
-                !group.stands_out && found.iter().all(|finding| finding.label != group.name)
-            });
-            let slowest = tail.clone().filter_map(|group| group.slowest.first());
-            if let Some(max_ns) = slowest.map(|slowest| slowest.duration_ns).max() {
-                let slow: usize = tail.map(|group| group.count).sum();
-                let (slow, max) = (count(slow, &format!("slow {noun}")), duration(max_ns));
-                document.note(format!(
-                    "ordinary latency tail: {slow} outside any finding, max {max}; see --verbose"
-                ));
-            }
-        }
-    }
-
-    /// Adds the section on other requests. An input with nothing in it gets this one.
-    fn requests(&self, document: &mut Document, found: &[&Finding]) {
-        let (report, options) = (self.analysis.report(), self.analysis.options());
-        let budget = match report.budget(Population::Requests) {
-            Some(budget) => budget,
-            None if report.budgets.is_empty() && self.analysis.logs().is_none() => {
-                &Budget::default()
-            }
-            None => return,
-        };
-        let requests = &self.analysis.breakdown().requests;
-        let search = &requests.search;
-
-        if let Some((name, ns)) = requests.store_background_ns.first()
-            && self.is_one_screen(document)
-        {
-            let (spans, longest) = (count(budget.requests, "other root span"), duration(*ns));
-            document.note(format!(
-                "the stores have {spans}, the longest {name} ({longest}); see --verbose"
-            ));
-            return;
-        }
-
-        // Repairs change the figures, so they follow the budget at once.
-        budget::summary(document, budget);
-        self.budget(document, budget);
-        self.repairs(document);
-        caveats::defects(document, &search.defects);
-
-        if search.explained_by_reads > 0 && found.is_empty() {
-            document.blank().paragraph("the slow ones waited for the Raft store above");
-        }
-        findings::render(document, found, search, options.top);
-
-        if document.is_verbose() || budget.p50_ns.is_none() {
-            details::thresholds(document, search);
-        }
-        if document.is_verbose() || self.has_totals {
-            details::critical_path(document, requests, options.top);
-        }
-        details::renamed(document, &requests.renamed);
-        let outcomes = requests
-            .what_if
-            .iter()
-            .filter(|outcome| outcome.with > 0 || outcome.what_if.cause().is_none());
-        details::what_if(document, &outcomes.cloned().collect::<Vec<_>>(), "request");
-
-        document.blank();
-        if found.iter().any(|finding| finding.is_current()) || search.explained_by_reads > 0 {
-            return;
-        }
-        if budget.slow > 0 {
-            document.help("`raftlens explain` on the same input shows the slowest request");
-        }
-        if budget.requests == 0 && options.period().is_some() {
-            document.help("no request is in the range of --since and --until, which are in UTC");
-        } else if options.baseline.is_none() {
-            document
-                .help("if all requests are slow, compare with a healthy period: --baseline FILE");
         }
     }
 }

@@ -234,6 +234,11 @@ fn a_disk_that_was_measured_as_fast_is_not_blamed_beside_a_slow_one() {
     let files = [("cp1.log", log), ("cp1.txt", dump(999)), ("cp2.txt", dump(500))];
 
     let report = analyzed_files(files.map(|(name, text)| (name.to_owned(), text)).to_vec());
-    assert!(report.to_string().contains("candidates: runtime_stall, quorum_network"), "{report}");
+    assert!(
+        ["(runtime_stall)", "(quorum_network)"]
+            .iter()
+            .all(|label| report.to_string().contains(label)),
+        "{report}"
+    );
     assert!(!report.to_string().contains("slow disk on cp1"), "{report}");
 }

@@ -354,6 +354,9 @@ fn each_group_of_many_dumps_names_and_cites_its_own_members() {
     };
     assert!(!report.contains("all members"), "{report}");
     for finding in [first, second] {
-        assert!(report.contains(&finding.cited[0].to_string()), "{report}");
+        let cited = finding.cited[0].node.name.to_string();
+        assert!(finding.at_fault.iter().any(|place| place.to_string() == cited), "{report}");
+        assert!(report.contains(&finding.headline), "{report}");
     }
+    assert!(report.contains(&first.cited[0].to_string()), "{report}");
 }

@@ -253,6 +253,7 @@ impl PathTotals {
             report.set_findings(findings_of_slowest(
                 whole,
                 report.sampled.unwrap_or(report.requests),
+                report.budget.time_ns,
             ));
         }
 
@@ -428,9 +429,17 @@ impl PathTotals {
     /// counts from its `census` of all requests.
     #[doc(hidden)]
     pub fn add_census(&mut self, mut sample: PathTotals, census: Census) {
-        let Reasons { findings, budget, .. } = mem::take(sample.reasons_mut());
+        let Reasons { mut findings, budget, slow, largest_unexplained, .. } =
+            mem::take(sample.reasons_mut());
+
+        // A row keeps its part of the slow requests, unless the backend counts its own.
+        for row in findings.iter_mut().flat_map(|finding| &mut finding.row) {
+            row.requests = row.requests.saturating_mul(census.slow) / slow.max(1);
+        }
+
         let reasons = self.reasons_mut();
-        reasons.budget = budget;
+        (reasons.budget, reasons.largest_unexplained) = (budget, largest_unexplained);
+        reasons.failed_calls = None;
         census.apply(findings, reasons);
 
         // Operations are numbered per input, and so these requests have no median.

@@ -53,30 +53,23 @@ const MINOR_SHARE: f64 = 0.25;
 const NEVER_MINOR_RATIO: u64 = 10;
 
 /// Builds the findings of candidates; with `keeps_requests`, including their lists of requests.
-pub(super) fn findings(
+pub(super) fn findings<'a>(
     cx: &Context<'_>,
-    candidates: &[Candidate],
+    candidates: &'a [Candidate],
     slow: &Slow,
     keeps_requests: bool,
-) -> Vec<Finding> {
-    let mut findings: Vec<Finding> =
-        candidates.iter().map(|candidate| finding(cx, candidate, slow, keeps_requests)).collect();
-    // Each excess time is an estimate against its own reference, so their sum can exceed the total.
-    for total in [ShareOf::ExcessTime, ShareOf::AllTime] {
-        let own = findings.iter().filter(|finding| finding.share_of == total);
-        let sum = own.map(|finding| finding.share).sum::<f64>().max(1.0);
-        let own = findings.iter_mut().filter(|finding| finding.share_of == total);
-        own.for_each(|finding| finding.share /= sum);
-    }
+) -> Vec<(Finding, &'a Candidate)> {
+    let render = |candidate| (finding(cx, candidate, slow, keeps_requests), candidate);
+    let mut findings: Vec<_> = candidates.iter().map(render).collect();
 
     // A guess about the edge of another finding is no second cause.
-    let is_remainder = |finding: &Finding| {
+    let is_remainder = |(finding, candidate): &(Finding, &Candidate)| {
         finding.confidence == Confidence::Possible
             && finding.share_of == ShareOf::ExcessTime
-            && finding.share < MIN_GUESSED_SHARE
+            && candidate.excess_ns < slow.excess_ns * MIN_GUESSED_SHARE
     };
     if !findings.iter().all(is_remainder) {
-        findings.retain(|finding| !is_remainder(finding));
+        findings.retain(|pair| !is_remainder(pair));
     }
     findings
 }
@@ -189,7 +182,8 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
         share: match share_of {
             ShareOf::Requests => weight / cx.requests,
             ShareOf::AllTime => (candidate.excess_ns / cx.total_ns.max(1.0)).min(1.0),
-            ShareOf::ExcessTime => (candidate.excess_ns / slow.excess_ns.max(1.0)).min(1.0),
+            // That takes the other findings too: see `losses.rs`.
+            ShareOf::ExcessTime => 0.0,
         },
         share_of,
         affected: weight.round() as u64,

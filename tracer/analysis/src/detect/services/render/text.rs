@@ -243,13 +243,15 @@ impl Text<'_> {
                             1 => " or 1 more value".to_owned(),
                             values => format!(" or {values} more values"),
                         };
-                        (
-                            label,
-                            format!(
-                                "{predicate}{more} adds {} to {place}, p50 {before} -> {after}",
-                                time(effect.shift_ns)
-                            ),
-                        )
+                        // If only some of those calls are slow, their median does not show it.
+                        let [others_ns, own_ns] = effect.latency.map(|group| group.p50_ns as f64);
+                        let change = match own_ns - others_ns >= effect.shift_ns / 2.0 {
+                            true => format!("slows {place}: median {before} -> {after}"),
+                            false => {
+                                format!("adds {} on average to {place}", time(effect.shift_ns))
+                            }
+                        };
+                        (label, format!("{predicate}{more} {change}"))
                     }
                     None if effect.key == ComponentKey::REQUEST => {
                         let verb =

@@ -5,8 +5,8 @@
 //! If the first finding slows requests by less, the threshold is halfway between the affected and
 //! the unaffected ones. A request that the flight recorder kept for its latency is slow in any case.
 //!
-//! Operations with too few requests for a median share one. They may differ by as much as a slow request
-//! does from a normal one, so the factor applies twice.
+//! An operation with too few requests for a median is compared with its own fastest request, and never
+//! with another operation. That request may be faster than is normal, so the factor applies twice.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -71,7 +71,7 @@ impl Slow {
         for (at, row) in data.rows.iter().enumerate() {
             strata.entry(row.root).or_default().push(at);
         }
-        let rare_ns = rare_threshold_ns(data, &strata);
+        let can_compare = data.rows.len() >= TUNING.min_median_requests;
 
         let is_slow = vec![false; data.current().len()];
         let mut slow = Slow { is_slow, count: 0.0, limits: Vec::new(), excess_ns: 0.0 };
@@ -99,7 +99,7 @@ impl Slow {
             let given_ns = given.get(data, root);
             let limit_ns = given_ns.unwrap_or_else(|| match automatic_ns(&all, normal, &first) {
                 u64::MAX if kept.len() > 0 => kept_ns,
-                u64::MAX => rare_ns,
+                u64::MAX if can_compare => rare_threshold_ns(&durations(&|_, row| !row.has_failed)),
                 limit_ns => limit_ns,
             });
             let mut count = 0.0;
@@ -122,22 +122,24 @@ impl Slow {
             let sample = durations(&|affected, row| affected.is_some() && row.is_random_sample);
             let median_ns = if sample.len() > 0 { sample.median() } else { all.median() };
             let limit = RequestLimit::new(data.label(root), counts, limit_ns, median_ns as u64);
-            slow.limits.extend((all.len() > 0).then_some(RequestLimit { identity, ..limit }));
+            let is_by_ratio = given_ns.is_none()
+                && limit_ns
+                    == (normal.median() * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64;
+            let limit = RequestLimit { identity, is_by_ratio, ..limit };
+            slow.limits.extend((all.len() > 0).then_some(limit));
         }
         slow.limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
         slow
     }
 }
 
-/// Returns the threshold of the operations that have no median of their own, in nanoseconds.
-fn rare_threshold_ns(data: &Dataset, strata: &BTreeMap<u32, Vec<usize>>) -> u64 {
-    let rare = strata.values().filter(|rows| rows.len() < TUNING.min_median_requests).flatten();
-    let durations: Distribution =
-        rare.map(|at| &data.rows[*at]).map(|row| (row.duration_ns as f64, row.weight)).collect();
-    if durations.len() < TUNING.min_median_requests {
+/// Returns the threshold of an operation that has too few requests for a median, in nanoseconds.
+fn rare_threshold_ns(succeeded: &Distribution) -> u64 {
+    if succeeded.len() < 2 {
         return u64::MAX;
     }
-    (durations.median() * TUNING.slow_ratio * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64
+    let fastest_ns = succeeded.quantile(0.0);
+    (fastest_ns * TUNING.slow_ratio * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64
 }
 
 fn automatic_ns(all: &Distribution, normal: &Distribution, first: &Distribution) -> u64 {

@@ -12,13 +12,15 @@ use crate::account::one_way_tasks::is_one_way_task;
 use crate::account::raft::attribution::{is_store_work, reads_and_writes};
 use crate::prepare::names::{component_of, label_of};
 use crate::results::confidence::Confidence;
+use crate::results::figures::percent;
 use crate::results::finding::{Basis, Component, Finding, Part, ReasonKind, ShareOf};
 use crate::results::one_request::TimeReason;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
 /// Returns the reasons of the slowest request as findings, if there are too few requests to compare.
-pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Finding> {
+/// `all_ns` is the time of all requests, in nanoseconds.
+pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64, all_ns: u64) -> Vec<Finding> {
     if !(1..TUNING.min_median_requests as u64).contains(&requests) {
         return Vec::new();
     }
@@ -47,7 +49,11 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
             kind: reason.kind,
             label: reason.label(),
             help: reason.help().map(str::to_owned).into_iter().collect(),
-            headline: reason.sentence,
+            // A share of this one request would contradict those of all requests.
+            headline: match requests {
+                1 => reason.sentence,
+                _ => reason.sentence.replacen(&format!(" ({})", percent(reason.share)), "", 1),
+            },
             // Without a comparison, nothing shows that the request was slow.
             confidence: Confidence::Possible,
 
@@ -60,7 +66,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
             },
 
             excess_ns: reason.ns,
-            share: reason.share,
+            share: (reason.ns as f64 / all_ns.max(1) as f64).min(1.0),
             share_of: ShareOf::AllTime,
             affected: 1,
             counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },

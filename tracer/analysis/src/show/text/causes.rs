@@ -1,0 +1,73 @@
+//! Renders the table by cause.
+
+use crate::analysis::{BudgetRow, CauseRow, CauseTable, Finding, Section};
+use crate::results::figures::{count, whole_percent};
+use crate::results::parts::parts;
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::Table;
+
+/// Causes that get a row without `--verbose`, so that the first finding still fits 24 lines.
+pub(super) const BRIEF_ROWS: usize = 5;
+
+/// Returns the table with at most `limit` causes. `components` are those of its budgets.
+pub(super) fn table(
+    causes: &CauseTable,
+    findings: &[Finding],
+    components: Vec<BudgetRow>,
+    limit: usize,
+) -> Table {
+    let has_failed = causes.total.failed > 0;
+    let time = if causes.section == Section::Logs { "time" } else { "lost time" };
+    let columns = [("requests", Right), ("failed", Right), (time, Right), ("cause", Left)];
+    let mut table =
+        Table::new(columns.into_iter().filter(|(name, _)| has_failed || *name != "failed"));
+    let mut add = |row: &CauseRow, text: String| {
+        let number = |value: u64| if row.requests > 0 { value.to_string() } else { String::new() };
+        let failed = has_failed.then(|| number(row.failed));
+        let share = whole_percent(row.percent, row.lost_ns);
+        table.row([number(row.requests)].into_iter().chain(failed).chain([share, text]));
+    };
+
+    let (named, rest) =
+        causes.rows.split_at(causes.rows.partition_point(|row| row.finding.is_some()));
+    let (shown, smaller) = named.split_at(limit.min(named.len()));
+    for row in shown {
+        add(row, row.finding.and_then(|at| findings.get(at)).map(name).unwrap_or_default());
+    }
+    if !smaller.is_empty() {
+        let sum = smaller.iter().fold(CauseRow::default(), CauseRow::plus);
+        add(
+            &sum,
+            format!("{}: --verbose --top {}", count(smaller.len(), "more cause"), findings.len()),
+        );
+    }
+
+    match (rest.first(), &causes.largest_unexplained) {
+        (None, _) => {}
+        (Some(row), _) if causes.section == Section::Logs => {
+            add(row, "the logs do not show why".to_owned())
+        }
+        // Without any cause, where the time went is all that there is to say.
+        (Some(row), _) if named.is_empty() && row.lost_ns > 0 => {
+            add(row, "no common cause; the time was lost in:".to_owned());
+            for part in parts(components, row.lost_ns, |row| row.excess_ns) {
+                let share = CauseRow { percent: part.percent, ..CauseRow::new(0, 0, part.ns) };
+                add(&share, format!("- {}", part.name));
+            }
+        }
+        (Some(row), Some(name)) => add(row, format!("no common cause; the largest part is {name}")),
+        (Some(row), None) => add(row, "no common cause".to_owned()),
+    }
+    if causes.rows.len() > 1 {
+        add(&causes.total, "total".to_owned());
+    }
+    table
+}
+
+/// Names a finding in a list. The label of a cause in a store is no English, and is left out.
+pub(super) fn name(finding: &Finding) -> String {
+    match finding.cause {
+        Some(_) => finding.qualified_headline(),
+        None => format!("{}: {}", finding.label, finding.qualified_headline()),
+    }
+}

@@ -1,0 +1,156 @@
+//! The sections on traces: a line of counts, one table, and the first finding.
+
+use super::{Text, budget, causes, caveats, details, findings};
+use crate::analysis::{Budget, CauseTable, Finding, Population, Section, ShareOf};
+use crate::results::figures::{count, duration};
+use crate::results::parts::joined_rows;
+use crate::results::tables::GroupBy;
+use crate::show::document::Document;
+
+impl Text<'_> {
+    /// Adds the section on the traces of a Raft store.
+    pub(super) fn store(&self, document: &mut Document, found: &[&Finding]) {
+        let (budgets, options) = (self.store_budgets(Section::Store), self.analysis.options());
+        if budgets.is_empty() {
+            return;
+        }
+        let has_table = self.opening(document, Section::Store, &budgets, found);
+        findings::blocks(document, found, options.top, has_table);
+
+        for budget in &budgets {
+            let (groups, noun) = (&self.figures(budget).groups, budget::noun(budget.population));
+            if !groups.is_empty() && (document.is_verbose() || options.group_by != GroupBy::Cause) {
+                let table = details::group_table(groups, noun, options);
+                document.heading(format!("slow and failed {noun}s:")).table(table);
+            }
+        }
+        if document.is_verbose() {
+            let correlations = &self.analysis.breakdown().reads.correlations;
+            details::correlated_attributes(document, correlations, options.top);
+        }
+        self.store_details(document, &budgets, self.has_totals || document.is_verbose());
+    }
+
+    /// Adds the section on other requests. An input with nothing in it gets this one.
+    pub(super) fn requests(&self, document: &mut Document, found: &[&Finding]) {
+        let (report, options) = (self.analysis.report(), self.analysis.options());
+        let budget = match report.budget(Population::Requests) {
+            Some(budget) => budget,
+            None if report.budgets.is_empty() && self.analysis.logs().is_none() => {
+                &Budget::default()
+            }
+            None => return,
+        };
+        let requests = &self.analysis.breakdown().requests;
+        let search = &requests.search;
+
+        if let Some((name, ns)) = requests.store_background_ns.first()
+            && self.is_one_screen(document)
+        {
+            let (spans, longest) = (count(budget.requests, "other root span"), duration(*ns));
+            document.note(format!(
+                "the stores have {spans}, the longest {name} ({longest}); see --verbose"
+            ));
+            return;
+        }
+
+        // A table would count the time of the store's requests again, in their callers.
+        let has_table = if search.explained_by_reads > 0 && found.is_empty() {
+            budget::summary(document, &[budget]);
+            document.paragraph("The slow ones waited for the Raft store above.");
+            false
+        } else {
+            self.opening(document, Section::Requests, &[budget], found)
+        };
+
+        // Repairs change the figures, so they follow the table at once.
+        self.repairs(document);
+        caveats::defects(document, &search.defects);
+        findings::blocks(document, found, options.top, has_table);
+        findings::remarks(document, found, search, options.top);
+
+        if document.is_verbose() {
+            budget::in_full(document, budget, options.top);
+        }
+        if document.is_verbose() || budget.p50_ns.is_none() {
+            details::thresholds(document, search);
+        }
+        if document.is_verbose() || self.has_totals {
+            details::critical_path(document, requests, options.top);
+        }
+        details::renamed(document, &requests.renamed);
+        let mut outcomes = requests.what_if.clone();
+        outcomes.retain(|outcome| outcome.with > 0 || outcome.what_if.cause().is_none());
+        details::what_if(document, &outcomes, "request");
+
+        document.blank();
+        if found.iter().any(|finding| finding.is_current()) || search.explained_by_reads > 0 {
+            return;
+        }
+        if budget.slow > 0 {
+            document.help("`raftlens explain` on the same input shows the slowest request");
+        }
+        if budget.requests == 0 && options.period().is_some() {
+            document.help("no request is in the range of --since and --until, which are in UTC");
+        } else if options.baseline.is_none() {
+            document
+                .help("if all requests are slow, compare with a healthy period: --baseline FILE");
+        }
+    }
+
+    /// Adds the counts and the one table of a section. Returns whether that is the table by cause. It is
+    /// the time of all requests if nothing was lost, or if normal requests have the first finding too.
+    fn opening(
+        &self,
+        document: &mut Document,
+        section: Section,
+        budgets: &[&Budget],
+        found: &[&Finding],
+    ) -> bool {
+        let (report, first) = (self.analysis.report(), budgets[0]);
+        let lead = found.iter().find(|finding| finding.is_current());
+        let by_cause = report.cause_table(section).filter(|_| match lead {
+            Some(lead) => {
+                lead.share_of != ShareOf::AllTime && (lead.row.is_some() || !first.has_baseline)
+            }
+            None => !first.has_baseline,
+        });
+        budget::summary(document, budgets);
+
+        let Some(table) = by_cause else {
+            let has_slow = budgets.iter().any(|budget| budget.slow > 0);
+            match lead {
+                None if first.has_baseline => {
+                    document.paragraph("Nothing is new against the baseline.")
+                }
+                None if section == Section::Store => {
+                    document.paragraph("There are no slow or failed requests.")
+                }
+                Some(_) if has_slow => document.paragraph(self.analysis.slow_rule(section, first)),
+                _ => document,
+            };
+            document.blank().table(budget::average(first));
+            return false;
+        };
+
+        let top = self.analysis.options().top;
+        let limit = if document.is_verbose() { top } else { top.min(causes::BRIEF_ROWS) };
+        let rows = causes::table(table, &report.findings, joined_rows(budgets), limit);
+        document.paragraph(self.denominator(table, first)).blank().table(rows);
+        true
+    }
+
+    /// Says which requests a table divides, and what they lost in all.
+    fn denominator(&self, table: &CauseTable, first: &Budget) -> String {
+        let (definition, lost) =
+            (self.analysis.slow_rule(table.section, first), duration(table.total.lost_ns));
+        match first.p50_ns {
+            // A backend has counted all requests, but returned only some.
+            None => format!("{definition} Shares of lost time are from a sample."),
+            Some(_) if first.has_baseline => {
+                format!("All requests together lost {lost} against the baseline.")
+            }
+            Some(_) => format!("{definition} These lost {lost} in all, against normal ones."),
+        }
+    }
+}
