@@ -254,7 +254,7 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
 
     let more = [
         (found.len() - usize::from(first.is_some()), "other finding"),
-        (difference.changes.len(), "changed chart element"),
+        (difference.changes.len(), "changed call"),
     ];
     let more: Vec<String> = more
         .iter()

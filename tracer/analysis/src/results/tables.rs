@@ -73,12 +73,23 @@ pub struct RequestLimit {
     pub limit_ns: u64,
     /// The median duration, in nanoseconds.
     pub median_ns: u64,
-    /// Whether the threshold is the usual multiple of the normal duration.
+    /// Where the threshold came from.
     #[serde(skip)]
-    pub(crate) is_by_ratio: bool,
+    pub(crate) rule: LimitRule,
     /// The service, and the operation without the IDs in its name.
     #[serde(skip)]
     pub(crate) identity: (String, String),
+}
+
+/// The origin of a [`RequestLimit`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LimitRule {
+    /// The usual multiple of the normal duration.
+    Ratio,
+    /// Below that, between the normal requests and those of the first finding.
+    FirstFinding,
+    /// It was given, or is that of a rare operation.
+    Other,
 }
 
 impl RequestLimit {
@@ -96,7 +107,7 @@ impl RequestLimit {
             slow,
             limit_ns,
             median_ns,
-            is_by_ratio: false,
+            rule: LimitRule::Other,
             identity: Default::default(),
         }
     }

@@ -37,7 +37,7 @@ pub(super) fn headline(totals: &CauseTotals, callers: &[String]) -> String {
 
     match elsewhere {
         0 => format!("{cause}{slows}"),
-        _ => format!("{cause}{slows}; {} had it elsewhere", count(elsewhere, "request")),
+        _ => format!("{cause}{slows}; {} on other stores or regions", count(elsewhere, "request")),
     }
 }
 

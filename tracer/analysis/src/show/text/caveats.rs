@@ -63,11 +63,15 @@ fn describe(pair: &ClockPair, drift_ppm: Option<f64>) -> String {
              corrected separately{drift}"
         );
     };
-    let bounds = match (interval.at_least_ns, interval.at_most_ns) {
-        (Some(min), Some(max)) => format!("{} to {}", signed(min), signed(max)),
-        (Some(min), None) => format!("at least {}", signed(min)),
-        (None, Some(max)) => format!("at most {}", signed(max)),
-        (None, None) => "unbounded".to_owned(),
+
+    // The bounds are given in the direction of the sentence.
+    let (at_least_ns, at_most_ns) = (interval.at_least_ns, interval.at_most_ns);
+    let behind = [at_most_ns, at_least_ns].map(|ns| ns.map(i64::saturating_neg));
+    let bounds = match if ahead_ns < 0 { behind } else { [at_least_ns, at_most_ns] } {
+        [Some(min), Some(max)] => format!("{} to {}", signed(min), signed(max)),
+        [Some(min), None] => format!("at least {}", signed(min)),
+        [None, Some(max)] => format!("at most {}", signed(max)),
+        [None, None] => "unbounded".to_owned(),
     };
     let direction = if ahead_ns < 0 { "behind" } else { "ahead of" };
     format!(

@@ -141,10 +141,8 @@ pub fn remarks(document: &mut Document, findings: &[&Finding], found: &CauseSear
     }
 
     document.blank();
-    let has_errors = findings
-        .iter()
-        .any(|finding| finding.is_counted() || finding.pattern == Some(Pattern::Retries));
-    if let Some((requests, call)) = found.failed_calls.as_ref().filter(|_| !has_errors) {
+    let has_retries = findings.iter().any(|finding| finding.pattern == Some(Pattern::Retries));
+    if let Some((requests, call)) = found.failed_calls.as_ref().filter(|_| !has_retries) {
         let requests = count(*requests, "request");
         document.note(format!("{requests} succeeded although a call failed, most often {call}"));
     }

@@ -124,7 +124,7 @@ pub(super) fn render(
     }
     if let slow @ 1.. = found.ordinary.count() {
         let (slow, max) = (count(slow, "slow request"), duration(found.ordinary.most_ns()));
-        document.note(format!("no event or metric explains {slow} (max {max}), as in the latency tail of a healthy cluster"));
+        document.note(format!("no event or metric explains {slow} of those without a cause (max {max}), as in the latency tail of a healthy cluster"));
     }
 
     let notes: Vec<&String> =

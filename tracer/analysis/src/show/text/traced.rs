@@ -150,6 +150,9 @@ impl Text<'_> {
             Some(_) if first.has_baseline => {
                 format!("All requests together lost {lost} against the baseline.")
             }
+            Some(_) if table.total.failed > 0 => {
+                format!("{definition} Slow and failed requests lost {lost} in all.")
+            }
             Some(_) => format!("{definition} These lost {lost} in all, against normal ones."),
         }
     }

@@ -8,6 +8,7 @@
 //! An operation with too few requests for a median is compared with its own fastest request, and never
 //! with another operation. That request may be faster than is normal, so the factor applies twice.
 
+use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
@@ -16,7 +17,7 @@ use raftlens_model::sorting::Order as _;
 use crate::detect::services::extract::census::Durations;
 use crate::detect::services::extract::dataset::Dataset;
 use crate::detect::services::extract::row::Row;
-use crate::results::tables::RequestLimit;
+use crate::results::tables::{LimitRule, RequestLimit};
 use crate::stats::significance::Distribution;
 use crate::tuning::TUNING;
 
@@ -122,13 +123,16 @@ impl Slow {
             let sample = durations(&|affected, row| affected.is_some() && row.is_random_sample);
             let median_ns = if sample.len() > 0 { sample.median() } else { all.median() };
             let limit = RequestLimit::new(data.label(root), counts, limit_ns, median_ns as u64);
-            let is_by_ratio = given_ns.is_none()
-                && limit_ns
-                    == (normal.median() * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64;
-            let limit = RequestLimit { identity, is_by_ratio, ..limit };
+            let usual_ns = (normal.median() * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64;
+            let rule = match limit_ns.cmp(&usual_ns) {
+                Ordering::Equal if given_ns.is_none() => LimitRule::Ratio,
+                Ordering::Less if given_ns.is_none() => LimitRule::FirstFinding,
+                _ => LimitRule::Other,
+            };
+            let limit = RequestLimit { identity, rule, ..limit };
             slow.limits.extend((all.len() > 0).then_some(limit));
         }
-        slow.limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
+        slow.limits.order_by_key(|limit| Reverse((limit.slow, limit.requests)));
         slow
     }
 }
