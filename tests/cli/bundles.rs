@@ -165,7 +165,7 @@ fn kubernetes_logs_agree_with_upstream() {
         json!({"annotations": {"apiserver.latency.k8s.io/authentication": "1.9s"}});
 
     for (log, expected) in [
-        (update.replace("About to write a response", "Transaction prepared"), "cause[quorum_slow]"),
+        (update.replace("About to write a response", "Transaction prepared"), "waited for etcd, and the log does not show why"),
         (CLIENT_TRACE.replace("Reflector ListAndWatch", "Call Audit Events webhook"), "no findings"),
         (json!({"ts": 1_746_518_412_000.25, "caller": "trace/trace.go:236", "msg": message, "v": 0}).to_string(), "1 slow read"),
         (r#"E0506 08:00:01.000000 1 wrap.go:53] "Timeout or abort while handling" method="GET""#.to_owned(), "to its database timed out, and the log does not show why"),

@@ -23,6 +23,8 @@ mod log_facts;
 mod log_reports;
 mod new_rows;
 mod on_call;
+mod only_log_facts;
+mod only_trace_facts;
 mod operators;
 mod pictures;
 mod pipes;

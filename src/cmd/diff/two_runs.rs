@@ -88,7 +88,7 @@ fn add_parts(table: &mut Table, parts: &[Pair], total: [u64; 2], write: fn(u64) 
 
     // Each mean is rounded down to a nanosecond.
     let is_rounding = |run: usize| rest[run] <= total[run] / 1000;
-    if !parts.is_empty() && !(is_rounding(0) && is_rounding(1)) {
+    if !(parts.is_empty() || is_rounding(0) && is_rounding(1)) {
         add(table, rest.map(write), "- all others");
     }
 }

@@ -1,10 +1,12 @@
 //! Invariants of the command: its subcommands agree with each other, and their output is safe to share.
 
+mod absent_fields;
 mod agreement;
 mod cause_table;
 pub(crate) mod command;
 mod exports;
 mod joined;
 mod matrix;
+mod no_pool;
 mod one_report;
 mod sharing;

@@ -170,9 +170,6 @@ pub(crate) struct Tuning {
     pub(crate) min_peers: usize,
     /// Fewest calls that must have waited for a concurrency limit: enough for a sign test.
     pub(crate) min_queued: usize,
-    /// Largest median absolute deviation of evenly spaced completions, relative to their spacing.
-    /// That of a Poisson process is 0.69.
-    pub(crate) max_spacing_spread: f64,
     /// Least ratio of a first call to the later ones.
     pub(crate) first_call_ratio: u64,
     /// Least fraction of events that must agree with a detector's explanation.
@@ -260,7 +257,6 @@ pub(crate) const TUNING: Tuning = Tuning {
     min_repeats: 5,
     min_peers: 4,
     min_queued: 12,
-    max_spacing_spread: 0.4,
     first_call_ratio: 5,
     agreement: 0.7,
     simultaneous_ns: 5_000_000,

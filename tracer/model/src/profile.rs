@@ -40,6 +40,9 @@ const END_DIVISOR: u64 = 10;
 const MIN_REQUESTS: usize = 8;
 /// Beside the requests of a server, its own spans are at most 1/N of all.
 const SERVER_DIVISOR: usize = 10;
+/// The categories in which PyTorch records operators, and Chrome the tasks of its threads.
+const STEP_CATEGORIES: [&str; 7] =
+    ["cpu_op", "operator", "kernel", "cuda_runtime", "runtime", "toplevel", "task_scheduler"];
 /// The least idle time between two runs, in nanoseconds: longer than the usual timeouts within one.
 const MIN_IDLE_NS: u64 = 60_000_000_000;
 /// The same as a multiple of the time in which any span runs.
@@ -222,14 +225,19 @@ fn are_requests(assembly: &Assembly<'_>, roots: &[usize]) -> bool {
     let spans = &assembly.traces().spans;
     let Some(first) = roots.first().map(|root| &spans[*root]) else { return false };
 
+    let category = first.attribute(CATEGORY).and_then(Value::as_str).unwrap_or_default();
+    if STEP_CATEGORIES.iter().any(|steps| category.eq_ignore_ascii_case(steps)) {
+        return false;
+    }
+
     // A step that each of many hosts takes once is not repeated.
     let resource = |span: &Span| assembly.traces().resources.get(span.resource as usize);
     let repeats = roots.iter().filter(|root| resource(&spans[**root]) == resource(first)).count();
 
-    // A loop on one thread without any inner span is a phase.
-    let is_loop = roots.iter().all(|root| {
-        assembly.children(*root).is_empty() && lane_of(&spans[*root]) == lane_of(first)
-    });
+    // A loop on one thread, most of whose steps have no inner span, is a phase.
+    let leaves = roots.iter().filter(|root| assembly.children(**root).is_empty()).count();
+    let is_loop = leaves * 2 > roots.len()
+        && roots.iter().all(|root| lane_of(&spans[*root]) == lane_of(first));
 
     repeats >= MIN_REQUESTS && !is_loop
 }

@@ -116,6 +116,8 @@ pub struct Diagnosis {
     pub alternatives: Vec<Alternative>,
     /// The next step, in the terms of the store.
     pub help: Vec<String>,
+    /// Whether it names a cause.
+    pub(crate) kind: DiagnosisKind,
     /// The members at fault, the most suspect first: a link has two ends.
     pub(crate) members: Vec<ArcStr>,
     /// The member that all slow links lead from, if each of `members` is the other end of one.
@@ -132,6 +134,17 @@ pub struct Diagnosis {
     pub(crate) outcomes: Option<Box<Outcomes>>,
     /// The events during the request that failed a test.
     pub(crate) rejected: Vec<Rejected>,
+}
+
+/// What a [`Diagnosis`] claims.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DiagnosisKind {
+    /// A cause, on one of the grounds of a log or from metrics.
+    Cause,
+    /// Only where the request waited, and candidates for the cause.
+    NotShown,
+    /// Nothing: the request is part of the latency tail of a healthy cluster.
+    Ordinary,
 }
 
 /// Another cause that the input does not rule out.

@@ -3,6 +3,7 @@
 //! - An orphan goes below the innermost span around it. Its parent was lost, but was probably there.
 //! - A span without children that only encloses the work of its siblings gets that work as children. It
 //!   was not made the current span, so the calls within it name its parent.
+//! - Such a span is also the caller of a sibling in another service, as TiDB's RPC is of TiKV's work.
 //!
 //! The spans stay as they were recorded. Only the assembly changes, and it knows which parents are
 //! inferred, so outputs can mark them. Clocks must have been corrected before.
@@ -15,6 +16,7 @@ use raftlens_model::profile::is_inferred;
 use raftlens_model::view::{SpanSet, SpanView};
 
 use super::waits::BUSY_PERCENT;
+use crate::prepare::names::service_of;
 
 /// Parallel tasks start within this time of each other, in nanoseconds, or within 1/N of the longer one.
 const SPAWN_NS: u64 = 100_000;
@@ -34,7 +36,7 @@ pub(crate) fn inferred_parents<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<In
     let mut parents = Vec::new();
     for at in 0..assembly.traces().count() {
         if assembly.children(at).len() > 1 {
-            nest_enclosed(assembly, assembly.children(at), &mut parents);
+            nest_enclosed(assembly, at, &mut parents);
         }
     }
 
@@ -45,10 +47,11 @@ pub(crate) fn inferred_parents<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<In
 /// Moves siblings below those that enclose them. Inner spans come later, and so override outer ones.
 fn nest_enclosed<S: SpanSet>(
     assembly: &Assembly<'_, S>,
-    siblings: &[usize],
+    parent: usize,
     parents: &mut Vec<InferredParent>,
 ) {
-    let spans = assembly.traces();
+    let (spans, siblings) = (assembly.traces(), assembly.children(parent));
+    let service = |at: usize| spans.view(at).map(|span| service_of(spans, span.resource()));
     let mut budget = siblings.len() * MAX_PASSES;
 
     for (place, outer_at) in siblings.iter().enumerate() {
@@ -73,10 +76,20 @@ fn nest_enclosed<S: SpanSet>(
             continue;
         }
 
+        enclosed.retain(|(_, span)| span.end_ns() <= outer.end_ns());
+        if may_call(outer) && service(*outer_at) == service(parent) {
+            let remote = enclosed.iter().filter(|(at, span)| {
+                service(*at) != service(parent)
+                    && !is_inferred(*span)
+                    && span.kind() != SpanKind::Consumer
+            });
+            parents
+                .extend(remote.map(|(span, _)| InferredParent { span: *span, parent: *outer_at }));
+        }
+
         // A call starts in the process of its true parent, and a server span in any.
         enclosed.retain(|(_, span)| {
-            span.end_ns() <= outer.end_ns()
-                && (span.resource() == outer.resource() || span.kind() == SpanKind::Server)
+            span.resource() == outer.resource() || span.kind() == SpanKind::Server
         });
         if only_encloses(assembly, outer, &enclosed) {
             parents.extend(
@@ -84,6 +97,11 @@ fn nest_enclosed<S: SpanSet>(
             );
         }
     }
+}
+
+/// Whether a span may have waited for a call: it is not busy, and no Raft store recorded its waits.
+fn may_call<'a>(span: impl SpanView<'a>) -> bool {
+    span.busy_percent().is_none_or(|percent| percent < BUSY_PERCENT) && !is_of_store(span)
 }
 
 /// Whether a span shows no work of its own, and later calls or subtrees fill half of it. With less, it
@@ -94,8 +112,7 @@ fn only_encloses<'a, S: SpanSet>(
     outer: S::View<'a>,
     enclosed: &[(usize, S::View<'a>)],
 ) -> bool {
-    let is_busy = outer.busy_percent().is_some_and(|percent| percent >= BUSY_PERCENT);
-    if is_busy || outer.has_peer() || is_of_store(outer) {
+    if !may_call(outer) || outer.has_peer() {
         return false;
     }
 

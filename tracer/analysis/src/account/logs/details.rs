@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_formats::logs::details::{AUDIT_ID, MESSAGE, MISESTIMATED_TABLE, TAG, WEBHOOK};
+use raftlens_formats::logs::details::{AUDIT_ID, MESSAGE, TAG, WEBHOOK};
 use raftlens_formats::logs::metrics::SERIES;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::view::SpanView;
@@ -22,7 +22,6 @@ pub(crate) struct Detail {
     pub(crate) message: Option<ArcStr>,
     pub(crate) tag: Option<ArcStr>,
     pub(crate) webhook: Option<ArcStr>,
-    pub(crate) misestimated_table: Option<ArcStr>,
     pub(crate) audit_id: Option<ArcStr>,
     /// The time series of a target, as JSON.
     pub(crate) series: Option<ArcStr>,
@@ -42,7 +41,6 @@ impl Detail {
                 (SERIES, Value::Str(text)) => (&mut detail.series, text),
                 (TAG, Value::Str(text)) => (&mut detail.tag, text),
                 (WEBHOOK, Value::Str(text)) => (&mut detail.webhook, text),
-                (MISESTIMATED_TABLE, Value::Str(text)) => (&mut detail.misestimated_table, text),
                 ("log.count", Value::Int(count)) => {
                     detail.count = u64::try_from(*count).ok();
                     continue;

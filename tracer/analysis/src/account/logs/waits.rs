@@ -48,6 +48,22 @@ pub struct LoggedWaits {
     pub plan: ArcStr,
 }
 
+/// The counts of a scan, of which at least one is not zero.
+pub(crate) struct Scanned {
+    pub(crate) keys: i64,
+    pub(crate) versions: i64,
+    pub(crate) tombstones: i64,
+}
+
+impl LoggedWaits {
+    /// Returns the counts of its scan; `None` if none was logged. Stores write zeros for what they do
+    /// not count.
+    pub(crate) fn scanned(&self) -> Option<Scanned> {
+        let LoggedWaits { keys, versions, tombstones, .. } = *self;
+        (keys.max(versions).max(tombstones) > 0).then_some(Scanned { keys, versions, tombstones })
+    }
+}
+
 /// Divides the time of the request at span `root` among its waits; the innermost wait gets it.
 pub(super) fn divide<S: SpanSet>(
     assembly: &Assembly<'_, S>,

@@ -65,6 +65,8 @@ pub(crate) struct Timelines {
     senders: BTreeSet<i64>,
     /// The time buckets with a sign of life of each store: a span of its own, or a message from it.
     heard: BTreeSet<(u64, i64)>,
+    /// The latest start of a span of each store, in nanoseconds since the Unix epoch.
+    last_span_ns: BTreeMap<i64, u64>,
     /// The leader, by region and time bucket.
     leaders: BTreeMap<(Option<i64>, u64), i64>,
     /// The spans `raft.election`: the lost leader, the region, the start and the end.
@@ -144,6 +146,10 @@ impl Timelines {
             self.add_heard(voter, span.start_ns());
         }
         self.add_heard(store, span.start_ns());
+        if self.last_span_ns.len() < MAX_STORES {
+            let last_ns = self.last_span_ns.entry(store).or_default();
+            *last_ns = span.start_ns().max(*last_ns);
+        }
         if role == Role::Election
             && self.elections.len() < MAX_ELECTIONS
             && let Some(lost) = span.number(Key::MessageFrom)

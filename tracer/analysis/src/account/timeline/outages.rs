@@ -138,6 +138,12 @@ impl Timelines {
             return false;
         }
 
+        // Its own spans count up to the very end.
+        let silence = period.end..period.end.saturating_add(SILENCE_NS);
+        if self.last_span_ns.get(&store).is_some_and(|ns| silence.contains(ns)) {
+            return false;
+        }
+
         let [from, until] = [period.end, until_ns].map(|ns| (ns >> LEADER_BUCKET_BITS, i64::MIN));
         self.heard.range(from..until).all(|(_, heard)| *heard != store)
     }

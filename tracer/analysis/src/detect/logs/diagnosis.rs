@@ -13,14 +13,12 @@ use crate::requests::explanation::Explanation;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
-use crate::results::logs::{Alternative, Diagnosis};
+use crate::results::logs::{Alternative, Diagnosis, DiagnosisKind};
 use crate::results::measured::MeasuredIncident;
 use crate::results::place::Place;
 
 /// Maximum number of alternatives; a longer list would say nothing.
 const ALTERNATIVES_MAX: usize = 2;
-/// The topic of a diagnosis that is no finding.
-const ORDINARY: &str = "ordinary";
 /// The topic of the advice where the log [does not show](Diagnosis::is_not_shown) whether it was the disk.
 const UNDECIDED: &str = "undecided";
 /// The words for members whose names the logs do not give. They are no places.
@@ -39,6 +37,7 @@ impl Diagnosis {
         Diagnosis {
             cause: id.nearest(),
             id,
+            kind: DiagnosisKind::Cause,
             confidence,
             summary: summary.into(),
             evidence: Vec::new(),
@@ -65,9 +64,9 @@ impl Diagnosis {
         let diagnosis = Diagnosis::bare(cause.into(), Confidence::Confirmed, summary);
         match ground {
             Ground::Step(_) => diagnosis,
-            Ground::Stated(line) => diagnosis.cite([line]),
+            Ground::Stated(line) => diagnosis.cite(line.0),
             Ground::Tested(passed) => {
-                let outcomes = Box::new(passed.into_outcomes());
+                let outcomes = Box::new(passed.0);
                 Diagnosis {
                     confidence: outcomes.confidence(),
                     outcomes: Some(outcomes),
@@ -77,7 +76,7 @@ impl Diagnosis {
         }
     }
 
-    /// A cause whose ground is indirect, as when a line only coincides with the request.
+    /// A cause whose ground is indirect.
     pub(super) fn likely(
         ground: Ground,
         cause: impl Into<CauseId>,
@@ -111,16 +110,18 @@ impl Diagnosis {
         let summary = format!("{fact}, and the log does not show why");
         let alternatives =
             candidates.iter().map(|cause| Alternative { cause: *cause, check: None }).collect();
-        Diagnosis { alternatives, ..Diagnosis::bare(wait.into(), Confidence::Possible, summary) }
+        let bare = Diagnosis::bare(wait.into(), Confidence::Possible, summary);
+        Diagnosis { kind: DiagnosisKind::NotShown, alternatives, ..bare }
     }
 
     /// No cause: the request is part of the latency tail of a healthy cluster.
     pub(super) fn ordinary(reason: &str) -> Self {
-        Diagnosis::bare(CauseId::Unknown, Confidence::Possible, reason).with_topic(ORDINARY)
+        let bare = Diagnosis::bare(CauseId::Unknown, Confidence::Possible, reason);
+        Diagnosis { kind: DiagnosisKind::Ordinary, ..bare }
     }
 
     pub(super) fn is_ordinary(&self) -> bool {
-        self.topic == Some(ORDINARY)
+        self.kind == DiagnosisKind::Ordinary
     }
 
     /// Adds a member at fault, unless its name is unknown.
@@ -197,10 +198,9 @@ impl Diagnosis {
         self.help.splice(..0, missing.map(|missing| missing.help.clone()));
     }
 
-    /// Returns whether it names only a wait, and candidates for its cause. No ground of a logged cause
-    /// is as weak as `possible`.
+    /// Returns whether it names only a wait, and candidates for its cause.
     pub(crate) fn is_not_shown(&self) -> bool {
-        self.incident.is_none() && self.confidence == Confidence::Possible
+        self.kind != DiagnosisKind::Cause
     }
 
     fn advice(&self, store: &str, version: &str) -> Vec<String> {
@@ -308,7 +308,7 @@ mod tests {
     fn stated(cause: Cause) -> Diagnosis {
         let node = NodeName { name: "n1".into(), file: "n1.log".into() };
         let line = Evidence { node, line: 1, time_ns: 0, text: String::new(), quote: None };
-        Diagnosis::new(Ground::Stated(line), cause, "")
+        Diagnosis::new(super::super::ground::of_event(line), cause, "")
     }
 
     #[test]

@@ -8,11 +8,11 @@ use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
-use super::ground::Ground;
+use super::ground::{Ground, of_event};
 use super::node_log::NodeLog;
 use super::routine::is_routine;
 use super::tables::{self, Effect, Meaning, Role};
-use super::trial::Trial;
+use super::trial::{Trial, test_line};
 use super::{hashicorp, incidents};
 use crate::account::logs::{EVENT, KUBERNETES, Logged, PD, runs_etcd};
 use crate::account::raft::attribution::Attribution;
@@ -124,9 +124,18 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
 
 /// Returns the kind of event that explains most of a log, with the nodes that have it.
 pub(super) fn leading_event(logs: &Logs) -> Option<(EventKind, Vec<OnNode<'_>>)> {
-    reasons()
-        .map(|(kind, meaning)| (kind, notable(logs, kind, meaning)))
-        .find(|(_, nodes)| !nodes.is_empty())
+    reasons().find_map(|(kind, meaning)| {
+        let nodes = notable(logs, kind, meaning);
+        let has_harm = nodes.iter().any(|(node, _, events)| shows_harm(node, meaning, events));
+        has_harm.then_some((kind, nodes))
+    })
+}
+
+/// Returns whether events that count only with harm have it nearby, on their node.
+fn shows_harm(node: &NodeLog, meaning: &'static Meaning, events: &[&Event]) -> bool {
+    let Some(harm) = meaning.harm.as_deref().map(EventKind::new) else { return true };
+    let near = |event: &&Event| event.window().wider(NEAR_NS, NEAR_NS);
+    events.iter().any(|event| node.during(harm, node, near(event)).next().is_some())
 }
 
 /// The events of one kind on one node within a window.
@@ -224,21 +233,13 @@ impl<'a> Occurred<'a> {
         let is_hint = !self.meaning.states_fault();
         let is_harmful = |event: &&Event| logs.slow_times.harmful_lines(self.node, event) > 0;
         is_hint && !logs.slow_times.is_empty() && !self.events.iter().any(is_harmful)
+            || !shows_harm(self.node, self.meaning, &self.events)
     }
 
     /// Describes it as a note.
     fn note(&self, remark: &str) -> String {
-        let lines = count(self.count, "line");
-        format!(
-            "{} ({lines}, {}); {remark}",
-            self.fill(&self.meaning.summary),
-            self.cite().location()
-        )
-    }
-
-    /// Returns the diagnosis that its own line states.
-    fn stated(&self, others: &[Occurred<'_>], logs: &Logs) -> Diagnosis {
-        self.diagnosis(Ground::Stated(self.cite()), others, logs)
+        let (summary, lines) = (self.fill(&self.meaning.summary), count(self.count, "line"));
+        format!("{summary} ({lines}, {}); {remark}", self.cite().location())
     }
 
     /// Returns the diagnosis, which cites those of `others` that are symptoms of the same cause.
@@ -347,8 +348,8 @@ pub(super) fn findings(logs: &Logs, has_requests: bool) -> (Vec<LogFinding>, Vec
             continue;
         }
 
-        let mut diagnosis =
-            found.stated(&occurred[index + 1..], logs).with_advice(store, found.node.version());
+        let diagnosis = found.diagnosis(of_event(found.cite()), &occurred[index + 1..], logs);
+        let mut diagnosis = diagnosis.with_advice(store, found.node.version());
         diagnosis.ask_for_missing_log(store, logs);
         let finding = LogFinding::new(diagnosis, count, cost_ns);
         findings.push(finding.during(found.events.iter().map(|event| event.window())));
@@ -362,10 +363,8 @@ pub(super) fn findings(logs: &Logs, has_requests: bool) -> (Vec<LogFinding>, Vec
         .iter()
         .filter(|(_, meaning)| meaning.role == Role::Note && is_open(meaning));
     let risks = risks.filter_map(|(kind, meaning)| OnAllNodes::new(logs, *kind, meaning));
-    let largest = risks.max_by_key(|risk| risk.cost_ns);
-    notes.extend(
-        largest.map(|risk| risk.worst.note(risk.worst.meaning.note.as_deref().unwrap_or_default())),
-    );
+    let largest = risks.max_by_key(|risk| risk.cost_ns).map(|risk| risk.worst);
+    notes.extend(largest.map(|risk| risk.note(risk.meaning.note.as_deref().unwrap_or_default())));
     (findings, notes)
 }
 
@@ -376,7 +375,7 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     if request.facts.mode.as_deref() == Some(EVENT) {
         // An event is judged by the whole log, so one pass serves all events of a node.
         let find = || match occurred(own, logs, Window::ALL, |_, _| true).split_first() {
-            Some((first, others)) => first.stated(others, logs),
+            Some((first, others)) => first.diagnosis(of_event(first.cite()), others, logs),
             None => unexplained(logged),
         };
         return own.event_diagnosis.get(find).clone();
@@ -408,16 +407,15 @@ pub(super) fn by_tested_events(
         let window = if found.longest.took_ns.is_some() { window } else { near };
         let trial = Trial { logs, node: own, window, leader: None };
         let claim = trial.test(found.node, kind)?.ok()?;
-        match claim.event.took_ns {
-            Some(_) => claim.ground,
-            None => Some(Ground::Stated(found.cite())),
+        if claim.event.took_ns.is_some() {
+            return Ground::tested(claim.outcomes);
         }
+        test_line(found.node.on_clock_of(found.events.first()?.start_ns, own), request.end_ns())
     };
     let is_candidate = |kind, found: &Occurred<'_>| is_wanted(kind) && test(kind, found).is_some();
     let occurred = occurred(own, logs, near, is_candidate);
     let (first, others) = occurred.split_first()?;
 
-    // The event only coincides with the request.
     let ground = test(first.meaning.kind(), first)?;
     Some(first.diagnosis(ground, others, logs).at_most_likely())
 }

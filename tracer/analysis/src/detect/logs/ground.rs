@@ -2,6 +2,7 @@
 
 use raftlens_model::WaitState;
 
+use crate::account::logs::details::Detail;
 use crate::account::logs::waits::LoggedWait;
 use crate::account::raft::attribution::Attribution;
 use crate::results::causality::Outcomes;
@@ -13,9 +14,9 @@ use crate::results::evidence::Evidence;
 pub(super) enum Ground {
     /// The request's own line measures the step that was slow.
     Step(Step),
-    /// A line states the fault itself, such as an error, an election or the size of a response.
-    Stated(Evidence),
-    /// An event with a duration passed the tests of `trial.rs`.
+    /// The subject's own line states the fault.
+    Stated(OwnLine),
+    /// Any other line passed the tests of `trial.rs`.
     Tested(Passed),
 }
 
@@ -23,9 +24,13 @@ pub(super) enum Ground {
 #[derive(Clone, Copy)]
 pub(super) struct Step(());
 
+/// Proof that a line is the request's own error or tag, or is the event in its first field.
+#[derive(Clone)]
+pub(super) struct OwnLine(pub(super) Option<Evidence>, ());
+
 /// Proof that an event failed no test, and that at most one could not be checked.
 #[derive(Clone)]
-pub(super) struct Passed(Outcomes);
+pub(super) struct Passed(pub(super) Outcomes, ());
 
 impl Ground {
     /// Returns the ground of a request that spent over half of its duration in these states.
@@ -39,15 +44,25 @@ impl Ground {
         Ground::Step(Step(()))
     }
 
+    /// Returns the ground of a request whose error has one of these parts.
+    pub(super) fn own_error(request: &Attribution, parts: &[&str]) -> Option<Ground> {
+        let error = request.facts.error.as_deref()?;
+        parts.iter().any(|part| error.contains(part)).then_some(Ground::Stated(OwnLine(None, ())))
+    }
+
+    /// Returns the ground of a request whose line has this tag.
+    pub(super) fn own_tag(detail: &Detail, tag: &str) -> Option<Ground> {
+        (detail.tag.as_deref() == Some(tag)).then_some(Ground::Stated(OwnLine(None, ())))
+    }
+
     /// Returns the ground of an event; `None` if it failed a test, or too few could be checked.
     pub(super) fn tested(outcomes: Outcomes) -> Option<Ground> {
         let is_cause = outcomes.failure().is_none() && outcomes.confidence() > Confidence::Possible;
-        is_cause.then_some(Ground::Tested(Passed(outcomes)))
+        is_cause.then_some(Ground::Tested(Passed(outcomes, ())))
     }
 }
 
-impl Passed {
-    pub(super) fn into_outcomes(self) -> Outcomes {
-        self.0
-    }
+/// Returns the ground of an outage or a refusal that is reported by itself, and explains no request.
+pub(super) fn of_event(line: Evidence) -> Ground {
+    Ground::Stated(OwnLine(Some(line), ()))
 }

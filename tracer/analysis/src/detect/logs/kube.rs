@@ -1,6 +1,7 @@
 //! Explains a request to the Kubernetes API server by its longest step and, if that was a wait for
 //! etcd, by etcd's logs.
 
+use raftlens_formats::logs::EventKind;
 use raftlens_formats::logs::details::{AUTHENTICATION, AUTHORIZATION};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
@@ -8,6 +9,7 @@ use raftlens_model::{Happening, WaitState};
 use super::cluster::Logs;
 use super::events::Window;
 use super::ground::Ground;
+use super::trial::{LOG_DELAY_NS, Trial, test_response};
 use super::{event_findings, verdict};
 use crate::account::logs::details::Detail;
 use crate::account::logs::{KUBERNETES, Logged};
@@ -19,8 +21,6 @@ use crate::results::logs::Diagnosis;
 /// A list is large from twice the default page size on, and a response from this many bytes on.
 const LARGE_OBJECTS: i64 = 1_000;
 const LARGE_BYTES: i64 = 10 << 20;
-/// A webhook failure is logged at most this many nanoseconds after its request has ended.
-const LOG_DELAY_NS: u64 = 100_000_000;
 /// The causes of a wait in the API server itself, and not in etcd.
 const OWN_LAYERS: [Cause; 3] = [Cause::StoreQueue, Cause::Admission, Cause::Authentication];
 
@@ -82,13 +82,20 @@ fn find_cause(
     if let Some(diagnosis) = without_connection(request, logged, logs) {
         return diagnosis;
     }
-    if let Some(objects) = many_objects(logged) {
-        return Diagnosis::large(own_line(request, logged), "large list", objects).at_most_likely();
+    if let Some(objects) = many_objects(logged)
+        && let Some(ground) = test_response(logged, request.duration_ns)
+    {
+        return Diagnosis::large(ground, "large list", objects);
     }
-    if let Some(step) = storage {
+    if storage.is_some() {
         // A write's storage step may include admission.
-        return Diagnosis::likely(step, Cause::QuorumSlow, "the API server waited for etcd")
-            .or(logged.is_write.then_some(Cause::Admission));
+        let candidates = [Cause::DiskSync, Cause::QuorumNetwork, Cause::Admission];
+        let candidates = &candidates[..2 + usize::from(logged.is_write)];
+        return Diagnosis::not_shown(
+            Cause::QuorumSlow,
+            "the API server waited for etcd",
+            candidates,
+        );
     }
 
     let own_work = if logged.is_write { Cause::Admission } else { Cause::LargeRange };
@@ -101,7 +108,9 @@ fn find_cause(
 
 /// Explains a request whose longest step was a layer of the API server itself.
 fn in_own_layer(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<Diagnosis> {
-    if let Some(diagnosis) = in_admission(request, logged, logs) {
+    if let Some(diagnosis) =
+        in_admission(request, logged, logs).or_else(|| to_lost_client(request, logs))
+    {
         return Some(diagnosis);
     }
 
@@ -130,39 +139,46 @@ fn in_own_layer(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<D
         );
     }
 
-    let slow = |cause, summary| Diagnosis::new(own_line(request, logged), cause, summary);
-    match logs.details.get(request.trace_id)?.tag.as_deref()? {
-        AUTHENTICATION => {
-            Some(slow(CauseId::Authentication, "slow authentication").with_topic("token_review"))
-        }
-        AUTHORIZATION => measured(request, logs, &[Cause::Authentication])
-            .or_else(|| Some(slow(CauseId::Authorization, "slow authorization"))),
-        _ => None,
+    let detail = logs.details.get(request.trace_id)?;
+    if let Some(ground) = Ground::own_tag(detail, AUTHENTICATION) {
+        let slow = Diagnosis::new(ground, CauseId::Authentication, "slow authentication");
+        return Some(slow.with_topic("token_review"));
     }
+    let ground = Ground::own_tag(detail, AUTHORIZATION)?;
+    measured(request, logs, &[Cause::Authentication])
+        .or_else(|| Some(Diagnosis::new(ground, CauseId::Authorization, "slow authorization")))
 }
 
-/// Explains a request that was mostly in admission, or a write during which a webhook failed.
+/// Explains a request that was mostly in admission, or a write that waited until a webhook failed.
 fn in_admission(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<Diagnosis> {
-    let failure = failed_webhook(request, logs).filter(|_| logged.is_write);
-    let (failed, line) = failure.unzip();
+    let failure =
+        last_failure(request, logs, Happening::WebhookFailed.into(), "webhook call failed");
+    let failure = failure.filter(|_| logged.is_write);
     let step = Ground::mostly_in(request, &[WaitState::Admission]);
-    let ground = step.or_else(|| line.clone().map(Ground::Stated))?;
+    let ground = step.or_else(|| failure.as_ref()?.ground.clone())?;
 
     let slow_webhook = |name| format!("slow admission webhook {name}");
     let called = logs.details.get(request.trace_id).and_then(|detail| detail.webhook.as_deref());
-    let diagnosis = match (called, failed.flatten()) {
+    let diagnosis = match (called, failure.as_ref().and_then(|failure| failure.peer)) {
         (Some(name), _) => Diagnosis::new(ground, Cause::Admission, slow_webhook(name)),
         (None, Some(name)) => Diagnosis::likely(ground, Cause::Admission, slow_webhook(name)),
         (None, None) => measured(request, logs, &[Cause::Admission])
             .unwrap_or_else(|| Diagnosis::new(ground, Cause::Admission, "slow admission"))
             .at_most_likely(),
     };
-    Some(diagnosis.cite(line))
+    Some(diagnosis.cite(failure.map(|failure| failure.line)))
 }
 
-/// Returns the request's own line, as the ground of a cause that it states.
-fn own_line(request: &Attribution, logged: &Logged) -> Ground {
-    Ground::Stated(logged.cite(request, format!("took {}", write_duration(request.duration_ns))))
+/// Explains a request that waited until a write to its own client timed out.
+fn to_lost_client(request: &Attribution, logs: &Logs) -> Option<Diagnosis> {
+    let kind = EventKind::Named("response timed out");
+    let Failure { peer, line, ground } = last_failure(request, logs, kind, "write timed out")?;
+    let (host, _) = peer?.rsplit_once(':')?;
+    let text = logs.details.get(request.trace_id)?.request.as_deref()?;
+    text.split([',', ' ']).find(|pair| pair.strip_prefix("client:") == Some(host))?;
+
+    let summary = format!("the client {host} did not read its response");
+    Some(Diagnosis::likely(ground?, Cause::SlowClient, summary).cite([line]))
 }
 
 fn many_objects(logged: &Logged) -> Option<String> {
@@ -202,14 +218,25 @@ fn listed(detail: &Detail) -> Option<(&str, &str)> {
         .filter(|_| detail.operation.starts_with("List"))
 }
 
-/// Returns the name and line of a webhook that failed during the request.
-fn failed_webhook<'a>(
+/// A call of the API server that failed during a request.
+struct Failure<'a> {
+    peer: Option<&'a str>,
+    line: Evidence,
+    /// `None` if it failed too early to explain the request.
+    ground: Option<Ground>,
+}
+
+fn last_failure<'a>(
     request: &Attribution,
     logs: &'a Logs,
-) -> Option<(Option<&'a str>, Evidence)> {
-    let window = Window::new(request.start_ns, request.duration_ns).wider(0, LOG_DELAY_NS);
-    logs.with(Happening::WebhookFailed).find_map(|node| {
-        let event = node.during(Happening::WebhookFailed, node, window).next()?;
-        Some((event.peer.as_deref(), node.cite(event, "webhook call failed")))
+    kind: EventKind,
+    text: &str,
+) -> Option<Failure<'a>> {
+    let window = Window::new(request.start_ns, request.duration_ns);
+    logs.with(kind).find_map(|node| {
+        let event = node.during(kind, node, window.wider(0, LOG_DELAY_NS)).last()?;
+        let trial = Trial { logs, node, window, leader: None };
+        let ground = trial.test_state(Window { from_ns: 0, to_ns: event.end_ns });
+        Some(Failure { peer: event.peer.as_deref(), line: node.cite(event, text), ground })
     })
 }

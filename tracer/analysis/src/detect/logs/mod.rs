@@ -103,7 +103,8 @@ impl Logs {
         let logged = request.facts.logged.as_deref()?;
         let mut diagnosis = find_cause(request, logged, self);
 
-        if self.summary.is_slowest(request, &diagnosis) || is_kept(diagnosis.id.counted_as()) {
+        let cause = summary::key_of(&diagnosis, &logged.store);
+        if self.summary.is_slowest(request, &cause) || is_kept(diagnosis.id.counted_as()) {
             diagnosis = complete(diagnosis, request, logged);
         }
         let explanation = diagnosis.to_explanation(&request.facts);

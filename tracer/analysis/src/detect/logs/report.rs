@@ -107,7 +107,7 @@ impl LogReport {
         let mut digests: BTreeMap<&ArcStr, Vec<&DigestTotals>> = BTreeMap::new();
         for totals in causes.filter(|totals| !totals.is_stand_in) {
             let finding = findings
-                .entry(key_of(&totals.diagnosis))
+                .entry(key_of(&totals.diagnosis, &totals.store))
                 .or_insert_with(|| LogFinding::new(totals.diagnosis.clone(), 0, 0));
             if finding
                 .example
@@ -135,7 +135,7 @@ impl LogReport {
                 .for_each(|(key, digest)| digests.entry(key).or_default().push(digest));
         }
 
-        self.findings.extend(findings.into_values());
+        self.findings.extend(findings.into_values().map(LogFinding::with_other_nodes));
         self.digests.extend(digests.into_values().filter_map(merge_digests));
         self.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
     }
@@ -156,7 +156,6 @@ impl LogReport {
         let has_problems = !of_problems.is_empty();
         let (of_events, notes) = event_findings::findings(logs, has_requests);
         self.notes = notes;
-        self.notes.extend(routine::notes(logs));
         for new in of_problems.into_iter().chain(of_events) {
             let (cause, line) = (new.diagnosis.cause, new.diagnosis.evidence.first());
             let cites = |old: &Evidence| {
@@ -170,6 +169,11 @@ impl LogReport {
                 None if is_cited => {}
                 None => self.findings.push(new),
             }
+        }
+
+        // A transfer or a shutdown that delayed a request was no routine work.
+        if self.findings.iter().all(|finding| finding.diagnosis.cause != Cause::LeaderChange) {
+            self.notes.extend(routine::notes(logs));
         }
         for finding in &mut self.findings {
             let mut seen = BTreeSet::new();
@@ -229,6 +233,17 @@ impl LogFinding {
     pub(crate) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
         let (durations, digests, waits, bursts) = Default::default();
         LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits, bursts }
+    }
+
+    /// Names the other nodes whose requests waited alike, if the headline names only that of the slowest.
+    fn with_other_nodes(mut self) -> LogFinding {
+        let nodes: BTreeSet<&str> = self.waits.iter().map(|(_, node)| &**node).collect();
+        let named = self.diagnosis.summary.split(' ').next().unwrap_or_default();
+        if self.diagnosis.is_not_shown() && nodes.len() > 1 && nodes.contains(named) {
+            let others = Vec::from_iter(nodes.into_iter().filter(|node| *node != named));
+            self.diagnosis.summary += &format!("; the same on {}", others.join(", "));
+        }
+        self
     }
 
     /// Returns the total duration of its requests, in nanoseconds.

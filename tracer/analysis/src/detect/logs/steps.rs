@@ -11,14 +11,15 @@ use raftlens_model::{Happening, StoreStep, WaitState};
 use super::cluster::Logs;
 use super::event_findings::region_name;
 use super::ground::Ground;
-use super::tables;
+use super::{tables, trial};
 use crate::account::logs::Logged;
 use crate::account::logs::details::Detail;
-use crate::account::logs::waits::{LoggedWait, LoggedWaits};
+use crate::account::logs::waits::{LoggedWait, LoggedWaits, Scanned};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::evidence::Evidence;
-use crate::results::logs::Diagnosis;
+use crate::results::figures::count;
+use crate::results::logs::{Alternative, Diagnosis};
 
 /// Waits other than the longest are cited if they take 1/N of the duration or more.
 const CITED_RATIO: u64 = 5;
@@ -56,10 +57,21 @@ pub(super) fn find_cause(
     };
     let case =
         Case { request, logged, waits, logs, detail: logs.details.get(request.trace_id), wait };
-    let diagnosis = case.diagnose();
+    let mut diagnosis = case.diagnose();
+
+    // If the longest wait has no cause, that of another long wait is the first candidate.
+    if diagnosis.is_not_shown() {
+        let long =
+            waits.longest[1..].iter().filter(|it| it.ns >= request.duration_ns / CITED_RATIO);
+        let causes =
+            long.map(|wait| Case { wait, ..case }.diagnose()).filter(|it| !it.is_not_shown());
+        diagnosis
+            .alternatives
+            .splice(..0, causes.map(|it| Alternative { cause: it.cause, check: None }));
+    }
+
     let place = if diagnosis.members.is_empty() { wait.place(&logged.store) } else { &wait.store };
-    let diagnosis = case.with_statistics(diagnosis).on(place);
-    Diagnosis { longest_wait: Some((wait.state, wait.ns)), ..diagnosis }
+    Diagnosis { longest_wait: Some((wait.state, wait.ns)), ..diagnosis.on(place) }
 }
 
 /// Puts the request's longest waits, plan and error before the other evidence.
@@ -131,6 +143,12 @@ impl Case<'_> {
         self.measured(cause, summary).at_most_likely()
     }
 
+    /// A cause that a line about the request's region or store states, unless that follows the request.
+    fn by_line(&self, line: Evidence, cause: Cause, summary: String) -> Option<Diagnosis> {
+        let ground = trial::test_line(line.time_ns, self.request.end_ns())?;
+        Some(Diagnosis::likely(ground, cause, summary).cite([line]))
+    }
+
     /// A write stall shows in several steps of a write.
     fn write_stall(&self) -> Option<Diagnosis> {
         use StoreStep::{Apply, ApplyQueue, Commit, FlowControl, Prewrite, RaftLog};
@@ -146,8 +164,8 @@ impl Case<'_> {
             Some((node, event)) => (node.cite(event, "write stall"), node.name.name.to_string()),
             None => (self.cite_near(Happening::WriteStall, "write stall")?, self.store()),
         };
-        let summary = format!("RocksDB write stall on {name}");
-        let diagnosis = Diagnosis::likely(Ground::Stated(line), Cause::WriteStall, summary);
+        let diagnosis =
+            self.by_line(line, Cause::WriteStall, format!("RocksDB write stall on {name}"))?;
         Some(diagnosis.on(anywhere.map_or("", |(node, _)| &node.name.name)))
     }
 
@@ -162,6 +180,7 @@ impl Case<'_> {
             }
             StoreStep::Statistics => {
                 self.measured(Cause::Planning, "the optimizer waited for table statistics to load")
+                    .with_topic("statistics")
             }
             StoreStep::Timestamp | StoreStep::CommitTimestamp => {
                 self.likely(Cause::TimestampOracle, "slow TSO from PD").or([Cause::RuntimeStall, Cause::Network])
@@ -220,19 +239,6 @@ impl Case<'_> {
         }
     }
 
-    /// Blames the statistics for work on far more rows than the optimizer estimated.
-    fn with_statistics(&self, diagnosis: Diagnosis) -> Diagnosis {
-        let table = self.detail.and_then(|detail| detail.misestimated_table.as_deref());
-        let Some(table) =
-            table.filter(|_| matches!(diagnosis.cause, Cause::Computing | Cause::LargeRange))
-        else {
-            return diagnosis;
-        };
-        let summary = format!("bad row estimate for {table}: {}", diagnosis.summary);
-        let help = vec![format!("refresh the statistics: ANALYZE TABLE {table}")];
-        Diagnosis { summary, help, ..diagnosis }.at_most_likely().with_topic("statistics")
-    }
-
     fn queue_wait(&self, step: StoreStep, store: &str) -> Diagnosis {
         let what = if step == StoreStep::Suspended {
             "suspended in the read pool"
@@ -266,7 +272,13 @@ impl Case<'_> {
 
     /// Explains processing time by the numbers of keys, versions and tombstones.
     fn scan(&self, store: &str) -> Diagnosis {
-        let LoggedWaits { keys, versions, tombstones, .. } = *self.waits;
+        let Some(Scanned { keys, versions, tombstones }) = self.waits.scanned() else {
+            let candidates = [Cause::LargeRange, Cause::RuntimeStall, Cause::EngineBlocks];
+            let fact = format!("{store} was slow to process the request");
+            return Diagnosis::not_shown(Cause::Engine, &fact, &candidates)
+                .note("no key count was logged");
+        };
+
         let dominates = |count: i64| count >= MANY_VERSIONS && count / VERSIONS_PER_KEY >= keys;
         if dominates(tombstones) {
             self.likely(
@@ -283,7 +295,10 @@ impl Case<'_> {
         } else if keys.max(versions) >= MANY_KEYS {
             self.large_scan(keys.max(versions))
         } else {
-            let fact = format!("{store} was slow to read few keys");
+            let fact = format!(
+                "{store} was slow to read {}",
+                count(if keys > 0 { keys } else { versions.max(tombstones) }, "key")
+            );
             Diagnosis::not_shown(Cause::Engine, &fact, &[Cause::RuntimeStall, Cause::EngineBlocks])
         }
     }
@@ -323,8 +338,8 @@ impl Case<'_> {
         if keys >= MANY_KEYS && keys_ns >= self.wait.ns {
             return self.large_scan(keys);
         }
-        let fact = format!("the time was spent in {} itself", self.logged.store);
-        Diagnosis::not_shown(Cause::Computing, &fact, &[Cause::Computing, Cause::RuntimeStall])
+        let candidates = [Cause::Computing, Cause::Network, Cause::RuntimeStall];
+        Diagnosis::not_shown(Cause::Unknown, "most of the time is in no logged step", &candidates)
     }
 
     fn large_scan(&self, keys: i64) -> Diagnosis {

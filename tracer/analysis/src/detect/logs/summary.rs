@@ -38,11 +38,13 @@ pub(super) struct CauseTotals {
     pub(super) is_stand_in: bool,
 }
 
-/// A cause, with the number of its finding in the metrics if it is from there.
-pub(super) type CauseKey = (CauseId, Option<usize>);
+/// A cause, the number of its finding in the metrics if it is from there, and the store if only a wait
+/// is shown. What a cause explains is never counted with what merely waited in the same place.
+pub(super) type CauseKey = (CauseId, Option<usize>, Option<ArcStr>);
 
-pub(super) fn key_of(diagnosis: &Diagnosis) -> CauseKey {
-    (diagnosis.id.counted_as(), diagnosis.incident.as_ref().map(|incident| incident.finding))
+pub(super) fn key_of(diagnosis: &Diagnosis, store: &ArcStr) -> CauseKey {
+    let finding = diagnosis.incident.as_ref().map(|incident| incident.finding);
+    (diagnosis.id.counted_as(), finding, diagnosis.is_not_shown().then(|| store.clone()))
 }
 
 /// The slow requests of a log.
@@ -90,10 +92,10 @@ impl Summary {
     }
 
     /// Returns whether a request would become the example of its cause.
-    pub(super) fn is_slowest(&self, request: &Attribution, diagnosis: &Diagnosis) -> bool {
+    pub(super) fn is_slowest(&self, request: &Attribution, cause: &CauseKey) -> bool {
         // Of equally slow requests the earlier one wins, in whatever order they are read.
         let key = |duration_ns, start_ns| (duration_ns, Reverse(start_ns));
-        self.causes.get(&key_of(diagnosis)).is_none_or(|CauseTotals { example, .. }| {
+        self.causes.get(cause).is_none_or(|CauseTotals { example, .. }| {
             key(example.duration_ns, example.start_ns) < key(request.duration_ns, request.start_ns)
         })
     }
@@ -125,31 +127,29 @@ impl Summary {
         if diagnosis.is_ordinary() {
             return self.ordinary.entry(kind).or_default().add(duration_ns);
         }
-        let (cause, wait_ns) = (key_of(&diagnosis), diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
+        let (cause, wait_ns) =
+            (key_of(&diagnosis, &logged.store), diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
         let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
         let Detail { operation, request: text, digest, .. } = detail;
-        if self.is_slowest(request, &diagnosis) {
+        if self.is_slowest(request, &cause) {
             let trace_id = request.trace_id;
             let example =
                 Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
             let store = logged.store.clone();
-            let totals = match self.causes.remove(&cause) {
-                Some(totals) => CauseTotals { diagnosis, example, store, is_stand_in, ..totals },
-                None => {
-                    let (durations, digests, waits, bursts) = Default::default();
-                    CauseTotals {
-                        diagnosis,
-                        example,
-                        store,
-                        durations,
-                        digests,
-                        waits,
-                        bursts,
-                        is_stand_in,
-                    }
-                }
+            let old = self.causes.remove(&cause);
+            let (durations, digests, waits, bursts) =
+                old.map(|it| (it.durations, it.digests, it.waits, it.bursts)).unwrap_or_default();
+            let totals = CauseTotals {
+                diagnosis,
+                example,
+                store,
+                durations,
+                digests,
+                waits,
+                bursts,
+                is_stand_in,
             };
-            self.causes.insert(cause, totals);
+            self.causes.insert(cause.clone(), totals);
         }
         let Some(totals) = self.causes.get_mut(&cause) else { return };
         totals.durations.entry(kind).or_default().add(duration_ns);

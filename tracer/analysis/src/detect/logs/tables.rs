@@ -75,6 +75,7 @@ pub(super) struct Meaning {
     pub(super) at_least: Option<(u64, u64)>,
     /// An event that cancels this one if any node logs it within those seconds afterwards.
     pub(super) unless: Option<String>,
+    pub(super) harm: Option<String>,
     /// What each of its lines counts as in the table of slow operations, in the plural.
     pub(super) operations: Option<String>,
     pub(super) effect: Option<Effect>,

@@ -7,7 +7,7 @@
 //! | place | its node served the request or was the leader; or no quorum was without a slow fsync |
 //! | contrast | events of its kind and length mostly come with slow requests |
 //!
-//! A line without a duration shows neither order nor size, so it is a cause only if it states one.
+//! Lines without a duration are tested as the state that they begin or end, or else by their order alone.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +21,7 @@ use super::events::{Event, Window};
 use super::ground::Ground;
 use super::node_log::NodeLog;
 use super::tables;
+use crate::account::logs::Logged;
 use crate::detect::causality::{self, Roles};
 use crate::results::causality::{Outcome, Outcomes, Rejected};
 use crate::stats::periods::{self, Period, touching, widened};
@@ -29,6 +30,35 @@ use crate::stats::periods::{self, Period, touching, widened};
 const RESOLUTION_NS: u64 = 1_000_000_000;
 /// A lost connection is noticed up to this many nanoseconds from the requests that it delays.
 const NEAR_NS: u64 = 10_000_000_000;
+
+/// A line may be written this many nanoseconds after the request that it is about has ended.
+pub(super) const LOG_DELAY_NS: u64 = 100_000_000;
+/// The most that a key and a byte of a response explain, in nanoseconds: a read from an SSD, and 10 MB/s.
+const KEY_NS: f64 = 100_000.0;
+const BYTE_NS: f64 = 100.0;
+/// The tests of something that is about the request itself, before its order and size are known. It is
+/// only looked for in slow requests, so its harmless occurrences are unknown.
+const OF_REQUEST: Outcomes = Outcomes {
+    order: Outcome::NotNeeded,
+    size: Outcome::NotNeeded,
+    place: Outcome::Passed,
+    contrast: Outcome::Unchecked,
+};
+
+/// Tests that a line which names the request's own region or store precedes its end. Times are in nanoseconds.
+pub(super) fn test_line(logged_ns: u64, end_ns: u64) -> Option<Ground> {
+    let order = causality::order(logged_ns, end_ns, LOG_DELAY_NS);
+    let (size, contrast) = (Outcome::Unchecked, Outcome::NotNeeded);
+    Ground::tested(Outcomes { order, size, contrast, ..OF_REQUEST })
+}
+
+/// Tests that the size of a response can account for a duration in nanoseconds.
+pub(super) fn test_response(logged: &Logged, duration_ns: u64) -> Option<Ground> {
+    let reach_ns =
+        logged.keys.unwrap_or(0) as f64 * KEY_NS + logged.bytes.unwrap_or(0) as f64 * BYTE_NS;
+    let size = causality::size_by_time(reach_ns / duration_ns.max(1) as f64);
+    Ground::tested(Outcomes { size, ..OF_REQUEST })
+}
 
 /// The times at which any request was slow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -141,8 +171,7 @@ pub(super) struct Trial<'a> {
 /// An event that failed no test.
 pub(super) struct Claim<'a> {
     pub(super) event: &'a Event,
-    /// `None` if too few tests could be checked.
-    pub(super) ground: Option<Ground>,
+    pub(super) outcomes: Outcomes,
 }
 
 impl<'a> Trial<'a> {
@@ -169,7 +198,7 @@ impl<'a> Trial<'a> {
         };
 
         Some(match outcomes.failure() {
-            None => Ok(Claim { event, ground: Ground::tested(outcomes) }),
+            None => Ok(Claim { event, outcomes }),
             Some((test, reason)) => {
                 let label = tables::meaning(kind).map_or(kind.as_str(), |meaning| meaning.label());
                 Err(Rejected { label, test, reason: reason.to_owned() })
@@ -179,14 +208,19 @@ impl<'a> Trial<'a> {
 
     /// Tests a state of `node` that two lines delimit, such as a stall. `period` is on its clock.
     pub(super) fn test_period(&self, node: &NodeLog, period: Window) -> Option<Ground> {
-        let Window { from_ns, to_ns } = period.moved(self.node.ahead_ns - node.ahead_ns);
-        let covered_ns =
-            periods::overlap(&(from_ns..to_ns), &(self.window.from_ns..self.window.to_ns));
-        let (order, size) = self.order_and_size(from_ns, covered_ns);
+        let period = period.moved(self.node.ahead_ns - node.ahead_ns);
+        self.test_state(period).filter(|_| self.place(node, false) == Outcome::Passed)
+    }
 
-        // Such a state is looked for only around a slow request, so its harmless occurrences are unknown.
-        let place = self.place(node, false);
-        Ground::tested(Outcomes { order, size, place, contrast: Outcome::Unchecked })
+    /// Tests a state of the whole Raft group, such as having no leader. `period` is on the request's clock.
+    pub(super) fn test_state(&self, period: Window) -> Option<Ground> {
+        // An event that stands in for a request may have no duration.
+        let request = self.window.wider(0, u64::from(self.window.from_ns == self.window.to_ns));
+        let covered_ns =
+            periods::overlap(&(period.from_ns..period.to_ns), &(request.from_ns..request.to_ns));
+
+        let (order, size) = self.order_and_size(period.from_ns, covered_ns);
+        Ground::tested(Outcomes { order, size, ..OF_REQUEST })
     }
 
     /// Tests events that begin at `first_ns`, and cover `covered_ns` of the request.

@@ -200,12 +200,6 @@ impl Case<'_> {
         self.window.wider(NEAR_NS, NEAR_NS)
     }
 
-    /// Returns the request's own line, as the ground of a cause that it states.
-    fn own_line(&self) -> Ground {
-        let took = write_duration(self.request.duration_ns);
-        Ground::Stated(self.logged.cite(self.request, format!("took {took}")))
-    }
-
     /// Cites an event with its duration.
     fn cite(&self, node: &NodeLog, event: &Event, text: &str) -> Evidence {
         let took = event.took_ns.map(|ns| format!(", {}", write_duration(ns))).unwrap_or_default();
@@ -247,7 +241,7 @@ impl Case<'_> {
         kind: impl Into<EventKind>,
     ) -> Option<(&'a Event, Ground)> {
         let claim = self.unrefuted(node, kind)?;
-        Some((claim.event, claim.ground?))
+        Some((claim.event, Ground::tested(claim.outcomes)?))
     }
 
     /// Returns the longest event of a kind during the request, if it fails no test.

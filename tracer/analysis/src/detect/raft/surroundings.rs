@@ -307,20 +307,23 @@ mod tests {
         assert!(around.leaders(1, 500).was_long);
     }
 
-    #[test]
-    fn a_link_is_slow_if_a_concurrent_message_was_delayed_on_it() {
-        let mut slow = read(1, 90_000_000);
-        slow.shares[0].from_ns = 10_000_000;
-        let ack = Ack {
-            store: 2,
+    fn ack(store: i64) -> Ack {
+        Ack {
+            store,
             asked_ns: Some(50_000_000),
             kept_by_leader: None,
             at_voter: None,
             kept_by_voter: None,
             at_ns: 50_500_000,
             at_leader: None,
-        };
-        slow.facts.acks.push(ack);
+        }
+    }
+
+    #[test]
+    fn a_link_is_slow_if_a_concurrent_message_was_delayed_on_it() {
+        let mut slow = read(1, 90_000_000);
+        slow.shares[0].from_ns = 10_000_000;
+        slow.facts.acks.push(ack(2));
         let around = Surroundings::from_reads(&[slow]);
         assert!(around.is_slow_link((1, 2), 20_000_000..70_000_000));
         assert!(!around.is_slow_link((1, 2), 60_000_000..70_000_000), "at another time");
@@ -330,15 +333,6 @@ mod tests {
 
     #[test]
     fn only_the_link_of_the_completing_voter_is_blamed() {
-        let ack = |store| Ack {
-            store,
-            asked_ns: Some(50_000_000),
-            kept_by_leader: None,
-            at_voter: None,
-            kept_by_voter: None,
-            at_ns: 50_500_000,
-            at_leader: None,
-        };
         let mut slow = read(1, 90_000_000);
         slow.shares[0].from_ns = 10_000_000;
         slow.facts.acks.extend([ack(2), ack(3)]);

@@ -50,8 +50,10 @@ fn vanished_leader(leader: &VanishedLeader) -> Finding {
         Finding::from_cause(CauseId::LeaderChange, leader.describe(), Confidence::Likely);
     finding.at_fault = vec![Place::Store(leader.store)];
     finding.windows_ns = vec![leader.leaderless.clone()];
-    finding.evidence =
-        vec![format!("no span of store {} and no message from it follows", leader.store)];
+    finding.evidence = vec![format!(
+        "store {} has no span and sends no message for 12 s, or until the input ends",
+        leader.store
+    )];
     finding.help = vec![VanishedLeader::HELP.to_owned()];
     finding
 }

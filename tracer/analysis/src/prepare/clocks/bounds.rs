@@ -107,6 +107,20 @@ impl Bounds {
         used
     }
 
+    /// Returns these bounds, in which a request takes no time wherever the `strict` bound of its
+    /// response was given up and a correction is needed. The midpoint would invent a transit time.
+    pub(crate) fn without_unmeasured_transit(&self, strict: &Bounds) -> Bounds {
+        let mut pinned = self.clone();
+        for (&(from, to), &(request_ns, _)) in &self.most {
+            let is_measured = |pair| self.most.get(&pair) == strict.most.get(&pair);
+            let needs_correction = self.between(to, from).estimate_ns() != 0;
+            if needs_correction && is_measured((from, to)) && !is_measured((to, from)) {
+                pinned.message(to, from, -request_ns);
+            }
+        }
+        pinned
+    }
+
     /// Returns a clock offset in nanoseconds for each of `nodes` nodes, such that no message
     /// arrives before it was sent. Ignores the pairs in `without` and prefers an offset of zero.
     /// Returns `None` if the bounds are inconsistent.

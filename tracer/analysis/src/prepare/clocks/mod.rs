@@ -177,7 +177,9 @@ impl Clocks {
         let pairs = self.used.pairs();
         let is_possible = |(a, b): &(usize, usize)| self.used.between(*b, *a).is_possible();
         self.contradictory = pairs.iter().copied().filter(|pair| !is_possible(pair)).collect();
-        let offsets = self.used.offsets(self.names.len(), &self.contradictory);
+        let solve = |bounds: &Bounds| bounds.offsets(self.names.len(), &self.contradictory);
+        let pinned = self.used.without_unmeasured_transit(&self.bounds);
+        let offsets = solve(&pinned).or_else(|| solve(&self.used));
         self.offsets = offsets.unwrap_or_else(|| {
             // The contradiction is in a cycle of three or more nodes, so no single pair is at
             // fault.

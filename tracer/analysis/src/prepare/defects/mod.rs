@@ -7,6 +7,7 @@
 //! | leaked context | many calls are scattered over the time after their parent ended | they leave the trace |
 //! | flat hierarchy | siblings nest in time, three or more deep | each is a child of the one around it |
 //! | open parent | spans long apart share one missing parent | none |
+//! | parent cycle | a span is its own ancestor | it becomes a root span |
 //! | duplicate root | childless roots of one name each enclose a server span of another trace | they are no requests |
 //! | stream | a watch, an upgrade or a subscription far longer than the requests | it is no request |
 //! | worker thread | the roots of other threads fill an idle span that they run during | they are its children |
@@ -69,6 +70,8 @@ raftlens_model::enum_table! {
         LongLivedRoot = ["long-lived root span", "name the span of a request in the recorder's `request_span`"],
         /// The future of a request was dropped before it completed.
         CancelledRequest = ["cancelled request", "look for a client that left, a timeout or a shutdown"],
+        /// A span is its own ancestor.
+        ParentCycle = ["parent cycle", "give each span an ID of its own, and set its parent when it starts"],
     }
 
     /// Every kind.

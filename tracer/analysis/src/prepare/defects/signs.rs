@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::assemble::Assembly;
+use raftlens_model::assemble::{Assembly, Place};
 use raftlens_model::duration::write_duration;
 use raftlens_model::operation_names::shape;
 use raftlens_model::profile::is_inferred;
@@ -39,6 +39,11 @@ pub(crate) fn find<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<Occurrence> {
     let (signs, mut found) = (Signs { assembly }, Vec::new());
     for (at, span) in assembly.traces().views().enumerate() {
         let children = assembly.children(at).len();
+        if assembly.place(at) == Place::Ring {
+            let about = (DefectKind::ParentCycle, at, span.duration_ns());
+            let description = "is its own ancestor, and is analysed as a root span";
+            found.extend(signs.occurrence(about, description, Vec::new()));
+        }
         if is_invalid(span) {
             found.extend(signs.invalid_duration(at));
             continue;

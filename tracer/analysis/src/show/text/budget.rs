@@ -64,15 +64,12 @@ pub(super) fn in_full(document: &mut Document, budget: &Budget, rows: usize) {
     let mut table = Table::new(figures.into_iter().chain([("where the time goes", Left)]));
 
     for row in budget.top(rows) {
+        let calls = (row.calls > 0).then(|| format!("{:.2}", row.calls as f64 / requests as f64));
         table.row([
             share(row.time_ns, budget.time_ns),
             share(row.excess_ns, budget.excess_ns),
             duration(row.time_ns / requests),
-            if row.calls > 0 {
-                format!("{:.2}", row.calls as f64 / requests as f64)
-            } else {
-                String::new()
-            },
+            calls.unwrap_or_default(),
             row.name,
         ]);
     }

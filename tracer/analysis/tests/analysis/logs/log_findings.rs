@@ -249,7 +249,7 @@ fn an_audit_log_gives_the_layer_that_was_slow() {
         )
     };
     for (verb, layer, expected) in [
-        ("list", "etcd", "likely quorum_slow"),
+        ("list", "etcd", "possible quorum_slow or disk_sync or quorum_network"),
         ("create", "validating-webhook", "likely admission"),
         ("get", "apf-queue-wait", "confirmed store_queue"),
         ("watch", "etcd", "none"),

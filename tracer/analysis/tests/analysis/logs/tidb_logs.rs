@@ -28,7 +28,7 @@ const CASES: &[(&str, &str, &[&str])] = &[
     ("blocks.log", "engine_blocks", &["Rocksdb_block_read_time: 4.2"]),
     ("limit.log", "resource_limit", &["Time_queued_by_rc: 3.7"]),
     ("many-keys.log", "large_range", &["30000060 keys"]),
-    ("join.log", "computing", &["spent in TiDB itself"]),
+    ("join.log", "unknown", &["in no logged step", "also possible: computing"]),
     ("region-moved.log", "leader_change", &["regionMiss"]),
     ("snapshot.log", "async_snapshot", &["region 7301", "10.7.1.4:20160", "ReadIndex"]),
     ("commit-snapshot.log", "async_snapshot", &["region 7301", "10.7.1.4:20160"]),

@@ -27,3 +27,4 @@ pub(crate) mod tidb_trace;
 pub(crate) mod tidb_trace_rows;
 pub(crate) mod tracing_forest;
 mod tracing_line;
+mod unclosed;

@@ -9,7 +9,9 @@ use raftlens_model::{Attribute, SpanKind, Value, find};
 use super::logged_spans::{ClosedSpan, LoggedSpans};
 use super::span_ancestors::{Ancestors, Context, Interval, Label};
 use super::span_events::{Event, Message};
+use super::span_scope::Path;
 use super::tracing_line::{Time, last_time};
+use super::unclosed::Unclosed;
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::generic::next_object;
@@ -57,6 +59,10 @@ pub(crate) struct SpanLog {
     events: Vec<PendingEvent>,
     /// Whether any close event has the key `spans`.
     has_span_list: bool,
+    /// The events `new` of open spans.
+    unclosed: Unclosed<Vec<Attribute>>,
+    /// The latest timestamp of any line, in nanoseconds.
+    latest_ns: u64,
 }
 
 impl Reader for SpanLog {
@@ -84,7 +90,16 @@ impl Reader for SpanLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
-        let SpanLog { mut spans, mut ancestors, events, has_span_list } = std::mem::take(self);
+        // A span that never closed has lasted until the end of the log.
+        let (hanging, others) = std::mem::take(&mut self.unclosed).finish();
+        builder.notices.no_spans += others;
+        builder.open_spans.never_ended += hanging.len();
+        for (start_ns, line) in hanging {
+            let (context, idle_ns) = (self.context(&line), self.latest_ns.saturating_sub(start_ns));
+            self.add_closed(&line, context, Some(self.latest_ns), [0, idle_ns], builder);
+        }
+
+        let SpanLog { mut spans, mut ancestors, events, has_span_list, .. } = std::mem::take(self);
 
         // The option removes the list from every line. A second writer, as in Rspack, omits it in some.
         if !has_span_list {
@@ -117,15 +132,22 @@ impl SpanLog {
         let time_ns = find(line, "timestamp").and_then(time).map(|time| self.spans.time_ns(time));
         let context = self.context(line);
 
-        let fields = event_fields(line);
-        let is_close = find(fields, "message").and_then(Value::as_str) == Some("close")
-            && find(fields, "time.busy").is_some();
-        if is_close {
-            return self.add_closed(line, context, time_ns, builder);
+        self.latest_ns = self.latest_ns.max(time_ns.unwrap_or(0));
+        let text = |key| find(event_fields(line), key).and_then(Value::as_str);
+        if text("message") == Some("close")
+            && let Some(busy) = text("time.busy")
+        {
+            let idle_ns = text("time.idle").and_then(duration_ns).unwrap_or(0);
+            return self.add_closed(line, context, time_ns, [duration_ns(busy)?, idle_ns], builder);
         }
 
         if let Some(context) = context {
             self.ancestors.add_sighting(context, time_ns.map(instant));
+        }
+        if text("message") == Some("new") {
+            let (path, fields) = identity(&label(find_last(line, "span")?)?);
+            self.unclosed.open(path, time_ns?, fields, line.to_vec());
+            return Some(());
         }
         self.add_event(line, context, time_ns)
     }
@@ -163,10 +185,9 @@ impl SpanLog {
         line: &[Attribute],
         context: Option<Context>,
         end_ns: Option<u64>,
+        [busy_ns, idle_ns]: [u64; 2],
         builder: &mut Builder,
     ) -> Option<()> {
-        let part = |key| find(event_fields(line), key)?.as_str().and_then(duration_ns);
-        let (busy_ns, idle_ns) = (part("time.busy")?, part("time.idle").unwrap_or(0));
         let Some(label) = find_last(line, "span").and_then(label) else {
             builder.notices.without_current_span += 1;
             return None;
@@ -188,10 +209,20 @@ impl SpanLog {
         };
         let index = self.spans.push(closed, builder);
 
+        if !self.unclosed.is_empty() {
+            let (path, fields) = identity(&label);
+            self.unclosed.close(path, builder.traces.spans[index].start_ns, &fields);
+        }
+
         let dated_span = end_ns.map(|_| &builder.traces.spans[index]);
         self.ancestors.add_closed(label, context, dated_span);
         Some(())
     }
+}
+
+/// Returns what the events `new` and `close` of a span have in common: its name, and mostly its fields.
+fn identity(label: &Label) -> (Path, String) {
+    (Path::of_process("").child(&label.name), format!("{:?}", label.fields))
 }
 
 /// Returns the last value of a key. The formatter writes its own keys after the user's fields, which

@@ -20,6 +20,7 @@ use super::logged_spans::{ClosedSpan, LoggedSpans};
 use super::span_events::{Event, Message};
 use super::span_scope::{Fields, Path, Scope};
 use super::tracing_line::{Line, Time, plain, split_process};
+use super::unclosed::Unclosed;
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
@@ -101,6 +102,13 @@ impl<'a> Close<'a> {
     fn parse(line: &'a str) -> Option<Close<'a>> {
         let (head, times) = line.rsplit_once(CLOSE)?;
         let (busy, idle) = times.split_once(" time.idle=")?;
+        let (busy_ns, idle_ns) =
+            (duration_ns(busy)?, duration_ns(idle.split_whitespace().next()?)?);
+        Some(Close { busy_ns, idle_ns, ..Close::of_head(head)? })
+    }
+
+    /// Parses what precedes the message of a span's own event.
+    fn of_head(head: &'a str) -> Option<Close<'a>> {
         let line = Line::parse(head);
         let head = without_thread(line.after_level());
         let scope = scope(head)?;
@@ -110,8 +118,8 @@ impl<'a> Close<'a> {
             name: scope.last()?.0,
             target: target(head),
             scope,
-            busy_ns: duration_ns(busy)?,
-            idle_ns: duration_ns(idle.split_whitespace().next()?)?,
+            busy_ns: 0,
+            idle_ns: 0,
         })
     }
 }
@@ -266,6 +274,10 @@ pub(crate) struct SpanTextLog {
     spans: LoggedSpans,
     /// The unfinished pretty event of each instance, with its service.
     pretty: BTreeMap<String, (String, PrettyClose)>,
+    /// The heads of the events `new` of open spans.
+    unclosed: Unclosed<String>,
+    /// The latest timestamp of any line, in nanoseconds.
+    latest_ns: u64,
 }
 
 impl Reader for SpanTextLog {
@@ -292,6 +304,17 @@ impl Reader for SpanTextLog {
         while let Some(instance) = self.pretty.keys().next().cloned() {
             self.end_pretty(&instance, builder);
         }
+
+        // A span that never closed has lasted until the end of the log.
+        let (hanging, others) = std::mem::take(&mut self.unclosed).finish();
+        builder.notices.no_spans += others;
+        builder.open_spans.never_ended += hanging.len();
+        for (start_ns, head) in hanging {
+            let Some(close) = Close::of_head(&head) else { continue };
+            let (time, idle_ns) =
+                (Some(Time::Elapsed(self.latest_ns)), self.latest_ns.saturating_sub(start_ns));
+            self.add(&Close { time, idle_ns, ..close }, &head, builder);
+        }
         std::mem::take(&mut self.spans).finish(builder);
     }
 
@@ -302,7 +325,14 @@ impl Reader for SpanTextLog {
 }
 
 impl SpanTextLog {
-    fn line(&mut self, line: &[u8], builder: &mut Builder) {
+    /// Reads the text between two line feeds, in which a bare CR ends a line too.
+    fn line(&mut self, text: &[u8], builder: &mut Builder) {
+        for line in text.trim_ascii_end().split(|byte| *byte == b'\r') {
+            self.add_line(line, builder);
+        }
+    }
+
+    fn add_line(&mut self, line: &[u8], builder: &mut Builder) {
         let line = plain(line);
         let ((service, instance), text) = split_process(&line);
         if let Some(pretty) = self.pretty.get_mut(instance) {
@@ -315,14 +345,35 @@ impl SpanTextLog {
             self.add(&close, &line, builder);
         } else if let Some(pretty) = PrettyClose::parse(&line) {
             self.pretty.insert(instance.to_owned(), (service.to_owned(), pretty));
-        } else if self.add_event(&line, builder).is_none() {
+        } else if self.add_new(&line).or_else(|| self.add_event(&line, builder)).is_none() {
             builder.notices.no_spans += usize::from(!text.trim().is_empty());
         }
+    }
+
+    fn time_ns(&mut self, time: Time) -> u64 {
+        let time_ns = self.spans.time_ns(time);
+        self.latest_ns = self.latest_ns.max(time_ns);
+        time_ns
+    }
+
+    /// Notes the event `new` of a span; returns `None` for any other line.
+    fn add_new(&mut self, line: &str) -> Option<()> {
+        let head = line.strip_suffix(" new").filter(|head| head.ends_with(':'))?;
+        let Close { process, time, scope, .. } = Close::of_head(head)?;
+        let start_ns = self.time_ns(time?);
+        self.unclosed.open(
+            path(process.1, &scope),
+            start_ns,
+            format!("{scope:?}"),
+            head.to_owned(),
+        );
+        Some(())
     }
 
     /// Adds a line such as `INFO serve{uri=/menu}:load: app::db: text`; returns `None` for any other.
     fn add_event(&mut self, line: &str, builder: &mut Builder) -> Option<()> {
         let line = Line::parse(line);
+        let time_ns = line.time.map(|time| self.time_ns(time));
         let text = without_thread(line.after_level());
         let spans = scope(text)?;
         let end = find_outside(text, |at, byte| byte == b':' && text[at..].starts_with(": "))?;
@@ -340,7 +391,7 @@ impl SpanTextLog {
             message: Message::parse(message, line.is_error())?,
             path: path(line.process.1, &spans),
             fields: attributes(spans.last()?.1, builder),
-            time_ns: line.time.map(|time| self.spans.time_ns(time)),
+            time_ns,
             closed_before: self.spans.count(),
         };
         self.spans.add_event(event);
@@ -364,7 +415,7 @@ impl SpanTextLog {
             kind: SpanKind::Internal,
             target: close.target,
             attributes: attributes(own_fields, builder),
-            end_ns: close.time.map(|time| self.spans.time_ns(time)),
+            end_ns: close.time.map(|time| self.time_ns(time)),
             busy_ns: close.busy_ns,
             idle_ns: close.idle_ns,
             seed,
@@ -374,6 +425,10 @@ impl SpanTextLog {
         let scope = |path, fields: &str| Scope { path, fields: Fields::Text(fields.into()) };
         let path = path(close.process.1, ancestors);
         let parent = ancestors.last().map(|(_, fields)| scope(path, fields));
+        if !self.unclosed.is_empty() {
+            let start_ns = builder.traces.spans[index].start_ns;
+            self.unclosed.close(path.child(name), start_ns, &format!("{:?}", close.scope));
+        }
         self.spans.link(index, scope(path.child(name), own_fields), parent, builder);
     }
 }

@@ -121,7 +121,7 @@ impl fmt::Display for Warning {
             Warning::NeverEnded(count) => {
                 write!(
                     f,
-                    "{} without an end; assumed to end with the enclosing span or the trace",
+                    "{} never ended; counted up to the end of the enclosing span or of the input",
                     counted(count)
                 )
             }

@@ -60,6 +60,8 @@ pub(super) struct Document {
     operations: ByTrack,
     /// The compactly encoded events, used instead once there are many.
     pub(super) packed: Option<EventQueue>,
+    /// The begin events of Clang's `Source` slices that have not ended.
+    headers: Vec<Box<Event>>,
     /// Number of events that were incomplete at the last flush.
     left: usize,
     /// Whether threads have complete slices, and whether they have end events.
@@ -135,7 +137,26 @@ impl Document {
         events.into_iter().for_each(|event| packed.push(event));
     }
 
-    fn take(&mut self, mut event: Box<Event>) {
+    /// Clang 19 writes the reading of a header as async events, although its thread does that work. Returns
+    /// one complete slice for both, and any other event as it is.
+    fn join_header(&mut self, event: Box<Event>) -> Option<Box<Event>> {
+        if !event.is_async() || event.category != "Source" || event.name != "Source" {
+            return Some(event);
+        }
+        if event.phase == 'b' {
+            self.headers.push(event);
+            return None;
+        }
+
+        let Some(mut slice) = self.headers.pop() else { return Some(event) };
+        slice.duration_ns = event.time_ns.zip(slice.time_ns).map(|(end, start)| end - start);
+        (slice.phase, slice.order, slice.id) = ('X', event.order, None);
+        Some(slice)
+    }
+
+    fn take(&mut self, event: Box<Event>) {
+        let Some(mut event) = self.join_header(event) else { return };
+
         // Chrome's legacy async phases, in which a step has no name of its own.
         event.phase = match event.phase {
             'S' => 'b',
@@ -232,7 +253,7 @@ impl Document {
                 .map(|(warning, count)| warning(count)),
         );
         builder.notice([
-            Warning::NotCarriedOver(self.unconverted),
+            Warning::NotCarriedOver(self.unconverted + self.headers.len()),
             Warning::WithoutTime(self.without_time),
             Warning::OutOfRange(self.out_of_range),
         ]);

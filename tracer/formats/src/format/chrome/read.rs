@@ -253,8 +253,12 @@ impl ChromeJson {
     }
 }
 
-/// Like [`Cursor::next_element`], but accepts a trailing comma, which many producers write.
+/// Like [`Cursor::next_element`], but accepts a trailing comma, which many producers write, and events
+/// without commas, as I/O tracers write them.
 fn next_event(cursor: &mut Cursor<'_>, is_first: bool) -> Parsed<bool> {
+    if cursor.peek()? == b'{' {
+        return Ok(true);
+    }
     if !is_first && cursor.peek()? == b',' {
         cursor.at += 1;
         return match cursor.peek()? {

@@ -37,6 +37,7 @@ impl SliceSet {
             false => Vec::new(),
         };
         let mut loose = self.pair(pairs, &begins);
+        let is_by_end = nest_written_at_end(&mut rest);
         let mut met = Vec::new();
         for event in rest {
             if event.phase == 'X' {
@@ -59,7 +60,9 @@ impl SliceSet {
                 let begin = slice.map(|slice| (slice.begin.time_ns, slice.begin.order));
                 let (time_ns, order) = begin.unwrap_or_default();
                 let end_ns = slice.and_then(|slice| slice.end_ns).unwrap_or(i128::MAX);
-                (time_ns, 0, Reverse(end_ns), order)
+
+                // Of two slices with the same times, the one that was written last is then the caller.
+                (time_ns, 0, Reverse(end_ns), if is_by_end { !order } else { order })
             }
             // Sort after slices with the same start, so that it falls inside them.
             SweepItem::Other(event) => (event.time_ns, 1, Reverse(0), event.order),
@@ -123,6 +126,35 @@ impl SliceSet {
         self.pairs = pairs;
         slices.into_iter().map(Some).collect()
     }
+}
+
+/// Returns whether the complete slices among `events` were written when they ended. If so, extends each to
+/// the end of its last callee: rustc's crox cuts the start and the duration to microseconds separately.
+fn nest_written_at_end(events: &mut [Box<Event>]) -> bool {
+    const ROUNDING_NS: i128 = 1_000;
+    let times = |event: &Event| {
+        let start_ns = event.time_ns.unwrap_or_default();
+        (start_ns, start_ns + event.duration_ns.unwrap_or_default().max(0))
+    };
+    let slices = || events.iter().filter(|event| event.phase == 'X').map(|event| times(event));
+    let mut pairs = slices().zip(slices().skip(1));
+    let is_by_end = pairs.clone().all(|(first, next)| first.1 <= next.1 + ROUNDING_NS)
+        && pairs.any(|(first, next)| next.0 < first.0);
+    if !is_by_end {
+        return false;
+    }
+
+    let mut previous: Option<(i128, i128)> = None;
+    for event in events.iter_mut().filter(|event| event.phase == 'X') {
+        let (start_ns, end_ns) = times(event);
+        if let Some((_, inner_ns)) =
+            previous.filter(|inner| inner.0 >= start_ns && inner.1 > end_ns)
+        {
+            event.duration_ns = Some(inner_ns - start_ns);
+        }
+        previous = Some(times(event));
+    }
+    true
 }
 
 /// Returns the sorted start times of the slices.

@@ -146,6 +146,8 @@ pub(crate) const START: &[&str] = &[
     "startunix",
     "startepoch",
     "starttimeunix",
+    "startunixtime",
+    "beginunixtime",
     "starttimeepoch",
     "spanstart",
     "spanstarttime",

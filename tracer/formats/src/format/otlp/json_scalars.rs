@@ -91,13 +91,16 @@ impl<'a> Cursor<'a> {
     /// nanoseconds.
     fn nonstandard_int<T: Integer>(&self, text: &[u8]) -> Parsed<T> {
         const EXACT: f64 = 9_007_199_254_740_992.0;
+        let is_rounded =
+            |float: f64| (float - float.round()).abs() <= float.abs() * 2.0 * f64::EPSILON;
         let text = String::from_utf8_lossy(text);
         if let Ok(wide) = text.parse::<i128>() {
             return self.in_range(wide);
         }
         match text.parse::<f64>() {
-            Ok(float) if float.fract() == 0.0 && float.abs() <= EXACT => {
-                self.in_range(float as i128)
+            // Grafana divides microseconds by 1,000 and multiplies them again: `1000.9999999999999`.
+            Ok(float) if float.abs() <= EXACT && is_rounded(float) => {
+                self.in_range(float.round() as i128)
             }
             _ => Err(self.wrong(format!("{text} is not an exact integer"), T::NAME)),
         }

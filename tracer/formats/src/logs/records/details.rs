@@ -15,6 +15,9 @@ pub const AUDIT_ID: &str = "log.detail.audit_id";
 /// The admission webhook that a request called.
 pub const WEBHOOK: &str = "log.detail.webhook";
 /// The table whose row count the optimizer underestimated by orders of magnitude.
+#[deprecated(
+    note = "no reader writes it: a plan has aliases, and does not say which statistics were wrong"
+)]
 pub const MISESTIMATED_TABLE: &str = "log.detail.misestimated_table";
 
 /// The pod, host or stream that the envelopes of a node's lines name. It is a resource attribute.

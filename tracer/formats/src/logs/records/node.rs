@@ -14,6 +14,8 @@ use crate::logs::syntax::time::parse_duration;
 use raftlens_model::Happening;
 use raftlens_model::TraceSet;
 
+/// The tag of a message that times a loop, around a request that may have a line of its own.
+const ENCLOSES: &str = "encloses";
 /// Time in nanoseconds after a request's end by which all of its lines have been read.
 const SETTLED_NS: u64 = 1_000_000_000;
 /// Two lines that give starts within this many nanoseconds are of one request: etcd takes each start anew.
@@ -315,6 +317,11 @@ impl Node {
             if request.error.is_some() && store.is_hclog {
                 self.add_event(EventKind::FAILED_REQUEST, entry, values, traces);
             }
+            return;
+        }
+        if entry.tag == Some(ENCLOSES)
+            && self.requests.iter().rev().any(|it| it.is_timed_by(&request))
+        {
             return;
         }
         let is_slow_apply = request.kind == Kind::Apply && !request.is_expensive(store);

@@ -16,6 +16,9 @@ use raftlens_model::{Attribute, StoreStep};
 const SAME_NS: u64 = 5_000_000;
 /// Extra nanoseconds that the RPC handler may measure for a request, until the response is sent.
 const RPC_OVERHEAD_NS: u64 = 50_000_000;
+/// A line that follows the end of its request by more nanoseconds shows a jump of the wall clock. A
+/// member that stalls for longer has lost its leader: this is ten election timeouts.
+const CLOCK_JUMP_NS: u64 = 10_000_000_000;
 /// Maximum length of the request text that is kept, in bytes.
 const TEXT_BYTES_MAX: usize = 400;
 
@@ -135,9 +138,14 @@ impl Request {
         let request = values.get(Field::Request).map(shortened);
         let bytes: i64 =
             values.get(Field::Response).and_then(|number| number.parse().ok()).unwrap_or(-1);
-        let end_ns = entry.at_ns;
-        let start_ns =
-            values.get(Field::Start).and_then(moment_ns).unwrap_or(end_ns.saturating_sub(took_ns));
+
+        // A duration omits the time in which the machine was suspended, and the logged start does not.
+        let before_end_ns = entry.at_ns.saturating_sub(took_ns);
+        let start_ns = values.get(Field::Start).and_then(moment_ns);
+        let start_ns = start_ns
+            .filter(|ns| ns.abs_diff(before_end_ns) <= CLOCK_JUMP_NS)
+            .unwrap_or(before_end_ns);
+
         // Every response has a header, so an empty one is a failure. -1 means that it was not measured.
         let has_failed = bytes == 0;
         let bytes = u64::try_from(bytes).ok().filter(|bytes| *bytes > 0);
@@ -274,6 +282,13 @@ impl Request {
             (one, two) if one == two => self.is_same_call(other, about),
             _ => false,
         }
+    }
+
+    /// Returns whether the line of an enclosing `outer` has the end and the duration of this request.
+    pub(crate) fn is_timed_by(&self, outer: &Request) -> bool {
+        self.kind != outer.kind
+            && self.end_ns.abs_diff(outer.end_ns) <= SAME_NS
+            && self.took_ns().abs_diff(outer.took_ns()) <= SAME_NS
     }
 
     /// Returns whether two lines of one kind of request agree, within `about` nanoseconds.

@@ -43,6 +43,7 @@ fields! {
     Rewrite = "rewrite_time";
     Optimize = "optimize_time";
     StatisticsWait = "opt_stats_sync_wait";
+    HasStatisticsFailed = "issyncstatsfailed";
     Subqueries = "preproc_subqueries_time";
     Retried = "exec_retry_time";
     Retries = "exec_retry_count";

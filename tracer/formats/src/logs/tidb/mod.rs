@@ -136,6 +136,7 @@ impl Statements {
         for (name, value) in fields {
             if let Some(field) = Field::from_name(name) {
                 record.set(field, value, 0);
+                record.names.extend(took.is_some().then_some((field, &**name)));
             }
         }
         if let Some(took) = &took {

@@ -33,6 +33,10 @@ pub(in crate::logs) struct Record<'a> {
     pub(super) first_line: u64,
     /// Fallback end time if no field has one, in nanoseconds since the Unix epoch.
     pub(super) ended_ns: Option<u64>,
+    /// The names under which a store request logged its fields.
+    pub(super) names: Vec<(Field, &'a str)>,
+    /// The client's last line, if the duration of a printed plan is from there.
+    pub(super) footer: Option<&'a str>,
 }
 
 impl<'a> Record<'a> {
@@ -42,6 +46,8 @@ impl<'a> Record<'a> {
             backoffs: Vec::new(),
             first_line,
             ended_ns: None,
+            names: Vec::new(),
+            footer: None,
         }
     }
 

@@ -10,6 +10,7 @@ use crate::logs::records::identity::Identity;
 use crate::logs::records::request::shortened;
 use crate::logs::records::spans::{id_of, root};
 use crate::logs::{STORE_REQUEST, details};
+use raftlens_model::duration::write_duration;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, TraceSet};
 
 /// Service name of the stores that a statement refers to.
@@ -103,8 +104,11 @@ fn break_down<'a>(
     } else if step == StoreStep::Operator && plan.is_point_get_only() {
         // Up to 4.0, point gets have no statistics.
         phases.push(Phase::from_requests(open_ns, record.first_line));
+    } else if step == StoreStep::Operator && plan.took_ns() > 0 {
+        words = Some(format!("its operators took only {}", write_duration(plan.took_ns())));
     }
-    let words: Vec<String> = [words, plan.misestimate()].into_iter().flatten().collect();
+    let words: Vec<String> =
+        [words, plan.spill(), plan.misestimate()].into_iter().flatten().collect();
     Breakdown {
         phases,
         plan: Some(plan),
@@ -151,8 +155,6 @@ pub(super) fn statement(
         break_down(record, end_ns - start_ns, &mut plan, slowest);
     span.attributes.extend(attributes(record, sql, plan));
     span.attributes.extend(words.map(|words| text("log.plan", words)));
-    let table = plan.and_then(Plan::misestimated_table);
-    span.attributes.extend(table.map(|table| text(details::MISESTIMATED_TABLE, table)));
     // TiDB logs the snapshot wait separately from 6.3 on.
     let has_snapshot_time = !record.text(Field::Snapshot).is_empty()
         || plan.is_some_and(|plan| plan.mentions("get_snapshot_time"));
@@ -220,7 +222,8 @@ fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attrib
     attributes.push(text("log.request", shared(kind)));
     attributes.push(number("log.line", record.first_line));
     attributes.push(text("request", shortened(sql)));
-    attributes.push(text("log.says", format!("Query_time: {}", record.text(Field::Took))));
+    let took = || format!("Query_time: {}", record.text(Field::Took));
+    attributes.push(text("log.says", record.footer.map_or_else(took, str::to_owned)));
     for (key, field) in [("db.namespace", Field::Database), ("tidb.digest", Field::Digest)] {
         if !record.text(field).is_empty() {
             attributes.push(text(key, record.text(field)));
@@ -257,6 +260,14 @@ fn prewrite_tombstones(record: &Record<'_>) -> u64 {
 /// Returns the log's own text for a phase.
 fn logged_text(record: &Record<'_>, phase: &Phase<'_>) -> String {
     match phase.evidence {
+        // The line of a store request has names of its own.
+        Evidence::Fields(fields) if !record.names.is_empty() => {
+            let logged = fields.iter().filter_map(|(_, field)| {
+                let (_, name) = record.names.iter().find(|(known, _)| known == field)?;
+                Some(format!("{name}:{}", record.text(*field)))
+            });
+            logged.collect::<Vec<_>>().join(" ")
+        }
         Evidence::Fields(fields) => {
             let mut logged_text = String::with_capacity(120);
             for (name, field) in fields {

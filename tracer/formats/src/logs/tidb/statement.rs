@@ -131,7 +131,12 @@ impl<'a> PhaseBuilder<'a, '_> {
     fn plan(&mut self) {
         let record = self.record;
         self.add(StoreStep::Parse, record.ns(Field::Parse), &[("Parse_time", Field::Parse)]);
-        let statistics_ns = record.ns(Field::StatisticsWait);
+
+        // Versions without that wait only say that it timed out, which then is most of the optimization.
+        let has_timed_out = record.text(Field::StatisticsWait).is_empty()
+            && record.text(Field::HasStatisticsFailed).eq_ignore_ascii_case("true");
+        let statistics_ns =
+            record.ns(if has_timed_out { Field::Optimize } else { Field::StatisticsWait });
         let subqueries_ns = record.ns(Field::Subqueries);
         // The first field, if present, includes the other two.
         let compile_ns = [Field::Compile, Field::Rewrite, Field::Optimize];
@@ -139,7 +144,14 @@ impl<'a> PhaseBuilder<'a, '_> {
         self.add(
             StoreStep::Statistics,
             statistics_ns,
-            &[("Opt_stats_sync_wait", Field::StatisticsWait), ("Compile_time", Field::Compile)],
+            if has_timed_out {
+                &[
+                    ("Optimize_time", Field::Optimize),
+                    ("IsSyncStatsFailed", Field::HasStatisticsFailed),
+                ]
+            } else {
+                &[("Opt_stats_sync_wait", Field::StatisticsWait), ("Compile_time", Field::Compile)]
+            },
         );
         self.add(
             StoreStep::Subqueries,

@@ -15,7 +15,7 @@ use raftlens_model::sorting::Order as _;
 use super::{Problem, nodes};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::events::{Event, Window};
-use crate::detect::logs::ground::Ground::Stated;
+use crate::detect::logs::ground::of_event;
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
@@ -115,7 +115,7 @@ fn leader_outage(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Probl
             elected?;
             let summary = format!("the leader, {name}, was lost{outcome}");
             let diagnosis =
-                Diagnosis::likely(Stated(timed_out.clone()), Cause::LeaderChange, summary);
+                Diagnosis::likely(of_event(timed_out.clone()), Cause::LeaderChange, summary);
             (
                 diagnosis.note(format!(
                     "pass the log of {name}: it shows whether it died, stalled or was partitioned"
@@ -168,16 +168,17 @@ fn by_own_log(
     if let Some(start) =
         restart.filter(|start| stepped_down.is_none_or(|event| start.end_ns <= event.end_ns))
     {
+        let summary = format!("the leader, {name}, restarted{outcome}");
         let diagnosis = Diagnosis::likely(
-            Stated(leader.cite(start, "process start")),
+            of_event(leader.cite(start, "process start")),
             Cause::LeaderChange,
-            format!("the leader, {name}, restarted{outcome}"),
+            summary,
         );
         return Some((diagnosis, lost_ns));
     }
     if let Some(event) = lost_quorum.filter(|event| event.end_ns <= in_time_ns) {
         let summary = format!("the leader, {name}, was partitioned from its followers{outcome}");
-        let ground = Stated(leader.cite(event, "lost its quorum"));
+        let ground = of_event(leader.cite(event, "lost its quorum"));
         let diagnosis = Diagnosis::likely(ground, Cause::QuorumNetwork, summary);
         return Some((
             diagnosis.cite_first(failure.map(|event| cite_failure((leader, event)))),
@@ -197,19 +198,15 @@ fn by_own_log(
                 "stepped down {} after a follower timed out",
                 write_duration(event.end_ns - lost_ns)
             );
-            let diagnosis = Diagnosis::likely(
-                Stated(leader.cite(event, text)),
-                Cause::RuntimeStall,
-                format!("the leader, {name}, stalled{outcome}"),
-            );
+            let summary = format!("the leader, {name}, stalled{outcome}");
+            let diagnosis =
+                Diagnosis::likely(of_event(leader.cite(event, text)), Cause::RuntimeStall, summary);
             Some((diagnosis, event.end_ns))
         }
         None if ends_by(leader, in_time_ns) => {
-            let diagnosis = Diagnosis::likely(
-                Stated(timed_out.clone()),
-                Cause::LeaderChange,
-                format!("the leader, {name}, went down{outcome}"),
-            );
+            let summary = format!("the leader, {name}, went down{outcome}");
+            let diagnosis =
+                Diagnosis::likely(of_event(timed_out.clone()), Cause::LeaderChange, summary);
             Some((diagnosis.note(format!("the log of {name} ends before the election: it was killed, crashed or is still paused")), lost_ns))
         }
         _ => None,
@@ -231,10 +228,11 @@ fn late_lease_outage(leader: &NodeLog, stepped_down: &Event) -> Option<Problem> 
         return None;
     }
     let name = &leader.name.name;
+    let summary = format!("the leader, {name}, stalled and stepped down");
     let diagnosis = Diagnosis::likely(
-        Stated(leader.cite(stepped_down, "found its lease expired")),
+        of_event(leader.cite(stepped_down, "found its lease expired")),
         Cause::RuntimeStall,
-        format!("the leader, {name}, stalled and stepped down"),
+        summary,
     )
     .note("a leader that keeps running first warns `failed to contact` for each follower");
     Some(Problem {
@@ -282,22 +280,22 @@ fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Pro
         first(node, EventKind::STARTUP, window.wider(0, TIMEOUT_NS))
     {
         let summary = format!("{name} was down for {took} and restarted");
-        Diagnosis::likely(Stated(node.cite(start, "process start")), Cause::QuorumVoter, summary)
+        Diagnosis::likely(of_event(node.cite(start, "process start")), Cause::QuorumVoter, summary)
     } else if let Some(event) = running {
         let summary = format!("{name} was partitioned from the leader for {took}");
-        let ground = Stated(node.cite(event, "kept running meanwhile"));
+        let ground = of_event(node.cite(event, "kept running meanwhile"));
         Diagnosis::likely(ground, Cause::QuorumNetwork, summary)
     } else if let Some(line) = closed.filter(|_| has_log_ended) {
         let summary = format!("{name} went down: its connections were closed, and its log ends");
-        Diagnosis::likely(Stated(cite_failure(*line)), Cause::QuorumVoter, summary)
+        Diagnosis::likely(of_event(cite_failure(*line)), Cause::QuorumVoter, summary)
             .or([Cause::QuorumNetwork])
     } else if let Some(line) = closed {
         let summary = format!("the connections to {name} failed for {took}");
-        Diagnosis::likely(Stated(cite_failure(*line)), Cause::QuorumNetwork, summary)
+        Diagnosis::likely(of_event(cite_failure(*line)), Cause::QuorumNetwork, summary)
     } else if let Some(late) = timed_out_late {
         let summary =
             format!("{name} stalled: it neither responded nor timed out for at least {took}");
-        let ground = Stated(node.cite(late, "timed out only afterwards"));
+        let ground = of_event(node.cite(late, "timed out only afterwards"));
         Diagnosis::likely(ground, Cause::RuntimeStall, summary)
     } else {
         let candidates = [Cause::RuntimeStall, Cause::QuorumVoter, Cause::QuorumNetwork];

@@ -8,13 +8,17 @@ use super::Case;
 use super::nearby::NEAR_NS;
 use crate::detect::logs::event_findings::region_name;
 use crate::detect::logs::events::{Event, Window};
-use crate::detect::logs::ground::Ground::Stated;
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
 /// TiKV retries a lost ReadIndex after an election timeout, 10 s by default; a wait of twice that
 /// was not retried.
 const UNRETRIED_NS: u64 = 20_000_000_000;
+/// The summaries of the causes that a store's line states.
+const DROPPED: &str =
+    "the new leader of {region} dropped a ReadIndex before it had committed in its term";
+const REFUSED: &str = "the snapshot waited for a split or merge of {region} to be applied";
+const MOVED: &str = "the leader of {region} changed during the snapshot request";
 /// The causes in a store's metrics that delay a snapshot.
 const SNAPSHOT_CAUSES: [Cause; 7] = [
     Cause::EngineSnapshot,
@@ -30,40 +34,43 @@ impl Case<'_> {
     /// Explains `async_snapshot` by the store's log, or else by its metrics.
     pub(super) fn snapshot_wait(&self, store: &str) -> Diagnosis {
         let region = region_name(self.wait.region);
-        let near = |name, text| self.cite_near(EventKind::Named(name), text);
-        if let Some(line) = near("read index dropped", "ReadIndex dropped") {
-            let summary = format!(
-                "the new leader of {region} dropped a ReadIndex before it had committed in its term"
-            );
-            let retry = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried");
-            return Diagnosis::likely(Stated(line), Cause::NewLeader, summary).cite(retry);
-        }
-        let refused = ["read index refused by split", "read index refused by merge"];
-        if let Some(line) = refused.into_iter().find_map(|name| near(name, "ReadIndex refused")) {
-            let summary =
-                format!("the snapshot waited for a split or merge of {region} to be applied");
-            return Diagnosis::likely(Stated(line), Cause::SplitOrMerge, summary);
-        }
-        if let Some(line) = self.leader_change() {
-            let summary = format!("the leader of {region} changed during the snapshot request");
-            return Diagnosis::likely(Stated(line), Cause::LeaderChange, summary);
-        }
-        if let Some(line) = self.cite_near(Happening::SlowRaftThread, "slow raft loop") {
-            let summary = format!("the snapshot waited for a busy raft thread on {store}");
-            return Diagnosis::likely(Stated(line), Cause::PollerBusy, summary);
-        }
-        if let Some(line) = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried") {
-            let summary = format!("a ReadIndex of {region} was lost and retried");
-            return Diagnosis::likely(Stated(line), Cause::ReadIndexLate, summary)
-                .with_topic("async_snapshot");
-        }
-        self.follower_read().or_else(|| self.measured_snapshot_wait()).unwrap_or_else(|| {
+        let found = self.logged_snapshot_wait(store, &region).or_else(|| self.follower_read());
+        found.or_else(|| self.measured_snapshot_wait()).unwrap_or_else(|| {
             self.measured(Cause::AsyncSnapshot, format!("slow read snapshot of {region} on {store}"))
                 .note("the log does not show why. It may be a ReadIndex after the lease expired, a new leader, or a busy raft thread")
                 .cite(self.dump().and_then(|dump| {
                     let facts = self.logs.facts_of(dump);
                     (!facts.is_empty()).then(|| dump.cite(facts.join("; ")))
                 }))
+        })
+    }
+
+    /// Returns the first cause that a line of the store states.
+    fn logged_snapshot_wait(&self, store: &str, region: &str) -> Option<Diagnosis> {
+        let near = |name, text| self.cite_near(EventKind::Named(name), text);
+        let refused = ["read index refused by split", "read index refused by merge"];
+        let refused = refused.into_iter().find_map(|name| near(name, "ReadIndex refused"));
+        let busy = self.cite_near(Happening::SlowRaftThread, "slow raft loop");
+        let retry = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried");
+
+        let lines = [
+            (Cause::NewLeader, near("read index dropped", "ReadIndex dropped"), DROPPED),
+            (Cause::SplitOrMerge, refused, REFUSED),
+            (Cause::LeaderChange, self.leader_change(), MOVED),
+            (Cause::PollerBusy, busy, "the snapshot waited for a busy raft thread on {store}"),
+            (Cause::ReadIndexLate, retry.clone(), "a ReadIndex of {region} was lost and retried"),
+        ];
+        let found = lines.into_iter().find_map(|(cause, line, summary)| {
+            self.by_line(
+                line?,
+                cause,
+                summary.replace("{region}", region).replace("{store}", store),
+            )
+        })?;
+        Some(match found.cause {
+            Cause::NewLeader => found.cite(retry),
+            Cause::ReadIndexLate => found.with_topic("async_snapshot"),
+            _ => found,
         })
     }
 
@@ -108,21 +115,15 @@ impl Case<'_> {
         let region = waiting.and_then(|(_, event)| event.region).or(self.wait.region);
         let waiting = waiting.map(|(own, event)| own.cite(event, "waiting for the applied index"));
         let is_same = |_: &_, event: &Event| region.is_some() && event.region == region;
-        match self.find(EventKind::Named("region split"), window, is_same) {
-            Some((own, split)) => {
-                let summary = format!(
-                    "a learner read on {node} waited for {}, just created by a split",
-                    region_name(region)
-                );
-                Diagnosis::likely(Stated(own.cite(split, "split")), Cause::SplitOrMerge, summary)
-                    .cite(waiting)
-            }
-            None => {
-                let summary =
-                    format!("a learner read on {node} waited for apply to reach the read index");
-                self.measured(Cause::ApplyLagReplica, summary).cite(waiting)
-            }
-        }
+        let split = self.find(EventKind::Named("region split"), window, is_same);
+
+        let waited = format!("a learner read on {node} waited for");
+        let new = format!("{waited} {}, just created by a split", region_name(region));
+        let found = split
+            .and_then(|(own, it)| self.by_line(own.cite(it, "split"), Cause::SplitOrMerge, new));
+        let lag =
+            || self.measured(Cause::ApplyLagReplica, waited + " apply to reach the read index");
+        found.unwrap_or_else(lag).cite(waiting)
     }
 
     /// Explains a learner's wait for the leader's ReadIndex response.
@@ -140,14 +141,9 @@ impl Case<'_> {
         let moved = self
             .leader_change_in(window.wider(NEAR_NS, 0), |_, event| event.region == Some(region));
         let lost = format!("{node} got no ReadIndex response for region {region}");
-        let diagnosis = match moved {
-            Some(line) => Diagnosis::likely(
-                Stated(line),
-                Cause::LeaderChange,
-                lost + " during a leader transfer",
-            ),
-            None => self.measured(Cause::ReadIndexLate, lost),
-        };
+        let during = format!("{lost} during a leader transfer");
+        let diagnosis = moved.and_then(|line| self.by_line(line, Cause::LeaderChange, during));
+        let diagnosis = diagnosis.unwrap_or_else(|| self.measured(Cause::ReadIndexLate, lost));
         let gave_up = gave_up.map(|(own, event)| {
             own.cite(event, format!("fell back to a remote read of region {region}"))
         });

@@ -81,11 +81,11 @@ impl Case<'_> {
     /// not for its disk.
     pub(super) fn late_heartbeat(&self) -> Option<Diagnosis> {
         let leader = self.leader?;
-        let Claim { event, ground } = self.unrefuted(leader, Happening::LateHeartbeat)?;
+        let Claim { event, outcomes } = self.unrefuted(leader, Happening::LateHeartbeat)?;
         let (name, line) = (self.name(leader), [self.cite(leader, event, "late heartbeat")]);
 
         let gaps = self.heartbeat_gaps(leader);
-        if let Some(ground) = ground
+        if let Some(ground) = Ground::tested(outcomes)
             && let Some(dump) = self.logs.dump_of(leader)
             && let Some(fsyncs) = self.logs.fsyncs_over(dump, MOMENT_NS)
             && fsyncs.saturating_mul(2) < gaps

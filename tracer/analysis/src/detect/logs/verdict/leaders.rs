@@ -6,7 +6,7 @@ use raftlens_model::duration::write_duration;
 
 use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::events::{Event, Window};
-use crate::detect::logs::ground::Ground;
+use crate::detect::logs::ground::{Ground, of_event};
 use crate::detect::logs::incidents::shutdown_before;
 use crate::detect::logs::node_log::NodeLog;
 use crate::detect::logs::partitions::CutOff;
@@ -35,17 +35,15 @@ impl Case<'_> {
             let lost = node
                 .during(Happening::LostPeer, self.node, window)
                 .filter(|event| event.peer == added.peer);
-            let ground = match lost.last() {
-                Some(event) => Ground::Stated(self.cite(node, event, "that member is unreachable")),
-                None => self
-                    .trial()
-                    .test_period(node, Window { from_ns: added.end_ns, ..Window::ALL })?,
-            };
+            let lost =
+                lost.last().map(|event| self.cite(node, event, "that member is unreachable"));
+            let since_ns = node.on_clock_of(added.end_ns, self.node);
+            let ground = self.trial().test_state(Window { from_ns: since_ns, ..Window::ALL })?;
             let summary = format!(
                 "voter {peer} was just added and is not running, but counts towards the quorum"
             );
             let line = self.cite(node, added, "member added");
-            Some(Diagnosis::new(ground, Cause::NewVoter, summary).on(peer).cite_first([line]))
+            Some(Diagnosis::new(ground, Cause::NewVoter, summary).on(peer).cite([line]).cite(lost))
         })
     }
 
@@ -82,8 +80,9 @@ impl Case<'_> {
 
         let line = self.cite(self.node, event, &format!("dropped messages to {peer}"));
         let summary = format!("member {peer} is down or unreachable from {name}");
-        let diagnosis = Diagnosis::likely(Ground::Stated(line), Cause::QuorumNetwork, summary)
-            .note("remote-peer-active is false: there is no connection, so the network is not overloaded");
+        let diagnosis = Diagnosis::likely(of_event(line), Cause::QuorumNetwork, summary).note(
+            "remote-peer-active is false: there is no connection, so the network is not overloaded",
+        );
         Some(diagnosis.on(peer).with_topic("dead_peer"))
     }
 
@@ -103,12 +102,8 @@ impl Case<'_> {
         let again = node
             .find_same_event(lost)
             .map(|again| self.cite(node, again, "same leader in the same term"));
-        Some(
-            Diagnosis::likely(ground, Cause::QuorumNetwork, summary)
-                .on(&node.name.name)
-                .cite(lines)
-                .cite(again),
-        )
+        let diagnosis = Diagnosis::likely(ground, Cause::QuorumNetwork, summary);
+        Some(diagnosis.on(&node.name.name).cite(lines).cite(again))
     }
 
     /// There was an election, or no leader.
@@ -122,30 +117,40 @@ impl Case<'_> {
             self.candidates(kind).find_map(|node| Some((node, self.first(node, kind, window)?)))
         };
         let (lost, elected) = (find(Happening::LostLeader), find(Happening::NewLeader));
-        let error = self.request.facts.error.as_deref().unwrap_or_default();
-        if lost.is_none()
-            && elected.is_none()
-            && !error.contains("leader changed")
-            && !error.contains("no leader")
-        {
-            return self.leaderless().map(|diagnosis| self.planned_restart().unwrap_or(diagnosis));
+        let stated = Ground::own_error(self.request, &["leader changed", "no leader"]);
+        if lost.is_none() && elected.is_none() && stated.is_none() {
+            return self.leaderless();
         }
-        let lines = [(lost, "lost the leader"), (elected, "learned of the new leader")];
-        let lines: Vec<_> = lines
-            .into_iter()
-            .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)))
-            .collect();
-        let ground = lines.first().cloned().map_or_else(|| self.own_line(), Ground::Stated);
 
-        let noticed_ns =
-            lost.or(elected).map(|(node, event)| node.on_clock_of(event.end_ns, self.node));
-        let found = self.planned_restart().or_else(|| self.why_leader_failed(noticed_ns));
-        let found = found.or_else(|| self.returned_member());
-        let found = found.or_else(|| lost.and_then(|(node, event)| self.same_leader(node, event)));
-        let is_elected = elected.is_some() || (lost.is_none() && error.contains("leader changed"));
+        let [lost_ns, elected_ns] = [lost, elected]
+            .map(|found| found.map(|(node, event)| node.on_clock_of(event.end_ns, self.node)));
+        let ground = stated.or_else(|| self.test_election(lost_ns, elected_ns))?;
+        let lines = [(lost, "lost the leader"), (elected, "learned of the new leader")];
+        let lines = lines
+            .into_iter()
+            .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
+
+        let found = self
+            .planned_restart(&ground)
+            .or_else(|| self.why_leader_failed(&ground, lost_ns.or(elected_ns)))
+            .or_else(|| self.returned_member(&ground))
+            .or_else(|| lost.and_then(|(node, event)| self.same_leader(node, event)));
+        let has_changed = Ground::own_error(self.request, &["leader changed"]).is_some();
+        let is_elected = elected.is_some() || lost.is_none() && has_changed;
         let diagnosis = found
             .unwrap_or_else(|| self.election(ground, lost.map(|(_, event)| event), is_elected));
         Some(diagnosis.cite_first(lines))
+    }
+
+    /// Tests the time without a leader. Either end of it may lie outside the request.
+    fn test_election(&self, lost_ns: Option<u64>, elected_ns: Option<u64>) -> Option<Ground> {
+        // A follower waits for up to two election timeouts before it gives up its leader.
+        let from_ns = lost_ns.unwrap_or(0).saturating_sub(2 * ELECTION_TIMEOUT_NS);
+
+        // A request that was sent to the old leader is lost, and waits for its own timeout.
+        let is_lost = self.request.facts.error.is_some();
+        let to_ns = elected_ns.filter(|_| !is_lost).unwrap_or(u64::MAX);
+        self.trial().test_state(Window { from_ns, to_ns: to_ns.saturating_add(MOMENT_NS) })
     }
 
     /// The node lost its leader and found it again in the same term, so nobody was elected.
@@ -185,7 +190,7 @@ impl Case<'_> {
     }
 
     /// A member was shut down, or the serving node was starting and had no leader yet.
-    fn planned_restart(&self) -> Option<Diagnosis> {
+    fn planned_restart(&self, ground: &Ground) -> Option<Diagnosis> {
         let stop = shutdown_before(self.logs, self.node, self.window.to_ns);
         let (node, event, what) =
             stop.map(|(node, event)| (node, event, "orderly shutdown")).or_else(|| {
@@ -198,12 +203,10 @@ impl Case<'_> {
                     led.end_ns >= self.window.from_ns && led.end_ns - start.end_ns <= LEADERLESS_NS;
                 is_first.then_some((self.node, start, "start-up"))
             })?;
-        let diagnosis = Diagnosis::likely(
-            Ground::Stated(node.cite(event, what)),
-            Cause::LeaderChange,
-            format!("leader change during the {what} of {}", self.name(node)),
-        );
-        Some(diagnosis.on(&node.name.name).with_topic("planned_restart"))
+        let (line, name) = (node.cite(event, what), self.name(node));
+        let summary = format!("leader change during the {what} of {name}");
+        let diagnosis = Diagnosis::likely(ground.clone(), Cause::LeaderChange, summary);
+        Some(diagnosis.cite([line]).on(name).with_topic("planned_restart"))
     }
 
     /// There was no leader when the request arrived, nor when it ended.
@@ -229,13 +232,20 @@ impl Case<'_> {
             })
             .or_else(|| Some((campaign()?, "election")))?;
 
-        let ground = Ground::Stated(self.cite(self.node, event, text));
-        let summary = format!("{} had no leader", self.name(self.node));
-        Some(Diagnosis::likely(ground, Cause::NoLeader, summary).cite(self.nearby()))
+        let next = self.node.events(Happening::NewLeader).first_ending_from(event.end_ns);
+        let ground = self.test_election(None, next.map(|elected| elected.end_ns))?;
+        let took = lost.zip(next).map(|(lost, next)| next.end_ns - lost.end_ns);
+        let took = took.map(|ns| format!(" for {}", write_duration(ns))).unwrap_or_default();
+
+        let summary = format!("{} had no leader{took}", self.name(self.node));
+        self.planned_restart(&ground).or_else(|| {
+            let diagnosis = Diagnosis::likely(ground, Cause::NoLeader, summary);
+            Some(diagnosis.cite([self.cite(self.node, event, text)]).cite(self.nearby()))
+        })
     }
 
     /// An isolated member kept campaigning and returned with a higher term, which deposed the leader.
-    fn returned_member(&self) -> Option<Diagnosis> {
+    fn returned_member(&self, ground: &Ground) -> Option<Diagnosis> {
         let window = self.window.wider(NEAR_NS, MOMENT_NS);
         let (node, event) = self.candidates(Happening::LostLeader).find_map(|node| {
             let lost = self.first(node, Happening::LostLeader, window)?;
@@ -265,15 +275,16 @@ impl Case<'_> {
         let summary = format!(
             "{peer} rejoined with a higher term and forced the leader, {name}, to step down"
         );
-        let ground = Ground::Stated(self.cite(node, event, &format!("higher term from {peer}")));
-        let mut diagnosis = Diagnosis::likely(ground, Cause::LeaderChange, summary).on(peer);
+        let line = self.cite(node, event, &format!("higher term from {peer}"));
+        let mut diagnosis =
+            Diagnosis::likely(ground.clone(), Cause::LeaderChange, summary).cite([line]).on(peer);
         diagnosis.help.push("--pre-vote prevents this; it is the default from 3.5 on".to_owned());
         Some(diagnosis)
     }
 
     /// Finds the reason for an election in the former leader's log: its disk, a restart, a partition or a
     /// stall. `noticed_ns` is when a member first logged the election.
-    fn why_leader_failed(&self, noticed_ns: Option<u64>) -> Option<Diagnosis> {
+    fn why_leader_failed(&self, ground: &Ground, noticed_ns: Option<u64>) -> Option<Diagnosis> {
         let leader = self.leader?;
         let (window, name) = (self.window.wider(NEAR_NS / 2, NEAR_NS / 2), self.name(leader));
 
@@ -283,7 +294,9 @@ impl Case<'_> {
         let trial = Trial { window: silence, ..self.trial() };
         if let Some(Ok(claim)) = trial.test(leader, Happening::SlowSync.into()) {
             let summary = format!("slow disk on the leader, {name}, which lost its leadership");
-            let diagnosis = Diagnosis::likely(claim.ground?, Cause::DiskSync, summary).on(name);
+            let diagnosis =
+                Diagnosis::likely(Ground::tested(claim.outcomes)?, Cause::DiskSync, summary)
+                    .on(name);
             let line = self.cite(leader, claim.event, "slow fsync");
             return Some(diagnosis.cite([line]).or([Cause::RuntimeStall]));
         }
@@ -300,10 +313,13 @@ impl Case<'_> {
 
         // A process that started in between was not there to learn of it.
         let between = Window { from_ns: elected_ns.saturating_sub(NEAR_NS), to_ns: noticed.end_ns };
+        let of_leader = |cause, what: &str, line| {
+            let summary = format!("the leader, {name}, {what}");
+            Diagnosis::likely(ground.clone(), cause, summary).cite([line]).on(name)
+        };
         if let Some(start) = leader.events(EventKind::STARTUP).overlapping(between).next() {
-            let summary = format!("the leader, {name}, restarted, and another was elected");
-            let ground = Ground::Stated(leader.cite(start, "start-up"));
-            return Some(Diagnosis::likely(ground, Cause::LeaderChange, summary).on(name));
+            let what = "restarted, and another was elected";
+            return Some(of_leader(Cause::LeaderChange, what, leader.cite(start, "start-up")));
         }
 
         let was_running = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|kind| {
@@ -311,13 +327,13 @@ impl Case<'_> {
             events.any(|event| event.end_ns.saturating_add(MOMENT_NS) < noticed.end_ns)
         });
         let late = format!("learned of the election {} late", write_duration(late_ns));
-        let ground = Ground::Stated(leader.cite(noticed, late));
-        if was_running {
-            let summary = format!("the leader, {name}, was partitioned from its followers");
-            return Some(Diagnosis::likely(ground, Cause::QuorumNetwork, summary).on(name));
-        }
-
-        let summary = format!("the leader, {name}, stalled until another was elected");
-        Some(Diagnosis::likely(ground, Cause::RuntimeStall, summary).on(name).or([Cause::DiskSync]))
+        let line = leader.cite(noticed, late);
+        let (cause, what, or) = match was_running {
+            true => (Cause::QuorumNetwork, "was partitioned from its followers", None),
+            false => {
+                (Cause::RuntimeStall, "stalled until another was elected", Some(Cause::DiskSync))
+            }
+        };
+        Some(of_leader(cause, what, line).or(or))
     }
 }

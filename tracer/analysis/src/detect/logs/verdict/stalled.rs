@@ -24,9 +24,8 @@ impl Case<'_> {
 
     /// The serving node's retry timer fired late.
     pub(super) fn own_timer(&self) -> Option<Diagnosis> {
-        let Some(retry) = self.first(self.node, Happening::ReadIndexRetried, self.window) else {
-            return self.missing_retry();
-        };
+        let retry = self.first(self.node, Happening::ReadIndexRetried, self.window)?;
+
         // The ReadIndex was sent when the request arrived, or when the previous round had ended.
         let mut shares = self.request.shares.iter().rev();
         let round =
@@ -44,24 +43,6 @@ impl Case<'_> {
         }
         let text = format!("the 500 ms retry timer fired {} late", write_duration(late_ns));
         Some(self.stalled(sent_ns, retry.end_ns)?.cite([self.node.cite(retry, text)]))
-    }
-
-    /// A round outlasted the timer without a retry: on resuming, the response came before the timer.
-    fn missing_retry(&self) -> Option<Diagnosis> {
-        let rounds = self.request.shares.iter().filter(|share| share.state == WaitState::Quorum);
-        let longest = rounds.max_by_key(|share| share.to_ns.saturating_sub(share.from_ns))?;
-        let is_overdue = longest.to_ns.saturating_sub(longest.from_ns) >= RETRY_NS + LATE_TIMER_NS;
-        if !is_overdue || !self.node.runs_etcd() || !self.has_logged_retry() {
-            return None;
-        }
-
-        let within = write_duration(longest.to_ns - longest.from_ns);
-        let note = format!("the 500 ms ReadIndex retry timer did not fire in {within}");
-        Some(self.stalled(longest.from_ns, longest.to_ns)?.note(note))
-    }
-
-    fn has_logged_retry(&self) -> bool {
-        self.logs.with(Happening::ReadIndexRetried).next().is_some()
     }
 
     /// The request ended just as an overdue timer fired, as when a stalled process resumes.

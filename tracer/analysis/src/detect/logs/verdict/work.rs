@@ -6,6 +6,7 @@ use super::{Case, MOMENT_NS};
 use crate::detect::logs::events::Window;
 use crate::detect::logs::ground::Ground;
 use crate::detect::logs::incidents::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
+use crate::detect::logs::trial::test_response;
 use crate::results::cause::Cause;
 use crate::results::logs::{Alternative, Diagnosis};
 
@@ -16,6 +17,8 @@ const LARGE_KEYS: i64 = 1_000;
 const BACKLOG_ENTRIES: i64 = 20;
 /// Compacting a revision takes microseconds; this many nanoseconds per revision are disk waits.
 const SLOW_REVISION_NS: u64 = 2_000_000;
+/// A password check explains at most this many nanoseconds: ten times its usual 100 ms of CPU time.
+const LONGEST_CHECK_NS: u64 = 1_000_000_000;
 /// The releases that do not pause between compaction batches.
 const WITHOUT_PAUSES: [&str; 3] = ["3.5.16", "3.5.17", "3.5.18"];
 /// Errors that name their cause, with the text that follows the node's name.
@@ -42,9 +45,10 @@ const REFUSALS: [(&str, Cause, &str); 5] = [
 impl Case<'_> {
     /// The request failed with an error that names its cause.
     pub(super) fn refused(&self) -> Option<Diagnosis> {
-        let error = self.request.facts.error.as_deref()?;
-        let (_, cause, text) = REFUSALS.iter().find(|(part, ..)| error.contains(part))?;
-        Some(Diagnosis::new(self.own_line(), *cause, format!("{} {text}", self.name(self.node))))
+        REFUSALS.iter().find_map(|(part, cause, text)| {
+            let ground = Ground::own_error(self.request, &[part])?;
+            Some(Diagnosis::new(ground, *cause, format!("{} {text}", self.name(self.node))))
+        })
     }
 
     /// Most of the time was spent in the storage engine.
@@ -120,20 +124,28 @@ impl Case<'_> {
         self.defragmentation()
             .or_else(|| self.compaction())
             .or_else(|| self.passwords())
-            .or_else(|| self.snapshot(self.window.wider(0, MOMENT_NS)))
+            .or_else(|| self.snapshot())
     }
 
-    fn snapshot(&self, window: Window) -> Option<Diagnosis> {
-        let line =
-            self.cite_longest(self.node, Happening::SnapshotApplied, window, "snapshot applied")?;
-        let summary =
-            format!("{} was so far behind that it had to install a snapshot", self.name(self.node));
-        Some(Diagnosis::likely(Ground::Stated(line), Cause::SnapshotInstall, summary))
+    /// The member could apply nothing until it had installed a snapshot.
+    fn snapshot(&self) -> Option<Diagnosis> {
+        let window = self.window.wider(0, MOMENT_NS);
+        let applied = self.node.during(Happening::SnapshotApplied, self.node, window).last()?;
+        let ground = self.trial().test_state(Window { from_ns: 0, to_ns: applied.end_ns })?;
+
+        let summary = format!("{} had to install a snapshot to catch up", self.name(self.node));
+        let line = self.cite(self.node, applied, "snapshot applied");
+        Some(Diagnosis::likely(ground, Cause::SnapshotInstall, summary).cite([line]))
     }
 
     /// Password checks, which run in the apply loop, covered much of the request.
     fn passwords(&self) -> Option<Diagnosis> {
         let (_, ground) = self.claim(self.node, Happening::PasswordCheck)?;
+
+        // A login of many seconds was itself held up by something else.
+        let mut checks = self.node.during(Happening::PasswordCheck, self.node, self.near());
+        checks.nth((self.request.duration_ns / LONGEST_CHECK_NS) as usize)?;
+
         let line =
             self.cite_longest(self.node, Happening::PasswordCheck, self.near(), "password check");
         let summary = format!("{} was busy with bcrypt password checks", self.name(self.node));
@@ -160,7 +172,7 @@ impl Case<'_> {
             return None;
         }
         let disk = self.slow_fsync().or_else(|| self.backlog_behind_fsyncs());
-        disk.or_else(|| self.snapshot(self.near())).or_else(|| {
+        disk.or_else(|| self.snapshot()).or_else(|| {
             let cause = if self.is_leader(self.node) {
                 Cause::ApplyLagLeader
             } else {
@@ -175,18 +187,14 @@ impl Case<'_> {
                     .alternatives
                     .push(Alternative { cause: Cause::QuorumNetwork, check: None });
             }
-            Some(
-                diagnosis
-                    .note(format!("its applied index was {behind} entries behind the read index")),
-            )
+            let note = format!("its applied index was {behind} entries behind the read index");
+            Some(diagnosis.note(note))
         })
     }
 
     /// The response was large, and no step accounts for the time.
     pub(super) fn large_response(&self) -> Option<Diagnosis> {
-        if self.waits_for_quorum() {
-            return None;
-        }
-        self.large_range(self.own_line()).map(Diagnosis::at_most_likely)
+        let ground = test_response(self.logged, self.request.duration_ns)?;
+        self.large_range(ground).filter(|_| !self.waits_for_quorum())
     }
 }

@@ -54,13 +54,7 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
         let is_outlier = |call: &Observation| mode.is_some_and(|mode| call.score >= mode.score);
         if let Some((split, effect)) = best_attribute(cx, series.key, &rest, (mode, alpha)) {
             let [target, _] = cx.splitter.partition(split.condition, &rest);
-            rest.retain(|call| {
-                target
-                    .binary_search_by_key(&(call.row, call.call), |member| {
-                        (member.row, member.call)
-                    })
-                    .is_err()
-            });
+            remove(&mut rest, &target);
             let is_slow = |call: &Observation| call.ns >= effect.cutoff_ns();
             let is_new = cx.is_new(
                 [&target, &before(cx, (series, &target), split.condition, is_slow)],
@@ -92,6 +86,11 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
         rest = reference;
     }
     found
+}
+
+/// Removes some calls from all. Both are in the order of their rows.
+fn remove(all: &mut Vec<Observation>, some: &[Observation]) {
+    all.retain(|it| some.binary_search_by_key(&(it.row, it.call), |it| (it.row, it.call)).is_err());
 }
 
 /// Returns the baseline's calls with a condition, if they were about as often affected as `target`.
@@ -335,13 +334,7 @@ pub(super) fn failures(
             let before = before(cx, (series, &target), split.condition, has_failed);
             let new = candidate(Basis::Attribute, [&target, &reference, &before]);
             of_attributes.push(Candidate { split: Some(split), ..new });
-            rest.retain(|call| {
-                target
-                    .binary_search_by_key(&(call.row, call.call), |member| {
-                        (member.row, member.call)
-                    })
-                    .is_err()
-            });
+            remove(&mut rest, &target);
         }
         // Any system has some errors, and a caller may handle them.
         let is_fatal = |call: &Observation| cx.data.row(call.row).is_fatal(call.call);

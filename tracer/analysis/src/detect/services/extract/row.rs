@@ -246,6 +246,8 @@ impl Row {
                 && let Some(gap) = span.longest_gap()
                 // Two like events, such as a profiler's allocations, do not say what lay between them.
                 && gap.before != gap.after
+                // After the last event, only its text could suggest a wait.
+                && (!gap.after.is_empty() || gap.holder().is_some())
                 // Events at the very ends of a span say less than the child spans between them.
                 && (node.child_count == 0
                     || (gap.duration_ns() as f64)

@@ -202,9 +202,16 @@ fn adopt_unanswered_calls(data: &Dataset, all: &mut BTreeMap<ComponentKey, Vec<O
     let keys: Vec<ComponentKey> = all.keys().copied().collect();
     for keys in keys.chunk_by(|a, b| a.operation == b.operation) {
         let [own, transit] = *keys else { continue };
-        if (own.part, transit.part) != (Part::SelfTime, Part::Transit)
-            || all[&own].len() > all[&transit].len() * TUNING.min_peers
-        {
+        if (own.part, transit.part) != (Part::SelfTime, Part::Transit) {
+            continue;
+        }
+
+        // A server span may have the service and the name of its client span.
+        let is_client = |it: &&Observation| {
+            data.row(it.row).call(it.call).is_some_and(|call| call.kind == SpanKind::Client)
+        };
+        let (calls, others): (Vec<Observation>, _) = all[&own].iter().partition(is_client);
+        if calls.len() > all[&transit].len() * TUNING.min_peers {
             continue;
         }
         let server_ns = all[&transit].iter().filter_map(|observation| {
@@ -220,17 +227,15 @@ fn adopt_unanswered_calls(data: &Dataset, all: &mut BTreeMap<ComponentKey, Vec<O
             .map(|observation| (observation.ns, observation.weight))
             .collect::<Distribution>()
             .median();
-        let unanswered =
-            all.remove(&own).unwrap_or_default().into_iter().filter_map(|observation| {
-                let ns = observation.ns - server_ns;
-                (ns > transit_ns).then(|| Observation {
-                    ns,
-                    path_ns: observation.path_ns.min(ns),
-                    ..observation
-                })
-            });
+        let unanswered = calls.into_iter().filter_map(|observation| {
+            let ns = observation.ns - server_ns;
+            let path_ns = observation.path_ns.min(ns);
+            (ns > transit_ns).then_some(Observation { ns, path_ns, ..observation })
+        });
+        all.insert(own, others);
         let observations = all.entry(transit).or_default();
         observations.extend(unanswered);
         observations.sort_by_key(|observation| (observation.row, observation.call));
     }
+    all.retain(|_, observations| !observations.is_empty());
 }

@@ -90,6 +90,10 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
             }
             10 => operator.operator_info = value.text(),
             11..=13 => number_after.push(value.text()),
+            // This is -1 if it was not measured.
+            15 if value.number() <= i64::MAX as u64 => {
+                operator.disk = format!("{} bytes", value.number());
+            }
             _ => {}
         }
     }

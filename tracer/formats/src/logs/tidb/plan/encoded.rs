@@ -109,6 +109,7 @@ fn operator(line: &str) -> Option<Operator> {
         operator_info: operator_info.to_owned(),
         rows: cells.next().and_then(|text| text.parse().ok()),
         info: cells.next().unwrap_or_default().to_owned(),
+        disk: cells.nth(1).unwrap_or_default().to_owned(),
         line: 0,
     })
 }

@@ -9,6 +9,7 @@ use super::super::{ReadStatements, Statements};
 use super::Plan;
 use super::printed::Table;
 use crate::logs::SkipCounts;
+use crate::logs::syntax::time::parse_duration;
 use raftlens_model::TraceSet;
 
 const DAY_SECONDS: u64 = 86_400;
@@ -34,17 +35,38 @@ impl PlanReader {
         PlanReader { statements: Statements::default(), day_ns }
     }
 
-    /// Adds the plan that starts at `first_line`; `before` is the preceding text.
-    fn take(&mut self, text: &str, first_line: u64, before: &str, traces: &mut TraceSet) {
+    /// Adds the plan that starts at `first_line`, given the texts before and after it.
+    fn take(
+        &mut self,
+        text: &str,
+        first_line: u64,
+        [before, after]: [&str; 2],
+        traces: &mut TraceSet,
+    ) {
         let Some(plan) = Plan::from_field(text) else { return };
-        let took_ns = plan.took_ns();
+
+        // A plan omits what ran during planning. The client's own time is rounded, and so counts only
+        // if the plan leaves most of it open.
+        let footer = after.lines().next().map(str::trim);
+        let waited_ns = footer.and_then(client_ns).filter(|ns| *ns / 2 > plan.took_ns());
+        let took_ns = waited_ns.unwrap_or(plan.took_ns());
+
         let took = format!("{took_ns}ns");
         let mut record = Record::new(first_line);
+        record.footer = footer.filter(|_| waited_ns.is_some());
         record.set(Field::Took, &took, 0);
         record.set(Field::Plan, text, 0);
         record.ended_ns = self.day_ns.checked_add(took_ns);
         self.statements.add(&record, &sql(before), traces);
     }
+}
+
+/// Parses the last line of the `mysql` client, such as `3 rows in set (1 min 9.35 sec)`, to nanoseconds.
+fn client_ns(footer: &str) -> Option<u64> {
+    let (_, took) = footer.split_once(" in set")?.1.rsplit_once('(')?;
+    let units = [(" hours", "h"), (" hour", "h"), (" min", "m"), (" sec", "s"), (" ", "")];
+    let took = took.strip_suffix(')')?.to_owned();
+    parse_duration(&units.iter().fold(took, |took, (word, unit)| took.replace(word, unit)))
 }
 
 /// Extracts the statement from console output: the text after the last `explain analyze`, without
@@ -73,7 +95,12 @@ impl ReadStatements for PlanReader {
                 None if belongs => begin = Some((at, number)),
                 Some((from, first_line)) if !belongs => {
                     let told = text.get(before..from).unwrap_or_default();
-                    self.take(text.get(from..at).unwrap_or_default(), first_line, told, traces);
+                    self.take(
+                        text.get(from..at).unwrap_or_default(),
+                        first_line,
+                        [told, line],
+                        traces,
+                    );
                     (table, before, begin) = (Table::default(), at, None);
                 }
                 _ => {}
@@ -82,7 +109,7 @@ impl ReadStatements for PlanReader {
         }
         if let Some((from, first_line)) = begin {
             let told = text.get(before..from).unwrap_or_default();
-            self.take(text.get(from..).unwrap_or_default(), first_line, told, traces);
+            self.take(text.get(from..).unwrap_or_default(), first_line, [told, ""], traces);
         }
         self.statements.finish(traces);
     }

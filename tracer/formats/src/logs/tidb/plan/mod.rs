@@ -49,6 +49,8 @@ pub(in crate::logs) struct Operator {
     operator_info: String,
     /// The execution info: runtime statistics.
     info: String,
+    /// What it wrote to disk, such as `412.7 MB` or `N/A`.
+    disk: String,
     /// Its line number.
     line: u64,
 }
@@ -198,7 +200,15 @@ impl Plan {
 
     /// Returns the total of a store counter.
     pub(super) fn count(&self, field: Field) -> u64 {
-        requests::count(&self.operators, field)
+        let total = requests::count(&self.operators, field);
+        if total > 0 || field != Field::ProcessedKeys {
+            return total;
+        }
+
+        // Without `scan_detail`, each row of a scan in TiKV was a key.
+        let scans =
+            self.operators.iter().filter(|it| it.name.contains("Scan") && !it.is_in_tiflash());
+        scans.filter_map(|scan| scan.rows).fold(0, u64::saturating_add)
     }
 
     /// Describes the slowest operator and its store. `store` is the slowest store if the plan names
@@ -251,10 +261,11 @@ impl Plan {
         Some(format!("{name} gave {rows} rows where {expected:.0} had been expected"))
     }
 
-    /// Returns the table of that operator, or the first one that it reads.
-    pub(super) fn misestimated_table(&self) -> Option<&str> {
-        let mut operators = self.operators.iter().skip(self.worst_estimate()?.0);
-        operators.find_map(|operator| operator.object.strip_prefix("table:")?.split(',').next())
+    /// Describes the first operator that wrote its rows to disk.
+    pub(super) fn spill(&self) -> Option<String> {
+        let has_bytes = |disk: &str| disk.contains(|digit| matches!(digit, '1'..='9'));
+        let operator = self.operators.iter().find(|operator| has_bytes(&operator.disk))?;
+        Some(format!("{} spilled {} to disk", operator.name, abbreviate(&operator.disk)))
     }
 }
 

@@ -12,6 +12,7 @@ enum Column {
     Object,
     Info,
     What,
+    Disk,
     Other,
 }
 
@@ -26,6 +27,7 @@ impl Column {
             "access object" => Column::Object,
             "execution info" => Column::Info,
             "operator info" => Column::What,
+            "disk" => Column::Disk,
             _ => Column::Other,
         }
     }
@@ -108,7 +110,7 @@ impl Table {
             self.vertical.line = number;
         }
         self.vertical.set(column, value.strip_prefix(' ').unwrap_or(value));
-        column != Column::Other || matches!(name.trim(), "memory" | "disk")
+        column != Column::Other || name.trim() == "memory"
     }
 
     /// Returns the operators at the end of the table.
@@ -153,6 +155,7 @@ impl Operator {
                     object_in(text).clone_into(&mut self.object);
                 }
             }
+            Column::Disk => text.clone_into(&mut self.disk),
             Column::Other => {}
         }
     }

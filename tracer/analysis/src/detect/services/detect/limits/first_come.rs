@@ -1,4 +1,4 @@
-//! Finds a limit whose wait is inside the span, if the work varies too much for even spacing.
+//! Finds a limit whose wait is inside the span.
 //!
 //! The calls are replayed through a first-come, first-served queue with `k` slots (Kiefer and
 //! Wolfowitz, *On the theory of queues with many servers*, 1955). With too few slots, calls end

@@ -3,17 +3,15 @@
 //! No single trace shows one, but across requests they all look alike: at most `k` calls are served
 //! at once, and the next one starts just when another ends. Each operation of each process is
 //! tested, and so are all of its server spans and all of its calls to one backend, which may share
-//! a pool. There are three tests, by where the span starts:
+//! a pool. There are two tests, by where the span starts:
 //!
 //! | file | the span starts | evidence |
 //! |---|---|---|
 //! | `handoffs.rs` | after the wait | a ceiling on the calls in flight; starts coincide with ends |
-//! | `completions.rs` | before the wait | completions are evenly spaced, whenever the calls arrive |
 //! | `first_come.rs` | before the wait | durations follow the wait that a FIFO queue predicts |
 //!
-//! All need every call of a period, so they run on the stream and not on the sample.
+//! Both need every call of a period, so they run on the stream and not on the sample.
 
-mod completions;
 mod first_come;
 mod handoffs;
 
@@ -272,9 +270,7 @@ impl Limits {
             let answered = calls.iter().filter(|call| call.is_answered).count();
             answered == 0 || answered as f64 >= calls.len() as f64 * TUNING.agreement
         });
-        let inside_spans = threads.map_mut(&mut others, |calls| {
-            completions::find(calls, least_ns).or_else(|| first_come::find(calls, least_ns))
-        });
+        let inside_spans = threads.map_mut(&mut others, |calls| first_come::find(calls, least_ns));
         queues.extend(inside_spans.into_iter().flatten());
 
         queues.into_iter().for_each(|queue| self.keep(queue));
