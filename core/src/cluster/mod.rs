@@ -1,13 +1,15 @@
 //! An embedded cluster: several stores in one process, each with its own engine, on a network that
-//! can hold and drop messages.
+//! can delay, hold and drop messages.
 
 pub(crate) mod client;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+
+use tokio::runtime::Handle;
 
 use crate::clock::{Clock, MonotonicRawClock};
 use crate::cluster::client::{Client, StoreHandles};
@@ -128,6 +130,9 @@ pub struct Cluster {
     block_cache: BlockCache,
     /// Number of store starts, so that no two starts get the same read IDs.
     starts: u64,
+    /// The latency of each slow disk, which outlasts a restart of its store.
+    disk_delays: Mutex<BTreeMap<StoreId, Duration>>,
+    runtime: Handle,
 }
 
 impl Cluster {
@@ -153,6 +158,8 @@ impl Cluster {
             pd: Pd::default(),
             block_cache: BlockCache::new(config.block_cache_bytes),
             starts: 0,
+            disk_delays: Mutex::default(),
+            runtime: Handle::current(),
             config,
         };
         for store in cluster.open_stores()? {
@@ -239,6 +246,9 @@ impl Cluster {
     fn run_store(&mut self, store: OpenStore) -> Result<(), StoreError> {
         let id = store.id();
         let store = store.start(&self.network)?;
+        let delays = self.disk_delays.get_mut().unwrap_or_else(PoisonError::into_inner);
+        store.slow_disk(delays.get(&id).copied().unwrap_or_default());
+
         self.handles.write().unwrap_or_else(PoisonError::into_inner).insert(id, store.kv());
         self.stores.insert(id, store);
         Ok(())
@@ -274,6 +284,21 @@ impl Cluster {
     /// The network between the stores.
     pub fn network(&self) -> &LocalNetwork<<StoreEngine as Engine>::Snapshot> {
         &self.network
+    }
+
+    /// Adds `delay` to each message from one store to another, and not to those in the other direction.
+    /// [`Duration::ZERO`] ends that. Messages keep their order, and tokio's timer adds up to 2 ms.
+    pub fn delay_link(&self, from: StoreId, to: StoreId, delay: Duration) {
+        self.network.delay((from, to), delay, &self.runtime);
+    }
+
+    /// Adds `delay` to each fsync of a store's Raft log, during which that Raft thread handles nothing
+    /// else. [`Duration::ZERO`] ends that. It also holds for a store that starts later.
+    pub fn slow_disk(&self, store: StoreId, delay: Duration) {
+        self.disk_delays.lock().unwrap_or_else(PoisonError::into_inner).insert(store, delay);
+        if let Some(store) = self.store(store) {
+            store.slow_disk(delay);
+        }
     }
 
     /// The placement driver, which knows the regions and their leaders.

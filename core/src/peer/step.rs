@@ -82,6 +82,10 @@ impl<E: Engine> Peer<E> {
                 if trace.is_none() {
                     return self.step(ctx, *raft_message, from_lease);
                 }
+
+                // The delay of the response counts from before the span starts, and the mailbox wait until
+                // after it. So time without a CPU in between is never left to the network.
+                let dequeued_at = ctx.monotonic_raw_now();
                 let span = tracing::info_span!(
                     parent: None, "step", owner = "Peer", code.function.name = "Peer::step",
                     raft.store_id = ctx.store_id.0 as i64,
@@ -111,7 +115,7 @@ impl<E: Engine> Peer<E> {
                 ctx.tracer.follow(&span, trace, HandOver::Message);
                 let propagated = ctx.tracer.context_of(&span).or(trace);
                 let _entered = span.enter();
-                self.propagate_trace(&raft_message, propagated, ctx.monotonic_raw_now());
+                self.propagate_trace(&raft_message, propagated, dequeued_at);
                 self.step(ctx, *raft_message, from_lease);
             }
         }
@@ -265,10 +269,11 @@ impl<E: Engine> Peer<E> {
         let sent = sent.or_else(|| {
             self.replication_trace(&message).map(|(trace, since)| (trace, Some(since)))
         });
-        let kept = sent.and_then(|(_, since)| {
-            let (since, now) = (since?, ctx.monotonic_raw_now());
+        let since = sent.and_then(|(_, since)| since);
+        let built_at = since.map(|_| ctx.monotonic_raw_now());
+        let kept = since.zip(built_at).map(|(since, now)| {
             let WaitParts { disk, poller, .. } = ctx.log.split(since, now);
-            Some(Kept { wait: now.saturating_since(since), disk, poller })
+            Kept { wait: now.saturating_since(since), disk, poller }
         });
         RaftMessage {
             cluster: ctx.cluster,
@@ -280,7 +285,7 @@ impl<E: Engine> Peer<E> {
             payload: Payload::Raft(Box::new(message)),
             from_lease: false,
             trace: sent.map(|(trace, _)| trace),
-            received_at: None,
+            received_at: built_at,
             kept,
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raft::eraftpb;
 
 use crate::apply::ApplyRes;
-use crate::clock::Instant;
+use crate::clock::{Clock, Instant};
 use crate::codec::message_type_name;
 use crate::ids::RegionId;
 use crate::peer_storage::MergedRegion;
@@ -51,10 +51,22 @@ pub struct RaftMessage {
     pub trace: Option<TraceContext>,
     /// Arrival time on the receiver's clock, for measuring the mailbox wait; not transmitted. Set
     /// only if the message is traced or acknowledges a round that a traced read may have joined.
+    ///
+    /// Until the transport takes the message, it is the time up to which `kept` is measured.
     pub received_at: Option<Instant>,
     /// The delay on the sender. Set only if the message is traced, and for a read only on its first
     /// transmission.
     pub kept: Option<Kept>,
+}
+
+impl RaftMessage {
+    /// Extends the delay on the sender to the time at which the transport takes the message. The sender
+    /// may have lost its CPU since it built the message, and that time must not count as transit.
+    pub(crate) fn hand_over(&mut self, sender_clock: &dyn Clock) {
+        if let (Some(kept), Some(built_at)) = (&mut self.kept, self.received_at.take()) {
+            kept.wait += sender_clock.monotonic_raw_now().saturating_since(built_at);
+        }
+    }
 }
 
 /// The time between the cause of a message and its transmission.

@@ -10,6 +10,7 @@
 //! All protocol logic is in `peer/`. This module has only threads, queues and disk I/O.
 
 mod apply_worker;
+mod disk_delay;
 pub(crate) mod ident;
 pub(crate) mod open;
 mod poller;
@@ -25,6 +26,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
 pub use self::apply_worker::ApplyGate;
+use self::disk_delay::DiskDelay;
 pub use self::start::StoreError;
 use crate::clock::Clock;
 use crate::config::Config;
@@ -120,6 +122,7 @@ pub struct Store {
     network: LocalNetwork<<StoreEngine as Engine>::Snapshot>,
     scheduler: mpsc::UnboundedSender<Scheduled>,
     gate: ApplyGate,
+    disk_delay: DiskDelay,
     failure: Arc<OnceLock<Error>>,
     refused: Arc<RefusedMessages>,
     ticker: JoinHandle<()>,
@@ -150,6 +153,11 @@ impl Store {
     /// The gate that pauses and resumes the apply threads.
     pub fn apply_gate(&self) -> &ApplyGate {
         &self.gate
+    }
+
+    /// Adds `delay` to each fsync of its Raft threads.
+    pub(crate) fn slow_disk(&self, delay: Duration) {
+        self.disk_delay.set(delay);
     }
 
     /// The fatal error that stopped the store, such as a full disk or corrupt data.

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::mpsc;
 
 use crate::apply::ApplyTask;
-use crate::engine::Engine;
+use crate::engine::{Durability, Engine};
 use crate::error::Error;
 use crate::ids::RegionId;
 use crate::pd::{Pd, PdTask};
@@ -20,6 +20,7 @@ use crate::router::mailbox::{Mailbox, Scheduled};
 use crate::router::message::{PeerMsg, RaftMessage};
 use crate::router::{NO_REGION, Router};
 use crate::store::Fsms;
+use crate::store::disk_delay::DiskDelay;
 use crate::trace::thread_log::Work;
 use crate::transport::Transport;
 
@@ -34,6 +35,7 @@ pub(crate) struct Poller<E: Engine> {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) apply: Vec<mpsc::UnboundedSender<ApplyTask>>,
     pub(crate) pd: Pd,
+    pub(crate) disk_delay: DiskDelay,
     pub(crate) failure: Arc<OnceLock<Error>>,
 }
 
@@ -116,7 +118,7 @@ impl<E: Engine> Poller<E> {
         polled: &mut [PolledRegion<'_, E>],
         messages: &mut Vec<PeerMsg<E::Snapshot>>,
     ) -> Result<(), Error> {
-        let Poller { ctx, fsms, router, wake, transport, apply, pd, .. } = self;
+        let Poller { ctx, fsms, router, wake, transport, apply, pd, disk_delay, .. } = self;
         let mailbox_capacity = ctx.config.mailbox_capacity;
         let mut store =
             Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity };
@@ -133,6 +135,9 @@ impl<E: Engine> Poller<E> {
         while let Some(durability) = round.resume(ctx, &mut store)? {
             let before = ctx.clock.0.monotonic_raw_now();
             ctx.engine.write(&ctx.effects.writes, durability)?;
+            if durability == Durability::Synced {
+                disk_delay.wait();
+            }
             ctx.effects.writes.clear();
             let now = ctx.clock.0.monotonic_raw_now();
             ctx.log.note(Work::Disk, before, now);

@@ -34,6 +34,7 @@ use crate::router::message_checks::{MessageGate, RefusedMessages};
 use crate::router::{RaftRouter, Router};
 use crate::rules::Rules;
 use crate::store::apply_worker::ApplyWorker;
+use crate::store::disk_delay::DiskDelay;
 use crate::store::ident::StoreIdentError;
 use crate::store::open::OpenStore;
 use crate::store::poller::Poller;
@@ -137,6 +138,7 @@ struct Starting {
     scheduler: mpsc::UnboundedSender<Scheduled>,
     schedule: Arc<Mutex<mpsc::UnboundedReceiver<Scheduled>>>,
     gate: ApplyGate,
+    disk_delay: DiskDelay,
     failure: Arc<OnceLock<Error>>,
     refused: Arc<RefusedMessages>,
     disk_space: DiskSpace,
@@ -162,6 +164,7 @@ impl Starting {
             scheduler,
             schedule: Arc::new(Mutex::new(schedule)),
             gate: ApplyGate::default(),
+            disk_delay: DiskDelay::default(),
             failure: Arc::default(),
             refused: Arc::default(),
             disk_space: DiskSpace::default(),
@@ -195,6 +198,7 @@ impl Starting {
             network: self.network,
             scheduler: self.scheduler,
             gate: self.gate,
+            disk_delay: self.disk_delay,
             failure: self.failure,
             refused: self.refused,
             ticker,
@@ -217,6 +221,7 @@ impl Starting {
                 transport: Arc::new(self.network.clone()),
                 apply: apply.clone(),
                 pd: self.store.pd.clone(),
+                disk_delay: self.disk_delay.clone(),
                 failure: Arc::clone(&self.failure),
             };
             threads.push(self.start_thread("raft", move || poller.run())?);

@@ -1,14 +1,18 @@
-//! An in-process transport between stores, with filters that drop or hold messages.
+//! An in-process transport between stores, with filters that drop or hold messages, and delayed links.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::runtime::Handle;
 
 use crate::ids::{RegionId, StoreId};
 use crate::router::Router;
 use crate::router::message::{ClusterTag, MessageKind, RaftMessage};
 use crate::router::message_checks::MessageGate;
 use crate::transport::Transport;
+use crate::transport::delay::DelayedLink;
 
 /// The effect of a filter on matching messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +60,8 @@ struct Inner<S> {
     stores: BTreeMap<StoreId, (Router<S>, MessageGate)>,
     filters: Vec<Active>,
     next_id: u64,
+    /// The links that have had a delay, by sending and receiving store.
+    delayed: BTreeMap<(StoreId, StoreId), DelayedLink>,
 }
 
 /// The network of an embedded cluster. Delivery between two stores is FIFO.
@@ -69,7 +75,12 @@ impl<S> Clone for LocalNetwork<S> {
 
 impl<S> Default for LocalNetwork<S> {
     fn default() -> Self {
-        let inner = Inner { stores: BTreeMap::new(), filters: Vec::new(), next_id: 0 };
+        let inner = Inner {
+            stores: BTreeMap::new(),
+            filters: Vec::new(),
+            next_id: 0,
+            delayed: BTreeMap::new(),
+        };
         LocalNetwork(Arc::new(Mutex::new(inner)))
     }
 }
@@ -139,6 +150,24 @@ impl<S> LocalNetwork<S> {
     }
 }
 
+impl<S: Send + Sync + 'static> LocalNetwork<S> {
+    /// Sets the latency that the link from one store to another adds. A task on `runtime` delivers its messages.
+    pub(crate) fn delay(&self, link: (StoreId, StoreId), delay: Duration, runtime: &Handle) {
+        // The task must not keep the network alive, or it would never end.
+        let network = Arc::downgrade(&self.0);
+        let arrive = move |message| {
+            let Some(network) = network.upgrade().map(LocalNetwork) else { return };
+            let mut inner = network.lock();
+            inner.delayed.entry(link).and_modify(|delayed| delayed.in_flight -= 1);
+            deliver(&mut inner, message);
+        };
+
+        let mut inner = self.lock();
+        inner.delayed.entry(link).or_insert_with(|| DelayedLink::start(runtime, arrive)).delay =
+            delay;
+    }
+}
+
 /// Removes a filter and returns its held messages.
 fn take_filter<S>(inner: &mut Inner<S>, id: FilterId) -> Vec<RaftMessage> {
     let position = inner.filters.iter().position(|active| active.id == id);
@@ -162,7 +191,18 @@ fn deliver<S>(inner: &mut Inner<S>, message: RaftMessage) {
 impl<S: Send + Sync + 'static> Transport for LocalNetwork<S> {
     fn send(&self, messages: Vec<RaftMessage>) {
         let mut inner = self.lock();
-        messages.into_iter().for_each(|message| deliver(&mut inner, message));
+        for mut message in messages {
+            // Transit begins here. The wait for the lock, and for earlier messages, is the sender's.
+            let link = (message.from.store(), message.to.store());
+            if let Some((_, sender)) = inner.stores.get(&link.0) {
+                message.hand_over(&*sender.clock.0);
+            }
+
+            match inner.delayed.get_mut(&link).filter(|delayed| delayed.is_active()) {
+                Some(delayed) => delayed.send(message),
+                None => deliver(&mut inner, message),
+            }
+        }
     }
 }
 
@@ -178,11 +218,10 @@ impl<S> fmt::Debug for LocalNetwork<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::ClockHandle;
-    use crate::clock::ManualClock;
+    use crate::clock::{Clock as _, ClockHandle, ManualClock};
     use crate::engine::MemorySnapshot;
     use crate::region::{PeerMeta, RegionEpoch};
-    use crate::router::message::Payload;
+    use crate::router::message::{Kept, Payload};
 
     #[test]
     fn store_accepts_own_messages_and_counts_rejections() {
@@ -221,5 +260,42 @@ mod tests {
         ]);
         let counts: Vec<_> = refused.counts().filter(|(_, count)| *count > 0).collect();
         assert_eq!(counts, [("other_cluster", 1), ("other_timing", 1)]);
+    }
+
+    #[test]
+    fn the_time_until_the_transport_takes_a_message_is_the_senders() {
+        let (clock, cluster) = (Arc::new(ManualClock::default()), ClusterTag::default());
+        let network = LocalNetwork::<MemorySnapshot>::default();
+        let clock_handle = ClockHandle(clock.clone());
+        let gate = MessageGate {
+            store: StoreId(1),
+            cluster,
+            refused: Arc::default(),
+            clock: clock_handle,
+        };
+        network.register(gate, Router::new());
+        network.add_filter(MessageFilter::default(), Action::Hold);
+
+        let peer = |id| PeerMeta { id, store_id: id, ..PeerMeta::default() };
+        let message = RaftMessage {
+            cluster,
+            region_id: RegionId(1),
+            region: None,
+            from: peer(1),
+            to: peer(2),
+            epoch: RegionEpoch::default(),
+            payload: Payload::RegionWakeUp,
+            from_lease: false,
+            trace: None,
+            received_at: Some(clock.monotonic_raw_now()),
+            kept: Some(Kept { wait: Duration::from_millis(1), ..Kept::default() }),
+        };
+
+        // The sender has no CPU between building the message and sending it.
+        clock.advance(Duration::from_millis(96));
+        network.send(vec![message]);
+
+        let sent = &network.lock().filters[0].held[0];
+        assert_eq!((sent.kept.unwrap().wait, sent.received_at), (Duration::from_millis(97), None));
     }
 }

@@ -1,5 +1,6 @@
 //! The transport for Raft messages between stores.
 
+mod delay;
 mod local;
 
 pub use local::{Action, FilterId, LocalNetwork, MessageFilter};
