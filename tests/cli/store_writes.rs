@@ -73,7 +73,7 @@ fn a_slow_write_has_a_sequence_diagram_and_a_jaeger_view() {
     }
     run("convert seed-11.otlp.jsonl -o view.jaeger.json");
     let view = std::fs::read_to_string(directory.path().join("view.jaeger.json")).unwrap();
-    for name in ["write: slow disk (fsync)", "Raft log append", "ack completed the quorum"] {
+    for name in ["cause: slow disk (fsync)", "Raft log append", "ack completed the quorum"] {
         assert!(view.contains(name), "{name} is not in the view");
     }
 }

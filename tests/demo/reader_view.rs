@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{self, Span, TraceSet};
+use raftlens_tracer::view::SpanView as _;
 use raftlens_tracer::viewer;
 use serde_json::Value;
 
@@ -46,7 +47,7 @@ fn shown(file: &Path) -> TraceSet {
 }
 
 fn is_read(span: &Span) -> bool {
-    span.name.starts_with("async_snapshot")
+    &*span.name == "async_snapshot"
 }
 
 /// Asserts that each trace is one connected tree, that child spans cover every read of 1 ms or
@@ -74,7 +75,7 @@ fn assert_complete(shown: &TraceSet) -> usize {
         assert!(share >= 0.95, "{} {}: {share}", read.name, read.trace_id);
 
         let is_slow = *read.attribute("slow").unwrap() == model::Value::Bool(true);
-        if is_slow || read.name.contains("failed") {
+        if is_slow || read.has_failed() {
             assert!(read.text("cause").is_some(), "{} {}", read.name, read.trace_id);
         }
     }

@@ -40,7 +40,7 @@ fn readme_commands_work() {
         ("route.svg", ">Queue.messages<"),
         ("flow.svg", ">apply_reads<"),
         ("flow.dot", "apply_reads"),
-        ("slow.jaeger.json", "async_snapshot: "),
+        ("slow.jaeger.json", "\"cause: "),
         ("read_index.svg", "push_back"),
     ] {
         let text = fs::read_to_string(folder.path().join(file)).unwrap();

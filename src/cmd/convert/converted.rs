@@ -3,7 +3,7 @@
 use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::document::figures;
 use raftlens_tracer::format::{self, Detail, Format, Loss, Losses};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::viewer::{self, DisplayError, Fault};
 
@@ -18,6 +18,8 @@ pub(crate) struct Converted {
     pub(crate) recorded_spans: usize,
     /// The number of unselected traces that are included because selected reads waited with them.
     pub(crate) waited_with: usize,
+    /// The normal requests that are included for comparison.
+    pub(crate) typical: Vec<TraceId>,
     /// The numbers of reads and of other requests in the reader view, if that is used.
     in_view: Option<(usize, usize)>,
     /// Problems that keep a trace viewer from showing spans.
@@ -60,6 +62,10 @@ impl Converted {
         if self.waited_with > 0 {
             let traces = figures::count(self.waited_with, "more trace");
             note!("kept {traces} that slow reads were batched with");
+        }
+        if let Some(first) = self.typical.first() {
+            let requests = figures::count(self.typical.len(), "typical request");
+            note!("kept {requests} to compare with, such as {first}");
         }
         for fault in Fault::ALL {
             let mut found = self.unshown.iter().filter(|problem| problem.fault == fault);

@@ -16,11 +16,11 @@ use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::format::{self, ChunkWriter, Format, Loss, Warning, WriteFileError};
 use raftlens_tracer::live::gather::Purpose;
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::redact::Redaction;
-use raftlens_tracer::selection::{Selected, Selection, Slow};
+use raftlens_tracer::selection::{Selected, Selection, Slow, typical_traces};
 use raftlens_tracer::viewer::{DisplayError, Fault};
 use serde_json::json;
 
@@ -53,7 +53,8 @@ pub(crate) struct ConvertArgs {
     /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
     #[arg(short, long, help_heading = help::OUTPUT)]
     format: Option<String>,
-    /// Keep only slow and failed requests. Slow is as for `raftlens slow`, or at least TIME.
+    /// Keep only slow and failed requests. Slow is as for `raftlens slow`, or at least TIME. Jaeger
+    /// JSON also gets typical Raft reads to compare them with.
     #[arg(
         long,
         value_name = "TIME",
@@ -95,6 +96,16 @@ impl ConvertArgs {
     /// Whether `traces` are written in the reader view.
     fn has_view(&self, target: Format, traces: &TraceSet) -> bool {
         target == Format::JaegerJson && !self.full_record && traces.spans.iter().any(is_store_span)
+    }
+
+    /// Returns the normal requests that an export of all slow ones has as well, for Jaeger's comparison.
+    fn typical(&self, target: Format, analysis: &Analysis) -> Vec<TraceId> {
+        let has_all_slow =
+            self.slow.is_some() && self.trace_id.is_empty() && self.service.is_empty();
+        if !has_all_slow || target != Format::JaegerJson {
+            return Vec::new();
+        }
+        typical_traces(analysis)
     }
 
     fn selection(&self, traces: &TraceSet) -> Result<Selection> {
@@ -226,7 +237,8 @@ fn export_in_chunks(
     target: Format,
     converted: &mut Converted,
 ) -> Result<()> {
-    let (selection, selected) = (args.selection(&TraceSet::default())?, Selected::slow(analysis));
+    let (selection, mut selected) =
+        (args.selection(&TraceSet::default())?, Selected::slow(analysis));
     if selected.traces.is_empty() {
         bail!(
             "{}: {}",
@@ -235,6 +247,8 @@ fn export_in_chunks(
         );
     }
     converted.waited_with = selected.waited_with;
+    converted.typical = args.typical(target, analysis);
+    selected.traces.extend(&converted.typical);
 
     let mut annotator = selection.annotator(&selected, analysis, redaction::selected());
     let mut convert = |mut chunk: TraceSet| {
@@ -272,7 +286,14 @@ fn convert(
 
     let analysis = (has_view || selection.slow.is_some())
         .then(|| Analysis::from_traces(traces.clone(), &options));
-    let selected = selection.for_export(&mut traces, analysis.as_ref(), &[], redaction::selected());
+    converted.typical =
+        analysis.iter().flat_map(|analysis| args.typical(target, analysis)).collect();
+    let selected = selection.for_export(
+        &mut traces,
+        analysis.as_ref(),
+        &converted.typical,
+        redaction::selected(),
+    );
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", selection::why_empty(&selection, &traces));
     }

@@ -34,7 +34,7 @@ pub(super) fn render_all(
     let mut view =
         ReaderView::from_retained(&analysis.spans_around(first.trace_id), analysis).traces;
     for span in view.spans.iter_mut().filter(|span| analysis.store_request(span).is_some()) {
-        // The name of a read in that view repeats its cause.
+        // That view has one name for the reads of any store, and one for their writes.
         if let Some(at) = assembly.find(span.trace_id, span.span_id) {
             span.name = assembly.traces().spans[at].name.clone();
         }

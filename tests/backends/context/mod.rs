@@ -127,7 +127,7 @@ fn the_jaeger_view_has_the_blocking_fsync_and_names_its_stores() {
     let search = format!("{}/ui/search?service=store-1", jaeger(400, 600).url);
     let view = stdout(&["convert", &search, "--slow", "-f", "jaeger"]);
 
-    assert_eq!(view.matches("\"write: slow disk (fsync) on stores 2 and 3\"").count(), 20);
+    assert_eq!(view.matches("\"cause: slow disk (fsync)\"").count(), 20);
     assert_eq!(view.matches("\"blocked by Raft log fsync\"").count(), 20);
 }
 

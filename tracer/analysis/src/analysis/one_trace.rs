@@ -31,7 +31,7 @@ use crate::results::one_request::{Comparison, TimeReason, TimeRow, most_specific
 use crate::results::wait_labels::wait_label;
 
 /// A read or write stands for its caller's request from 1/N of that request's time on.
-pub(crate) const MAIN_REQUEST_DIVISOR: u64 = 3;
+const MAIN_REQUEST_DIVISOR: u64 = 3;
 
 /// A finding explains much of a request from 1/N of its time above the median: the share of a pattern.
 const MUCH_DIVISOR: u64 = 5;

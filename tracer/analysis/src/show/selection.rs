@@ -1,17 +1,22 @@
 //! Filters traces by latency, trace id or service.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_model::redact::Redaction;
 use raftlens_model::view::Key;
-use raftlens_model::{Span, TraceId, TraceSet};
+use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use crate::analysis::options::Options;
 use crate::analysis::{Analysis, Class, Request};
+use crate::stats::span_hash;
 
 #[doc(hidden)]
 pub use super::export::Annotator;
+
+/// The number of normal requests among which the typical ones are chosen. It is less than an analysis
+/// retains of a large input, so the choice does not depend on the window.
+const TYPICAL_SAMPLE: usize = 2_048;
 
 /// The threshold for a slow request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +145,31 @@ impl Selected {
         traces.spans.retain(|span| self.traces.contains(&span.trace_id));
         traces
     }
+}
+
+/// Returns the traces of normal reads and writes to compare the slow ones with: for each store and read mode
+/// that has a slow request, the one of median latency. Jaeger's comparison matches spans by service and name.
+#[doc(hidden)]
+pub fn typical_traces(analysis: &Analysis) -> Vec<TraceId> {
+    let kind = |request: &Request| {
+        let facts = &request.waits()?.facts;
+        Some((facts.is_write(), facts.store, facts.mode.clone()))
+    };
+    let (slow, mut normal): (Vec<&Request>, Vec<&Request>) =
+        analysis.requests().iter().partition(|request| request.class >= Class::Slow);
+    let slow_kinds: BTreeSet<_> = slow.into_iter().filter_map(kind).collect();
+
+    normal.sort_by_cached_key(|request| span_hash(request.trace_id, SpanId::default()));
+    normal.truncate(TYPICAL_SAMPLE);
+    normal.sort_by_key(|request| request.duration_ns);
+
+    let mut by_kind: BTreeMap<_, Vec<TraceId>> = BTreeMap::new();
+    for request in normal {
+        if let Some(kind) = kind(request).filter(|kind| slow_kinds.contains(kind)) {
+            by_kind.entry(kind).or_default().push(request.trace_id);
+        }
+    }
+    by_kind.into_values().map(|traces| traces[traces.len() / 2]).collect()
 }
 
 /// Selects the slow and failed requests among some traces, and those they waited with.

@@ -114,16 +114,25 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     let root = view.spans.iter().find(is_slow).unwrap();
     assert_eq!((service(&view, root), root.text("cause")), ("store-1", Some("quorum_network")));
 
-    // The name has the cause only once that is a finding, and not the ordinary latency tail.
-    assert_eq!(&*root.name, "async_snapshot (read_index)");
+    // The cause has a row only once it is a finding, and not the ordinary latency tail.
+    let is_cause = |span: &&Span| span.trace_id == root.trace_id && span.name.starts_with("cause");
+    assert_eq!(view.spans.iter().find(is_cause), None);
     let mut options = Options::default();
     options.threshold_ns = Some(2_000_000);
     let strict =
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
+    let cause = strict.spans.iter().find(is_cause).unwrap();
+    assert_eq!((&*cause.name, cause.duration_ns()), ("cause: network delay to the quorum", 0));
+    assert!(cause.text("detail").unwrap().contains("store 1 -> store 2"));
+
+    // Viewers order rows by their start, and search and compare traces by name.
+    let rows = strict.spans.iter().filter(|span| span.parent_span_id == Some(root.span_id));
     assert_eq!(
-        &*strict.spans.iter().find(is_slow).unwrap().name,
-        "async_snapshot: network delay to the quorum, store 1 -> store 2 (read_index)"
+        rows.filter(|row| row.trace_id == root.trace_id && row.start_ns <= cause.start_ns).count(),
+        1
     );
+    let mut roots = strict.spans.iter().filter(|span| span.parent_span_id.is_none());
+    assert!(roots.all(|root| &*root.name == "async_snapshot"));
 
     assert!(root.text("cause.detail").unwrap().contains("store 2"));
     let has_duration = |name: &str| [" ns", " µs", " ms"].iter().any(|unit| name.contains(unit));

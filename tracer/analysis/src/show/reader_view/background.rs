@@ -24,15 +24,22 @@ pub(super) fn hide(view: &mut TraceSet) -> usize {
             || span.attribute(Key::LogEvent.as_str()).is_some()
     };
     let roots = view.spans.iter().enumerate().filter(|(_, span)| span.parent_span_id.is_none());
-    let (others, requests): (Vec<_>, Vec<_>) = roots.partition(|(_, span)| is_background(span));
-    let requests = requests.into_iter().filter(|(_, span)| is_drawn(span));
+    let others: Vec<_> = roots.filter(|(_, span)| is_background(span)).collect();
+    let hidden: HashSet<TraceId, RandomState> =
+        others.iter().map(|(_, root)| root.trace_id).collect();
+
+    // A request may be below the span of its caller.
+    let is_request = |span: &Span| {
+        let embeds = || span.events.iter().any(|event| *event.name == *EVENT);
+        is_drawn(span) && embeds() && !hidden.contains(&span.trace_id)
+    };
+    let requests = view.spans.iter().enumerate().filter(|(_, span)| is_request(span));
     let mut requests: Vec<(u64, usize)> = requests.map(|(at, span)| (span.start_ns, at)).collect();
     requests.order();
     let Some((_, first)) = requests.first().copied() else { return 0 };
-    let mut hidden: HashSet<TraceId, RandomState> = HashSet::default();
+
     let mut moved: Vec<(usize, SpanEvent)> = Vec::new();
     let drawn = others.iter().filter(|(_, root)| is_drawn(root)).count();
-    hidden.extend(others.iter().map(|(_, root)| root.trace_id));
     let mut spans_of: HashMap<TraceId, Vec<&Span>, RandomState> = HashMap::default();
     for span in view.spans.iter().filter(|span| hidden.contains(&span.trace_id)) {
         spans_of.entry(span.trace_id).or_default().push(span);

@@ -124,6 +124,8 @@ pub(super) struct TraceBuilder<'a, 'b> {
     first: usize,
     /// The stages and main waits. All other bars are details.
     kept: Vec<SpanId>,
+    /// No further bar starts before this time, in nanoseconds since the Unix epoch.
+    earliest_ns: u64,
 }
 
 impl<'a, 'b> TraceBuilder<'a, 'b> {
@@ -152,6 +154,7 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             bars: 0,
             first,
             kept,
+            earliest_ns: 0,
         }
     }
 
@@ -179,6 +182,14 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
         let stage = self.push(parent, bar);
         self.keep(stage);
         stage
+    }
+
+    /// Draws a bar without a duration at the start of the request. Viewers list spans that start together
+    /// in any order, so the bars after it leave out the first microsecond.
+    pub(super) fn draw_first_row(&mut self, bar: Bar) {
+        let start_ns = self.services.traces.spans[self.first].start_ns;
+        self.draw_stage(self.root, Bar { from_ns: start_ns, to_ns: start_ns, ..bar });
+        self.earliest_ns = start_ns.saturating_add(US);
     }
 
     /// Exempts a bar from [`drop_shortest_details`](Self::drop_shortest_details).
@@ -214,7 +225,7 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             parent_span_id: Some(parent),
             name: bar.name,
             kind: SpanKind::Internal,
-            start_ns: floor_to_us(bar.from_ns),
+            start_ns: floor_to_us(bar.from_ns.max(self.earliest_ns.min(bar.to_ns))),
             end_ns: floor_to_us(bar.to_ns),
             resource,
             scope_name: SCOPE.into(),

@@ -3,22 +3,23 @@
 //! A read is recorded as function spans of a few microseconds each, with no span for its waits.
 //! This view keeps its five stages, and adds the result of the [analysis](crate::analysis):
 //!
-//! - the root span, `async_snapshot`, has the read mode and the verdict on a slow read;
+//! - the root span, `async_snapshot`, has the read mode and the verdict on a slow read as tags;
+//! - the first row of a slow or failed read names its cause;
 //! - `route`, `propose`, `inspect` and `apply_reads` follow, as far as the read passed them;
 //! - a bar (a synthetic span) for each wait between them, so that the bars cover the read;
 //! - under a wait, its details: the voters of a quorum, or the concurrent work of a Raft thread;
 //! - a service for each store, so that viewers can colour and filter by store.
 //!
 //! Other store requests, such as writes, become the stages of their critical path. Spans of other
-//! programs are unchanged, except that `raftlens convert` adds the fault to the title (`titles.rs`).
+//! programs are unchanged.
 //!
 //! The conversion is lossless. The recorded spans are embedded in the root span (see
 //! [`enclosed`](crate::show::viewer::enclosed)), and every reader in
 //! [`format`](mod@raftlens_formats::format) extracts them. A file in this view therefore gives the
 //! same charts and verdicts as the recording.
 //!
-//! `read.rs` draws a read, `stages.rs` its stages, `round.rs` its heartbeat round, and `request.rs`
-//! other requests.
+//! `read.rs` draws a read, `stages.rs` its stages, `round.rs` its heartbeat round, `verdict.rs` its
+//! cause, and `request.rs` other requests.
 //! `owners.rs` assigns spans to requests, `builder.rs` builds the output spans, `names.rs` names
 //! them, and `background.rs` hides background work.
 
@@ -30,7 +31,7 @@ mod read;
 mod request;
 mod round;
 mod stages;
-mod titles;
+mod verdict;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -70,15 +71,13 @@ impl ReaderView {
     /// Draws recorded spans by their analysis.
     #[doc(hidden)]
     pub fn new(recorded: &TraceSet, analysis: &Analysis) -> ReaderView {
-        let mut view = draw(recorded, &on_corrected_clocks(recorded, analysis), analysis);
-        titles::rename_callers(&mut view.traces, analysis);
-        view
+        draw(recorded, &on_corrected_clocks(recorded, analysis), analysis, CauseRow::Drawn)
     }
 
-    /// Draws any part of the spans that an analysis retained.
+    /// Draws any part of the spans that an analysis retained, for an output that states the causes itself.
     #[doc(hidden)]
     pub fn from_retained(traces: &TraceSet, analysis: &Analysis) -> ReaderView {
-        draw(traces, traces, analysis)
+        draw(traces, traces, analysis, CauseRow::Omitted)
     }
 
     /// Hides the background work of Raft threads, whose traces would bury the requests in a
@@ -112,10 +111,7 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     }
 
     let options = Options { retain: Retain::Chart, ..Options::embedded() };
-    let analysis = Analysis::from_traces(recorded.clone(), &options);
-
-    // The flight recorder exports this view, and must not rename the spans of its host.
-    draw(recorded, &on_corrected_clocks(recorded, &analysis), &analysis)
+    ReaderView::new(recorded, &Analysis::from_traces(recorded.clone(), &options))
 }
 
 fn unchanged(recorded: &TraceSet) -> ReaderView {
@@ -144,8 +140,20 @@ fn on_corrected_clocks(recorded: &TraceSet, analysis: &Analysis) -> TraceSet {
     corrected
 }
 
+/// Whether a slow or failed request gets a row that names its cause.
+#[derive(Clone, Copy, PartialEq)]
+enum CauseRow {
+    Drawn,
+    Omitted,
+}
+
 /// Draws the requests of `recorded`. `corrected` has the same spans on corrected clocks.
-fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> ReaderView {
+fn draw(
+    recorded: &TraceSet,
+    corrected: &TraceSet,
+    analysis: &Analysis,
+    cause_row: CauseRow,
+) -> ReaderView {
     let assembly = Assembly::new(corrected);
     let unretained = analysis.unretained_requests(&assembly);
     let in_store =
@@ -182,7 +190,16 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
         root.attributes
             .extend(finding.and_then(Finding::size).map(|size| builder::text(ROW, size)));
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
-        read::draw(&mut builder, &waits, &stages::find(&assembly, at), read::explanation(request));
+
+        // Such a row is read as a fault, which the ordinary latency tail is not.
+        let explanation = read::explanation(request);
+        if let Some(cause) =
+            explanation.filter(|_| cause_row == CauseRow::Drawn && !request.is_tail())
+        {
+            verdict::draw(&mut builder, cause, waits.facts.store);
+        }
+        read::draw(&mut builder, &waits, &stages::find(&assembly, at), explanation);
+
         if is_write(span) {
             view.requests += 1;
         } else {

@@ -7,51 +7,19 @@ use raftlens_model::{Attribute, Span, Value, WaitState};
 use super::builder::text;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
-use crate::analysis::{Explanation, Place};
 use crate::results::cause::{Cause, CauseId};
-use crate::results::place::list_stores;
 use crate::results::wait_labels::reject_label;
 
 pub use crate::results::wait_labels::wait_label;
 
-/// Names the root span of a read after its [`fault`], if any, and its mode.
-///
-/// A viewer's trace list shows little but the name, and groups traces by it. The name therefore has
-/// the cause but no durations; the sentence of the verdict is in an attribute.
-pub(super) fn root_name(recorded: &Span, facts: &Facts, fault: Option<&str>) -> String {
-    let is_stage = StageRole::of(&recorded.name) == Some(StageRole::Request);
-    let what = match facts.asked {
+/// Names the root span of a read or write. Viewers search, group and compare traces by span name, so the
+/// name has nothing that differs between two reads.
+pub(super) fn root_name<'a>(recorded: &'a Span, facts: &Facts) -> &'a str {
+    match facts.asked {
         _ if facts.is_write() => "write",
-        ReadKind::Scan if is_stage => &format!("{} scan", recorded.name),
-        _ if is_stage => &recorded.name,
+        _ if StageRole::of(&recorded.name) == Some(StageRole::Request) => &recorded.name,
         ReadKind::Scan => "scan",
         _ => "read",
-    };
-    let why = fault.map(|fault| format!(": {fault}")).unwrap_or_default();
-    match (&facts.mode, &facts.error, &facts.waits_in) {
-        (_, Some(_), _) => match facts.leader.filter(|_| facts.asked_leader()) {
-            Some(leader) => format!("{what} failed{why} (leader: store {leader})"),
-            None => format!("{what} failed{why}"),
-        },
-        (Some(mode), None, _) if **mode == *what => format!("{what}{why}"),
-        (Some(mode), None, _) => format!("{what}{why} ({mode})"),
-        (None, None, Some(_)) => format!("{what}{why} (in flight)"),
-        (None, None, None) => format!("{what}{why}"),
-    }
-}
-
-/// Returns the cause and the stores at fault. A viewer puts the store that served the request in
-/// front of it, which is often another one.
-pub(super) fn fault(explanation: &Explanation) -> String {
-    let label = explanation.id.name();
-    let mut stores: Vec<i64> = explanation.at_fault.iter().filter_map(Place::store_id).collect();
-    stores.sort_unstable();
-
-    match explanation.at_fault.first() {
-        None => label.to_owned(),
-        Some(Place::Store(_)) => format!("{label} on {}", list_stores(&stores)),
-        Some(link @ Place::Link(_)) => format!("{label}, {link}"),
-        Some(place) => format!("{label} on {place}"),
     }
 }
 

@@ -8,7 +8,7 @@ use raftlens_model::{
 
 use super::builder::{Bar, TraceBuilder, US, text};
 use super::stages::{self, ReadStage, Row};
-use super::{names, round};
+use super::{names, round, verdict};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
 use crate::account::timeline::store::{Activity, ActivityKind};
@@ -56,29 +56,6 @@ pub(super) fn explanation(request: &Request) -> Option<&Explanation> {
     if could_be_slow(request) { request.explanation() } else { None }
 }
 
-/// Returns the fault for the title of a request. A list of traces is read as a list of faults, which
-/// the ordinary latency tail is not.
-pub(super) fn fault(request: &Request) -> Option<String> {
-    explanation(request).filter(|_| !request.is_tail()).map(names::fault)
-}
-
-fn verdict_attributes(explanation: &Explanation) -> Vec<Attribute> {
-    let mut attributes = vec![
-        text(stored_verdicts::CAUSE, explanation.id.counted_as().as_str()),
-        text(stored_verdicts::AT_FAULT, serde_json::json!(explanation.at_fault).to_string()),
-        text(stored_verdicts::DETAIL, explanation.headline.as_str()),
-    ];
-
-    // Viewers sort by key, and `10` sorts before `2`.
-    let digits = explanation.evidence.len().to_string().len();
-    for (number, line) in (1..).zip(&explanation.evidence) {
-        attributes
-            .push(text(format!("{}{number:0digits$}", stored_verdicts::EVIDENCE), line.as_str()));
-    }
-    attributes.push(text("cause.next_step", explanation.help));
-    attributes
-}
-
 /// Builds the root span of a read, with its mode and verdict. `events` embeds the recorded spans.
 pub(super) fn root(
     recorded: &Span,
@@ -87,7 +64,7 @@ pub(super) fn root(
     events: Vec<SpanEvent>,
 ) -> Span {
     let explanation = explanation(request);
-    let mut attributes = explanation.map(verdict_attributes).unwrap_or_default();
+    let mut attributes = explanation.map(verdict::tags).unwrap_or_default();
 
     // A file with only slow reads has no baseline to derive this from.
     if could_be_slow(request) {
@@ -103,7 +80,7 @@ pub(super) fn root(
     }));
 
     Span {
-        name: names::root_name(recorded, &read.facts, fault(request).as_deref()).into(),
+        name: names::root_name(recorded, &read.facts).into(),
         kind: match recorded.kind {
             SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
             stated => stated,
@@ -249,7 +226,7 @@ fn draw_details(
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
             if let Some(ns) = read.facts.apply_disk_ns {
                 let store = read.facts.store;
-                parts(builder, under, store, &[("Raft thread: fsync".into(), ns)], within);
+                parts(builder, under, store, &[("Raft thread: fsync", ns)], within);
             }
         }
         _ => {}
@@ -364,15 +341,11 @@ pub(super) fn draw_mailbox_wait(
 ) {
     let Some(stay) = stay else { return };
     let (Some(disk), Some(poller)) = (stay.disk_ns, stay.poller_ns) else { return };
-    let served = match stay.region {
-        Some(region) => format!("Raft thread: busy with region {region}"),
-        None => "Raft thread: busy with other regions".to_owned(),
-    };
     let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
-    let mut known = vec![("Raft thread: fsync".to_owned(), disk), (served, poller)];
+    let mut known = vec![("Raft thread: fsync", disk), ("Raft thread: busy with regions", poller)];
     // A sender delays a message for many reasons, but a mailbox waits only for the thread.
     if stay.largest().0 == ThreadActivity::Nobody && !stay.with_sender {
-        known.push(("Raft thread: off-CPU".to_owned(), nobody));
+        known.push(("Raft thread: off-CPU", nobody));
     }
     parts(builder, under, stay.store, &known, within);
 }
@@ -382,14 +355,14 @@ fn parts(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     store: Option<i64>,
-    known: &[(String, u64)],
+    known: &[(&str, u64)],
     (from, to): (u64, u64),
 ) {
     let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= builder.min_part_ns).collect();
     let mut now = from;
     for (at, (name, ns)) in matter.iter().enumerate() {
         let end = now.saturating_add(*ns).min(to);
-        let mut bar = Bar::new(name.as_str(), store, (now, end));
+        let mut bar = Bar::new(*name, store, (now, end));
         if matter.len() > 1 || end < to {
             bar.attributes.push(text(SEQUENTIAL_LAYOUT.0, SEQUENTIAL_LAYOUT.1));
         }

@@ -77,11 +77,7 @@ fn draw_round_trip(
     };
     let Some(asked_ns) = ack.asked_ns else {
         // The heartbeat was not traced, as in a lease renewal.
-        trip.go(
-            ack.at_ns,
-            Bar::new(format!("{message} round trip to store {store}"), Some(store), (0, 0)),
-            None,
-        );
+        trip.go(ack.at_ns, Bar::new(format!("{message} round trip"), Some(store), (0, 0)), None);
         return;
     };
     let bar = |name: &str, store: Option<i64>| Bar::new(name, store, (0, 0));
