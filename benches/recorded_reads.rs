@@ -11,9 +11,6 @@
 
 #![allow(clippy::print_stdout)]
 
-#[path = "../src/cmd/propagation.rs"]
-mod propagation;
-
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::Arc;
@@ -22,7 +19,6 @@ use std::time::{Duration, Instant};
 use raftlens_core::engine::StoreEngine;
 use raftlens_core::{
     Clock, Cluster, ClusterConfig, MonotonicRawClock, RaftKv, ReadFrom, ReadMode, SnapContext,
-    Tracer,
 };
 use raftlens_tracer::recorder::FlightRecorder;
 use serde_json::json;
@@ -44,7 +40,7 @@ impl Reads {
     async fn start(clock: impl Clock) -> Reads {
         let folder = tempfile::tempdir().expect("a folder");
         let mut config = ClusterConfig::new(folder.path(), Vec::new());
-        config.tracer = Tracer::new(propagation::OtelPropagator);
+        config.tracer = raftlens_cluster::tracer();
         config.clock = Arc::new(clock);
         let cluster = Cluster::start(config).await.expect("three stores");
         cluster.wait_for_leaders(Duration::from_secs(10)).await.expect("a leader");

@@ -6,12 +6,9 @@
 
 #![allow(clippy::print_stdout)]
 
-#[path = "../src/cmd/propagation.rs"]
-mod propagation;
-
 use std::time::{Duration, Instant};
 
-use raftlens_core::{Cluster, ClusterConfig, ReadFrom, ReadMode, Tracer};
+use raftlens_core::{Cluster, ClusterConfig, ReadFrom, ReadMode};
 use raftlens_tracer::{Guard, init};
 use serde_json::json;
 use tracing::level_filters::LevelFilter;
@@ -56,7 +53,7 @@ async fn measure(guard: &Guard) -> [Vec<f64>; LEVELS.len()] {
     guard.set_level(LevelFilter::OFF);
     let folder = tempfile::tempdir().expect("a folder");
     let mut config = ClusterConfig::new(folder.path(), Vec::new());
-    config.tracer = Tracer::new(propagation::OtelPropagator);
+    config.tracer = raftlens_cluster::tracer();
     let cluster = Cluster::start(config).await.expect("three stores");
     cluster.wait_for_leaders(Duration::from_secs(10)).await.expect("a leader");
     let client = cluster.client();

@@ -33,7 +33,7 @@ use crate::output::{progress, redaction};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Find out why requests are slow, from traces, logs (etcd, TiDB, ...) or Prometheus.
+/// Draw call flows, inspect traces in Jaeger, and debug slow Raft reads and other requests.
 #[derive(Debug, Parser)]
 #[command(name = "raftlens", version = env!("RAFTLENS_VERSION"), propagate_version = true)]
 struct Cli {
@@ -49,7 +49,7 @@ enum Command {
     Check(WithInput<cmd::check::CheckArgs>),
     /// Print completions for a shell.
     Completions(cmd::completions::CompletionsArgs),
-    /// Convert traces to another format, and report what it cannot hold.
+    /// Export traces for the Jaeger UI, or convert them to another format.
     Convert(cmd::convert::ConvertArgs),
     /// Inject faults into a three-node Raft cluster, and find them in its traces.
     Demo(cmd::demo::DemoArgs),
@@ -66,7 +66,7 @@ enum Command {
     Mdbook(WithInput<cmd::mdbook::MdbookArgs>),
     /// Receive OTLP over gRPC and HTTP; write it to a file or forward it.
     Record(cmd::record::RecordArgs),
-    /// Run deterministic cluster simulations with faults, and explain violations.
+    /// Simulate a cluster: run your own script, inject a cause, or search for violations.
     Sim(cmd::sim::SimArgs),
     /// Rank the causes of slow and failed requests, from traces, logs or metrics.
     Slow(WithInput<cmd::slow::SlowArgs>),

@@ -12,28 +12,34 @@ use clap::{Arg, ArgAction, Command};
 /// Subcommands grouped by task, each with example arguments.
 const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
     (
-        "Why was it slow?",
-        &[
-            ("slow", "traces.otlp.jsonl --threshold 5ms"),
-            ("explain", "traces.otlp.jsonl 4bf92f35"),
-            ("cause", "disk_sync"),
-            ("diff", "before.otlp.jsonl after.otlp.jsonl -o diff.svg"),
-        ],
+        "Run the traced read path",
+        &[("demo", "--output out"), ("sim", "--script examples/lease.sim -o run")],
     ),
     (
-        "Charts",
+        "Draw call flows",
         &[
             ("draw", "traces.jaeger.json --heat p99 -o chart.svg"),
-            ("view", "traces.otlp.jsonl"),
             ("check", "dot/ --source src --trace traces.otlp.jsonl"),
             ("mdbook", "supports html"),
         ],
     ),
     (
-        "Traces",
-        &[("record", "-o traces.otlp.jsonl"), ("convert", "trace.json -o trace.chrome.json")],
+        "Inspect traces in Jaeger",
+        &[
+            ("convert", "traces.otlp.jsonl --slow -o slow.jaeger.json"),
+            ("record", "-o traces.otlp.jsonl"),
+        ],
     ),
-    ("Try it", &[("demo", "--output out"), ("sim", "--inject disk_sync --seeds 1 -o run")]),
+    (
+        "Debug slow reads",
+        &[
+            ("slow", "traces.otlp.jsonl --threshold 5ms"),
+            ("explain", "traces.otlp.jsonl 4bf92f35"),
+            ("diff", "before.otlp.jsonl after.otlp.jsonl -o diff.svg"),
+            ("view", "traces.otlp.jsonl"),
+            ("cause", "disk_sync"),
+        ],
+    ),
     (
         "Setup",
         &[
@@ -54,7 +60,7 @@ const COMMON_OPTIONS: [(&str, &[&str]); 10] = [
     ("mdbook", &[]),
     ("record", &["listen", "output", "for", "forward", "explain"]),
     ("convert", &["slow", "trace-id", "service", "output", "format"]),
-    ("sim", &["inject", "seeds", "faults", "output"]),
+    ("sim", &["script", "inject", "seeds", "faults", "output"]),
 ];
 
 /// Which options the help of a subcommand lists.

@@ -31,12 +31,12 @@ const SUBCOMMANDS: [&str; 14] = [
 
 /// Phrases of the help texts, with the pages that they link to.
 const LINKS: [(&str, &str); 6] = [
-    ("ClickHouse", "clickhouse.md"),
+    ("ClickHouse", "databases.md#clickhouse"),
     ("Raft convention", "spans.md"),
     ("this format", "formats.md"),
     ("TOML mapping", "mappings.md"),
     ("REDACTED", "sharing.md"),
-    ("sequence diagram", "sequence.md"),
+    ("sequence diagram", "pictures.md#the-sequence-diagram"),
 ];
 
 /// Formats an option as it is typed, such as `-o, --output <FILE>`.

@@ -20,7 +20,6 @@ pub(crate) mod slow;
 pub(crate) mod view;
 
 mod interrupt;
-mod propagation;
 mod report_args;
 #[cfg(feature = "source")]
 mod source_charts;

@@ -26,6 +26,7 @@ mod on_call;
 mod only_log_facts;
 mod only_trace_facts;
 mod operators;
+mod own_runs;
 mod pictures;
 mod pipes;
 mod precise;

@@ -262,9 +262,9 @@ fn a_timeline_of_fifty_members_counts_everything_and_stays_small() {
 }
 
 #[test]
-fn the_tutorial_has_current_pictures_and_a_small_window_draws_the_same_lanes() {
+fn the_manual_has_a_current_timeline_and_a_small_window_draws_the_same_lanes() {
     let directory = tempfile::tempdir().unwrap();
-    let page = fs::read_to_string("docs/tutorial.md").unwrap();
+    let page = fs::read_to_string("docs/pictures.md").unwrap();
     for command in
         page.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("raftlens "))
     {
@@ -272,16 +272,14 @@ fn the_tutorial_has_current_pictures_and_a_small_window_draws_the_same_lanes() {
     }
 
     let drawn = |name: &str| fs::read_to_string(directory.path().join(name)).unwrap();
-    for name in ["when.svg", "why.svg", "where.svg"] {
-        let path = Path::new("docs/tutorial").join(name);
-        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-            fs::write(&path, drawn(name)).unwrap();
-        }
-        assert!(fs::read_to_string(path).unwrap() == drawn(name), "{name}: UPDATE_GOLDENFILES=1");
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        fs::write("docs/timeline.svg", drawn("timeline.svg")).unwrap();
     }
+    let stored = fs::read_to_string("docs/timeline.svg").unwrap();
+    assert!(stored == drawn("timeline.svg"), "run with UPDATE_GOLDENFILES=1");
 
     stdout(directory.path(), "slow run/seed-3.otlp.jsonl --window 1MiB -o streamed.svg");
-    assert_eq!(accented(&drawn("streamed.svg")), accented(&drawn("when.svg")));
+    assert_eq!(accented(&drawn("streamed.svg")), accented(&drawn("timeline.svg")));
 }
 
 #[test]

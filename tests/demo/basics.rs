@@ -35,8 +35,13 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .collect();
     names.sort();
-    let files =
-        ["report.html", "slow_reads.jaeger.json", "traces.jaeger.json", "traces.otlp.jsonl"];
+    let files = [
+        "index.html",
+        "report.html",
+        "slow_reads.jaeger.json",
+        "traces.jaeger.json",
+        "traces.otlp.jsonl",
+    ];
     let mut expected = files.map(str::to_owned).to_vec();
     for chart in CHARTS.iter().chain(&["read_path"]) {
         expected.extend([format!("{chart}.dot"), format!("{chart}.svg")]);
@@ -44,6 +49,11 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     expected.push("slow_read.svg".to_owned());
     expected.sort();
     assert_eq!(names, expected);
+    let index = fs::read_to_string(out.join("index.html")).unwrap();
+    for name in names.iter().filter(|name| *name != "index.html") {
+        assert!(index.contains(&format!("=\"{name}\"")), "the start page lacks {name}");
+    }
+
     let diagram = fs::read_to_string(out.join("slow_read.svg")).unwrap();
     assert!(diagram.contains(" finding\"") && diagram.contains(">store "), "{diagram}");
     for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {

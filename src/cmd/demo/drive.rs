@@ -4,14 +4,11 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, bail};
-use raftlens_core::{
-    Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId, Tracer,
-};
+use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId};
 use raftlens_tracer::analysis::Cause;
 
 use crate::cmd::demo::faults::{Fault, Symptom};
 use crate::cmd::demo::{Progress, conditions};
-use crate::cmd::propagation::OtelPropagator;
 
 /// Timeout for a scenario to reach its expected state.
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -70,7 +67,7 @@ impl Driver {
         progress.step("starting three stores");
         let mut config = ClusterConfig::new(data.to_owned(), vec![b"m".to_vec(), b"t".to_vec()]);
         config.config = Config::fast();
-        config.tracer = Tracer::new(OtelPropagator);
+        config.tracer = raftlens_cluster::tracer();
         config.seed = plan.seed;
         let fast = config.config.clone();
         let cluster = Cluster::start(config).await.context("the cluster did not start")?;

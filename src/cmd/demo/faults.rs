@@ -1,17 +1,19 @@
-//! The faults that the demo injects, and what the analysis found while each was active.
+//! The faults that the demo injects, what the analysis found while each was active, and what else it found.
 //!
 //! The analysis sees only the traces. A fault counts as found if reads that started during it have
 //! its symptom.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::analysis::figures::CauseId;
+use raftlens_tracer::analysis::{Analysis, Cause, Population};
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::duration;
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use raftlens_tracer::view::SpanView as _;
+use serde::Serialize;
 use serde_json::json;
 
 /// The sign of a fault in the traces.
@@ -49,7 +51,7 @@ impl Fault {
 
     /// Looks for the symptom among the root spans of the reader's view.
     fn find(&self, view: &TraceSet) -> Matches {
-        let reads = view.spans.iter().filter(|span| !span.name.starts_with("write"));
+        let reads = view.spans.iter().filter(|span| &*span.name != "write");
         let during = reads.filter(|span| self.active_ns.contains(&span.start_ns));
         let is_bad =
             |span: &Span| span.has_failed() || span.attribute("slow") == Some(&Value::Bool(true));
@@ -110,7 +112,54 @@ pub(crate) fn render(report: &mut Document, faults: &[Fault], view: &TraceSet) {
     report.table(table);
 }
 
-/// The same as JSON.
+/// The reads of one cause that no injected fault accounts for.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Unplanned {
+    cause: &'static str,
+    reads: usize,
+    max_ns: u64,
+}
+
+/// Returns the findings that were not injected, such as a stall of this machine, by their number of reads.
+pub(crate) fn unplanned(faults: &[Fault], analysis: &Analysis) -> Vec<Unplanned> {
+    let reads = analysis.requests().iter().filter(|read| read.population == Population::Reads);
+
+    // A slow read without a finding is part of the ordinary latency tail.
+    let mut by_cause: BTreeMap<&str, Unplanned> = BTreeMap::new();
+    for read in reads.filter(|read| !read.findings.is_empty()) {
+        let Some(explanation) = read.explanation() else { continue };
+        if faults.iter().any(|fault| fault.explains(read.start_ns, explanation.cause)) {
+            continue;
+        }
+
+        let cause = explanation.cause.as_str();
+        let row = by_cause.entry(cause).or_insert(Unplanned { cause, ..Unplanned::default() });
+        row.reads += 1;
+        row.max_ns = row.max_ns.max(read.duration_ns);
+    }
+
+    let mut rows = Vec::from_iter(by_cause.into_values());
+    rows.sort_by_key(|row| std::cmp::Reverse(row.reads));
+    rows
+}
+
+/// Adds the table of the findings that were not injected.
+pub(crate) fn render_unplanned(report: &mut Document, rows: &[Unplanned]) {
+    if rows.is_empty() {
+        return;
+    }
+
+    let mut table = Table::new([("cause found", Left), ("reads", Right), ("slowest", Right)]);
+    for row in rows {
+        table.row([row.cause, &row.reads.to_string(), &duration(row.max_ns)]);
+    }
+    report.heading(
+        "It also reports these, which were not injected: side effects, or load on this machine:",
+    );
+    report.table(table);
+}
+
+/// Returns the table of faults as JSON.
 pub(crate) fn json(faults: &[Fault], view: &TraceSet) -> serde_json::Value {
     let row = |fault: &Fault| {
         let Matches { causes, reads, max_ns } = fault.find(view);
@@ -134,7 +183,7 @@ mod tests {
             attributes: vec![Attribute { key: "cause".into(), value: Value::Str(cause.into()) }],
             ..Span::default()
         };
-        let write = Span { name: "write failed".into(), ..read(17, "no_leader") };
+        let write = Span { name: "write".into(), ..read(17, "no_leader") };
         let spans = vec![read(5, "no_leader"), read(15, "no_leader"), read(16, "refused"), write];
         let view = TraceSet { spans, ..TraceSet::default() };
         let fault =

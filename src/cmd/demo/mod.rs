@@ -4,6 +4,7 @@ mod charts;
 mod conditions;
 mod drive;
 mod faults;
+mod index;
 mod progress;
 mod report;
 mod results;
@@ -73,6 +74,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
 
     progress.step("drawing");
     let Run { traces, faults, analysis, view } = run;
+    let unplanned = faults::unplanned(&faults, &analysis);
     let written = results::write(&traces, analysis, &view, &faults, &args.out, args.layout.into())?;
     progress.finish();
 
@@ -80,10 +82,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     if args.json {
         let mut json = table.json(&written, started.elapsed());
         json["faults"] = faults::json(&faults, &view.traces);
+        json["not_injected"] = serde_json::json!(unplanned);
         crate::output::json(json);
     } else {
         crate::output::document(&table.report(
-            &faults,
+            (&faults, &unplanned),
             &view.traces,
             &args.out,
             &written,

@@ -12,7 +12,7 @@ use raftlens_tracer::model::read_stages::StageRole;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 
-use super::faults::{self, Fault};
+use super::faults::{self, Fault, Unplanned};
 use super::results;
 use crate::output::input_names::to_paste;
 
@@ -58,7 +58,7 @@ impl Table {
     /// Builds the report. `view` is the reader's view, and `out` the directory of `written`.
     pub(crate) fn report(
         &self,
-        faults: &[Fault],
+        (faults, unplanned): (&[Fault], &[Unplanned]),
         view: &TraceSet,
         out: &Path,
         written: &[PathBuf],
@@ -75,25 +75,13 @@ impl Table {
             format!("p99 {}", percentile(0.99)),
         ]);
         faults::render(&mut report, faults, view);
+        faults::render_unplanned(&mut report, unplanned);
+
         let path = |name: &str| out.join(name).display().to_string();
-        let mut next = document::Table::new([("", Left), ("", Left), ("", Left)]);
-        next.row([
-            "diagram",
-            &path(results::SLOW_READ),
-            "why one read was slow, message by message",
-        ]);
-        next.row([
-            "chart",
-            &path("read_path.svg"),
-            "call flow of a read; click a stage for its chart",
-        ]);
-        next.row([
-            "page",
-            &path(results::PAGE),
-            "findings, timeline and requests; open it in a browser",
-        ]);
-        next.row(["Jaeger", &path(results::SLOW_READS), "the slow reads; Search > Upload"]);
-        report.heading("open next:").table(next).blank();
+        report.blank().line(format!(
+            "Open {} for the charts, Jaeger and the slow reads.",
+            path(results::INDEX)
+        ));
         let traces = to_paste(&[path(results::TRACES)]);
         report.command("full report", format!("raftlens slow {traces}"));
         if report.is_verbose() {

@@ -1,4 +1,4 @@
-//! Writes the demo's output: an HTML report, charts, the raw traces, their reader view, and the
+//! Writes the demo's output: a start page, an HTML report, charts, the raw traces, their reader view, and the
 //! reader view of only the slow reads.
 
 use std::cmp::Reverse;
@@ -9,7 +9,7 @@ use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::selection::{Selection, Slow};
+use raftlens_tracer::selection::{Selection, Slow, typical_traces};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
@@ -20,6 +20,8 @@ use super::slow_read;
 use crate::output::redaction;
 use crate::output::{self, MAX_PAGE_BYTES};
 
+/// File name of the page that links to all other files.
+pub(crate) const INDEX: &str = "index.html";
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
 /// File name of the sequence diagram of a slow read.
@@ -41,8 +43,10 @@ pub(crate) fn write(
     out: &Path,
     engine: Engine,
 ) -> Result<Vec<PathBuf>> {
-    let mut written = vec![out.join(PAGE)];
-    if let Some(diagram) = slow_read::diagram(&analysis, faults) {
+    let mut written = vec![out.join(INDEX), out.join(PAGE)];
+    let diagram = slow_read::diagram(&analysis, faults);
+    output::write_file(&out.join(INDEX), super::index::page(diagram.is_some()))?;
+    if let Some(diagram) = diagram {
         let path = out.join(SLOW_READ);
         output::write_file(&path, sequence::svg(&diagram))?;
         written.push(path);
@@ -50,10 +54,10 @@ pub(crate) fn write(
     written.extend(super::charts::write(traces, &analysis, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
-    let slowest: Vec<TraceId> = slowest_reads(&analysis).collect();
+    let extra: Vec<TraceId> = slowest_reads(&analysis).chain(typical_traces(&analysis)).collect();
     let mut exported = traces.clone();
     let selected =
-        selection.for_export(&mut exported, Some(&analysis), &slowest, redaction::selected());
+        selection.for_export(&mut exported, Some(&analysis), &extra, redaction::selected());
     let mut slow = selected.only(ReaderView::new(&exported, &analysis).traces);
     for span in &mut slow.spans {
         span.links.retain(|link| selected.traces.contains(&link.trace_id));

@@ -14,6 +14,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
 use raftlens_tracer::analysis::inputs::Wanted;
+use raftlens_tracer::analysis::inputs::defects;
 use raftlens_tracer::analysis::{self, Analysis, Retain};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::join;
@@ -281,6 +282,10 @@ fn draw_spans(
         && let Some(code) = from_log::draw(args, charts, &traces, trace_id)?
     {
         return Ok(code);
+    }
+
+    if let Some(defect) = defects::cut_off_stages(&traces) {
+        note!("warning: {}; fix: {}", defect.description, defect.kind.help());
     }
 
     let spans = args.span_options(trace_id);

@@ -11,7 +11,7 @@ use raftlens_core::sim::{Happening, OpId, Report, RunPath, Story, Violation, Wor
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::simulated::Recorder;
-use raftlens_viz::{DrawOptions, FlowGraph, Format, Options, draw, interactive};
+use raftlens_viz::{DrawOptions, FlowGraph, Format, Heat, Options, draw, interactive};
 
 use super::violation;
 use crate::cmd::sim::propagation::RecordedPropagator;
@@ -161,9 +161,19 @@ pub(crate) fn write_graph(
     graph: &FlowGraph,
     written: &mut Vec<PathBuf>,
 ) -> Result<()> {
+    write_graph_with(path, graph, Heat::default(), written)
+}
+
+/// Writes a graph as SVG and DOT, with its nodes coloured by `heat`.
+pub(crate) fn write_graph_with(
+    path: &Path,
+    graph: &FlowGraph,
+    heat: Heat,
+    written: &mut Vec<PathBuf>,
+) -> Result<()> {
     for (ending, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
         let path = path.with_extension(ending);
-        let text = draw(graph, &DrawOptions { format, ..DrawOptions::default() })?;
+        let text = draw(graph, &DrawOptions { format, heat, ..DrawOptions::default() })?;
         // These files are opened directly in a browser.
         let text = if format == Format::Svg { interactive(&text) } else { text };
         output::write_file(&path, &text)?;

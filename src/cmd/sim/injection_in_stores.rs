@@ -1,12 +1,10 @@
 //! Fault injection in real in-process stores, for `raftlens sim --inject CAUSE --real`.
 
 use anyhow::{Context as _, Result, ensure};
-use raftlens_core::Tracer;
 use raftlens_core::sim::known_causes::{Cause, Plant, run_planted_in_stores};
 use raftlens_tracer::{Guard, init};
 use tracing::level_filters::LevelFilter;
 
-use crate::cmd::propagation::OtelPropagator;
 use crate::cmd::sim::injection::Run;
 
 /// Span capacity per run: a few thousand requests with their heartbeat rounds and messages.
@@ -52,7 +50,7 @@ pub(crate) fn record() -> Result<Guard> {
 /// Runs a seed. Nothing else may record spans concurrently.
 pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<Run> {
     let data = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let (memory, tracer) = (recording.memory(), Tracer::new(OtelPropagator));
+    let (memory, tracer) = (recording.memory(), raftlens_cluster::tracer());
     let mut on_start = || drop(memory.take());
     let ran = run_planted_in_stores(seed, plant, data.path(), tracer, &mut on_start)?;
     let lost = memory.dropped();

@@ -111,8 +111,8 @@ pub(crate) struct SimArgs {
     /// comma-separated list of five-voters, distance, skew, sampling, constant, load and dump.
     #[arg(long, value_name = "LIST", requires = "plant", conflicts_with = "real", help_heading = help::FAULTS)]
     conditions: Option<String>,
-    /// Run this script instead of seeds. Its diagram and traces go to the output directory,
-    /// out/script by default.
+    /// Run your own reads and faults from this script. Its chart and its traces, also for Jaeger, go
+    /// to the output directory, out/script by default.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "faults", "time", "question"], help_heading = help::FAULTS)]
     script: Option<PathBuf>,
     /// Print the results as JSON.

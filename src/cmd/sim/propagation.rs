@@ -1,10 +1,9 @@
-//! The counterpart of `crate::cmd::propagation` for simulated runs, where the recorder has the span IDs.
+//! The counterpart of `raftlens_cluster::tracer` for simulated runs, where the recorder has the span IDs.
 
 use raftlens_core::{HandOver, Propagator, TraceContext};
+use raftlens_tracer::model::{SpanId, TraceId};
 use raftlens_tracer::simulated;
 use tracing::Span;
-
-use crate::cmd::propagation::to_tracer;
 
 /// Gives `core` the span IDs assigned by the simulation recorder.
 #[derive(Clone, Copy, Debug)]
@@ -24,4 +23,10 @@ impl Propagator for RecordedPropagator {
     fn follow(&self, span: &Span, from: TraceContext, kind: HandOver) {
         simulated::follow(span, to_tracer(from), kind.as_str());
     }
+}
+
+fn to_tracer(
+    TraceContext { trace_id, span_id, flags }: TraceContext,
+) -> raftlens_tracer::TraceContext {
+    raftlens_tracer::TraceContext { trace_id: TraceId(trace_id), span_id: SpanId(span_id), flags }
 }

@@ -1,5 +1,7 @@
-//! Sequence diagram of a script: all operations, leader changes, suspect leases, script remarks,
-//! and selected message types.
+//! Runs a script, and writes its traces and its picture.
+//!
+//! A few operations get a sequence diagram, with leader changes, suspect leases, script remarks and selected
+//! message types. Many get a call-flow chart.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,8 +10,12 @@ use anyhow::{Context as _, Result};
 use raftlens_core::sim::script::{Played, play_with};
 use raftlens_core::sim::{Happening, OpId, Scene, Story, Watch, World};
 use raftlens_core::{LeaseState, RuleId, Tracer};
+use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::simulated::Recorder;
+use raftlens_viz::{CallFlow, CallFlowOptions, FlowGraph, Heat};
 
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
@@ -20,6 +26,9 @@ pub(crate) type Shown<'a> = &'a [&'a str];
 
 /// The message types shown for scripts.
 const OF_SCRIPTS: Shown<'_> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
+
+/// The largest number of operations in a sequence diagram. Each takes about 100 px, so this is three screens.
+const MAX_DIAGRAM_OPERATIONS: usize = 24;
 
 /// Builds the diagram of a story. If clients observed a stale read, its edge is red.
 pub(crate) fn diagram<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> Picture<'a> {
@@ -67,7 +76,7 @@ fn called(scene: &Scene) -> Option<OpId> {
     }
 }
 
-/// Runs a script file and writes its diagram and traces into `directory`. For a violation it also
+/// Runs a script file and writes its picture and traces into `directory`. For a violation it also
 /// writes that violation's trace, log and diagram.
 pub(crate) fn run(
     path: &Path,
@@ -98,16 +107,80 @@ pub(crate) fn run(
         let story = world.story();
         let title = path.file_name().map(|name| name.to_string_lossy().replace('_', " "));
         let title = labels::titled(&title.unwrap_or_default(), rules_off);
-        let graph = diagram(world, &story, OF_SCRIPTS).graph(&title);
-        explain::write_graph(&directory.join("script"), &graph, &mut written)?;
         let traces = recorder.take(explain::SERVICE);
-        let path = directory.join("script.otlp.jsonl");
-        format::write_file(&traces, &path, Format::OtlpJsonLines)?;
-        written.push(path);
+
+        let exported = with_distinct_ids(traces.clone(), &played.text);
+        let of_stores = without_clients(exported.clone());
+        let analysis = Analysis::from_traces(of_stores.clone(), &Options::default());
+        let (graph, heat) = match chart(&story, &analysis, &title) {
+            Some(chart) => (chart, Heat::Share),
+            None => (diagram(world, &story, OF_SCRIPTS).graph(&title), Heat::default()),
+        };
+        explain::write_graph_with(&directory.join("script"), &graph, heat, &mut written)?;
+
+        let view = ReaderView::new(&of_stores, &analysis).without_background().traces;
+        for (name, traces, format) in [
+            ("script.otlp.jsonl", &exported, Format::OtlpJsonLines),
+            ("script.jaeger.json", &view, Format::JaegerJson),
+        ] {
+            let path = directory.join(name);
+            format::write_file(traces, &path, format)?;
+            written.push(path);
+        }
+
         if let Some(violation) = explain::clearest(&played.violations) {
             let watched = explain::watched(world, traces, violation);
             written.extend(explain::write(directory, &watched, violation, &title)?);
         }
     }
     Ok((played, written))
+}
+
+/// Returns the call flow of a story that is too long for a sequence diagram.
+fn chart(story: &Story, analysis: &Analysis, title: &str) -> Option<FlowGraph> {
+    if story.scenes.iter().filter_map(called).count() <= MAX_DIAGRAM_OPERATIONS {
+        return None;
+    }
+
+    let mut options = CallFlowOptions::default();
+    options.spans.title = title.to_owned();
+
+    // Requests to a node that is down leave no span to draw.
+    let mut graph = CallFlow::from_analysis(analysis, &options).ok()?.graph;
+
+    // `slow -o` draws the latency over time. Lease reads take no simulated time, and would leave it empty.
+    if let Some(report) = &mut graph.annotations.report {
+        report.distribution = None;
+    }
+    Some(graph)
+}
+
+/// Puts a hash of the script (FNV-1a) into the upper half of each trace ID. Every run counts its traces from
+/// 1, so Jaeger would otherwise merge the reads of two scripts.
+fn with_distinct_ids(mut traces: TraceSet, script: &str) -> TraceSet {
+    let hash = script.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
+    });
+
+    for span in &mut traces.spans {
+        let of_links = span.links.iter_mut().map(|link| &mut link.trace_id);
+        for id in of_links.chain([&mut span.trace_id]) {
+            // Viewers show only the first digits, so those depend on the trace too.
+            id.0 |= u128::from(hash.wrapping_mul(id.0 as u64)) << 64;
+        }
+    }
+    traces
+}
+
+/// Removes the simulator's own span around each request, after which Jaeger would name all traces alike.
+fn without_clients(mut traces: TraceSet) -> TraceSet {
+    let is_client = |span: &Span| span.attribute("sim.op").is_some();
+    let clients: BTreeSet<_> =
+        traces.spans.iter().filter(|span| is_client(span)).map(|span| span.span_id).collect();
+
+    traces.spans.retain(|span| !is_client(span));
+    for span in &mut traces.spans {
+        span.parent_span_id.take_if(|parent| clients.contains(parent));
+    }
+    traces
 }

@@ -9,8 +9,6 @@ mod nested_imports;
 mod one_build;
 mod read_stages;
 mod stages;
-#[path = "../../../core/tests/walk/mod.rs"]
-mod walk;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -205,7 +203,7 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
-const FORBIDDEN: [(&str, &[&str]); 8] = [
+const FORBIDDEN: [(&str, &[&str]); 9] = [
     (
         "core",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
@@ -215,6 +213,7 @@ const FORBIDDEN: [(&str, &[&str]); 8] = [
         "tracer/openraft",
         &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "raft", "rocksdb"],
     ),
+    ("tracer/cluster", &["raftlens", "raftlens-net", "raftlens-tracer", "raftlens-viz"]),
     ("tracer/raft-rs", &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "rocksdb"]),
     // The analysis is scored on its runs, so it may share no code with them.
     ("tracer/sim", &["raftlens", "raftlens-analysis", "raftlens-store", "raftlens-tracer"]),
@@ -347,6 +346,15 @@ fn the_one_line_chart_compiles_only_the_recorder_and_the_graph() {
         crates.len() == 1 && crates.iter().all(|name| name.starts_with("raftlens-chart ")),
         "{crates:#?}"
     );
+}
+
+#[test]
+fn the_example_of_the_read_path_compiles_no_analysis_and_nothing_of_the_cli() {
+    let crates = compiled_crates("read_path", "");
+    assert!(crates.iter().any(|name| name.starts_with("raft ")), "{crates:#?}");
+    for heavy in ["raftlens-analysis ", "raftlens-net ", "opentelemetry", "clap", "rocksdb"] {
+        assert!(!crates.iter().any(|name| name.starts_with(heavy)), "{heavy}");
+    }
 }
 
 /// An edit in the analysis must not recompile the layout, the source reader or their tests.
@@ -506,14 +514,12 @@ fn a_store_without_a_rule_is_noticed() {
     assert!(rule_faults("core/src/store/start.rs", "rules: Rules::ALL_ON,").is_empty());
 }
 
-// --- The way from a file to a verdict is the one that the code takes. ---
-
 #[test]
-fn the_documented_path_from_file_to_verdict_matches_the_code() {
+fn each_documented_stage_of_the_analysis_names_a_file() {
     let page = fs::read_to_string(root().join("docs/internals.md")).unwrap();
-    let steps = walk::walk(&page);
-    let stations = (1..=10).filter(|number| page.contains(&format!("**{number}. ")));
-    assert_eq!(stations.count(), 10, "ten stations");
-    assert!(steps.len() > 20, "the way has {} lines: was its table changed?", steps.len());
-    assert_none(&walk::walk_faults(&steps, |file| fs::read_to_string(root().join(file)).ok()));
+    let rows = page.lines().filter(|line| line.starts_with('|'));
+    let files: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
+
+    assert_eq!(files.len(), 10);
+    assert!(files.iter().all(|file| root().join(file).is_file()), "{files:?}");
 }

@@ -13,6 +13,7 @@
 //! | worker thread | the roots of other threads fill an idle span that they run during | they are its children |
 //! | dropped spans, cancelled request | the flight recorder says so | none |
 //! | long-lived root span | a recorded task with many children of one name, and little else | none |
+//! | cut-off stages | no read that went to the Raft thread has its `propose` | none |
 //!
 //! Repairs come before clock correction, which would take an idle poll for clock skew. Spans of Raft
 //! stores follow a convention of their own, and are left alone.
@@ -25,6 +26,7 @@
 //! }
 //! ```
 
+mod cut_off;
 mod recorded;
 mod roots;
 mod signs;
@@ -38,6 +40,8 @@ use raftlens_model::threads::Threads;
 use raftlens_model::view::SpanSet;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 use serde::{Serialize, Serializer};
+
+pub use self::cut_off::cut_off_stages;
 
 /// Most distinct defects that are counted.
 const DEFECTS_MAX: usize = 1_000;
@@ -72,6 +76,8 @@ raftlens_model::enum_table! {
         CancelledRequest = ["cancelled request", "look for a client that left, a timeout or a shutdown"],
         /// A span is its own ancestor.
         ParentCycle = ["parent cycle", "give each span an ID of its own, and set its parent when it starts"],
+        /// The stages of reads on the Raft thread are not in their traces.
+        CutOffStages = ["cut-off stages", "start the cluster with `raftlens_cluster::start`, or set `ClusterConfig::tracer` to `raftlens_cluster::tracer()`"],
     }
 
     /// Every kind.
@@ -172,6 +178,9 @@ pub(crate) fn find<S: SpanSet + Sync>(
 pub fn repair(traces: &mut TraceSet) -> Vec<Defect> {
     let mut defects = Defects::default();
     workers::attach(traces, true, &mut defects);
+    if let Some(defect) = cut_off_stages(traces) {
+        defects.add(defect);
+    }
 
     let mut repairs = Vec::new();
     for mut occurrence in

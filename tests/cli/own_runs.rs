@@ -1,0 +1,144 @@
+//! An experiment of one's own on the read path: scripts, their files for Jaeger, and a missing propagator.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::model::{Span, TraceId, TraceSet};
+
+/// Returns standard output and standard error together.
+fn raftlens(directory: &Path, arguments: &str) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let output = command.args(arguments.split(' ')).current_dir(directory).output().unwrap();
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.success(), "{arguments}: {text}");
+    text
+}
+
+/// Runs the script of the tutorial with another lease, into a directory of that name.
+fn run_with_lease(directory: &Path, lease: &str) {
+    let script = include_str!("../../examples/lease.sim").replace("86ms", lease);
+    fs::write(directory.join("own.sim"), script).unwrap();
+    raftlens(directory, &format!("sim --script own.sim -o {lease}"));
+}
+
+fn shown(file: &Path) -> TraceSet {
+    format::read_shown_as(&fs::read(file).unwrap()[..], Format::JaegerJson).traces
+}
+
+#[test]
+fn a_script_of_a_hundred_reads_gets_a_chart_that_fits_a_screen() {
+    let directory = tempfile::tempdir().unwrap();
+    run_with_lease(directory.path(), "5ms");
+
+    let svg = fs::read_to_string(directory.path().join("5ms/script.svg")).unwrap();
+    let document = roxmltree::Document::parse(&svg).unwrap();
+    let height: f64 = document.root_element().attribute("height").unwrap().parse().unwrap();
+    assert!(height < 1_200.0, "{height}");
+    assert!(svg.contains(">apply_reads<") && svg.contains(">quorum wait<"), "{svg}");
+}
+
+#[cfg(unix)]
+#[test]
+fn the_tutorial_shows_what_its_commands_give() {
+    let directory = tempfile::tempdir().unwrap();
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
+    std::os::unix::fs::symlink(examples, directory.path().join("examples")).unwrap();
+
+    let page = fs::read_to_string("docs/tutorial.md").unwrap();
+    for line in page.lines() {
+        let command = line.trim_start_matches("$ ");
+        if !command.starts_with("raftlens ") && !command.starts_with("sed ") {
+            continue;
+        }
+
+        let mut shell = Command::new("sh");
+        shell.arg("-c").arg(format!("raftlens() {{ \"$0\" \"$@\"; }}; {command}"));
+        shell.arg(env!("CARGO_BIN_EXE_raftlens")).current_dir(directory.path());
+        let printed = String::from_utf8(shell.output().unwrap().stdout).unwrap();
+
+        let Some((_, shown)) = page.split_once(&format!("$ {command}\n")) else { continue };
+        let shown = shown.split("```").next().unwrap().trim_end_matches("...\n");
+        assert!(printed.starts_with(shown), "`{command}` prints:\n{printed}");
+    }
+
+    for run in ["long", "short"] {
+        let drawn = fs::read_to_string(directory.path().join(run).join("script.svg")).unwrap();
+        let path = format!("docs/tutorial/{run}.svg");
+        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+            fs::write(&path, &drawn).unwrap();
+        }
+        assert!(fs::read_to_string(&path).unwrap() == drawn, "{path}: UPDATE_GOLDENFILES=1");
+    }
+}
+
+#[test]
+fn two_scripts_share_no_trace_id() {
+    let directory = tempfile::tempdir().unwrap();
+    let [long, short] = ["86ms", "5ms"].map(|lease| {
+        run_with_lease(directory.path(), lease);
+        let view = shown(&directory.path().join(lease).join("script.jaeger.json"));
+        let roots = view.spans.iter().filter(|span| span.parent_span_id.is_none());
+        assert_eq!(
+            BTreeSet::from_iter(roots.map(|root| &*root.name)),
+            ["async_snapshot", "write"].into()
+        );
+
+        BTreeSet::from_iter(view.spans.iter().map(|span| span.trace_id))
+    });
+
+    assert!(long.len() > 100 && long.is_disjoint(&short), "{long:?}");
+}
+
+#[test]
+fn an_export_of_slow_reads_has_a_typical_read_with_the_same_stages() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = "world\nelect n1\nrepeat 5ms for 300ms read n1 k quorum\n\
+                  slow n1->n2,n3 10ms\nrepeat 25ms for 250ms read n1 k quorum\n";
+    fs::write(directory.path().join("own.sim"), script).unwrap();
+    raftlens(directory.path(), "sim --script own.sim -o .");
+    let said = raftlens(directory.path(), "convert script.otlp.jsonl --slow -o slow.jaeger.json");
+
+    let view = shown(&directory.path().join("slow.jaeger.json"));
+    let reads = view.spans.iter().filter(|span| &*span.name == "async_snapshot");
+    let (slow, typical): (Vec<&Span>, Vec<&Span>) =
+        reads.partition(|read| read.text("cause") == Some("quorum_network"));
+    assert_eq!((slow.len(), typical.len()), (10, 1));
+    assert!(said.contains(&typical[0].trace_id.to_string()), "{said}");
+
+    let names = |trace: TraceId| {
+        let own = view.spans.iter().filter(|span| span.trace_id == trace);
+        BTreeSet::from_iter(own.map(|span| &*span.name))
+    };
+    let common = &names(slow[0].trace_id) & &names(typical[0].trace_id);
+    for stage in ["async_snapshot", "route", "propose", "inspect", "quorum wait", "apply_reads"] {
+        assert!(common.contains(stage), "{stage} is not in {common:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_and_draw_say_that_a_cluster_passes_no_context() {
+    use raftlens_core::{Cluster, ClusterConfig, ReadFrom};
+
+    // The root span of a read is on the caller's thread, so a scoped subscriber sees it.
+    let directory = tempfile::tempdir().unwrap();
+    let recording = raftlens_tracer::init()
+        .local_only()
+        .file(directory.path().join("own.otlp.jsonl"), Format::OtlpJsonLines);
+    let (subscriber, guard) = recording.build().unwrap();
+    let scope = tracing::subscriber::set_default(subscriber);
+
+    let config = ClusterConfig::new(directory.path().join("data"), Vec::new());
+    let cluster = Cluster::start(config).await.unwrap();
+    cluster.client().read(b"key", ReadFrom::LeaderQuorum).await.unwrap();
+    cluster.stop().await;
+    drop(scope);
+    guard.shutdown().unwrap();
+
+    for command in ["check --trace own.otlp.jsonl", "draw own.otlp.jsonl -o flow.svg"] {
+        let said = raftlens(directory.path(), command);
+        assert!(said.contains("end at route") && said.contains("raftlens_cluster::"), "{said}");
+    }
+}

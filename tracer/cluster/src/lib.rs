@@ -1,0 +1,44 @@
+//! One call starts an embedded Raft cluster whose reads and writes are traced through all their stages.
+//!
+//! ```no_run
+//! use std::time::Duration;
+//!
+//! use raftlens_cluster::{ClusterConfig, write_otlp_protobuf};
+//!
+//! # #[tokio::main]
+//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! let mut config = ClusterConfig::new("data", Vec::new());
+//! config.config.max_leader_lease = Duration::from_millis(5);
+//! let cluster = raftlens_cluster::start(config).await?;
+//!
+//! for _ in 0..100 {
+//!     cluster.client().get(b"key").await?;
+//!     tokio::time::sleep(Duration::from_millis(10)).await;
+//! }
+//! write_otlp_protobuf(&cluster.stop().await?, "reads.otlp.pb".as_ref())?;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! | to | use |
+//! |---|---|
+//! | send the traces to Jaeger | `start_with_otlp`, with the feature `otlp` |
+//! | delay a link, or slow a disk | [`Cluster::delay_link`], [`Cluster::slow_disk`] |
+//! | keep the program's own subscriber | [`tracer`] |
+//! | store the data on disk | the feature `rocksdb`; without it, the path of the data is only a name |
+
+mod propagation;
+mod recording;
+mod traced;
+
+pub use propagation::tracer;
+pub use raftlens_core as store;
+#[doc(no_inline)]
+pub use raftlens_core::{Cluster, ClusterConfig, ReadFrom, StoreId};
+#[doc(no_inline)]
+pub use raftlens_formats::export::write_otlp_protobuf;
+#[doc(no_inline)]
+pub use raftlens_record::model::TraceSet;
+#[cfg(feature = "otlp")]
+pub use traced::start_with_otlp;
+pub use traced::{ClusterError, TracedCluster, start};
