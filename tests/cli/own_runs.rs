@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::model::{Span, TraceId, TraceSet};
+use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
 
 /// Returns standard output and standard error together.
 fn raftlens(directory: &Path, arguments: &str) -> String {
@@ -116,6 +116,22 @@ fn an_export_of_slow_reads_has_a_typical_read_with_the_same_stages() {
     for stage in ["async_snapshot", "route", "propose", "inspect", "quorum wait", "apply_reads"] {
         assert!(common.contains(stage), "{stage} is not in {common:?}");
     }
+}
+
+#[test]
+fn a_repeat_counts_late_responses_and_jaeger_marks_the_failed_reads() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = "world\nelect n1\nslow n1->n2,n3 10ms\nrepeat 5ms for 100ms read n1 k quorum\n\
+                  read n2 k\n";
+    fs::write(directory.path().join("own.sim"), script).unwrap();
+
+    // Only the last reads are still in flight.
+    let said = raftlens(directory.path(), "sim --script own.sim -o .");
+    assert!(said.contains("times nothing, by read_") && said.contains("refused"), "{said}");
+
+    let view = shown(&directory.path().join("script.jaeger.json"));
+    let mut failed = view.spans.iter().filter(|span| matches!(span.status, Status::Error(_)));
+    assert!(failed.any(|read| read.text("cause").is_some()), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -79,7 +79,7 @@ impl Stage {
         let whole = words.span("how long")?;
         words.one_of("thing to repeat", &["read"])?;
         let until_ns = self.world.now_ns().saturating_add(whole.as_nanos() as u64);
-        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+        let mut reads = Vec::new();
         loop {
             let mut rest = words.clone();
             let op = match rest.has(2, "as") {
@@ -92,12 +92,18 @@ impl Stage {
             };
             rest.end()?;
             self.world.run_for(every.max(Duration::from_micros(1)));
-            *counts.entry(self.answer(op)).or_default() += 1;
+            reads.push(op);
             if self.world.now_ns() >= until_ns {
                 break;
             }
         }
         words.clear();
+
+        // A read may take longer than the time until the next one.
+        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+        for op in reads {
+            *counts.entry(self.answer(op)).or_default() += 1;
+        }
         Ok(counts.into_iter().map(|(answer, count)| format!("{count} times {answer}")).collect())
     }
 

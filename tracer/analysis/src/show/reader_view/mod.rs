@@ -42,7 +42,7 @@ use owners::Owners;
 use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{Span, SpanId, TraceId, TraceSet};
+use raftlens_model::{Span, SpanId, Status, TraceId, TraceSet};
 
 use crate::account::raft::attribution::{is_read, is_store_span, is_write};
 use crate::analysis::options::{Options, Retain};
@@ -71,13 +71,13 @@ impl ReaderView {
     /// Draws recorded spans by their analysis.
     #[doc(hidden)]
     pub fn new(recorded: &TraceSet, analysis: &Analysis) -> ReaderView {
-        draw(recorded, &on_corrected_clocks(recorded, analysis), analysis, CauseRow::Drawn)
+        draw(recorded, &on_corrected_clocks(recorded, analysis), analysis, Audience::Viewer)
     }
 
     /// Draws any part of the spans that an analysis retained, for an output that states the causes itself.
     #[doc(hidden)]
     pub fn from_retained(traces: &TraceSet, analysis: &Analysis) -> ReaderView {
-        draw(traces, traces, analysis, CauseRow::Omitted)
+        draw(traces, traces, analysis, Audience::Report)
     }
 
     /// Hides the background work of Raft threads, whose traces would bury the requests in a
@@ -140,11 +140,13 @@ fn on_corrected_clocks(recorded: &TraceSet, analysis: &Analysis) -> TraceSet {
     corrected
 }
 
-/// Whether a slow or failed request gets a row that names its cause.
+/// Who shows the view.
 #[derive(Clone, Copy, PartialEq)]
-enum CauseRow {
-    Drawn,
-    Omitted,
+enum Audience {
+    /// A trace viewer, which has only the spans to tell a cause or a failure by.
+    Viewer,
+    /// An output of raftlens, which states those itself.
+    Report,
 }
 
 /// Draws the requests of `recorded`. `corrected` has the same spans on corrected clocks.
@@ -152,7 +154,7 @@ fn draw(
     recorded: &TraceSet,
     corrected: &TraceSet,
     analysis: &Analysis,
-    cause_row: CauseRow,
+    audience: Audience,
 ) -> ReaderView {
     let assembly = Assembly::new(corrected);
     let unretained = analysis.unretained_requests(&assembly);
@@ -189,12 +191,20 @@ fn draw(
         let finding = request.findings.first().and_then(|at| analysis.report().findings.get(*at));
         root.attributes
             .extend(finding.and_then(Finding::size).map(|size| builder::text(ROW, size)));
+
+        // Viewers mark a failure by the status, which a store may not have set.
+        if let Some(error) = waits.facts.error.clone()
+            && root.status == Status::Unset
+            && audience == Audience::Viewer
+        {
+            root.status = Status::Error(error);
+        }
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
 
         // Such a row is read as a fault, which the ordinary latency tail is not.
         let explanation = read::explanation(request);
         if let Some(cause) =
-            explanation.filter(|_| cause_row == CauseRow::Drawn && !request.is_tail())
+            explanation.filter(|_| audience == Audience::Viewer && !request.is_tail())
         {
             verdict::draw(&mut builder, cause, waits.facts.store);
         }
