@@ -1,10 +1,9 @@
 //! The five rules of `docs/pictures.md`, on simulated clusters and generated services. `SEEDS=A..B`
-//! runs other seeds, and `UPDATE_GOLDENFILES=1` redraws the tutorial.
+//! runs other seeds, and `UPDATE_GOLDENFILES=1` redraws the manual's timeline.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::ops::Range;
-use std::path::Path;
 
 use raftlens_test_support::sweep;
 use raftlens_test_support::synthetic_services;

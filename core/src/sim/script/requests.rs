@@ -104,7 +104,11 @@ impl Stage {
         for op in reads {
             *counts.entry(self.answer(op)).or_default() += 1;
         }
-        Ok(counts.into_iter().map(|(answer, count)| format!("{count} times {answer}")).collect())
+        let lines = counts.into_iter().map(|(answer, count)| match count {
+            1 => format!("once {answer}"),
+            _ => format!("{count} times {answer}"),
+        });
+        Ok(lines.collect())
     }
 
     /// `remember old r1 n1` saves a node's current view of a region, for `read ... as=old`.
