@@ -117,6 +117,7 @@ test("selections and their work add up", () => {
       help: [],
       at_fault: [],
       summary: [],
+      size: null,
       affected: 0,
       sentence: "",
       evidence: [],
