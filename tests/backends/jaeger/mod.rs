@@ -164,6 +164,31 @@ fn what_people_open_has_a_root_and_the_waits() {
 
 #[test]
 #[ignore = "needs a Jaeger: make test-jaeger"]
+fn the_reads_of_a_traced_cluster_are_found_by_operation_with_their_stages() {
+    use raftlens_cluster::{ClusterConfig, ReadFrom};
+
+    let jaeger = Jaeger::start();
+    let data = tempfile::tempdir().unwrap();
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let config = ClusterConfig::new(data.path(), Vec::new());
+        let cluster = raftlens_cluster::start_with_otlp(config, &jaeger.otlp_http()).await.unwrap();
+        for _ in 0..3 {
+            cluster.client().read(b"key", ReadFrom::LeaderQuorum).await.unwrap();
+        }
+        cluster.stop().await.unwrap();
+    });
+
+    let answer = jaeger.get("/api/traces?service=store-1&operation=async_snapshot");
+    let found = format::read_shown_as(answer.as_slice(), Format::JaegerJson).traces;
+    for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
+        let spans = found.spans.iter().filter(|span| &*span.name == stage);
+        let reads: HashSet<TraceId> = spans.map(|span| span.trace_id).collect();
+        assert_eq!(reads.len(), 3, "{stage}");
+    }
+}
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
 fn what_is_sent_over_grpc_can_be_read_back() {
     sends_and_reads_back("grpc", Jaeger::otlp_grpc);
 }
