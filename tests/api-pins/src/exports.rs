@@ -10,11 +10,14 @@ use crate::docs::{Definition, Docs};
 /// Hidden items that an earlier release documented.
 const ONCE_DOCUMENTED: [&str; 2] = ["attribute_ids", "sorting"];
 
+/// The library of the store.
+const STORE: &str = "raftlens_core";
+
 /// A path by which a user can name an item.
 pub(crate) struct Export<'a> {
     pub(crate) module: String,
     pub(crate) name: String,
-    /// `None` for a re-export of a third-party item.
+    /// `None` if only the name is pinned, as for a re-export of a third-party item.
     pub(crate) definition: Option<Definition<'a>>,
 }
 
@@ -55,6 +58,25 @@ pub(crate) fn find<'a>(docs: &'a Docs, crates: &[String]) -> Result<Vec<Export<'
         }
     }
     Ok(exports)
+}
+
+/// Leaves only the name of what `crates` re-export from the store, which has a file of pins itself.
+pub(crate) fn without_the_store<'a>(
+    docs: &'a Docs,
+    crates: &[String],
+    mut exports: Vec<Export<'a>>,
+) -> Vec<Export<'a>> {
+    let store = docs.root(STORE).filter(|_| !crates.iter().any(|name| name == STORE));
+    let Some(store) = store else { return exports };
+
+    let is_store = |export: &&Export| export.definition == Some(store);
+    let aliases: Vec<String> = exports.iter().filter(is_store).map(Export::path).collect();
+    exports.retain(|export| !aliases.iter().any(|alias| export.module.starts_with(alias)));
+
+    for export in &mut exports {
+        export.definition.take_if(|it| std::ptr::eq(it.krate, store.krate));
+    }
+    exports
 }
 
 /// Returns the direct exports of the module at `path`; none if `module` is another kind of item.

@@ -47,7 +47,7 @@ fn generate(arguments: &[String]) -> Result<(), Error> {
     };
 
     let docs = Docs::load(Path::new(directory))?;
-    let exports = exports::find(&docs, crates)?;
+    let exports = exports::without_the_store(&docs, crates, exports::find(&docs, crates)?);
 
     // The signatures of the adapters have types of the recorder, which another file pins.
     let nameable = exports::find(&docs, &[crates, &["raftlens_record".to_owned()]].concat())?;

@@ -28,6 +28,7 @@ const PUBLIC_MODULES: &[(&str, &str)] = &[
     ("prost::encoding", "prost::encoding"),
     ("raft_proto", "raft::eraftpb"),
     ("serde_core", "serde"),
+    ("tokio::runtime::task", "tokio::task"),
     ("tokio::sync::oneshot", "tokio::sync::oneshot"),
     ("tracing_core::dispatcher::SetGlobal", "tracing::dispatcher"),
     ("tracing_core::metadata::LevelFilter", "tracing::level_filters"),
