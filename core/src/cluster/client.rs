@@ -8,11 +8,16 @@ use std::sync::PoisonError;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
+use tokio::time::Instant;
+use tracing::Instrument as _;
+
+use crate::cluster::retry_spans::{retry_span, unsent_read_span};
 use crate::engine::StoreEngine;
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::pd::Pd;
-use crate::raft_kv::{Answer, RaftKv, SnapContext};
+use crate::raft_kv::record::{Cancellation, attempt_span, record_error};
+use crate::raft_kv::{Answer, Attempt, FailedAttempt, RaftKv, SnapContext};
 use crate::region::{PeerMeta, Region};
 use crate::request::{Mutation, RequestHeader};
 
@@ -82,23 +87,48 @@ impl Client {
     /// # Errors
     /// Those of [`Client::get`].
     pub async fn read(&self, key: &[u8], from: ReadFrom) -> Result<Answer<Option<Vec<u8>>>, Error> {
-        let attempts = async {
-            loop {
-                let error = match self.read_once(key, from).await {
-                    Ok(answer) => return Ok(answer),
-                    Err(error) => error,
-                };
-                // A new leader will be elected, but an explicitly chosen store has no substitute.
-                let is_gone = matches!((from, &error), (ReadFrom::Replica(_), Error::Stopped(_)));
-                if is_gone || !error.is_retryable() {
-                    return Err(error);
-                }
-                tokio::time::sleep(BACKOFF).await;
-            }
+        let started = Instant::now();
+        let FailedAttempt { error, span } = match self.attempt(key, from, Attempt::First).await {
+            Ok(answer) => return Ok(answer),
+            Err(failed) => failed,
         };
-        tokio::time::timeout(self.deadline, attempts)
-            .await
-            .unwrap_or_else(|_| Err(self.deadline_exceeded(key)))
+
+        // The span of the first attempt stays open, so that it has the latency of the caller.
+        let remaining = self.deadline.saturating_sub(started.elapsed());
+        let result = if may_retry(from, &error) && !remaining.is_zero() {
+            let cancellation = Cancellation::watch(&span);
+            let retries = Box::pin(self.retry(key, from).instrument(retry_span(&span, &error)));
+            let result = tokio::time::timeout(remaining, retries).await;
+            cancellation.disarm();
+            result.unwrap_or_else(|_| Err(self.deadline_exceeded(key)))
+        } else {
+            Err(error)
+        };
+
+        // Entered again because a span ends at its last exit.
+        let _entered = span.enter();
+        result.inspect_err(|error| record_error(&span, error))
+    }
+
+    /// Repeats a read until it succeeds, or fails for good.
+    async fn retry(&self, key: &[u8], from: ReadFrom) -> Result<Answer<Option<Vec<u8>>>, Error> {
+        loop {
+            Client::back_off().await;
+            match self.attempt(key, from, Attempt::Retry).await {
+                Err(failed) if may_retry(from, &failed.error) => {}
+                result => return result.map_err(|failed| failed.error),
+            }
+        }
+    }
+
+    pub(super) async fn back_off() {
+        tokio::time::sleep(BACKOFF).await;
+    }
+
+    /// Checks that a leader serves `key`. Until one is known, that is no request and leaves no span.
+    pub(super) async fn probe(&self, key: &[u8]) -> Result<(), Error> {
+        self.context(key, ReadFrom::Leader)?;
+        self.read_once(key, ReadFrom::Leader).await.map(drop)
     }
 
     /// One attempt of [`Client::read`], without retries.
@@ -110,11 +140,57 @@ impl Client {
         key: &[u8],
         from: ReadFrom,
     ) -> Result<Answer<Option<Vec<u8>>>, Error> {
-        let (kv, ctx) = self.context(key, from)?;
+        self.attempt(key, from, Attempt::Only).await.map_err(|failed| failed.error)
+    }
+
+    async fn attempt(
+        &self,
+        key: &[u8],
+        from: ReadFrom,
+        attempt: Attempt,
+    ) -> Result<Answer<Option<Vec<u8>>>, FailedAttempt> {
+        let (kv, ctx) =
+            self.context(key, from).map_err(|error| self.fail_unsent(key, from, attempt, error))?;
         let target = ctx.header.peer_id;
-        let answer = kv.async_snapshot(ctx).await.inspect_err(|error| self.learn(target, error))?;
-        let Answer { value: snapshot, term, mode, waits, reject } = answer;
-        Ok(Answer { value: snapshot.get(key)?, term, mode, waits, reject })
+        let answer = kv.attempt_snapshot(ctx, attempt).await;
+
+        let Answer { value: snapshot, term, mode, waits, reject } =
+            answer.inspect_err(|failed| self.learn(target, &failed.error))?;
+        match snapshot.get(key) {
+            Ok(value) => Ok(Answer { value, term, mode, waits, reject }),
+            Err(error) => Err(FailedAttempt { error, span: tracing::Span::none() }),
+        }
+    }
+
+    /// Records an attempt that reached no store.
+    #[cold]
+    fn fail_unsent(
+        &self,
+        key: &[u8],
+        from: ReadFrom,
+        attempt: Attempt,
+        error: Error,
+    ) -> FailedAttempt {
+        let route = self.pd.region_for(key);
+        let region = route.as_ref().map(|(region, _)| region.region_id());
+        let store = match from {
+            ReadFrom::Replica(store) => Some(store),
+            // PD may have learned of a new leader since the attempt, which is not at fault.
+            _ => route.and_then(|(region, leader)| {
+                leader
+                    .map(|peer| peer.store())
+                    .filter(|id| self.store_kv(region.region_id(), *id).is_err())
+            }),
+        };
+
+        let span = match attempt {
+            Attempt::Retry => attempt_span(store, region),
+            Attempt::Only | Attempt::First => unsent_read_span(store, region, from),
+        };
+        if attempt != Attempt::First {
+            record_error(&span, &error);
+        }
+        FailedAttempt { error, span }
     }
 
     /// Puts `key`, or deletes it if `value` is `None`. Returns once the leader has applied the
@@ -146,7 +222,7 @@ impl Client {
                 if !error.is_retryable() {
                     return Err(error);
                 }
-                tokio::time::sleep(BACKOFF).await;
+                Client::back_off().await;
             }
         };
         tokio::time::timeout(self.deadline, attempts)
@@ -214,6 +290,13 @@ impl Client {
         let waited_ms = u64::try_from(self.deadline.as_millis()).unwrap_or(u64::MAX);
         Error::DeadlineExceeded { region, waited_ms }
     }
+}
+
+/// Whether another attempt of a read may succeed.
+fn may_retry(from: ReadFrom, error: &Error) -> bool {
+    // A new leader will be elected, but an explicitly chosen store has no substitute.
+    let is_gone = matches!((from, error), (ReadFrom::Replica(_), Error::Stopped(_)));
+    !is_gone && error.is_retryable()
 }
 
 /// The request context for one peer of a region.

@@ -2,6 +2,7 @@
 //! can delay, hold and drop messages.
 
 pub(crate) mod client;
+pub(crate) mod retry_spans;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -315,12 +316,11 @@ impl Cluster {
         let ready = async {
             let mut key = Vec::new();
             loop {
-                // The client has its own deadline, but only `limit` applies here.
-                while let Err(error) = client.get(&key).await {
+                while let Err(error) = client.probe(&key).await {
                     match error {
                         // The region has a leader, which currently accepts only flashback requests.
                         Error::FlashbackInProgress(_) => break,
-                        error if error.is_retryable() => {}
+                        error if error.is_retryable() => Client::back_off().await,
                         error => return Err(error),
                     }
                 }

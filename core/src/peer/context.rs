@@ -28,7 +28,8 @@ use crate::router::message_checks::RefusedMessages;
 use crate::rules::{Rule, Rules};
 use crate::trace::context::Tracer;
 use crate::trace::spans::{case, enter_function};
-use crate::trace::thread_log::ThreadLog;
+use crate::trace::thread_log::{ThreadLog, Work};
+use crate::trace::watchdog::Watchdog;
 
 /// A request to start a peer whose state is already in the engine.
 #[derive(Debug)]
@@ -99,6 +100,7 @@ pub(crate) struct PollContext<E: Engine> {
     pub(crate) tracer: Tracer,
     /// Recent slow activity of this store's Raft threads.
     pub(crate) log: ThreadLog,
+    pub(crate) watchdog: Watchdog,
     /// A restarted store grants no vote before this time: a lease may rely on it (rule L15).
     pub(crate) votes_from: Instant,
     /// Enabled safety rules: all of them, except in a simulation.
@@ -112,6 +114,20 @@ impl<E: Engine> PollContext<E> {
     /// Reads the clock.
     pub(crate) fn monotonic_raw_now(&self) -> Instant {
         self.clock.0.monotonic_raw_now()
+    }
+
+    /// Notes that this Raft thread begins some work, and returns the time.
+    pub(crate) fn begin_work(&self, work: Work) -> Instant {
+        let now = self.monotonic_raw_now();
+        self.watchdog.begin(work.into(), now);
+        now
+    }
+
+    /// Notes the end of the work that began at `since`.
+    pub(crate) fn end_work(&self, work: Work, since: Instant) {
+        let now = self.monotonic_raw_now();
+        self.log.note(work, since, now);
+        self.watchdog.end(work.into(), since, now);
     }
 
     /// The seed for a new peer's election timeouts.

@@ -157,7 +157,7 @@ impl<E: Engine> Peer<E> {
 }
 
 /// Whether a message is the vote request of a transferee.
-fn is_transfer_vote(message: &Message) -> bool {
+pub(super) fn is_transfer_vote(message: &Message) -> bool {
     message.get_msg_type() == MessageType::MsgRequestVote
         && message.get_context() == CAMPAIGN_TRANSFER
 }

@@ -48,6 +48,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
             }
             let Some(message) = self.fsm.peer.filter_if_frozen(self.ctx, message) else { continue };
             self.fsm.has_ready = true;
+            let reason = self.fsm.peer.election_reason(&message);
             match message {
                 PeerMsg::RaftCommand(command) => {
                     self.fsm.peer.wake(self.ctx, WokenBy::Request);
@@ -58,6 +59,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
                 PeerMsg::Tick => self.on_tick(),
                 PeerMsg::Casual(casual) => self.on_casual(casual),
             }
+            self.fsm.peer.watch_leader(self.ctx, reason);
             self.fsm.peer.redraw_election_timeout(&self.ctx.config);
         }
     }
@@ -128,6 +130,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
     fn on_tick(&mut self) {
         let peer = &mut self.fsm.peer;
         peer.election_waits.tick();
+        peer.watch_tick(self.ctx);
         let hibernating = peer.hibernate_on_tick(self.ctx);
         if !hibernating {
             if peer.is_log_ready_for_election() {
@@ -210,6 +213,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         let (mailbox_wait, parts) = (Duration::ZERO, WaitParts::default());
         let dequeued = Dequeued { at: sent_at, mailbox_wait, parts };
         self.fsm.peer.propose(self.ctx, command, dequeued);
+        self.fsm.peer.watch_renewal(self.ctx);
     }
 
     /// Handles the peer's Ready, if there is one. Returns true if its writes must be persisted and

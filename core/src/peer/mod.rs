@@ -13,6 +13,7 @@ pub(crate) mod create_on_message;
 pub(crate) mod disk_space;
 mod election;
 mod fsm;
+mod group_facts;
 mod hibernate;
 mod mutations;
 mod propose;
@@ -54,6 +55,7 @@ use crate::local_reader::delegate::{Progress, ReadDelegate, ReadProgress};
 use crate::pd::PdTask;
 use crate::peer::context::PollContext;
 use crate::peer::election::ElectionWaits;
+use crate::peer::group_facts::GroupFacts;
 use crate::peer::read::queue::ReadIndexQueue;
 use crate::peer::write_spans::{TracedAppend, TracedWrite};
 use crate::peer_storage::{ApplyState, PeerStorage};
@@ -108,6 +110,8 @@ pub(crate) struct LaggingRead<S> {
     pub(crate) index: u64,
     pub(crate) since: Instant,
     pub(crate) mailbox_wait: std::time::Duration,
+    /// Its `raft.apply_wait` span, which ends with it.
+    pub(crate) apply_wait: tracing::Span,
     pub(crate) command: RaftCommand<S>,
 }
 
@@ -248,6 +252,7 @@ pub(crate) struct Peer<E: Engine> {
     /// ReadIndex requests of other peers (gap H5).
     pub(crate) forwarded_reads: ForwardedReads,
     pub(crate) hibernation: Hibernation,
+    facts: GroupFacts,
     /// The peer is waiting for its data and serves no reads (rule P12).
     pub(crate) wait_data: bool,
     /// Ticks until the leader's next heartbeat to PD.
@@ -329,6 +334,7 @@ impl<E: Engine> Peer<E> {
             lease_responses: Vec::new(),
             forwarded_reads: ForwardedReads::default(),
             hibernation: Hibernation::default(),
+            facts: GroupFacts::default(),
             wait_data,
             ticks_to_report: config.election_ticks,
             rng,
@@ -446,6 +452,7 @@ impl<E: Engine> Peer<E> {
         let region = self.region_id();
         self.fail_all(|| Error::Stopped(region), || Error::Stopped(region));
         self.leader_lease.expire();
+        self.facts = GroupFacts::default();
     }
 
     /// Fails all pending requests (rule N3). Writes get a separate error because they may have been

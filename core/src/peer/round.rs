@@ -201,6 +201,7 @@ fn dispatch_after_write<E: Engine>(
     sink: &mut impl EffectSink<E>,
 ) -> Result<(), Error> {
     for task in std::mem::take(&mut ctx.effects.apply) {
+        ctx.watchdog.on_apply_scheduled(ctx.monotonic_raw_now());
         sink.apply(task);
     }
     for (region, message) in std::mem::take(&mut ctx.effects.local) {

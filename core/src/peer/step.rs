@@ -78,6 +78,7 @@ impl<E: Engine> Peer<E> {
             Payload::Hibernate(at) => self.on_hibernate(ctx, from, at),
             Payload::HibernateAgreed(at) => self.on_hibernate_agreed(from, at),
             Payload::Raft(raft_message) => {
+                self.watch_received(ctx, from, raft_message.get_msg_type());
                 let trace = trace.or_else(|| self.response_trace(&raft_message));
                 if trace.is_none() {
                     return self.step(ctx, *raft_message, from_lease);
@@ -243,6 +244,7 @@ impl<E: Engine> Peer<E> {
             }
             let to = self.region().peer(PeerId(message.to)).copied();
             if let Some(to) = to.or_else(|| self.senders.get(&message.to).copied()) {
+                self.watch_sent(ctx, to, message.get_msg_type());
                 let message = self.raft_message(ctx, to, message);
                 ctx.effects.messages.push(message);
             }

@@ -15,7 +15,8 @@ use crate::local_reader::router::{LocalReadRouter, ServerRaftStoreRouter};
 use crate::local_reader::snapshot_cache::ThreadReadId;
 use crate::local_reader::{LocalRead, LocalRejection};
 use crate::raft_kv::record::{
-    record_engine, record_error, record_outcome, record_reject, record_write,
+    Cancellation, attempt_span, record_engine, record_error, record_outcome, record_reject,
+    record_write,
 };
 use crate::request::admin::AdminCommand;
 use crate::request::callback::{
@@ -52,12 +53,30 @@ pub struct Answer<T> {
     pub reject: Option<RejectReason>,
 }
 
+/// The place of a read among the attempts of its caller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Attempt {
+    /// The caller does not retry.
+    Only,
+    /// Its span also covers any retries, so the caller records the final error.
+    First,
+    /// It is part of the request of the first attempt.
+    Retry,
+}
+
+/// A failed attempt, with its span.
+pub(crate) struct FailedAttempt {
+    pub(crate) error: Error,
+    pub(crate) span: tracing::Span,
+}
+
 /// A read that has been submitted and may still be pending.
 pub(crate) struct SubmittedRead {
     /// The `async_snapshot` span, open until the response is recorded.
     pub(crate) span: tracing::Span,
     /// Why the local reader did not serve the read; `None` if it did.
     pub(crate) reject: Option<RejectReason>,
+    attempt: Attempt,
 }
 
 /// Entry point for reads and writes on one store.
@@ -116,12 +135,32 @@ impl<E: Engine> RaftKv<E> {
         ctx: SnapContext,
     ) -> Result<Answer<RegionSnapshot<E::Snapshot>>, Error> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Snap, &mut slot);
-        self.wait(&ctx, &read, &mut slot).await;
+        let read = self.submit(&ctx, ReadCommand::Snap, Attempt::Only, &mut slot);
+        if let ResponseSlot::Pending(receiver) = &mut slot {
+            slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
+        }
         into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Snapshot(snapshot) => Some(snapshot),
             _ => None,
         })
+    }
+
+    /// Like [`RaftKv::async_snapshot`], as one attempt of a caller that may retry.
+    pub(crate) async fn attempt_snapshot(
+        &self,
+        ctx: SnapContext,
+        attempt: Attempt,
+    ) -> Result<Answer<RegionSnapshot<E::Snapshot>>, FailedAttempt> {
+        let mut slot = ResponseSlot::Empty;
+        let read = self.submit(&ctx, ReadCommand::Snap, attempt, &mut slot);
+        if let ResponseSlot::Pending(receiver) = &mut slot {
+            slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
+        }
+        let answer = into_answer(slot, read.reject, &ctx, |value| match value {
+            ReadValue::Snapshot(snapshot) => Some(snapshot),
+            _ => None,
+        });
+        answer.map_err(|error| FailedAttempt { error, span: read.span })
     }
 
     /// Reads one key, with the guarantees of [`RaftKv::async_snapshot`].
@@ -134,8 +173,10 @@ impl<E: Engine> RaftKv<E> {
         key: Vec<u8>,
     ) -> Result<Answer<Option<Vec<u8>>>, Error> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Get { key }, &mut slot);
-        self.wait(&ctx, &read, &mut slot).await;
+        let read = self.submit(&ctx, ReadCommand::Get { key }, Attempt::Only, &mut slot);
+        if let ResponseSlot::Pending(receiver) = &mut slot {
+            slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
+        }
         into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Value(value) => Some(value),
             _ => None,
@@ -156,8 +197,10 @@ impl<E: Engine> RaftKv<E> {
         range: ScanRange,
     ) -> Result<Answer<Vec<KeyValue>>, Error> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Snap, &mut slot);
-        self.wait(&ctx, &read, &mut slot).await;
+        let read = self.submit(&ctx, ReadCommand::Snap, Attempt::Only, &mut slot);
+        if let ResponseSlot::Pending(receiver) = &mut slot {
+            slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
+        }
         if let ResponseSlot::Ready(response) = slot {
             slot = ResponseSlot::Ready(self.scan_response(&read.span, response, &range));
         }
@@ -178,8 +221,10 @@ impl<E: Engine> RaftKv<E> {
         // The local reader has no index that another node could rely on.
         ctx.header.read_quorum |= !ctx.header.replica_read;
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::ReadIndex, &mut slot);
-        self.wait(&ctx, &read, &mut slot).await;
+        let read = self.submit(&ctx, ReadCommand::ReadIndex, Attempt::Only, &mut slot);
+        if let ResponseSlot::Pending(receiver) = &mut slot {
+            slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
+        }
         into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Index(index) => Some(index),
             _ => None,
@@ -187,23 +232,30 @@ impl<E: Engine> RaftKv<E> {
     }
 
     /// First half of a read: submits it and leaves the response, or its channel, in `slot`.
+    // Inlined, so that the branches on `attempt` fold away.
+    #[inline(always)]
     pub(crate) fn submit(
         &self,
         ctx: &SnapContext,
         read: ReadCommand,
+        attempt: Attempt,
         slot: &mut ResponseSlot<E::Snapshot>,
     ) -> SubmittedRead {
-        let span = lean_stage_span!(
-            "async_snapshot",
-            "RaftKV",
-            "RaftKv::async_snapshot",
-            of_store: "raft.store_id" = self.router.store_id().0 as i64,
-            of_region: "raft.region_id" = ctx.header.region_id.0 as i64;
-            later: "read.mode", "reject.reason", "wait.reader_snapshot_ns", "wait.mailbox_ns",
-            "wait.quorum_ns", "wait.apply_ns", "wait.snapshot_ns", "wait.engine_ns", "engine.thread",
-            "engine.block_reads", "engine.block_read_ns", "engine.tombstones", "engine.keys",
-            "otel.status_code", "error.type", "error"
-        );
+        let span = if attempt == Attempt::Retry {
+            attempt_span(Some(self.router.store_id()), Some(ctx.header.region_id))
+        } else {
+            lean_stage_span!(
+                "async_snapshot",
+                "RaftKV",
+                "RaftKv::async_snapshot",
+                of_store: "raft.store_id" = self.router.store_id().0 as i64,
+                of_region: "raft.region_id" = ctx.header.region_id.0 as i64;
+                later: "read.mode", "reject.reason", "wait.reader_snapshot_ns", "wait.mailbox_ns",
+                "wait.quorum_ns", "wait.apply_ns", "wait.snapshot_ns", "wait.engine_ns", "engine.thread",
+                "engine.block_reads", "engine.block_read_ns", "engine.tombstones", "engine.keys",
+                "otel.status_code", "error.type", "error"
+            )
+        };
         // The span is entered only once for a local read, which takes a few microseconds in total.
         let entered = span.enter();
         let callback = Self::box_new_cb(ctx.header.region_id);
@@ -214,29 +266,30 @@ impl<E: Engine> RaftKv<E> {
         }
         if let ResponseSlot::Ready(response) = slot {
             let reader = if rejection.is_none() { "caller" } else { "raft" };
-            record_outcome(&self.tracer, &span, response, reader);
+            record_outcome(&self.tracer, &span, response, reader, attempt);
         }
         drop(entered);
-        SubmittedRead { span, reject: rejection.map(|rejection| rejection.reason) }
+        SubmittedRead { span, reject: rejection.map(|rejection| rejection.reason), attempt }
     }
 
-    /// Waits for the response if the read was redirected.
+    /// Waits for the response to a redirected read. A local read does not create this future.
     async fn wait(
         &self,
         ctx: &SnapContext,
         read: &SubmittedRead,
-        slot: &mut ResponseSlot<E::Snapshot>,
-    ) {
-        if let ResponseSlot::Pending(receiver) = slot {
-            let (region, deadline) = (ctx.header.region_id, self.deadline(ctx));
-            let response = match tokio::time::timeout(deadline, receiver).await {
-                Err(_) => ReadResponse::error(deadline_exceeded(region, deadline), 0),
-                Ok(Err(_)) => ReadResponse::error(Error::Stopped(region), 0),
-                Ok(Ok(response)) => response,
-            };
-            Self::record_response(&self.tracer, &read.span, &response);
-            *slot = ResponseSlot::Ready(response);
-        }
+        receiver: &mut oneshot::Receiver<ReadResponse<E::Snapshot>>,
+    ) -> ReadResponse<E::Snapshot> {
+        let (region, deadline) = (ctx.header.region_id, self.deadline(ctx));
+        let cancellation = Cancellation::watch(&read.span);
+        let response = match tokio::time::timeout(deadline, receiver).await {
+            Err(_) => ReadResponse::error(deadline_exceeded(region, deadline), 0),
+            Ok(Err(_)) => ReadResponse::error(Error::Stopped(region), 0),
+            Ok(Ok(response)) => response,
+        };
+        cancellation.disarm();
+
+        Self::record_response(&self.tracer, &read.span, &response, read.attempt);
+        response
     }
 
     /// The timeout of a request.
@@ -249,9 +302,10 @@ impl<E: Engine> RaftKv<E> {
         tracer: &Tracer,
         span: &tracing::Span,
         response: &ReadResponse<E::Snapshot>,
+        attempt: Attempt,
     ) {
         // Entered again because a span ends at its last exit.
-        span.in_scope(|| record_outcome(tracer, span, response, "raft"));
+        span.in_scope(|| record_outcome(tracer, span, response, "raft", attempt));
     }
 
     /// Scans the snapshot in a response, on this thread and inside the read's span.

@@ -1,9 +1,13 @@
 //! Records the outcome of a request on its `async_snapshot` or `async_write` span: mode, wait times,
 //! engine statistics or error.
 
+use tracing::field::Empty;
+
 use crate::engine::EngineUsage;
 use crate::error::Error;
+use crate::ids::{RegionId, StoreId};
 use crate::local_reader::LocalRejection;
+use crate::raft_kv::Attempt;
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, ReadWaits, WriteResponse};
 use crate::trace::context::{HandOver, Tracer};
 use crate::trace::spans::record_fields;
@@ -27,12 +31,20 @@ pub(crate) fn record_outcome<S>(
     span: &tracing::Span,
     response: &ReadResponse<S>,
     reader: &str,
+    attempt: Attempt,
 ) {
     if span.is_disabled() {
         return;
     }
     let waits = &response.waits;
     match (&response.result, response.mode) {
+        (Err(_), _) if attempt == Attempt::First => {}
+        // `record_fields!` knows only the callsite of `async_snapshot`. The stages have the other waits.
+        (Ok(_), mode) if attempt == Attempt::Retry => {
+            span.record("read.mode", mode.unwrap_or(ReadMode::ReadIndex).as_str());
+            span.record("wait.mailbox_ns", waits.mailbox.as_nanos() as i64);
+            span.record("wait.snapshot_ns", waits.snapshot.as_nanos() as i64);
+        }
         // A local read never reached a Raft thread: it has no Raft wait times and no link.
         (Ok(value), Some(mode @ (ReadMode::LeaseLocal | ReadMode::LeaseShared))) => {
             record_fields!(
@@ -106,4 +118,45 @@ pub(crate) fn record_write(tracer: &Tracer, span: &tracing::Span, response: &Wri
 #[cold]
 pub(crate) fn record_error(span: &tracing::Span, error: &Error) {
     tracing::record_all!(span, otel.status_code = "ERROR", error.type = error.code(), error = %error);
+}
+
+/// Starts the span of a retry. It is like `async_snapshot`, but is no request of its own.
+#[cold]
+pub(crate) fn attempt_span(store: Option<StoreId>, region: Option<RegionId>) -> tracing::Span {
+    tracing::info_span!(
+        "raft.attempt",
+        raft.store_id = store.map(|store| store.0 as i64),
+        raft.region_id = region.map(|region| region.0 as i64),
+        read.mode = Empty,
+        reject.reason = Empty,
+        wait.reader_snapshot_ns = Empty,
+        wait.mailbox_ns = Empty,
+        wait.snapshot_ns = Empty,
+        otel.status_code = Empty,
+        error.type = Empty,
+        error = Empty,
+    )
+}
+
+/// Marks a read as cancelled if its future is dropped. Its span would otherwise end where its wait began.
+pub(crate) struct Cancellation<'a>(Option<&'a tracing::Span>);
+
+impl<'a> Cancellation<'a> {
+    pub(crate) fn watch(span: &'a tracing::Span) -> Self {
+        Cancellation(Some(span))
+    }
+
+    /// Notes that the read has its response.
+    pub(crate) fn disarm(mut self) {
+        self.0 = None;
+    }
+}
+
+impl Drop for Cancellation<'_> {
+    fn drop(&mut self) {
+        let Some(span) = self.0 else { return };
+        let _entered = span.enter();
+        span.record("error.type", "cancelled");
+        span.record("error", "the caller stopped waiting");
+    }
 }

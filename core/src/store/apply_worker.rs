@@ -14,6 +14,7 @@ use crate::router::Router;
 use crate::router::mailbox::Scheduled;
 use crate::router::message::PeerMsg;
 use crate::store::poller::broken;
+use crate::trace::watchdog::Watchdog;
 
 /// Pauses and resumes a store's apply threads, to inject apply lag.
 #[derive(Clone, Default)]
@@ -76,6 +77,7 @@ pub(crate) struct ApplyWorker<E: Engine> {
     pub(crate) router: Router<E::Snapshot>,
     pub(crate) tasks: mpsc::UnboundedReceiver<ApplyTask>,
     pub(crate) gate: ApplyGate,
+    pub(crate) watchdog: Watchdog,
     pub(crate) wake: mpsc::UnboundedSender<Scheduled>,
     pub(crate) failure: Arc<OnceLock<Error>>,
 }
@@ -99,9 +101,12 @@ impl<E: Engine> ApplyWorker<E> {
             let region = task.region_id;
             let started_at = self.clock.0.monotonic_raw_now();
             let result = apply(&self.engine, task)?;
+            let finished_at = self.clock.0.monotonic_raw_now();
+            self.watchdog.on_applied(finished_at);
+
             // The result is dropped only if the store is stopping or the peer is destroyed.
             if let Some(mut result) = result {
-                result.applying = Some(started_at..self.clock.0.monotonic_raw_now());
+                result.applying = Some(started_at..finished_at);
                 self.router.post(region, PeerMsg::ApplyRes(result));
             }
         }

@@ -42,6 +42,7 @@ use crate::router::mailbox::Scheduled;
 use crate::router::message::{CasualMessage, PeerMsg};
 use crate::router::message_checks::RefusedMessages;
 use crate::trace::context::Tracer;
+use crate::trace::watchdog::Watchdog;
 use crate::transport::LocalNetwork;
 
 /// The state machines of a store. Each is driven by one poller at a time.
@@ -125,6 +126,7 @@ pub struct Store {
     disk_delay: DiskDelay,
     failure: Arc<OnceLock<Error>>,
     refused: Arc<RefusedMessages>,
+    watchdog: Watchdog,
     ticker: JoinHandle<()>,
     threads: Vec<Ended>,
     /// Resolves when the last handle to the engine is dropped.
@@ -182,6 +184,7 @@ impl Store {
                 tracing::error!(store = self.store_id.0, "a thread of the store has panicked");
             }
         }
+        self.watchdog.stop();
         let closed = std::mem::replace(&mut self.closed, oneshot::channel().1);
         drop(self);
         // The sender is only ever dropped, so the error is the signal.

@@ -123,24 +123,23 @@ impl<E: Engine> Poller<E> {
         let mut store =
             Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity };
         ctx.now = ctx.monotonic_raw_now();
+        ctx.watchdog.on_running(ctx.now);
         create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;
-        let mut since = ctx.now;
         for region in store.polled.iter_mut() {
+            let work = Work::Region(region.fsm.peer.region_id());
+            let since = ctx.begin_work(work);
             handle_messages(ctx, &region.mailbox, &mut region.fsm, messages);
-            let now = ctx.monotonic_raw_now();
-            ctx.log.note(Work::Region(region.fsm.peer.region_id()), since, now);
-            since = now;
+            ctx.end_work(work, since);
         }
         let mut round = Round::default();
         while let Some(durability) = round.resume(ctx, &mut store)? {
-            let before = ctx.clock.0.monotonic_raw_now();
+            let since = ctx.begin_work(Work::Disk);
             ctx.engine.write(&ctx.effects.writes, durability)?;
             if durability == Durability::Synced {
                 disk_delay.wait();
             }
             ctx.effects.writes.clear();
-            let now = ctx.clock.0.monotonic_raw_now();
-            ctx.log.note(Work::Disk, before, now);
+            ctx.end_work(Work::Disk, since);
         }
         Ok(())
     }

@@ -40,6 +40,7 @@ use crate::store::open::OpenStore;
 use crate::store::poller::Poller;
 use crate::store::{ApplyGate, Ended, Fsms, Store, StoreConfig};
 use crate::trace::thread_log::ThreadLog;
+use crate::trace::watchdog::Watchdog;
 use crate::transport::LocalNetwork;
 
 type Snapshot = <StoreEngine as Engine>::Snapshot;
@@ -143,6 +144,7 @@ struct Starting {
     refused: Arc<RefusedMessages>,
     disk_space: DiskSpace,
     log: ThreadLog,
+    watchdog: Watchdog,
     is_new: bool,
     rng: SmallRng,
 }
@@ -169,6 +171,7 @@ impl Starting {
             refused: Arc::default(),
             disk_space: DiskSpace::default(),
             log: ThreadLog::default(),
+            watchdog: Watchdog::start(store.store_id, store.config.base_tick, is_new),
             is_new,
             rng: SmallRng::seed_from_u64(store.seed),
             store,
@@ -201,6 +204,7 @@ impl Starting {
             disk_delay: self.disk_delay,
             failure: self.failure,
             refused: self.refused,
+            watchdog: self.watchdog,
             ticker,
             threads,
             closed,
@@ -292,6 +296,7 @@ impl Starting {
             pd: self.store.pd.clone(),
             tracer: self.store.tracer.clone(),
             log: self.log.clone(),
+            watchdog: self.watchdog.clone(),
             votes_from: now + silence,
             rules: Rules::ALL_ON,
             seeds: SmallRng::seed_from_u64(self.rng.random()),
@@ -334,6 +339,7 @@ impl Starting {
                 router: self.router.clone(),
                 tasks,
                 gate: self.gate.clone(),
+                watchdog: self.watchdog.clone(),
                 wake: self.scheduler.clone(),
                 failure: Arc::clone(&self.failure),
             };
@@ -350,6 +356,8 @@ impl Starting {
         let (disk_space, reserve_bytes) = (self.disk_space.clone(), self.config.disk_reserve_bytes);
         // A weak handle, so that the engine closes when the store stops.
         let engine = self.engine.downgrade();
+        let (watchdog, clock) = (self.watchdog.clone(), Arc::clone(&self.store.clock));
+        let failure = Arc::clone(&self.failure);
         tokio::spawn(async move {
             let mut interval = tokio::time::interval(base_tick);
             interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -358,7 +366,14 @@ impl Starting {
                 if let Some(engine) = engine.upgrade() {
                     disk_space.sample(&engine, reserve_bytes);
                 }
-                for region in router.regions() {
+
+                // The threads of a failed store have exited, which is no stall.
+                if failure.get().is_some() {
+                    return watchdog.stop();
+                }
+                let regions = router.regions();
+                watchdog.on_tick(!regions.is_empty(), clock.monotonic_raw_now());
+                for region in regions {
                     router.post(region, PeerMsg::Tick);
                 }
             }

@@ -1,7 +1,9 @@
-//! Instrumentation of the read path: spans and events, trace context propagation, and the activity
-//! log of the Raft threads.
+//! Instrumentation of the read path: spans and events, trace context propagation, the activity log of
+//! the Raft threads, and the facts that a store records about itself.
 
 pub(crate) mod context;
+pub(crate) mod facts;
 pub(crate) mod raft_log;
 pub(crate) mod spans;
 pub(crate) mod thread_log;
+pub(crate) mod watchdog;

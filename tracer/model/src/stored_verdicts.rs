@@ -17,6 +17,8 @@ use crate::sorting::Order as _;
 /// Attribute of a displayed read: the label of its cause. [`DETAIL`] holds the description.
 pub const CAUSE: &str = "cause";
 pub const DETAIL: &str = "cause.detail";
+/// Attribute: a more specific label than [`CAUSE`], such as `partition` for `quorum_network`.
+pub const LABEL: &str = "raftlens.label";
 /// Attribute: the places at fault, as a JSON array.
 pub const AT_FAULT: &str = "cause.at_fault";
 /// Prefix of the numbered attributes that hold the evidence.
@@ -54,7 +56,7 @@ pub fn extract(displayed: &Span) -> Option<Value> {
         value: Value::Str(value.into()),
     };
     let stored = displayed.attributes.iter().filter(|attribute| {
-        [CAUSE, DETAIL, AT_FAULT, IS_SLOW].contains(&&*attribute.key)
+        [CAUSE, LABEL, DETAIL, AT_FAULT, IS_SLOW].contains(&&*attribute.key)
             || attribute.key.starts_with(EVIDENCE)
     });
     let ids =
@@ -104,7 +106,7 @@ fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), StoredVerdict)> {
         .collect();
     evidence.order();
     let verdict = StoredVerdict {
-        cause: text(CAUSE).unwrap_or_default().to_owned(),
+        cause: text(LABEL).or(text(CAUSE)).unwrap_or_default().to_owned(),
         at_fault: text(AT_FAULT).map(str::to_owned),
         sentence: text(DETAIL).unwrap_or_default().to_owned(),
         evidence: evidence.into_iter().map(|(_, line)| line.to_owned()).collect(),

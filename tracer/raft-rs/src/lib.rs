@@ -65,6 +65,7 @@
 
 mod apply;
 mod envelope;
+mod group_facts;
 mod node;
 mod read;
 mod stall;

@@ -17,6 +17,7 @@ use tracing::{Span, info_span};
 use crate::apply::ApplyTracer;
 use crate::attribute;
 use crate::envelope::{Envelope, is_heartbeat, is_of_write, request_context};
+use crate::group_facts::{GroupFacts, Observed, election_reason};
 use crate::read::{ContextPrefix, ReadAttempt};
 use crate::stall::{self, StallDetector};
 use crate::write::{WriteAttempt, Writes};
@@ -44,6 +45,7 @@ pub struct TracedNode<T: Storage> {
     epoch: (u64, u64),
     ticks: u64,
     stalls: StallDetector,
+    facts: GroupFacts,
     applier: Option<ApplyTracer>,
     /// The index of the snapshot that the host is installing.
     snapshot_index: Option<u64>,
@@ -76,6 +78,7 @@ impl<T: Storage> TracedNode<T> {
             clock: Stopwatch::default(),
             ticks: 0,
             stalls: StallDetector::default(),
+            facts: GroupFacts::default(),
             applier: None,
             snapshot_index: None,
             recorder: FlightRecorder::current(),
@@ -144,7 +147,13 @@ impl<T: Storage> TracedNode<T> {
         if let Some(stall) = self.stalls.tick(self.store_id(), now) {
             record_stall(self.store_id(), stall, self.recorder.as_ref());
         }
+
+        let is_leader = self.node.raft.state == StateRole::Leader;
+        let reason = if is_leader { "lost_quorum" } else { "timeout" };
+        self.observe(now, GroupFacts::on_tick);
         let has_ready = self.node.tick();
+        self.observe(now, |facts, node| facts.watch_leader(node, reason));
+
         self.fail_on_election();
         // raft-rs does not resend a lost ReadIndex message, and an election takes at most this long.
         let expired = self.ticks.saturating_sub(2 * self.node.raft.election_timeout() as u64);
@@ -243,7 +252,11 @@ impl<T: Storage> TracedNode<T> {
             .then(|| (message.from, self.node.raft.read_states.len()));
         let voter =
             (message.get_msg_type() == MessageType::MsgAppendResponse).then_some(message.from);
+
+        let reason = election_reason(&message);
+        self.facts.on_received(&message, now);
         let result = self.node.step(message);
+        self.observe(now, |facts, node| facts.watch_leader(node, reason));
 
         let raft = &self.node.raft;
         if is_proposal
@@ -369,6 +382,12 @@ impl<T: Storage> TracedNode<T> {
     /// Returns the wrapped node.
     pub fn into_inner(self) -> RawNode<T> {
         self.node
+    }
+
+    /// Shows the node to the recorder of its elections and silences.
+    fn observe(&mut self, now: Instant, act: impl FnOnce(&mut GroupFacts, &Observed<'_, T>)) {
+        let (raft, store_ids) = (&self.node.raft, self.store_ids.as_deref());
+        act(&mut self.facts, &Observed { raft, group_id: self.group_id, store_ids, now });
     }
 
     fn store_id(&self) -> i64 {

@@ -211,7 +211,7 @@ impl CallFlow {
         let assembly = assemble(traces);
         let mut reads: Vec<usize> =
             scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect();
-        let is_selection = scope.spans.len() < traces.spans.len();
+        let is_selection = scope.is_selection();
         let is_shown = |finding: &&Finding| {
             finding::is_shown(finding)
                 && (!is_selection || finding::is_about(finding, &assembly, &scope))

@@ -61,7 +61,7 @@ impl CallFlow {
             flow.add_stages(traces, &scope, &|at| contexts.get(at));
         }
 
-        let is_selection = scope.spans.len() < traces.spans.len();
+        let is_selection = scope.is_selection();
         let chart = flow.plain_chart(options)?;
         Ok(finished(chart, options, || {
             if is_selection { Vec::new() } else { root_operations(traces) }

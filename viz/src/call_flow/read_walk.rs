@@ -117,7 +117,9 @@ impl Walk<'_> {
                 self.is_in_propose(visit) || visit.stage == self.root
             }
             ApplyReads => span.has(Key::AppliedIndex),
-            Route | Propose | Call | Attempt | ApplyWait | StorageRead => true,
+            // Between the stages of TiKV, each wait is a node already.
+            ApplyWait => !self.stages.nodes.contains_key(&Propose),
+            Route | Propose | Call | Attempt | StorageRead => true,
         }
     }
 

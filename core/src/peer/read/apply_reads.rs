@@ -10,7 +10,7 @@ use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
 use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
 use crate::rules::{Rule, RuleId, fail_point};
-use crate::trace::context::TraceContext;
+use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::{enter_function, function_span, record, stage_span};
 
 /// Creates the `apply_reads` span of one read. [`Peer::apply_reads`] itself serves many reads.
@@ -34,6 +34,28 @@ pub(crate) fn apply_reads_span<E: Engine>(
         wait.install_ns = tracing::field::Empty,
         wait.apply_disk_ns = tracing::field::Empty,
     )
+}
+
+/// Creates the `raft.apply_wait` span of a read that cannot be served yet. Unlike `apply_reads`, it is
+/// also there if the read fails or never ends. A log that ends before the read index is noted.
+pub(crate) fn apply_wait_span<E: Engine>(
+    ctx: &PollContext<E>,
+    read: Option<TraceContext>,
+    read_index: u64,
+    last_index: u64,
+) -> tracing::Span {
+    if read.is_none() {
+        return tracing::Span::none();
+    }
+
+    let span = tracing::info_span!(
+        parent: None, "raft.apply_wait",
+        raft.store_id = ctx.store_id.0 as i64,
+        read.index = read_index as i64,
+        wait.state = (last_index < read_index).then_some("replication"),
+    );
+    ctx.tracer.follow(&span, read, HandOver::ReadIndexRound);
+    span
 }
 
 /// Records the apply wait of a confirmed read, and the part of it that the Raft threads spent on
@@ -84,12 +106,28 @@ impl<E: Engine> Peer<E> {
             self.pending_reads.advance_replica_reads(confirmations, now);
             self.post_pending_read_index_on_replica(ctx);
         }
+        if has_confirmed {
+            self.begin_apply_waits(ctx, now);
+        }
         if role_changed && self.rules.holds(Rule::T9) {
             let (region, term) = (self.region_id(), self.term());
             self.pending_reads.clear_uncommitted_on_role_change(region, term);
         }
         if let Some(propose_time) = renewed_at {
             self.renew_lease_by_read(ctx, propose_time);
+        }
+    }
+
+    /// Starts the apply wait of each read that was confirmed at `now`, and is still queued.
+    fn begin_apply_waits(&mut self, ctx: &PollContext<E>, now: Instant) {
+        let last_index = self.raft_group.raft.raft_log.last_index();
+        let confirmed = self.pending_reads.confirmed_mut();
+        for request in confirmed.take_while(|request| request.confirmed_at == Some(now)) {
+            let index = request.required_index().unwrap_or(0);
+            for read in &mut request.reads {
+                read.apply_wait
+                    .get_or_insert_with(|| apply_wait_span(ctx, read.trace, index, last_index));
+            }
         }
     }
 
@@ -136,6 +174,12 @@ impl<E: Engine> Peer<E> {
 
     /// Records a confirmed read that has to wait and blocks the reads behind it.
     fn record_head_of_line(&mut self, ctx: &PollContext<E>, read: &ReadIndexRequest<E::Snapshot>) {
+        // A snapshot holds up each read by itself, whatever is ahead of it.
+        if self.is_handling_snapshot() {
+            self.head_of_line = None;
+            return;
+        }
+
         let (id, trace) = (read.id, read.reads.first().and_then(|read| read.trace));
         let applied_index = self.storage().applied_index();
         self.head_of_line = Some(HeadOfLine { id, trace, applied_index, at: ctx.now });

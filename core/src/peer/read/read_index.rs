@@ -47,6 +47,7 @@ impl<E: Engine> Peer<E> {
             return command.callback.fail(error, self.term());
         }
         let read = WaitingRead {
+            apply_wait: None,
             joined_at_index: self.get_store_commit_index(),
             joined_at: ctx.monotonic_raw_now(),
             mailbox_wait: dequeued.mailbox_wait,

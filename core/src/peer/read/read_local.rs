@@ -6,7 +6,7 @@ use crate::engine::Engine;
 use crate::error::Error;
 use crate::peer::context::PollContext;
 use crate::peer::fsm::Dequeued;
-use crate::peer::read::apply_reads::{apply_reads_span, record_apply};
+use crate::peer::read::apply_reads::{apply_reads_span, apply_wait_span, record_apply};
 use crate::peer::{LaggingRead, Peer};
 use crate::request::RaftCmdRequest;
 use crate::request::callback::{RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits};
@@ -37,6 +37,7 @@ impl<E: Engine> Peer<E> {
                 index,
                 since,
                 mailbox_wait,
+                apply_wait: apply_wait_span(ctx, command.trace, index, self.storage().last_index()),
                 command,
             });
         }
@@ -55,6 +56,7 @@ impl<E: Engine> Peer<E> {
         let applied = self.storage().applied_index();
         while self.lagging_reads.front().is_some_and(|read| read.index <= applied) {
             let Some(read) = self.lagging_reads.pop_front() else { return };
+            drop(read.apply_wait);
             let span = apply_reads_span(self, ctx, read.index);
             ctx.tracer.follow(&span, read.command.trace, HandOver::Apply);
             let _entered = span.enter();

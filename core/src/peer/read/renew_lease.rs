@@ -12,6 +12,7 @@ impl<E: Engine> Peer<E> {
     /// Renews the lease from the propose time of a confirmed ReadIndex request, not from when its
     /// last read joined (rules L1, B5). A read never renews a suspect lease (rule L5).
     pub(crate) fn renew_lease_by_read(&mut self, ctx: &PollContext<E>, propose_time: Instant) {
+        self.end_renewal(ctx);
         let is_trusted = !self.leader_lease.is_suspect() || !self.rules.holds(Rule::L5a);
         if self.is_leader() && is_trusted {
             self.maybe_renew_leader_lease(ctx, propose_time, RenewedBy::Read);

@@ -59,6 +59,8 @@ impl<E: Engine> Peer<E> {
         replica_read: bool,
         batched: bool,
     ) {
+        drop(read.apply_wait);
+
         // An internal lease renewal has no caller and needs no span.
         let span = if read.command.callback.is_none() {
             tracing::Span::none()

@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::history::{Op, OpKind};
 use crate::ids::RegionId;
 use crate::peer_storage::load_region_state;
-use crate::raft_kv::RaftKv;
+use crate::raft_kv::{Attempt, RaftKv};
 use crate::request::callback::{ReadMode, ReadValue};
 use crate::sim::disk::Disk;
 use crate::sim::oracle::{Invariant, not_hung};
@@ -144,7 +144,7 @@ impl World {
         let waited = request.deadline.unwrap_or(self.config.core.deadline);
         let response = RaftKv::<Disk>::timeout_response(RegionId(request.region), waited);
         if let Some(Receiver::Read(_, span)) = self.waiting.take(op) {
-            RaftKv::<Disk>::record_response(&self.config.tracer, &span, &response);
+            RaftKv::<Disk>::record_response(&self.config.tracer, &span, &response, Attempt::Only);
         }
         if let Err(words) = self.oracles.one_answer.answered(op, false) {
             let operations = self.operation(op);

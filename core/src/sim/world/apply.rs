@@ -53,6 +53,7 @@ impl World {
             Ok(result) => result,
             Err(error) => return self.stop_store(node, &error),
         };
+        running.ctx.watchdog.on_applied(running.ctx.monotonic_raw_now());
         if let Some(result) = result {
             self.oracles.freshness.applied(event, &entries, &result.results);
             if self.has_flashbacks

@@ -340,7 +340,9 @@ impl World {
         let next = node.clock.true_span_ns(tick_ns);
         if let (Some(running), Some(_)) = (&node.running, next) {
             running.ctx.disk_space.sample(&node.disk, self.core.disk_reserve_bytes);
-            for region in running.router.regions() {
+            let regions = running.router.regions();
+            running.ctx.watchdog.on_tick(!regions.is_empty(), running.ctx.monotonic_raw_now());
+            for region in regions {
                 running.router.post(region, PeerMsg::Tick);
             }
         }

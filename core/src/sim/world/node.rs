@@ -31,6 +31,7 @@ use crate::sim::world::coverage::PeerState;
 use crate::sim::world::requests::OpId;
 use crate::trace::context::Tracer;
 use crate::trace::thread_log::ThreadLog;
+use crate::trace::watchdog::Watchdog;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -231,6 +232,7 @@ impl Node {
             pd: self.pd.clone(),
             tracer: self.tracer.clone(),
             log: ThreadLog::default(),
+            watchdog: Watchdog::start(StoreId(self.id), config.base_tick, self.incarnation == 1),
             votes_from: now + silence,
             seeds: SmallRng::seed_from_u64(rng.random()),
             effects: Effects::default(),

@@ -168,6 +168,7 @@ impl World {
             return;
         }
         running.ctx.now = running.ctx.monotonic_raw_now();
+        running.ctx.watchdog.on_running(running.ctx.now);
         running.polled.clear();
         running.round = Round::default();
         let unknown = running.router.take_unknown();
@@ -221,7 +222,8 @@ impl World {
         let (now_ns, incarnation) = (self.now_ns(), self.node(node).incarnation);
         let Some(running) = &mut self.node_mut(node).running else { return };
         running.stage = PollStage::Busy;
-        running.held_since = Some(running.ctx.monotonic_raw_now());
+        let work = running.polled.first().map(|(region, _)| Work::Region(*region));
+        running.held_since = work.map(|work| running.ctx.begin_work(work));
         self.queue.push(now_ns + span_ns, Event::ContinuePoll { node, incarnation });
     }
 
@@ -232,7 +234,7 @@ impl World {
         if let (Some((region, _)), Some(since)) =
             (running.polled.first(), running.held_since.take())
         {
-            running.ctx.log.note(Work::Region(*region), since, now);
+            running.ctx.end_work(Work::Region(*region), since);
         }
         running.ctx.now = now;
         self.handle(node);
@@ -243,8 +245,7 @@ impl World {
         let is_paused = self.node(node).paused_raft > 0;
         let Some(running) = &mut self.node_mut(node).running else { return };
         if let Some(since) = running.held_since.take() {
-            let now = running.ctx.monotonic_raw_now();
-            running.ctx.log.note(Work::Disk, since, now);
+            running.ctx.end_work(Work::Disk, since);
         }
         if is_paused {
             running.stage = PollStage::PersistedWhilePaused;
@@ -326,7 +327,7 @@ impl World {
         let (extra_ns, incarnation) = (self.node(node).disk_extra_ns, self.node(node).incarnation);
         let Some(running) = &mut self.node_mut(node).running else { return };
         running.stage = PollStage::Persisting;
-        running.held_since = Some(running.ctx.monotonic_raw_now());
+        running.held_since = Some(running.ctx.begin_work(Work::Disk));
         let at_ns = now_ns + extra_ns + random_span(&mut self.rng, &span);
         self.queue.push(at_ns, Event::Persisted { node, incarnation });
         self.observe(node);

@@ -4,11 +4,14 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::cluster::client::ReadFrom;
+use crate::cluster::retry_spans::unsent_read_span;
 use crate::error::Error;
 use crate::history::{Op, OpKind};
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::local_reader::snapshot_cache::ThreadReadId;
-use crate::raft_kv::{RaftKv, SnapContext, SubmittedRead};
+use crate::raft_kv::record::record_error;
+use crate::raft_kv::{Attempt, RaftKv, SnapContext, SubmittedRead};
 use crate::region::Region;
 use crate::request::admin::{AdminCommand, PeerChangeKind};
 use crate::request::callback::{Callback, ReadMode, ResponseSlot};
@@ -156,6 +159,18 @@ impl Request {
         matches!(self.result, OpResult::Pending | OpResult::GivenUp)
     }
 
+    /// Starts the span of a read that reaches no store, as `Client` does.
+    fn unsent_span(&self) -> tracing::Span {
+        let (store, region) = (Some(StoreId(self.node)), Some(RegionId(self.region)));
+        let from = match self.what {
+            RequestBody::Read(AskRead::Leader | AskRead::Scan) => ReadFrom::Leader,
+            RequestBody::Read(AskRead::Quorum) => ReadFrom::LeaderQuorum,
+            RequestBody::Read(_) => ReadFrom::Replica(StoreId(self.node)),
+            _ => return tracing::Span::none(),
+        };
+        unsent_read_span(store, region, from)
+    }
+
     /// The request header, addressed to the region's peer on the target node if there is one.
     pub(in crate::sim) fn header(&self) -> Option<RequestHeader> {
         let mut header = header(self.as_known.as_ref()?, self.node)?;
@@ -273,7 +288,13 @@ impl World {
                 self.enter(reader, request, command)
             }
             // The node is down: the connection is refused and nothing happens.
-            (None, _) | (_, None) => {
+            (running, _) => {
+                let error = match running {
+                    Some(_) => Error::RegionNotFound(region),
+                    None => Error::Stopped(region),
+                };
+                record_error(&request.unsent_span(), &error);
+
                 let (callback, receiver) = Callback::read(region);
                 callback.fail(Error::RegionNotFound(region), 0);
                 Receiver::Read(receiver, tracing::Span::none())
@@ -298,7 +319,8 @@ impl World {
                 };
                 let context = SnapContext { header, read_id, deadline: Some(deadline) };
                 let mut place = ResponseSlot::Empty;
-                let SubmittedRead { span, .. } = reader.submit(&context, read, &mut place);
+                let SubmittedRead { span, .. } =
+                    reader.submit(&context, read, Attempt::Only, &mut place);
                 let is_scan = request.what.is_scan();
                 if let Some((_, true)) = request.batch {
                     reader.end_batch();

@@ -5,8 +5,8 @@ use tokio::sync::oneshot::error::TryRecvError;
 
 use crate::error::Error;
 use crate::ids::RegionId;
-use crate::raft_kv::RaftKv;
 use crate::raft_kv::record::record_write;
+use crate::raft_kv::{Attempt, RaftKv};
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, WriteResponse};
 use crate::sim::disk::{Disk, DiskSnapshot};
 use crate::sim::world::requests::OpId;
@@ -83,7 +83,7 @@ impl Waiting {
                 Receiver::Answered(_, from_ns) if *from_ns > now_ns => return true,
                 Receiver::Answered(answer, _) => Ok(std::mem::take(&mut **answer)),
                 Receiver::Read(receiver, span) => receiver.try_recv().map(|response| {
-                    RaftKv::<Disk>::record_response(tracer, span, &response);
+                    RaftKv::<Disk>::record_response(tracer, span, &response, Attempt::Only);
                     Answer::from_read(response)
                 }),
                 Receiver::Write(receiver, span) => receiver.try_recv().map(|response| {

@@ -12,6 +12,8 @@ mod keys;
 pub mod polls;
 #[doc(hidden)]
 pub mod recorded;
+#[doc(hidden)]
+pub mod store_facts;
 mod streams;
 #[doc(hidden)]
 pub mod targets;
@@ -132,6 +134,12 @@ pub trait SpanView<'a>: Copy {
     /// The size of the Raft message that the span handled, in bytes.
     #[doc(hidden)]
     fn message_bytes(self) -> Option<u32> {
+        None
+    }
+
+    /// The state of a Raft store that the span records, if it is no part of a request.
+    #[doc(hidden)]
+    fn store_fact(self) -> Option<store_facts::StoreFact> {
         None
     }
 
@@ -289,6 +297,10 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn message_bytes(self) -> Option<u32> {
         self.attribute(recorded::MESSAGE_BYTES).and_then(recorded::bytes)
+    }
+
+    fn store_fact(self) -> Option<store_facts::StoreFact> {
+        store_facts::StoreFact::of(self)
     }
 
     fn failure(self) -> Option<ArcStr> {

@@ -339,7 +339,7 @@ impl Recording {
             if field.is_false() || is_other_status {
                 continue;
             }
-            if self.rules.flags.iter().any(|flag| flag == name) {
+            if self.rules.is_flag(name) {
                 self.flag(span, Reason::Flagged);
             }
             if ERROR_FIELDS.contains(&name) && self.rules.keep_errors {

@@ -7,10 +7,16 @@ use tracing_core::span::Current;
 use super::fields::Fields;
 use crate::context::{SAMPLED, TraceContext};
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND, SERVICE_NAME};
+use raftlens_model::read_stages::StageRole;
+use raftlens_model::view::store_facts;
 use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
     TraceSet, Value,
 };
+
+/// The states of Raft stores are numbered from here, so that the trace ID of a request does not depend
+/// on which of them are recorded. No run has so many requests.
+const FIRST_STATE_TRACE: u64 = 0xf000_0000;
 
 /// All recorded spans. A span's id is its one-based sequence number.
 #[derive(Debug, Default)]
@@ -18,6 +24,8 @@ pub(super) struct Spans {
     /// The number of spans already taken.
     taken: u64,
     traces: u64,
+    /// The number of root spans that are states of a Raft store.
+    states: u64,
     slots: Vec<Slot>,
     /// The stack of entered spans, innermost last.
     entered: Vec<Id>,
@@ -52,6 +60,10 @@ impl Spans {
         let parent = parent.and_then(|id| self.slot(&id).map(|slot| slot.span.clone()));
         let trace_id = match &parent {
             Some(parent) => parent.trace_id,
+            None if is_store_state(metadata) => {
+                self.states += 1;
+                TraceId(u128::from(FIRST_STATE_TRACE + self.states))
+            }
             None => {
                 self.traces += 1;
                 TraceId(u128::from(self.traces))
@@ -194,4 +206,9 @@ impl Spans {
         });
         TraceSet { spans: spans.collect(), resources: vec![Resource { attributes: vec![name] }] }
     }
+}
+
+fn is_store_state(root: &Metadata<'_>) -> bool {
+    root.fields().field(store_facts::ELAPSED).is_some()
+        || root.name() == StageRole::ApplyWait.name()
 }

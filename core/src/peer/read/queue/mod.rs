@@ -21,6 +21,8 @@ use crate::trace::spans::{enter_function, record};
 /// A command that waits for a read index.
 #[derive(Debug)]
 pub(crate) struct WaitingRead<S> {
+    /// Its `raft.apply_wait` span, once it is confirmed and still has to wait.
+    pub(crate) apply_wait: Option<tracing::Span>,
     pub(crate) command: RaftCommand<S>,
     /// The commit index when the read joined: a lower bound for its read index (rule T16).
     pub(crate) joined_at_index: u64,
@@ -169,6 +171,11 @@ impl<S> ReadIndexQueue<S> {
     /// The newest confirmed request.
     pub(crate) fn last_ready(&self) -> Option<&ReadIndexRequest<S>> {
         self.ready_cnt.checked_sub(1).and_then(|last| self.reads.get(last))
+    }
+
+    /// Iterates over the confirmed requests, the newest first.
+    pub(crate) fn confirmed_mut(&mut self) -> impl Iterator<Item = &mut ReadIndexRequest<S>> {
+        self.reads.range_mut(..self.ready_cnt).rev()
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -24,6 +24,7 @@ fn waiting(deadline_ns: Option<u64>) -> (WaitingRead<()>, oneshot::Receiver<Read
     let (sent_at, deadline) = (at(0), deadline_ns.map(at));
     let command = RaftCommand { request, callback, sent_at, trace: None, deadline };
     let read = WaitingRead {
+        apply_wait: None,
         command,
         joined_at_index: 0,
         joined_at: at(0),

@@ -13,6 +13,8 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use raftlens_model::view::store_facts;
+
 use crate::recorder::callsites::{self, ByCallsite, Callsite};
 use crate::recorder::histogram::{Distribution, Histograms};
 use crate::recorder::rules::baseline::RootSampler;
@@ -53,6 +55,14 @@ pub(crate) struct Rules {
     pub(crate) continues_full_traces: bool,
     /// Whether fields are recorded only if a chart needs them.
     pub(crate) has_only_chart_fields: bool,
+}
+
+impl Rules {
+    /// Whether a field causes its trace to be kept. The facts of a Raft store always are: they are rare,
+    /// and the duration of their span says nothing about their weight.
+    pub(crate) fn is_flag(&self, field: &str) -> bool {
+        field == store_facts::ELAPSED || self.flags.iter().any(|flag| flag == field)
+    }
 }
 
 /// The rules, resolved per callsite.
@@ -103,9 +113,7 @@ impl Limits {
         self.set_limits(callsite, found, rules, scale);
         // The top bit stays clear, so that no mask equals `UNRESOLVED`.
         let named = found.fields().into_iter().take(63).enumerate();
-        let watched = named.filter(|(_, name)| {
-            ERROR_FIELDS.contains(name) || rules.flags.iter().any(|flag| flag == name)
-        });
+        let watched = named.filter(|(_, name)| ERROR_FIELDS.contains(name) || rules.is_flag(name));
         let fields = watched.fold(0, |fields, (index, _)| fields | 1 << index);
         self.fields.at(callsite).store(fields, Ordering::Relaxed);
         fields

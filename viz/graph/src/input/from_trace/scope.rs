@@ -12,6 +12,7 @@ use raftlens_model::conventions;
 use raftlens_model::operation_names::is_name_of;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
+use raftlens_model::view::store_facts::StoreFact;
 use raftlens_model::{Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::{FromTraceError, Options, similar_names};
@@ -44,11 +45,18 @@ impl<'a> Scope<'a> {
         }
         let in_trace =
             |span: &Span| options.trace_id.is_none_or(|id| id == span.trace_id) && is_wanted(span);
-        let spans: Vec<usize> =
+        let mut spans: Vec<usize> =
             (0..traces.spans.len()).filter(|index| in_trace(&traces.spans[*index])).collect();
         if spans.is_empty() {
             return Err(trace_not_found(traces, options.trace_id.unwrap_or_default()));
         }
+
+        // The state of a Raft store is no call. It is drawn only on request, or if there is nothing else.
+        let is_call = |index: &usize| StoreFact::of(&traces.spans[*index]).is_none();
+        if options.root.is_none() && spans.iter().any(is_call) {
+            spans.retain(is_call);
+        }
+
         let mut scope = Scope {
             spans,
             is_one_trace: options.trace_id.is_some(),
@@ -66,6 +74,11 @@ impl<'a> Scope<'a> {
         }
         sort_by_start(traces, &mut scope.spans);
         Ok(scope)
+    }
+
+    /// Whether the options left out any call.
+    pub fn is_selection(&self) -> bool {
+        self.spans.len() < self.all.iter().filter(|span| StoreFact::of(span).is_none()).count()
     }
 
     fn index(&self) -> HashTable<u32> {

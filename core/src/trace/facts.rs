@@ -1,0 +1,140 @@
+//! The spans in which a store records its own state, outside any request.
+//!
+//! A span cannot be backdated, and most states are worth one only once they have lasted a while. So the
+//! span starts when the store notices the state, `raft.elapsed_ns` says how long it had lasted by then,
+//! and the span ends with it. `docs/spans.md` has the convention.
+
+use std::time::Duration;
+
+use tracing::Span;
+use tracing::field::Empty;
+
+use crate::clock::Instant;
+use crate::ids::{RegionId, StoreId};
+use crate::trace::thread_log::Work;
+
+/// A lasting state gets a new span this often, because only ended spans are exported. It is the batch
+/// delay of the OTLP exporter.
+const SPAN_LIFETIME: Duration = Duration::from_secs(1);
+
+/// A state or event of a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fact {
+    /// The store started, on its earlier data unless it is new.
+    Start { is_new: bool },
+    /// A Raft thread waits for a write of the Raft log.
+    Persist,
+    /// A Raft thread handles the messages of one region.
+    Poll { region: RegionId },
+    /// The Raft threads have work, and do not run.
+    Stall,
+    /// Committed entries wait for an apply worker, or are being applied.
+    Apply,
+    /// A peer knows no leader.
+    Election { region: RegionId, lost: Option<StoreId>, reason: &'static str },
+    /// A message from another store is overdue.
+    Silence { region: RegionId, from: StoreId, role: &'static str, voters: usize },
+    /// The leader waits for the heartbeat round that renews its lease.
+    LeaseRenewal { region: RegionId },
+    /// The leader waits for a follower to install a snapshot.
+    Snapshot { region: RegionId, follower: StoreId },
+}
+
+impl From<Work> for Fact {
+    fn from(work: Work) -> Fact {
+        match work {
+            Work::Region(region) => Fact::Poll { region },
+            Work::Disk => Fact::Persist,
+        }
+    }
+}
+
+impl Fact {
+    /// Starts its span, for a state that has already lasted for `elapsed`.
+    #[cold]
+    pub(crate) fn span(self, store: StoreId, elapsed: Duration) -> Span {
+        // Each name needs a callsite of its own.
+        macro_rules! span {
+            ($name:literal $(, $($fields:tt)*)?) => {
+                tracing::info_span!(
+                    parent: None, $name,
+                    raft.store_id = store.0 as i64,
+                    raft.elapsed_ns = elapsed.as_nanos() as i64
+                    $(, $($fields)*)?
+                )
+            };
+        }
+
+        match self {
+            Fact::Start { is_new } => {
+                span!("raft.start", raft.reason = if is_new { "new" } else { "restart" })
+            }
+            Fact::Persist => span!("raft.persist"),
+            Fact::Poll { region } => span!("raft.poll", raft.region_id = region.0 as i64),
+            Fact::Stall => span!("raft.stall"),
+            Fact::Apply => span!("raft.apply"),
+            Fact::Election { region, lost, reason } => span!(
+                "raft.election",
+                raft.region_id = region.0 as i64,
+                message.from_store = lost.map(|store| store.0 as i64),
+                raft.reason = reason,
+                raft.leader_id = Empty,
+                raft.term = Empty,
+                raft.role = Empty,
+            ),
+            Fact::Silence { region, from, role, voters } => span!(
+                "raft.silence",
+                raft.region_id = region.0 as i64,
+                message.from_store = from.0 as i64,
+                raft.role = role,
+                raft.voters = voters as i64,
+                message.type = Empty,
+            ),
+            Fact::LeaseRenewal { region } => span!(
+                "raft.lease_renewal",
+                raft.region_id = region.0 as i64,
+                message.from_store = Empty,
+            ),
+            Fact::Snapshot { region, follower } => span!(
+                "raft.snapshot",
+                raft.region_id = region.0 as i64,
+                message.from_store = follower.0 as i64,
+            ),
+        }
+    }
+}
+
+/// A state that has begun. Dropping it ends its span, if it has one.
+#[derive(Debug)]
+pub(crate) struct Ongoing {
+    pub(crate) fact: Fact,
+    pub(crate) since: Instant,
+    store: StoreId,
+    span: Span,
+    span_since: Instant,
+}
+
+impl Ongoing {
+    pub(crate) fn new(store: StoreId, fact: Fact, since: Instant) -> Ongoing {
+        Ongoing { fact, since, store, span: Span::none(), span_since: since }
+    }
+
+    /// Makes sure that it has a recent span, and returns that.
+    pub(crate) fn record(&mut self, now: Instant) -> &Span {
+        if self.span.is_disabled() || now.saturating_since(self.span_since) >= SPAN_LIFETIME {
+            self.span = self.fact.span(self.store, now.saturating_since(self.since));
+            self.span_since = now;
+        }
+        &self.span
+    }
+
+    /// Returns its span, which is disabled until it is recorded.
+    pub(crate) fn span(&self) -> &Span {
+        &self.span
+    }
+
+    /// Like [`Ongoing::record`], once it has lasted for `threshold`.
+    pub(crate) fn record_from(&mut self, threshold: Duration, now: Instant) -> Option<&Span> {
+        (now.saturating_since(self.since) >= threshold).then(|| self.record(now))
+    }
+}
