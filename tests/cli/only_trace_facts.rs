@@ -207,5 +207,5 @@ fn a_store_with_later_spans_has_not_vanished() {
     let sandbox = Sandbox::new();
     sandbox.stdout(&["sim", "--inject", "no_leader", "--seeds", "11", "-o", "."]);
     let report = sandbox.stdout(&["slow", "seed-11.otlp.jsonl", "--verbose"]);
-    assert!(report.contains("cause[no_leader]") && !report.contains("vanished"), "{report}");
+    assert!(report.contains("cause[partition]") && !report.contains("vanished"), "{report}");
 }

@@ -33,12 +33,15 @@ fn a_fault_that_slows_reads_and_writes_is_one_finding() {
         ("leader_change", 2, None),
         ("no_leader", 2, None),
         ("lease_suspect", 2, None),
-        ("split_or_merge", 2, None),
     ] {
         let directory = tempfile::tempdir().unwrap();
         let report = report(directory.path(), fault, seed);
         let (finding, writes) = (&report["findings"][0], &report["budgets"][1]);
-        assert_eq!(finding["label"], fault, "{:#}", report["findings"]);
+
+        // The injector brings these two about by cutting links.
+        let label =
+            if matches!(fault, "leader_change" | "no_leader") { "partition" } else { fault };
+        assert_eq!(finding["label"], label, "{:#}", report["findings"]);
         assert_eq!(writes["population"], "writes");
         let counted = finding["evidence"][0].as_str().unwrap();
         let count = counted.split_once(" reads and ").and_then(|(_, rest)| rest.split(' ').next());
@@ -48,6 +51,20 @@ fn a_fault_that_slows_reads_and_writes_is_one_finding() {
             assert_eq!(writes["rows"][0]["wait_state"], state, "{fault}");
         }
     }
+}
+
+#[test]
+fn a_late_merge_and_the_delayed_appends_behind_it_are_both_findings() {
+    // The injector holds the appends of the target region, so its writes wait for the network.
+    let directory = tempfile::tempdir().unwrap();
+    let report = report(directory.path(), "split_or_merge", 2);
+    let [network, merge] = &report["findings"].as_array().unwrap()[..] else {
+        panic!("{:#}", report["findings"]);
+    };
+
+    assert_eq!(network["chain"], serde_json::json!(["quorum_network", "split_or_merge"]));
+    assert_eq!(merge["label"], "split_or_merge");
+    assert!(merge["evidence"][0].as_str().unwrap().contains(" reads and "), "{merge:#}");
 }
 
 #[test]

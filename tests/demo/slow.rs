@@ -45,18 +45,15 @@ fn the_slow_reads_of_the_demonstration_say_why() {
         assert!(!read["verdict"].as_str().unwrap().is_empty(), "{read}");
     }
 
-    // The demo drops a follower's ReadIndex request, so the read times out.
-    let lost = groups.iter().find(|group| group["name"] == "read_index_late").unwrap();
+    // The demo cuts a follower off, so its read times out.
+    let lost = groups.iter().find(|group| group["name"] == "partition").unwrap();
     let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
     let story = text(&raftlens(&["explain", trace, id], folder.path()));
-    assert!(
-        story.contains("cause[read_index_late]") && story.contains("ms  wait without response"),
-        "{story}"
-    );
+    assert!(story.contains("cause[partition]") && story.contains("ms  ReadIndex wait"), "{story}");
     assert!(!story.contains("none recorded"), "{story}");
     let story = json_of(&raftlens(&["explain", trace, id, "--json"], folder.path()));
     let told = story.to_string();
-    assert!(told.contains(id) && told.contains("read_index_late"), "{told}");
+    assert!(told.contains(id) && told.contains("partition"), "{told}");
 
     // The same spans in two files, with the trace id as first argument.
     let whole = fs::read_to_string(folder.path().join(trace)).unwrap();
@@ -70,8 +67,8 @@ fn the_slow_reads_of_the_demonstration_say_why() {
 
     let drawn = raftlens(&["slow", trace, "--threshold", "2ms", "-o", "charts"], folder.path());
     assert!(text(&drawn).contains("cause["));
-    let chart = fs::read_to_string(folder.path().join("charts/read_index_late.svg")).unwrap();
-    assert!(chart.contains(">read_index_late: ") && chart.contains(" wait"), "{chart}");
+    let chart = fs::read_to_string(folder.path().join("charts/partition.svg")).unwrap();
+    assert!(chart.contains(">partition: ") && chart.contains(" wait"), "{chart}");
 }
 
 /// Sequential stages of 10, 50, 30 and 10 microseconds.

@@ -49,10 +49,25 @@ impl Planted {
         let traces = self.traces.to_str().unwrap();
         let slow = raftlens(&["slow", traces, "--top", "100"], self.folder.path());
         let groups = slow["groups"].as_array().unwrap();
-        let group = groups.iter().find(|group| group["name"] == cause);
+
+        // Reads are grouped by the fault with which the injector brings their cause about.
+        let label = match cause {
+            "head_of_line" => "apply_lag_replica",
+            "leader_change" | "no_leader" => "partition",
+            cause => cause,
+        };
+        let group = groups.iter().find(|group| group["name"] == label);
         let group = group.unwrap_or_else(|| panic!("no {cause} in {slow:#}"));
         let reads = group["slowest"].as_array().unwrap();
-        reads.iter().map(|read| read["trace_id"].as_str().unwrap().to_owned()).collect()
+        let is_wanted = |read: &&Value| {
+            cause != "head_of_line"
+                || read["evidence"].to_string().contains("head-of-line blocking")
+        };
+        reads
+            .iter()
+            .filter(is_wanted)
+            .map(|read| read["trace_id"].as_str().unwrap().to_owned())
+            .collect()
     }
 
     /// Returns the answers to a question for the reads with a cause.

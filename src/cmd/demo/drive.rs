@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId};
-use raftlens_tracer::analysis::Cause;
+use raftlens_tracer::analysis::figures::CauseId;
 
 use crate::cmd::demo::faults::{Fault, Symptom};
 use crate::cmd::demo::{Progress, conditions};
@@ -122,33 +122,33 @@ impl Driver {
         let scenarios: [(&str, Symptom, Scenario<'_>); 7] = [
             (
                 "heartbeat acks delayed until the lease expires",
-                Symptom::Cause(&[Cause::QuorumNetwork]),
+                Symptom::Cause(&[CauseId::QuorumNetwork]),
                 Box::pin(lease::expired(self)),
             ),
-            ("leader transfer stuck", Symptom::Fallback("suspect"), Box::pin(lease::suspect(self))),
+            ("leader transfer stuck", Symptom::SuspectLease, Box::pin(lease::suspect(self))),
             (
                 "apply paused on the leader",
-                Symptom::Cause(&[Cause::ApplyLagLeader]),
+                Symptom::Cause(&[CauseId::ApplyLagLeader]),
                 Box::pin(lag::leader_behind(self)),
             ),
             (
                 "apply paused on a follower",
-                Symptom::Cause(&[Cause::ApplyLagReplica]),
+                Symptom::Cause(&[CauseId::ApplyLagReplica]),
                 Box::pin(lag::replica_behind(self)),
             ),
             (
                 "new leader cannot commit its first entry",
-                Symptom::Cause(&[Cause::NewLeader]),
+                Symptom::Cause(&[CauseId::NewLeader]),
                 Box::pin(leader::uncommitted_no_op(self)),
             ),
             (
                 "follower partitioned",
-                Symptom::Cause(&[Cause::ReadIndexLate, Cause::NoLeader]),
+                Symptom::Cause(&[CauseId::Partition]),
                 Box::pin(leader::no_known_leader(self)),
             ),
             (
                 "requests with a wrong store, epoch or term",
-                Symptom::Cause(&[Cause::Refused, Cause::EpochChange]),
+                Symptom::Cause(&[CauseId::Refused, CauseId::EpochChange]),
                 Box::pin(async {
                     refused::invalid_context(self).await?;
                     refused::flashback(self).await

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftlens_tracer::analysis::figures::CauseId;
-use raftlens_tracer::analysis::{Analysis, Cause, Population};
+use raftlens_tracer::analysis::{Analysis, Population};
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::duration;
 use raftlens_tracer::document::{Document, Table};
-use raftlens_tracer::model::{Span, TraceSet, Value};
+use raftlens_tracer::model::{Span, TraceSet, Value, stored_verdicts};
 use raftlens_tracer::view::SpanView as _;
 use serde::Serialize;
 use serde_json::json;
@@ -20,9 +20,9 @@ use serde_json::json;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Symptom {
     /// Reads are slow or fail, with one of these causes.
-    Cause(&'static [Cause]),
-    /// Reads stay fast, but the local reader rejects them for this reason.
-    Fallback(&'static str),
+    Cause(&'static [CauseId]),
+    /// Reads fall back to ReadIndex because the lease is suspect, which need not make them slow.
+    SuspectLease,
 }
 
 /// One injected fault.
@@ -44,8 +44,11 @@ struct Matches {
 
 impl Fault {
     /// Whether it accounts for a read that started at `start_ns` and has this cause.
-    pub(crate) fn explains(&self, start_ns: u64, cause: Cause) -> bool {
-        let is_symptom = matches!(self.symptom, Symptom::Cause(causes) if causes.contains(&cause));
+    pub(crate) fn explains(&self, start_ns: u64, cause: CauseId) -> bool {
+        let is_symptom = match self.symptom {
+            Symptom::Cause(causes) => causes.contains(&cause),
+            Symptom::SuspectLease => cause == CauseId::LeaseSuspect,
+        };
         is_symptom && self.active_ns.contains(&start_ns)
     }
 
@@ -68,14 +71,14 @@ impl Fault {
             Symptom::Cause(causes) => {
                 for cause in causes {
                     add(cause.as_str().to_owned(), &|span| {
-                        let verdict = span.text("cause").and_then(CauseId::parse);
-                        is_bad(span) && verdict.is_some_and(|id| id.nearest() == *cause)
+                        let verdict = span.text(stored_verdicts::LABEL).or(span.text("cause"));
+                        is_bad(span) && verdict == Some(cause.as_str())
                     });
                 }
             }
-            Symptom::Fallback(reason) => {
-                let name = format!("lease {reason}, ReadIndex fallback");
-                add(name, &|span| span.text("reject.reason") == Some(reason));
+            Symptom::SuspectLease => {
+                let name = "lease suspect, ReadIndex fallback".to_owned();
+                add(name, &|span| span.text("reject.reason") == Some("suspect"));
             }
         }
         found
@@ -128,11 +131,11 @@ pub(crate) fn unplanned(faults: &[Fault], analysis: &Analysis) -> Vec<Unplanned>
     let mut by_cause: BTreeMap<&str, Unplanned> = BTreeMap::new();
     for read in reads.filter(|read| !read.findings.is_empty()) {
         let Some(explanation) = read.explanation() else { continue };
-        if faults.iter().any(|fault| fault.explains(read.start_ns, explanation.cause)) {
+        if faults.iter().any(|fault| fault.explains(read.start_ns, explanation.id)) {
             continue;
         }
 
-        let cause = explanation.cause.as_str();
+        let cause = explanation.label;
         let row = by_cause.entry(cause).or_insert(Unplanned { cause, ..Unplanned::default() });
         row.reads += 1;
         row.max_ns = row.max_ns.max(read.duration_ns);
@@ -186,8 +189,11 @@ mod tests {
         let write = Span { name: "write".into(), ..read(17, "no_leader") };
         let spans = vec![read(5, "no_leader"), read(15, "no_leader"), read(16, "refused"), write];
         let view = TraceSet { spans, ..TraceSet::default() };
-        let fault =
-            |active_ns| Fault { what: "", symptom: Symptom::Cause(&[Cause::NoLeader]), active_ns };
+        let fault = |active_ns| Fault {
+            what: "",
+            symptom: Symptom::Cause(&[CauseId::NoLeader]),
+            active_ns,
+        };
         assert_eq!([10..20, 16..20].map(|active_ns| fault(active_ns).find(&view).reads), [1, 0]);
         assert_eq!(missed(&[fault(10..20), fault(16..20)], &view).len(), 1);
     }

@@ -19,7 +19,7 @@ pub(super) fn diagram(analysis: &Analysis, faults: &[Fault]) -> Option<Sequence>
         request.population == Population::Reads && request.is_slow() && !request.findings.is_empty()
     };
     let is_injected = |read: &Request| {
-        let cause = read.explanation().map(|explanation| explanation.cause);
+        let cause = read.explanation().map(|explanation| explanation.id);
         cause.is_some_and(|cause| faults.iter().any(|fault| fault.explains(read.start_ns, cause)))
     };
 

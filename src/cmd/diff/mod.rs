@@ -231,7 +231,12 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
     let found: Vec<&Finding> = report.findings.iter().collect();
     let first = report.first_finding().filter(|_| !is_verbose);
     match (first, report.first_finding()) {
-        (Some(first), _) => findings::headline(&mut document, first),
+        (Some(first), _) => {
+            findings::headline(&mut document, first);
+            if let Some(chain) = first.chain_line() {
+                document.item(chain);
+            }
+        }
         (None, Some(_)) => findings::blocks(&mut document, &found, found.len(), false),
         (None, None) => {
             document.paragraph("There is no new cause of slow or failed requests.");

@@ -309,12 +309,15 @@ fn draw(args: &SlowArgs, analysis: &mut Analysis) -> Result<()> {
 
 /// The causes to score: those of slow or failed reads, most frequent first, or else the findings on
 /// other requests, strongest first.
-fn found_causes(analysis: &Analysis) -> Vec<String> {
+fn found_causes(analysis: &Analysis) -> Vec<score::Found> {
     let reads = &analysis.breakdown().reads;
     if reads.records.all == 0 {
         // The description of a lone trace does not claim that anything is wrong.
         let findings = analysis.report().findings.iter();
-        return findings.filter(|found| found.basis != Basis::OneTrace).map(score_label).collect();
+        return findings
+            .filter(|found| found.basis != Basis::OneTrace)
+            .map(|found| score::Found::new(score_label(found)))
+            .collect();
     }
 
     let groups = reads.groups.iter();
@@ -323,7 +326,14 @@ fn found_causes(analysis: &Analysis) -> Vec<String> {
         groups.filter_map(|group| Some((group.slowest.first()?.cause.nearest(), group.count)));
     let mut causes: Vec<_> = counted.collect();
     causes.order_by_key(|(cause, count)| (Reverse(*count), *cause));
-    causes.into_iter().map(|(cause, _)| cause.as_str().to_owned()).collect()
+
+    let mut found = Vec::new();
+    for (cause, _) in causes {
+        let findings = analysis.report().findings.iter().filter(|it| it.cause == Some(cause));
+        let chain = findings.flat_map(|finding| finding.chain.iter().cloned()).collect();
+        found.push(score::Found { label: cause.as_str().to_owned(), chain });
+    }
+    found
 }
 
 /// A finding's scoring label: `region=eu-2`, `items>=` without its threshold, or

@@ -4,8 +4,8 @@
 //! The ground truth is a JSON object `{"runs": [{"trace": "seed-1.otlp.jsonl", "causes":
 //! ["deadline"]}]}`. Each run has a trace file in or below the directory, and the labels of its
 //! injected causes, none for a clean run. A run with N injected causes is correct if they are the N
-//! most frequent causes found; a clean run is correct if no read was slow or failed. A label that
-//! no verdict uses counts as missed.
+//! most frequent causes found, or are in their chains; a clean run is correct if no read was slow or
+//! failed. A label that no verdict uses counts as missed.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -29,6 +29,19 @@ struct Run<'a> {
     causes: Vec<&'a str>,
 }
 
+/// One cause that the analysis found.
+pub(crate) struct Found {
+    pub(crate) label: String,
+    /// The labels of its consequences. Some injected causes are made by a fault with another name.
+    pub(crate) chain: Vec<String>,
+}
+
+impl Found {
+    pub(crate) fn new(label: String) -> Found {
+        Found { label, chain: Vec::new() }
+    }
+}
+
 #[derive(Default)]
 struct Score {
     runs: usize,
@@ -45,7 +58,7 @@ pub(crate) fn run(
     truth: &Path,
     json: bool,
     options: &InputOptions,
-    causes_of: impl Fn(&TraceSet) -> Vec<String>,
+    causes_of: impl Fn(&TraceSet) -> Vec<Found>,
 ) -> Result<ExitCode> {
     let name = truth.display().to_string();
     let text = std::fs::read(truth).with_context(|| format!("cannot open {name}"))?;
@@ -87,7 +100,7 @@ fn parse_run(run: &Value) -> Result<Run<'_>> {
 }
 
 impl Score {
-    fn add(&mut self, run: &Run<'_>, found: &[String]) {
+    fn add(&mut self, run: &Run<'_>, found: &[Found]) {
         let names = |causes: &mut Vec<&str>| {
             causes.order();
             causes.dedup();
@@ -96,7 +109,17 @@ impl Score {
         let mut injected = run.causes.clone();
         let injected_names = names(&mut injected);
         let many = injected.len().max(1);
-        let mut reported: Vec<&str> = found.iter().take(many).map(String::as_str).collect();
+        let leading = &found[..many.min(found.len())];
+        let mut reported: Vec<&str> = Vec::new();
+        for cause in leading {
+            let mut matches = injected.clone();
+            matches
+                .retain(|label| cause.label == *label || cause.chain.iter().any(|it| it == label));
+            if matches.is_empty() {
+                matches.push(&cause.label);
+            }
+            reported.extend(matches);
+        }
         let reported_names = names(&mut reported);
         let is_correct = usize::from(injected_names == reported_names);
         if injected.is_empty() {
@@ -138,7 +161,10 @@ mod tests {
         let mut score = Score::default();
         let run = |causes: &[&'static str]| Run { trace: "t", causes: causes.to_vec() };
         let mut add = |run: &Run<'_>, found: &[&str]| {
-            score.add(run, &found.iter().map(|cause| (*cause).to_owned()).collect::<Vec<_>>());
+            score.add(
+                run,
+                &found.iter().map(|cause| Found::new((*cause).to_owned())).collect::<Vec<_>>(),
+            );
         };
         add(&run(&["engine"]), &["engine", "unknown"]);
         add(&run(&["engine"]), &["unknown", "engine"]);
@@ -156,6 +182,16 @@ mod tests {
             },
         });
         assert_eq!(score.as_json(), expected);
+    }
+
+    #[test]
+    fn a_cause_in_the_chain_is_accepted() {
+        let found = [Found { label: "disk_sync".into(), chain: vec!["leader_change".into()] }];
+        let mut score = Score::default();
+        for cause in ["disk_sync", "leader_change", "deadline"] {
+            score.add(&Run { trace: "t", causes: vec![cause] }, &found);
+        }
+        assert_eq!((score.runs, score.correct), (3, 2));
     }
 
     #[test]

@@ -117,11 +117,15 @@ fn the_rows_of_services_add_up_in_every_output() {
 
 #[test]
 fn the_rows_of_a_store_add_up_in_every_output() {
-    for (seed, faults) in [("1", "quorum_network,apply_lag_replica"), ("11", "no_leader")] {
+    for (seed, faults) in [
+        ("1", "quorum_network,apply_lag_replica"),
+        ("11", "no_leader"),
+        ("11", "no_leader,apply_lag_replica"),
+    ] {
         let sandbox = Sandbox::new();
         sandbox.stdout(&["sim", "--inject", faults, "--seeds", seed, "-o", "."]);
         sandbox.stdout(&["convert", &format!("seed-{seed}.otlp.jsonl"), "-o", INPUT]);
-        assert!(check(&sandbox) > 1, "{faults}");
+        assert_eq!(check(&sandbox), faults.split(',').count(), "{faults}");
 
         let text = sandbox.stdout(&["slow", INPUT]);
         assert!(

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use raftlens_analysis::analysis::inputs::defects;
-use raftlens_analysis::analysis::{Analysis, Cause, Options};
+use raftlens_analysis::analysis::{Analysis, Cause, Finding, Options, Place, Population};
 use raftlens_cluster::{ClusterConfig, ClusterError, ReadFrom, StoreId, TraceSet, TracedCluster};
 use tempfile::TempDir;
 use tokio::sync::{Mutex, MutexGuard};
@@ -105,4 +105,90 @@ async fn a_slow_disk_is_found_and_outlasts_a_restart() {
 
     let causes = causes(cluster.stop().await.unwrap());
     assert!(causes.iter().filter(|cause| **cause == Cause::DiskSync).count() >= 3, "{causes:?}");
+}
+
+/// Returns the finding with this label, which must blame `store`. A busy machine may add others.
+///
+/// `RAFTLENS_KEEP_SPANS` names a directory for the recordings.
+fn finding(traces: TraceSet, label: &str, store: i64) -> Finding {
+    if let Some(directory) = std::env::var_os("RAFTLENS_KEEP_SPANS") {
+        let path = std::path::Path::new(&directory).join(format!("{label}.otlp.pb"));
+        raftlens_cluster::write_otlp_protobuf(&traces, &path).unwrap();
+    }
+
+    let analysis = Analysis::from_traces(traces, &Options::default());
+    let found = analysis.report().findings.iter().find(|finding| {
+        let mut blamed = finding.at_fault.iter().flat_map(Place::ends);
+        finding.label == label && blamed.any(|place| *place == Place::Store(store))
+    });
+    assert!(found.is_some(), "{analysis}");
+    found.unwrap().clone()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hung_disk_of_the_leader_is_named_and_not_its_election() {
+    let (cluster, _data, _turn) = start().await;
+    read(&cluster, 30).await;
+
+    // The fsync outlasts the longest election timeout, which is 2 s.
+    cluster.slow_disk(StoreId(1), Duration::from_secs(3));
+    let client = cluster.client();
+    let write = tokio::spawn(async move { client.write(b"key", Some(b"new".to_vec())).await });
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    cluster.slow_disk(StoreId(1), Duration::ZERO);
+
+    read(&cluster, 30).await;
+    drop(write.await.unwrap());
+
+    let finding = finding(cluster.stop().await.unwrap(), "disk_sync", 1);
+    assert!(finding.chain.len() > 1, "{finding:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_isolated_follower_is_named_without_an_election() {
+    let (cluster, _data, _turn) = start().await;
+    let (client, follower) = (cluster.client(), ReadFrom::Replica(StoreId(3)));
+    for _ in 0..30 {
+        client.read(b"key", follower).await.unwrap();
+    }
+
+    // The first read waits until the follower gives up on its leader.
+    cluster.network().isolate(StoreId(3));
+    for _ in 0..5 {
+        client.read_once(b"key", follower).await.unwrap_err();
+    }
+    cluster.network().heal();
+    client.read(b"key", follower).await.unwrap();
+
+    let finding = finding(cluster.stop().await.unwrap(), "partition", 3);
+    assert!(!finding.chain.contains(&"leader_change".to_owned()), "{finding:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_that_waits_for_the_successor_of_a_stopped_leader_is_one_request() {
+    let (mut cluster, _data, _turn) = start().await;
+    read(&cluster, 30).await;
+    cluster.stop_store(StoreId(1)).await;
+    read(&cluster, 30).await;
+    let traces = cluster.stop().await.unwrap();
+
+    let analysis = Analysis::from_traces(traces.clone(), &Options::default());
+    let reads = analysis.report().budget(Population::Reads).unwrap();
+    assert_eq!((reads.requests, reads.failed), (60, 0));
+
+    let finding = finding(traces, "member_down", 1);
+    assert_eq!(finding.chain, ["member_down", "leader_change"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_whose_caller_stops_waiting_keeps_its_wait() {
+    let (cluster, _data, _turn) = start().await;
+    let (client, follower) = (cluster.client(), ReadFrom::Replica(StoreId(2)));
+    client.read(b"key", follower).await.unwrap();
+
+    cluster.store(StoreId(2)).unwrap().apply_gate().close();
+    client.write(b"key", Some(b"new".to_vec())).await.unwrap();
+    tokio::time::timeout(DELAY * 10, client.read(b"key", follower)).await.unwrap_err();
+
+    finding(cluster.stop().await.unwrap(), "apply_lag_replica", 2);
 }

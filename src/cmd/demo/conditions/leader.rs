@@ -49,8 +49,13 @@ pub(crate) async fn no_known_leader(driver: &Driver) -> Result<()> {
             matches!(read, Err(Error::NotLeader { leader: None, .. })).then_some(())
         })
         .await?;
-    for filter in cut {
-        driver.cluster.network().remove_filter(filter);
-    }
-    driver.read(ReadFrom::Replica(follower)).await
+
+    // The client retries one more read until the partition has healed.
+    let heal = async {
+        tokio::time::sleep(driver.config.base_tick).await;
+        for filter in cut {
+            driver.cluster.network().remove_filter(filter);
+        }
+    };
+    tokio::join!(driver.read(ReadFrom::Replica(follower)), heal).0
 }

@@ -547,10 +547,6 @@ impl Rounds {
         let span = assembly.traces().view(root).map(SpanView::span_id).unwrap_or_default();
         if read.facts.logged.is_none() {
             let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
-            // Only failed reads show the election timeout, which the verdicts on writes need too.
-            if read.facts.error.is_some() && !is_write(&read) {
-                self.writes.add_context(&read);
-            }
             let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
             let pending = Pending {
                 caller: caller(assembly, root),
@@ -612,6 +608,8 @@ fn walk_due(
 ) -> Vec<WalkedRequest> {
     let roots = assembly.roots().filter(|root| assembly.traces().is_among(due, *root));
     let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
+    let roots =
+        roots.filter(|root| assembly.traces().view(*root).and_then(SpanView::store_fact).is_none());
     let roots = roots.filter(|root| !is_one_way_task(assembly, *root));
     let roots = roots.filter(|root| is_selected(assembly, || *root));
     let weight = |root: usize| assembly.traces().view(root).map_or(1.0, CompactSpanView::weight);

@@ -33,6 +33,13 @@ pub(crate) enum Role {
     Stall,
     /// The time from a node's last contact with a leader until it knows the next.
     Election,
+    /// A state that a store recorded with `raft.elapsed_ns`. Unlike the spans above, only rare or slow
+    /// ones exist, so they say nothing about what is normal.
+    Fact,
+    /// `raftlens-core`: the retries of a read, from its first failure on.
+    Retry,
+    /// `raftlens-core`: one of those retries.
+    RetryAttempt,
     /// TiKV: the local reader forwards the read.
     Route,
     /// TiKV: the Raft thread takes the read from its mailbox.
@@ -93,6 +100,9 @@ impl Role {
             "answer_write" if span.has(Key::Apply) => Some(Role::ApplyReads),
             "step" => Some(Role::Step),
             "collect_ready" => Some(Role::ReadyRound),
+            "raft.retry" => Some(Role::Retry),
+            "raft.attempt" => Some(Role::RetryAttempt),
+            name if name.starts_with("raft.") && span.store_fact().is_some() => Some(Role::Fact),
             name => neutral_role(name),
         }
     }

@@ -101,7 +101,8 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
 
     let finding = &mut weighted[traced].1;
     finding.headline = format!("{} (metrics: {})", finding.headline, named.headline);
-    finding.evidence.splice(..0, named.evidence);
+    let after_chain = if finding.chain.is_empty() { 0 } else { finding.evidence.len().min(2) };
+    finding.evidence.splice(after_chain..after_chain, named.evidence);
     finding.help = named.help;
     weighted.remove(at);
 }

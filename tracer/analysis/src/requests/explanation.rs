@@ -6,6 +6,7 @@ use raftlens_model::{ArcStr, WaitState};
 use crate::account::raft::facts::Facts;
 use crate::account::timeline::store::Activity;
 use crate::prepare::stored::stored_places;
+use crate::requests::chain::Chain;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::cause_id::Flag;
 use crate::results::confidence::Confidence;
@@ -42,6 +43,8 @@ pub struct Explanation {
     pub(crate) subject: Option<Subject>,
     /// The work of a node that blocked the request.
     pub(crate) blocker: Option<Activity>,
+    /// The recorded facts that lead from the cause to the request.
+    pub(crate) chain: Option<Box<Chain>>,
 }
 
 /// What a headline names besides the places at fault.
@@ -76,15 +79,28 @@ impl Explanation {
             return self;
         };
 
-        let id = facts.specific_cause(cause);
+        // The facts behind a chain are still in the input, so its label and its advice hold too.
         let is_same = cause == self.id.counted_as();
+        if is_same && self.chain.is_some() && self.headline == stored.sentence {
+            return Explanation { evidence: stored.evidence, ..self };
+        }
+
+        let id = match CauseId::parse(&stored.cause) {
+            Some(label) if label.is_traced_outage() && facts.logged.is_none() => label,
+            _ => facts.specific_cause(cause),
+        };
         Explanation {
             cause: id.nearest(),
             label: id.as_str(),
             id,
             confidence: if is_same { self.confidence } else { confidence(id) },
             at_fault: stored_places(&stored, id.nearest()),
-            help: facts.advice(id),
+            help: if is_same && self.headline == stored.sentence {
+                self.help
+            } else {
+                facts.advice(id)
+            },
+            chain: None,
             subject: if is_same { self.subject } else { None },
             headline: stored.sentence,
             evidence: stored.evidence,

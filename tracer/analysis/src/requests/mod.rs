@@ -3,5 +3,6 @@
 //! Detectors fill these values and outputs read them. They hold the accounted waits of a request, so
 //! they cannot be in `results/`, which uses no stage.
 
+pub(crate) mod chain;
 pub(crate) mod explanation;
 pub(crate) mod request;

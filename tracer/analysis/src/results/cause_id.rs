@@ -142,6 +142,53 @@ impl CauseId {
         self.has(Flag::Coarse)
     }
 
+    /// Whether it is one of the labels of metrics that the facts of a traced store show too.
+    pub(crate) fn is_traced_outage(self) -> bool {
+        self.traced_advice().is_some()
+    }
+
+    /// Like [`name`](Self::name), with words of their own for such labels.
+    pub(crate) fn traced_name(self) -> &'static str {
+        match self {
+            CauseId::Partition => "network partition",
+            CauseId::MemberDown => "store down",
+            cause => cause.name(),
+        }
+    }
+
+    /// Returns the advice for such a label. In metrics, its rule has the advice.
+    pub(crate) fn traced_advice(self) -> Option<&'static str> {
+        match self {
+            CauseId::Partition => Some(
+                "check the network path between those stores: firewall, routes and packet loss",
+            ),
+            CauseId::MemberDown => Some(
+                "check why that store stopped: its log, the OOM killer, or a restart of its host",
+            ),
+            _ => None,
+        }
+    }
+
+    /// Whether another fault can bring it about.
+    pub(crate) fn is_consequence(self) -> bool {
+        use CauseId::*;
+        matches!(
+            self,
+            LeaderChange
+                | NoLeader
+                | NewLeader
+                | LeaseExpired
+                | LeaseSuspect
+                | SplitOrMerge
+                | MailboxFull
+                | HeadOfLine
+                | QuorumVoter
+                | ReadIndexLate
+                | ApplyLagReplica
+                | SnapshotInstall
+        )
+    }
+
     /// Returns the advice in its own row.
     pub(crate) fn own_advice(self) -> Option<&'static str> {
         self.row().advice

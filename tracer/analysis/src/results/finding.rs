@@ -52,6 +52,10 @@ pub struct Finding {
     /// The cause, for a finding on a Raft store. `label` may name a more specific one.
     #[serde(with = "by_name")]
     pub cause: Option<Cause>,
+    /// The labels of the fault and of what it led to, such as `disk_sync` and `leader_change`. It is empty
+    /// unless a Raft store recorded the fault.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub chain: Vec<String>,
     /// The wait state in which the affected reads or writes lost the most time.
     #[serde(with = "by_name")]
     pub wait_state: Option<WaitState>,
@@ -166,6 +170,13 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// Returns its [`chain`](Self::chain) in one line, which follows the counts in its evidence.
+    #[doc(hidden)]
+    pub fn chain_line(&self) -> Option<&str> {
+        self.chain.first()?;
+        self.evidence.get(1).map(String::as_str)
+    }
+
     /// Returns a finding without content, whose fields the caller sets.
     #[allow(deprecated, reason = "fills a released field")]
     pub(crate) fn empty() -> Finding {
@@ -173,6 +184,7 @@ impl Finding {
             kind: ReasonKind::SlowOperation,
             label: "",
             cause: None,
+            chain: Vec::new(),
             wait_state: None,
             at_fault: Vec::new(),
             place: None,

@@ -87,9 +87,11 @@ fn verdict(request: &Request) -> Vec<Attribute> {
         _ => return vec![text(stored::CLASS, "normal")],
     };
 
+    let id = explanation.id;
+    let cause = if id.is_traced_outage() { id } else { id.counted_as() };
     let mut attributes = vec![
         text(stored::CLASS, if request.reaches_threshold { "slow" } else { "failed" }),
-        text(stored::CAUSE, explanation.id.counted_as().as_str()),
+        text(stored::CAUSE, cause.as_str()),
     ];
     let at_fault = serde_json::json!(explanation.at_fault).to_string();
     attributes.extend(parts::split(stored::AT_FAULT, &at_fault));

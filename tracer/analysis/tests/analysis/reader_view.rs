@@ -114,10 +114,15 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     let root = view.spans.iter().find(is_slow).unwrap();
     assert_eq!((service(&view, root), root.text("cause")), ("store-1", Some("quorum_network")));
 
-    // The cause has a row only once it is a finding, and not the ordinary latency tail.
+    // The cause has a row only if it is a finding. By default it is, as this input has no latency tail.
     let is_cause = |span: &&Span| span.trace_id == root.trace_id && span.name.starts_with("cause");
-    assert_eq!(view.spans.iter().find(is_cause), None);
+    assert!(view.spans.iter().any(|span| is_cause(&span)));
     let mut options = Options::default();
+    options.threshold_ns = Some(1_000_000_000);
+    let lenient =
+        ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
+    assert_eq!(lenient.spans.iter().find(is_cause), None);
+
     options.threshold_ns = Some(2_000_000);
     let strict =
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;

@@ -55,5 +55,10 @@ fn blocked_voter() {
 
 #[test]
 fn election() {
-    assert_verdict(Fault::Election, Cause::LeaderChange, "leader");
+    // The fault drops the leader's messages. Only the raft-rs adapter records that silence.
+    if env!("CARGO_PKG_NAME") == "raftlens-raft-rs" {
+        assert_verdict(Fault::Election, Cause::QuorumNetwork, "store 1 was cut off");
+    } else {
+        assert_verdict(Fault::Election, Cause::LeaderChange, "leader");
+    }
 }

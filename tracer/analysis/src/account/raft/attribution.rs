@@ -18,7 +18,9 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
 use crate::account::logs;
-use crate::account::raft::facts::{Facts, acks};
+use crate::account::raft::errors::ends_a_wait;
+use crate::account::raft::facts::{Facts, ReadKind, acks};
+use crate::account::raft::retries::attribute_retried;
 use crate::account::raft::sampling::{Selection, ancestors};
 use crate::account::raft::stages::{Stages, sender};
 use crate::prepare::roles::{MessageKind, Role, neutral_role};
@@ -168,8 +170,29 @@ pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<
     if logs::is_request(span) {
         return logs::attribute(assembly, root);
     }
+
     let stages = Stages::new(assembly, root);
+    match stages.retry {
+        Some(retry) => attribute_retried(assembly, root, retry, stages),
+        None => attribute_attempt(assembly, root, stages),
+    }
+}
+
+/// Computes the latency breakdown of a request up to its `raft.retry`, or of one `raft.attempt`.
+pub(super) fn attribute_attempt<'a, S: SpanSet>(
+    assembly: &Assembly<'a, S>,
+    root: usize,
+    stages: Stages<S::View<'a>>,
+) -> Option<Attribution> {
+    let span = assembly.traces().view(root)?;
     let mut facts = Facts::new(span, &stages);
+    let (now, mut end) = (span.start_ns(), span.end_ns().max(span.start_ns()));
+    if let Some(retry) = stages.retry.and_then(|at| assembly.traces().view(at)) {
+        end = retry.start_ns().clamp(now, end);
+        facts.error_type = retry.text(Key::ErrorType).cloned();
+        facts.error.clone_from(&facts.error_type);
+    }
+
     if let Some(leader) = stages.batch_leader(assembly) {
         let first = assembly.traces().view(leader)?;
         facts.carrier = Some((first.trace_id(), first.span_id()));
@@ -181,7 +204,6 @@ pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<
         let waited = stages.apply_reads.is_some_and(|(_, served)| served.has(Key::Quorum));
         facts.batch = usize::from(waited) + stages.joined_by.len();
     }
-    let (now, end) = (span.start_ns(), span.end_ns().max(span.start_ns()));
     let mut timeline = Timeline { now, end, shares: Vec::with_capacity(TYPICAL_SHARES) };
     if stages.is_write && neutral_role(span.name()).is_none() {
         attribute_write_stages(&mut timeline, &stages, &facts);
@@ -199,7 +221,7 @@ pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<
         root,
         trace_id: span.trace_id(),
         start_ns: span.start_ns(),
-        duration_ns: span.duration_ns(),
+        duration_ns: end - now,
         shares: timeline.shares,
         facts,
     })
@@ -288,6 +310,13 @@ fn attribute_stages<'a, S: SpanSet>(
     let Some((_, apply_reads)) = stages.apply_reads else {
         let engine = if facts.mode.is_some() { engine } else { EngineTimes::default() };
         timeline.with_engine(propose.end_ns(), engine, WaitState::Propose);
+        if facts.waits_in.is_some()
+            || facts.error_type.as_deref().is_some_and(ends_a_wait)
+            || !stages.steps.is_empty() && facts.error.is_some()
+        {
+            return attribute_unanswered(timeline, assembly, stages, facts, is_complete);
+        }
+
         let rest = if facts.error.is_some() {
             WaitState::NoAnswer
         } else if facts.mode.as_deref() == Some("read_local") {
@@ -318,6 +347,33 @@ fn attribute_stages<'a, S: SpanSet>(
     }
     timeline.with_engine(apply_reads.end_ns(), engine, WaitState::Answer);
     timeline.with_engine(timeline.end, engine.on_caller(), WaitState::Wake);
+}
+
+/// Attributes the waits after `propose` of a read that failed, or is unfinished.
+fn attribute_unanswered<'a, S: SpanSet>(
+    timeline: &mut Timeline,
+    assembly: &Assembly<'a, S>,
+    stages: &Stages<S::View<'a>>,
+    facts: &Facts,
+    is_complete: bool,
+) {
+    // Releases up to 0.1.3 recorded no `raft.apply_wait`. The response or the lease then shows it.
+    let has_lease = facts.lease.as_deref() == Some("valid");
+    let needs_no_quorum = has_lease && !facts.asked_leader() && facts.asked == ReadKind::Leader;
+    let response = stages.steps_of(MessageKind::ReadIndexResponse).next();
+    let confirmed = match stages.phase(Role::ApplyWait).or(response) {
+        Some(span) => span.start_ns(),
+        None if needs_no_quorum && facts.reject.as_deref() != Some("applied_term") => timeline.now,
+        None => timeline.end,
+    };
+
+    if facts.asked_leader() {
+        // A leader without a lease responds only after a quorum has.
+        let awaits_quorum = facts.leader.is_some() && !has_lease && response.is_none();
+        attribute_hop(timeline, assembly, stages, confirmed, is_complete && !awaits_quorum);
+    }
+    timeline.until(confirmed, WaitState::Quorum);
+    timeline.until(timeline.end, WaitState::ApplyLag);
 }
 
 /// Attributes a write with the stages of `raftlens-core`.
@@ -496,7 +552,9 @@ fn attribute_from_root<'a, V: SpanView<'a>>(
         let engine = EngineTimes { read_ns: engine.by_caller_ns, ..engine };
         return timeline.with_engine(timeline.end, engine, WaitState::LocalReader);
     }
-    if let (Some(route), Some(_)) = (stages.route, &facts.error) {
+    if let Some(route) = stages.route
+        && (facts.error.is_some() || facts.waits_in.is_some())
+    {
         timeline.until(route.start_ns(), WaitState::LocalReader);
         return timeline.until(timeline.end, WaitState::Mailbox);
     }

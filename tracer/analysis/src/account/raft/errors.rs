@@ -2,6 +2,9 @@
 
 use crate::results::cause::CauseId;
 
+/// The `error.type` of a request whose store was down, or stopped before it responded.
+pub(crate) const STORE_DOWN: &str = "stopped";
+
 /// Known errors: the `error.type`, parts of the message for traces that record no type, the cause,
 /// and the sentence.
 const ERRORS: &[(&str, &[&str], CauseId, &str)] = &[
@@ -16,9 +19,15 @@ const ERRORS: &[(&str, &[&str], CauseId, &str)] = &[
         "leader_changed",
         &["leader or term changed", "led when the read arrived"],
         CauseId::LeaderChange,
-        "leader election during the read",
+        "the store lost its leader during the read",
     ),
-    ("not_leader", &["not the leader"], CauseId::LeaderChange, "sent to a former leader"),
+    (
+        "not_leader",
+        &["not the leader"],
+        CauseId::LeaderChange,
+        "sent to a store that is not the leader",
+    ),
+    (STORE_DOWN, &[], CauseId::MemberDown, "the store was down"),
     ("stale_command", &[], CauseId::LeaderChange, "the leader changed before the response"),
     (
         "proposal_refused",
@@ -76,4 +85,9 @@ pub(crate) fn known_error(
 pub(crate) fn is_timeout(error_type: Option<&str>, message: &str) -> bool {
     error_type
         .map_or_else(|| message.contains(DEADLINE_EXCEEDED.1), |kind| kind == DEADLINE_EXCEEDED.0)
+}
+
+/// Whether an `error.type` ends the wait of a pending read. Any other rejects a read when it arrives.
+pub(crate) fn ends_a_wait(error_type: &str) -> bool {
+    [DEADLINE_EXCEEDED.0, STORE_DOWN, "leader_changed", "cancelled"].contains(&error_type)
 }

@@ -267,7 +267,9 @@ impl Facts {
             acks: Vec::new(),
             questions_ns: requests().map(V::start_ns).collect(),
             leader: requests().find_map(|request| request.number(Key::Store)),
-            read_index: stages.apply_reads.and_then(|(_, span)| span.number(Key::ReadIndex)),
+            read_index: applied
+                .or(stages.phase(Role::ApplyWait))
+                .and_then(|span| span.number(Key::ReadIndex)),
             applied_index: stages.propose.and_then(|span| span.number(Key::AppliedIndex)),
             engine,
             error: text(Some(root), Key::Error),
@@ -280,7 +282,36 @@ impl Facts {
         };
         match neutral_role(root.name()) {
             Some(_) => facts.with_phases(root, stages),
-            None => facts,
+            None => facts.with_open_wait(root, stages),
+        }
+    }
+
+    /// Marks a read as unfinished if it went to the Raft thread, and has neither a mode nor an error.
+    fn with_open_wait<'a, V: SpanView<'a>>(mut self, root: V, stages: &Stages<V>) -> Facts {
+        let is_redirected = self.reject.is_some() && stages.route.is_some();
+        let has_outcome =
+            self.mode.is_some() || self.error.is_some() || stages.apply_reads.is_some();
+        if is_redirected && !has_outcome && stages.retry.is_none() {
+            self.waits_in.get_or_insert_with(|| root.name().clone());
+        }
+        self
+    }
+
+    /// Whether a read was rejected for the term in its header, which may be of any age.
+    pub(crate) fn has_stale_term(&self) -> bool {
+        self.first_error() == Some("stale_command") && self.role.is_none() && !self.is_write()
+    }
+
+    /// Whether the store responded to its first attempt with a result.
+    pub(crate) fn is_answered(&self) -> bool {
+        self.first_error().is_none() && self.waits_in.is_none()
+    }
+
+    /// Returns the `error.type` of the attempt that made the caller retry, or else that of the request.
+    pub(crate) fn first_error(&self) -> Option<&str> {
+        match self.mode.as_deref() {
+            Some(RETRIED) => self.reject.as_deref(),
+            _ => self.error_type.as_deref(),
         }
     }
 
@@ -403,7 +434,7 @@ pub type Stay = MailboxWait;
 pub use crate::account::raft::facts::ReadKind as Asked;
 pub use crate::account::raft::facts::ThreadActivity as Held;
 
-/// The [`Facts::mode`] of a read with a failed `raft.read_index` span.
+/// The [`Facts::mode`] of a read with a failed `raft.read_index` span, or a `raft.retry`.
 pub(crate) const RETRIED: &str = "read_index_retried";
 
 /// The [`Facts::mode`](crate::explain::Facts::mode) of a traced write.

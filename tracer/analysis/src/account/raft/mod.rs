@@ -4,6 +4,7 @@ pub mod attribution;
 pub(crate) mod engine;
 pub(crate) mod errors;
 pub mod facts;
+mod retries;
 pub(crate) mod route;
 pub(crate) mod sampling;
 pub(crate) mod stages;

@@ -24,6 +24,8 @@ pub(crate) struct Stages<V> {
     /// Handled messages, by start time.
     pub(crate) steps: Vec<Step<V>>,
     pub(crate) read_index: Option<usize>,
+    /// The index of its `raft.retry` span. The stages below that are not collected.
+    pub(crate) retry: Option<usize>,
     /// The indices of the stages that are calls within another.
     pub(crate) calls: Vec<usize>,
     pub(crate) lease_of_leader: Option<V>,
@@ -82,6 +84,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
             phases: Vec::new(),
             steps: Vec::new(),
             read_index: None,
+            retry: None,
             calls: Vec::new(),
             lease_of_leader: None,
             last: None,
@@ -95,6 +98,9 @@ impl<'a, V: SpanView<'a>> Stages<V> {
         while let Some(at) = next_up.take().or_else(|| open.pop()) {
             let Some(span) = spans.view(at) else { continue };
             stages.take(at, span);
+            if stages.retry == Some(at) {
+                continue;
+            }
             let called = assembly.children(at).iter().map(|child| (*child, None));
             let followers = assembly.followers(at).iter().map(|link| (link.to, link.kind));
             for (next, kind) in called.chain(followers) {
@@ -137,6 +143,10 @@ impl<'a, V: SpanView<'a>> Stages<V> {
             }
             Some(Role::Inspect) if span.has(Key::LeaseState) => {
                 keep_first(&mut self.lease_of_leader, span)
+            }
+            Some(Role::Retry) => {
+                self.retry = Some(at);
+                false
             }
             None => self.take_without_role(at, span),
             _ => false,
@@ -200,7 +210,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
 }
 
 /// Returns the span that sent the message of the step at index `at`: its `message` link or its parent.
-pub(super) fn sender<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> Option<usize> {
+pub(crate) fn sender<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> Option<usize> {
     let link = assembly.follows(at).iter().find(|link| link.kind == Some("message"));
     link.map(|link| link.from).or_else(|| assembly.parent(at))
 }

@@ -6,9 +6,11 @@
 use std::collections::BTreeMap;
 
 use raftlens_model::assemble::Assembly;
+use raftlens_model::view::store_facts::{FactKind, FactReason};
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, TraceId};
 
+use super::states::{State, Term};
 use super::{LEADER_BUCKET_BITS, Timelines};
 use crate::account::raft::attribution::Attribution;
 use crate::prepare::processes::Processes;
@@ -53,6 +55,8 @@ pub(crate) struct PlaceHistory {
     pub(crate) served: Vec<Period>,
     /// The periods in which it led a Raft group.
     pub(crate) terms: Vec<Period>,
+    /// Whether the store recorded its elections itself.
+    pub(crate) has_elections: bool,
     /// The product that wrote its log, such as `etcd`; empty for traces.
     pub(crate) product: ArcStr,
     /// A summary of its metrics.
@@ -76,6 +80,8 @@ pub(crate) struct History {
     counts: [usize; 2],
     /// Whether there were more than [`MAX_PLACES`].
     pub(crate) is_truncated: bool,
+    /// Whether a store recorded only its slow fsyncs, applies and stalls.
+    pub(crate) has_only_slow_work: bool,
 }
 
 impl History {
@@ -179,6 +185,18 @@ impl History {
         }
     }
 
+    fn add_state(&mut self, state: &State) {
+        let track = match (state.kind, state.reason) {
+            (FactKind::Persist, _) => Track::Fsync,
+            (FactKind::Apply, _) => Track::Apply,
+            (FactKind::Stall, _) => Track::Stall,
+            (FactKind::Start, FactReason::Restart) => Track::Event("restart"),
+            _ => return,
+        };
+        self.has_only_slow_work |= state.kind != FactKind::Start;
+        self.add(&Place::Store(state.store), track, &state.period);
+    }
+
     /// Adds the coverage and the leaders of the traced stores, at the end of the input.
     pub(crate) fn add_stores(&mut self, timelines: &Timelines) {
         for store in timelines.stores.keys().chain(&timelines.senders) {
@@ -187,7 +205,25 @@ impl History {
             }
         }
 
-        let leaders: Vec<_> = timelines.leaders.iter().collect();
+        // Only now are the spans of each lasting state joined.
+        for kind in [FactKind::Persist, FactKind::Apply, FactKind::Stall, FactKind::Start] {
+            for state in timelines
+                .states
+                .all(kind)
+                .filter(|state| state.is_fact && !timelines.states.is_refuted(state))
+            {
+                self.add_state(state);
+            }
+        }
+
+        // Requests stand in only for the Raft groups without a recorded election.
+        let recorded = timelines.states.leaders();
+        let mut leaders: Vec<_> = timelines.leaders.iter().collect();
+        leaders.retain(|((region, _), _)| !recorded.contains_key(region));
+        for terms in recorded.into_values() {
+            self.add_terms(terms);
+        }
+
         for region in leaders.chunk_by(|((one, _), _), ((other, _), _)| one == other) {
             let seen = region.iter().map(|((_, bucket), leader)| {
                 (bucket << LEADER_BUCKET_BITS, Place::Store(**leader))
@@ -197,6 +233,17 @@ impl History {
             // The first leader was elected before the input began.
             seen[0].0 = 0;
             self.add_leaders(seen);
+        }
+    }
+
+    fn add_terms(&mut self, terms: Vec<Term>) {
+        for Term { leader, period } in terms {
+            let Some(member) = self.place(&Place::Store(leader)) else { continue };
+            if period.start > 0 {
+                member.add(Track::Elected, &(period.start..period.start));
+            }
+            member.terms.push(period);
+            member.has_elections = true;
         }
     }
 

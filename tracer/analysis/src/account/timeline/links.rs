@@ -82,7 +82,10 @@ impl Links {
         let facts = &request.facts;
         let min_ns = if is_self_accounting { MIN_DELAY_NS } else { 0 };
 
-        for share in &request.shares {
+        // A wait that lasts to the end of a request is that for a message which did not arrive.
+        let has_response = facts.error.is_none() && facts.waits_in.is_none();
+        for share in request.shares.iter().filter(|it| has_response || it.to_ns < request.end_ns())
+        {
             if let Some(transit) = request.hop(share.state, share.from_ns..share.to_ns) {
                 self.add(&transit, Payload::ReadIndex, min_ns);
             }

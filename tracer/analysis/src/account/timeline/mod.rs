@@ -7,6 +7,7 @@
 //!
 //! | part | file |
 //! |---|---|
+//! | what the stores recorded of their own state | `states.rs` |
 //! | fsyncs, applies, stalls and handled messages | `store.rs`; inferred ones in `blockers.rs` |
 //! | transit times, and their normal value | `links.rs`; why they were slow in `holdups.rs` |
 //! | what could have been seen | `coverage.rs` |
@@ -25,6 +26,7 @@ pub(crate) mod links;
 pub(crate) mod load;
 pub(crate) mod node_work;
 pub(crate) mod outages;
+pub(crate) mod states;
 pub(crate) mod store;
 pub(crate) mod write;
 
@@ -37,6 +39,7 @@ use raftlens_model::{SpanKind, TraceId, WaitState};
 use self::links::Links;
 use self::load::Load;
 use self::outages::VanishedLeader;
+use self::states::States;
 use self::store::Timeline;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::sampling::ancestors;
@@ -59,6 +62,7 @@ const LEADER_BUCKET_BITS: u32 = 27;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Timelines {
     stores: BTreeMap<i64, Timeline>,
+    pub(crate) states: States,
     pub(crate) links: Links,
     pub(crate) load: Load,
     /// The stores that messages came from, whether or not they have spans.
@@ -101,6 +105,12 @@ impl Timelines {
                     span.number(Key::Store).or_else(|| processes.only_store(span.resource()));
                 let Some(store) = store else { continue };
 
+                self.states.add(span, role, store);
+                if role == Role::Fact {
+                    self.add_heard(store, span.start_ns());
+                    continue;
+                }
+
                 self.add_span(span, role, store);
                 if matches!(role, Role::ReadIndex | Role::Commit) {
                     self.add_attempt(assembly, at, store);
@@ -120,6 +130,7 @@ impl Timelines {
         }
         blockers::infer(self, parts, &processes);
 
+        self.states.settle();
         self.forget_unfetched_writes();
         let limit = MAX_ENTRIES / self.stores.len().max(1);
         self.stores.values_mut().for_each(|timeline| timeline.settle(limit));
@@ -191,6 +202,7 @@ impl Timelines {
             self.senders.insert(sender);
         }
         self.add_heard(sender, step.start_ns());
+        self.states.add_step(assembly, at, (sender, store));
         if matches!(
             MessageKind::from_span(step),
             Some(MessageKind::Heartbeat | MessageKind::Append)
@@ -264,6 +276,13 @@ impl Timelines {
         let facts = &request.facts;
         if facts.leader.is_some() || facts.role.as_deref() == Some("leader") {
             return facts.leader.or(facts.store);
+        }
+
+        let recorded = facts
+            .store
+            .and_then(|store| self.states.leader_at(store, facts.region, request.start_ns));
+        if facts.asked_leader() && recorded.is_some() && recorded != facts.store {
+            return recorded;
         }
 
         let now = (facts.region, request.end_ns() >> LEADER_BUCKET_BITS);

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_model::duration::write_duration;
+use raftlens_model::view::store_facts::{FactKind, FactReason};
 
 use super::store::{Activity, ActivityKind};
 use super::{LEADER_BUCKET_BITS, Timelines};
@@ -72,7 +73,9 @@ impl Timelines {
 
     pub(super) fn vanished_leaders(&self) -> Vec<VanishedLeader> {
         // A recorded election is exact, so the changes of leader only stand in for it.
-        let all = if self.elections.is_empty() {
+        let all = if self.states.all(FactKind::Election).next().is_some() {
+            self.timed_out_leaders()
+        } else if self.elections.is_empty() {
             self.leader_changes()
         } else {
             self.recorded_elections()
@@ -99,6 +102,21 @@ impl Timelines {
         periods.find(|(_, period)| {
             (period.start..period.end.saturating_add(length(period))).contains(&at_ns)
         })
+    }
+
+    /// Returns the leaders whose successor campaigned because it had not heard from them.
+    fn timed_out_leaders(&self) -> Vec<VanishedLeader> {
+        let mut leaders = Vec::new();
+        for election in self.states.all(FactKind::Election) {
+            if let Some(store) = election.peer
+                && election.reason == FactReason::Timeout
+                && election.leader == Some(election.store)
+            {
+                let leaderless = election.period.clone();
+                leaders.push(VanishedLeader { store, successor: election.leader, leaderless });
+            }
+        }
+        leaders
     }
 
     fn recorded_elections(&self) -> Vec<VanishedLeader> {

@@ -40,6 +40,12 @@ pub(crate) fn split_write(write: &mut Attribution, timelines: &Timelines) {
         let states = [WaitState::Quorum, WaitState::Agreement];
         reassign(&mut write.shares, &fsync, &states, WaitState::RaftLog);
     }
+
+    // The apply waits of reads include the time in the queue, so they cannot split a measured wait.
+    let has_only_waits = timelines.states.has_facts && timeline.apply_lengths.count() == 0;
+    if has_only_waits && write.in_state_ns(WaitState::Agreement) == 0 {
+        return;
+    }
     for (apply, is_significant) in timeline.applies(&time) {
         reassign(&mut write.shares, &apply, &[WaitState::ApplyLag], WaitState::Applying);
         if is_significant {

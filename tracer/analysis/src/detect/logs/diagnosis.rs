@@ -282,6 +282,7 @@ impl Diagnosis {
             help: facts.advice(self.id),
             subject: None,
             blocker: None,
+            chain: None,
         }
     }
 }

@@ -278,6 +278,10 @@ impl Facts {
     }
 
     pub(crate) fn advice(&self, cause: CauseId) -> &'static str {
+        if let (Some(advice), None) = (cause.traced_advice(), &self.logged) {
+            return advice;
+        }
+
         let cause = cause.counted_as();
         if self.specific_cause(cause) == CauseId::Cancelled {
             return CauseId::Cancelled.next_step();

@@ -4,6 +4,7 @@ use super::evidence::on_store;
 use crate::account::raft::attribution::Attribution;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::store::{Activity, ActivityKind};
+use crate::requests::chain::Chain;
 use crate::requests::explanation::{Subject, confidence};
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
@@ -24,6 +25,8 @@ pub(crate) struct Blame {
     pub(super) help: Option<&'static str>,
     /// The activity that held up the request.
     pub(super) blocker: Option<Activity>,
+    /// The recorded facts that lead from the cause to the request.
+    pub(super) chain: Option<Box<Chain>>,
     /// Whether it stands for time without spans, whose normal value is unknown.
     pub(super) is_remainder: bool,
 }
@@ -41,6 +44,7 @@ impl Blame {
             evidence: Vec::new(),
             help: None,
             blocker: None,
+            chain: None,
             is_remainder: false,
         }
     }

@@ -2,6 +2,7 @@
 
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
+use raftlens_model::read_stages::StageRole;
 
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::engine::EngineUse;
@@ -38,9 +39,17 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
     if let Some(span) = &facts.waits_in {
         evidence.push(format!("still running when recorded: `{span}` was open"));
     }
-    if let Some(reason) = &facts.reject {
+
+    // A read that failed in the local reader, or found its store down, went nowhere.
+    let has_left_reader = facts
+        .last
+        .as_ref()
+        .is_some_and(|(stage, _)| StageRole::of(stage) != Some(StageRole::Inspect));
+    if let Some(reason) = &facts.reject
+        && (has_left_reader || facts.error.is_none() || facts.mode.is_some())
+    {
         evidence.push(match facts.mode.as_deref() {
-            Some(RETRIED) => format!("a ReadIndex attempt failed ({reason})"),
+            Some(RETRIED) => format!("an attempt failed ({reason})"),
             Some(WRITE) => format!("a proposal failed ({reason})"),
             _ => format!(
                 "not a local lease read ({}), so it went to the Raft thread",

@@ -11,7 +11,6 @@ use crate::detect::raft::evidence::{on_store, store_or, the_leader};
 use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::threads::mailbox_cause;
 use crate::detect::raft::verdict::ReadBaseline;
-use crate::requests::explanation::Subject;
 use crate::requests::request::Leaders;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
@@ -26,10 +25,18 @@ pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
     median_ns.is_none_or(|median_ns| read.duration_ns >= median_ns.saturating_mul(SLOW_RATIO))
 }
 
-/// Explains a read that failed with `message`.
-pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBaseline) -> Blame {
+/// Explains a read that failed with `message`, given the verdict on its main wait.
+pub(super) fn failure_cause(
+    read: &Attribution,
+    message: &str,
+    wait: Blame,
+    context: &ReadBaseline,
+) -> Blame {
     let error_type = read.facts.error_type.as_deref();
     match known_error(error_type, message) {
+        _ if read.facts.has_stale_term() => {
+            Blame::new(CauseId::Refused, "the request was rejected")
+        }
         Some((CauseId::LeaderChange, _))
             if read.facts.is_traced_write() && error_type == Some("leader_changed") =>
         {
@@ -42,7 +49,8 @@ pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBas
             Blame::new(CauseId::SplitOrMerge, "region split or merge during the write")
         }
         Some((cause @ (CauseId::NoLeader | CauseId::LeaderChange), sentence)) => {
-            leaderless_cause(read, cause, context).unwrap_or_else(|| Blame::new(cause, sentence))
+            leader_error(read, cause, context)
+                .unwrap_or_else(|| Blame::new(cause, sentence).at_most(Confidence::Likely))
         }
         Some((
             cause @ (CauseId::MailboxFull | CauseId::SnapshotInstall | CauseId::ApplyLagReplica),
@@ -52,7 +60,7 @@ pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBas
             Blame::new(cause, format!("{sentence}{}", on_store(store))).on(store)
         }
         Some((cause, sentence)) => Blame::new(cause, sentence),
-        None if is_timeout(error_type, message) => timeout_cause(read, context),
+        None if is_timeout(error_type, message) => timeout_cause(read, wait, context),
         None => Blame::new(CauseId::Refused, "the request was rejected"),
     }
 }
@@ -70,7 +78,7 @@ pub(super) fn vanished_leader(read: &Attribution, context: &ReadBaseline) -> Opt
     Some(blame.at_most(Confidence::Likely).advising(VanishedLeader::HELP))
 }
 
-fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
+fn timeout_cause(read: &Attribution, wait: Blame, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     if let Some(median) = context.answered_ns.get(&facts.asked)
         && read.duration_ns < *median
@@ -83,6 +91,12 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
     }
     if read.in_state_ns(WaitState::Mailbox) > read.duration_ns / 2 {
         return mailbox_cause(facts.stay.as_ref());
+    }
+    if read.in_state_ns(WaitState::ApplyLag) + read.in_state_ns(WaitState::Backoff)
+        > read.duration_ns / 2
+        && wait.cause != CauseId::QuorumSlow
+    {
+        return wait;
     }
     if facts.asked_leader() && !facts.is_traced_write() {
         let previous =
@@ -105,22 +119,24 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
             None => blame.naming(facts.store),
         };
     }
-    if facts.role.is_some() && facts.acks.is_empty() {
+    if facts.role.is_some() && facts.acks.is_empty()
+        || read.in_state_ns(WaitState::Quorum) > read.duration_ns / 2
+    {
         return Blame::new(CauseId::QuorumSlow, "timed out waiting for a quorum");
     }
     Blame::new(CauseId::Deadline, "deadline exceeded")
 }
 
-/// Distinguishes an election, a long period without a leader and a replica that was cut off. The
-/// read's own error cannot; the reads around it can.
-fn leaderless_cause(read: &Attribution, cause: CauseId, context: &ReadBaseline) -> Option<Blame> {
+/// Says what is known about a read that found no leader. Its error speaks only for its own store, so an
+/// election needs a span, or another store that served reads as the leader.
+fn leader_error(read: &Attribution, cause: CauseId, context: &ReadBaseline) -> Option<Blame> {
     let (region, store) = (read.facts.region?, read.facts.store?);
     // A deposed leader fails its writes only once the next leader has overwritten their entries.
     let (at_ns, requests) = match read.facts.is_traced_write() {
         true => (read.end_ns() - read.duration_ns / 2, "writes"),
         false => (read.end_ns(), "reads"),
     };
-    let Leaders { before, after, gap_ns, was_long } = context.around.leaders(region, at_ns);
+    let Leaders { before, after, gap_ns, .. } = context.around.leaders(region, at_ns);
 
     // The requests around it show only a part of an election, and a deposed leader still answers some.
     if let Some((lost, election)) = context.around.spans.timelines.election_at(Some(region), at_ns)
@@ -130,39 +146,41 @@ fn leaderless_cause(read: &Attribution, cause: CauseId, context: &ReadBaseline) 
         return Some(Blame::new(CauseId::LeaderChange, sentence).on(lost));
     }
 
-    let gap = write_duration(gap_ns);
-    if was_long {
-        let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };
-        return Some(
-            Blame::new(
-                CauseId::NoLeader,
-                format!("no leader (region {region} was leaderless {length})"),
-            )
-            .about(Subject::Region(region)),
-        );
-    }
-    let after = after?;
-    if before.is_some_and(|before| before != after) {
+    let recorded = context.around.spans.timelines.states.leader_at(store, Some(region), at_ns);
+    if let Some((before, after)) = before.zip(after)
+        && before != after
+        && (before == store || recorded.is_none())
+    {
+        let gap = write_duration(gap_ns);
         let sentence =
             format!("leader election: store {after} took over, {gap} without {requests}");
         return Some(Blame::new(CauseId::LeaderChange, sentence).on(before).naming(after));
     }
-    if after == store {
-        return None;
-    }
-    // The leader did not change, so this replica was out of contact.
-    if cause == CauseId::NoLeader
-        && context.around.installs_snapshot_next(region, store, read.end_ns())
+
+    if let Some(successor) = before
+        && successor != store
+        && recorded.is_none()
+        && cause == CauseId::LeaderChange
+        && context.around.has_led(region, store, at_ns)
     {
-        let sentence = format!("store {store} had been cut off and needed a snapshot");
-        return Some(Blame::new(CauseId::SnapshotInstall, sentence).on(store));
+        let sentence = format!("leader election: store {successor} took over from store {store}");
+        let blame = Blame::new(CauseId::LeaderChange, sentence).on(store).naming(successor);
+        return Some(blame.at_most(Confidence::Likely));
     }
-    Some(
-        Blame::new(
-            CauseId::LeaderChange,
-            format!("store {store} did not know the leader (store {after})"),
-        )
-        .on(store)
-        .naming(after),
-    )
+
+    if cause == CauseId::NoLeader || read.facts.error_type.as_deref() == Some("leader_changed") {
+        let blame = Blame::new(CauseId::NoLeader, format!("store {store} knew no leader"));
+        return Some(blame.naming(store).at_most(Confidence::Likely).advising(
+            "check that this store reaches the others, and that a majority of the voters is up",
+        ));
+    }
+
+    // The error names another leader, and nothing shows that this store has just led.
+    let leader = recorded.or(before).filter(|leader| *leader != store)?;
+    let sentence = format!("{requests} sent to store {store}, but the leader is store {leader}");
+    (read.facts.error_type.as_deref() == Some("not_leader")).then(|| {
+        Blame::new(CauseId::Refused, sentence)
+            .naming(store)
+            .advising("send them to the leader that the error names, or use replica reads")
+    })
 }

@@ -12,3 +12,4 @@ mod threads;
 mod untraced;
 pub(crate) mod verdict;
 pub(crate) mod waits;
+mod walk;

@@ -8,7 +8,6 @@ use super::blame::Blame;
 use super::evidence::{store_or, the_leader};
 use super::threads;
 use super::waits::{Reference, Wait};
-use crate::account::raft::attribution::Attribution;
 use crate::account::raft::route::{LinkId, Transit};
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::holdups::Mechanism;
@@ -150,16 +149,18 @@ fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
         return on_link("network delay").citing(line).at_most(Confidence::Possible);
     }
     if is_hop && is_alone {
-        return late_read_index(wait.request, wait.state);
+        return late_read_index(wait);
     }
     on_link("network delay")
 }
 
 /// Describes a follower's ReadIndex request or response that was lost or late.
-pub(super) fn late_read_index(read: &Attribution, state: WaitState) -> Blame {
+pub(super) fn late_read_index(wait: &Wait<'_>) -> Blame {
+    let (read, state) = (wait.request, wait.state);
     let (facts, is_request) = (&read.facts, state == WaitState::AskLeader);
     let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
     let sentence = match (is_request, facts.questions_ns.len()) {
+        (true, 0) if facts.mode.is_none() => format!("ReadIndex from {follower} got no response"),
         (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
         (true, 1) => format!("ReadIndex from {follower} reached {leader} late"),
         (true, _) => format!("ReadIndex from {follower} to {leader} was retried"),
@@ -169,6 +170,6 @@ pub(super) fn late_read_index(read: &Attribution, state: WaitState) -> Blame {
     let blame = Blame::new(CauseId::ReadIndexLate, sentence);
     match read.hop(state, 0..0) {
         Some(transit) => blame.on_link(transit.link),
-        None => blame.naming(facts.store),
+        None => blame.on_link(facts.store.zip(wait.timelines.leader_of(read))).naming(facts.store),
     }
 }

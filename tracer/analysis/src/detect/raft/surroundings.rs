@@ -12,7 +12,6 @@ use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
 use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::errors::known_error;
 use crate::account::raft::sampling::Selection;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::history::History;
@@ -21,7 +20,6 @@ use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::quorum::{ack_window, completing_ack};
 use crate::prepare::roles::Role;
 use crate::requests::request::Leaders;
-use crate::results::cause::CauseId;
 use crate::stats::periods::length;
 
 /// Minimum quorum wait whose last ack is retained, in nanoseconds: the minimum latency of a slow read.
@@ -38,13 +36,13 @@ const STEPPED_DOWN: &str = "leader or term changed";
 pub struct Surroundings {
     /// By region: the times at which a store served a read as leader, sorted.
     leaders: BTreeMap<i64, Vec<(u64, i64)>>,
+    /// By region and store: the first of those times.
+    first_led_ns: BTreeMap<(i64, i64), u64>,
     /// By region: the longest wait of a read until its leader stepped down, in nanoseconds.
     stepped_down: BTreeMap<i64, u64>,
 
     /// The acks that completed a slow quorum: leader, time and voter.
     completing_acks: BTreeSet<(i64, u64, i64)>,
-    /// By region and follower: the end of each read, and whether it hit a snapshot install; sorted.
-    follower_reads: BTreeMap<(i64, i64), Vec<(u64, bool)>>,
     /// Whether any read has the span of a handled message.
     has_steps: bool,
     pub(crate) spans: SpanContext,
@@ -140,7 +138,6 @@ impl Surroundings {
     /// Finishes the collection.
     pub(crate) fn sorted(mut self) -> Surroundings {
         self.leaders.values_mut().for_each(|served| served.sort_by_key(|(at_ns, _)| *at_ns));
-        self.follower_reads.values_mut().for_each(|reads| reads.sort_unstable());
         self
     }
 
@@ -173,19 +170,12 @@ impl Surroundings {
             *longest = (*longest).max(read.duration_ns);
         }
         let Some(store) = facts.store else { return };
-        let cause = error.and_then(|error| known_error(facts.error_type.as_deref(), error));
-        let installs = matches!(cause, Some((CauseId::SnapshotInstall, _)))
-            || read.in_state_ns(WaitState::Install) > 0;
-        if installs || error.is_none() && facts.asked_leader() {
-            let reads = self.follower_reads.entry((region, store)).or_default();
-            if reads.len() < MAX_RETAINED {
-                reads.push((read.end_ns(), installs));
-            }
-        }
         if error.is_some() {
             return;
         }
-        if !facts.asked_leader() && facts.mode.is_some() {
+        // The facts of a read that its client retried are those of the attempt that failed.
+        let has_served = read.shares.last().is_none_or(|last| last.state != WaitState::Backoff);
+        if !facts.asked_leader() && facts.mode.is_some() && has_served {
             self.add_leader(region, store, read.end_ns());
         }
         // Responding to a follower's ReadIndex also proves leadership.
@@ -195,10 +185,18 @@ impl Surroundings {
     }
 
     fn add_leader(&mut self, region: i64, store: i64, at_ns: u64) {
+        let first_ns = self.first_led_ns.entry((region, store)).or_insert(at_ns);
+        *first_ns = at_ns.min(*first_ns);
+
         let served = self.leaders.entry(region).or_default();
         if served.len() < MAX_RETAINED {
             served.push((at_ns, store));
         }
+    }
+
+    /// Whether a store had served a read as the leader of `region` by `at_ns`.
+    pub(super) fn has_led(&self, region: i64, store: i64, at_ns: u64) -> bool {
+        self.first_led_ns.get(&(region, store)).is_some_and(|first_ns| *first_ns <= at_ns)
     }
 
     /// Returns the leaders of `region` around `at_ns`.
@@ -242,13 +240,6 @@ impl Surroundings {
             self.completing_acks.range((leader, start, i64::MIN)..(leader, end, i64::MIN));
         let voter = acks.next_back().map(|(.., voter)| *voter);
         voter.or_else(|| self.spans.timelines.links.voter_by_rpc(leader, wait))
-    }
-
-    /// Whether the next read on a follower after `at_ns` waited for a snapshot.
-    pub(super) fn installs_snapshot_next(&self, region: i64, store: i64, at_ns: u64) -> bool {
-        let reads = self.follower_reads.get(&(region, store)).map_or(&[][..], |reads| reads);
-        let next = reads.get(reads.partition_point(|(end_ns, _)| *end_ns < at_ns));
-        next.is_some_and(|(_, installs)| *installs)
     }
 
     /// Whether the absence of a `step` span proves nothing: the read was tail-sampled, or the store

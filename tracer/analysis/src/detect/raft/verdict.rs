@@ -1,8 +1,8 @@
 //! The verdict on a read or write: its cause in one sentence, with evidence.
 //!
-//! The waits say where to look, and the timelines there say why (`waits.rs`). Every cause
-//! rests on recorded evidence; without any, the verdict is [`CauseId::Unknown`]. A lost message leaves
-//! no span, so it is indistinguishable from a late one.
+//! The waits say where to look, and the timelines there say why (`waits.rs`). If a store recorded a fault
+//! behind that, `walk/` finds it. Every cause rests on recorded evidence; without any, the verdict is
+//! [`CauseId::Unknown`]. A lost message leaves no span, so it is indistinguishable from a late one.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +16,7 @@ use super::ledger::{Charge, Ledger};
 use super::quorum::needless_quorum;
 use super::threads::mailbox_cause;
 use super::waits::{Reference, Wait, follow, is_followed};
+use super::walk::walk_back;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::errors::{is_timeout, known_error};
 use crate::account::raft::facts::{Facts, ReadKind};
@@ -152,15 +153,26 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     // Measured work on a store says more than a timeout, and an error more than a wait.
     let blame = main.map_or_else(unknown, Charge::into_blame);
     let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
-    let mut blame = match (error, state, &facts.waits_in) {
+    let mut blame = match (error, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
             Blame::new(CauseId::Refused, CANCELLED)
         }
         _ if blame.blocker.is_some() && !is_rejected => blame,
-        (Some(error), ..) => failure_cause(read, error, context),
-        (_, Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
+        (Some(error), _) => failure_cause(read, error, blame, context),
+        (None, Some(open_span)) => unfinished_cause(read, open_span, state, blame, context),
         _ => blame,
     };
+
+    // All of that may be a consequence of a fault that a store recorded.
+    if let Some(fault) = walk_back(read, &context.around.spans.timelines, &blame, state) {
+        let harm = format!(
+            "this {} {}",
+            if error.is_some() { "failed" } else { "slow" },
+            if facts.is_write() { "write" } else { "read" }
+        );
+        evidence.splice(..0, fault.chain.as_ref().map(|chain| chain.describe(&harm)));
+        blame = fault;
+    }
 
     // Where the leader's spans are lost, the wait itself shows nothing more specific.
     if blame.cause.is_coarse()
@@ -170,6 +182,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     }
 
     if blame.cause == CauseId::LeaderChange
+        && blame.chain.is_none()
         && let Some(vanished) = vanished_leader(read, context)
     {
         blame = Blame { confidence: blame.confidence, ..vanished };
@@ -196,6 +209,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         help: blame.help.unwrap_or_else(|| facts.advice(id)),
         subject: blame.subject,
         blocker: blame.blocker,
+        chain: blame.chain,
     }
 }
 
@@ -261,6 +275,42 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         }
         _ => state_cause(read, state, context),
     }
+}
+
+/// Explains a read without a response so far, given the verdict on its main wait.
+fn unfinished_cause(
+    read: &Attribution,
+    open_span: &str,
+    state: Option<WaitState>,
+    wait: Blame,
+    context: &ReadBaseline,
+) -> Blame {
+    let facts = &read.facts;
+    match state {
+        // Until the leader shows a sign of life, its link is no more likely at fault than itself.
+        Some(WaitState::AskLeader | WaitState::LeaderAnswer) if !has_live_leader(read, context) => {
+            let follower = store_or(facts.store, "a follower");
+            Blame::new(
+                CauseId::StillWaits,
+                format!("ReadIndex from {follower} has no response yet"),
+            )
+            .naming(facts.store)
+            .advising("check that the leader is up, and the network to it")
+        }
+        // The voter that handled its heartbeat last is not at fault for that.
+        Some(WaitState::Quorum) if wait.cause.is_coarse() && facts.mode.is_none() => {
+            still_waiting(facts, open_span).on(None)
+        }
+        Some(WaitState::Unattributed) | None => still_waiting(facts, open_span),
+        _ => wait,
+    }
+}
+
+/// Whether the leader of a read has a span in the second half of that read.
+fn has_live_leader(read: &Attribution, context: &ReadBaseline) -> bool {
+    let timelines = &context.around.spans.timelines;
+    let second_half = read.start_ns + read.duration_ns / 2..read.end_ns();
+    timelines.leader_of(read).is_some_and(|leader| timelines.states.was_up(leader, &second_half))
 }
 
 /// Names the last recorded stage of an unfinished read.

@@ -12,7 +12,7 @@ use raftlens_model::WaitState;
 
 use super::blame::Blame;
 use super::ledger::Ledger;
-use super::verdict::ReadBaseline;
+use super::verdict::{ReadBaseline, explain_traced};
 use super::{network, threads};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::MailboxWait;
@@ -84,6 +84,9 @@ pub(crate) struct SteadyCost {
 impl SteadyCost {
     pub(crate) fn new(request: &Attribution, context: &ReadBaseline) -> SteadyCost {
         let distance_ns = distance_ns(request, &context.around.spans.timelines);
+        if is_in_recorded_fault(request, context) {
+            return SteadyCost { distance_ns: 0, avoidable_ns: request.duration_ns };
+        }
         let ledger = follow(request, context, Reference::Normal);
 
         // Without pipelining, a message waits for the round trip before it.
@@ -100,10 +103,23 @@ impl SteadyCost {
         let apply_ns =
             request.in_state_ns(WaitState::ApplyLag) + request.in_state_ns(WaitState::Applying);
 
-        let parts_ns =
-            [in_transit_ns, on_stores_ns, apply_ns].into_iter().filter(|ns| *ns >= LONG_NS);
+        // A get needs a few blocks at most, whereas a scan may be slow by its size.
+        let misses =
+            request.facts.engine.filter(|used| used.block_reads > 0 && used.keys.is_none());
+        let misses_ns = misses.map_or(0, |used| used.took_ns);
+
+        let parts_ns = [in_transit_ns, on_stores_ns, apply_ns, misses_ns]
+            .into_iter()
+            .filter(|ns| *ns >= LONG_NS);
         SteadyCost { distance_ns, avoidable_ns: parts_ns.fold(0, u64::saturating_add) }
     }
+}
+
+/// Whether a request waited long for a fault that a store recorded. That is never normal, however many do.
+pub(crate) fn is_in_recorded_fault(request: &Attribution, context: &ReadBaseline) -> bool {
+    context.around.spans.timelines.states.has_facts
+        && request.duration_ns >= LONG_NS
+        && explain_traced(request, context).chain.is_some()
 }
 
 /// Returns the normal time of the round trips that a request needed, in nanoseconds.
@@ -154,20 +170,17 @@ impl<'a> Wait<'a> {
         match self.state {
             WaitState::RaftLog => ledger.add(Blame::slow_fsync(facts.store), self.state, ns),
             WaitState::Quorum | WaitState::Agreement => self.charge_quorum(ledger),
-            WaitState::AskLeader | WaitState::LeaderAnswer => match self
-                .request
-                .hop(self.state, self.period.clone())
-            {
-                Some(transit) => self.charge_transit(&transit, ledger),
-                None if facts.questions_ns.is_empty()
-                    && self.context.around.may_lack_steps(self.request) =>
-                {
-                    self.charge_quorum(ledger)
+            WaitState::AskLeader | WaitState::LeaderAnswer => {
+                match self.request.hop(self.state, self.period.clone()) {
+                    Some(transit) => self.charge_transit(&transit, ledger),
+                    None if facts.questions_ns.is_empty()
+                        && self.context.around.may_lack_steps(self.request) =>
+                    {
+                        self.charge_quorum(ledger)
+                    }
+                    None => ledger.add(network::late_read_index(self), self.state, ns),
                 }
-                None => {
-                    ledger.add(network::late_read_index(self.request, self.state), self.state, ns)
-                }
-            },
+            }
             WaitState::HopMailbox => {
                 let recorded = facts.hop_stays.iter().min_by_key(|wait| wait.wait_ns.abs_diff(ns));
                 self.charge_queue(&self.period, recorded, ledger);

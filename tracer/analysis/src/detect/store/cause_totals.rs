@@ -8,6 +8,8 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use crate::account::raft::attribution::Attribution;
+use crate::account::timeline::store::LONG_NS;
+use crate::detect::store::chains::Chains;
 use crate::detect::store::tail::{Slowdown, TailTest};
 use crate::detect::store::wait_totals::WaitSite;
 use crate::requests::explanation::{Explanation, Subject};
@@ -43,12 +45,17 @@ impl CauseKey {
 pub(crate) struct CauseTotals {
     pub(crate) count: u64,
     pub(crate) failed: u64,
+    /// The number that had no response yet when they were recorded.
+    pub(super) unfinished: u64,
     /// Their time above the median of their kind, in nanoseconds.
     pub(crate) excess_ns: u64,
     /// Their highest latency, in nanoseconds.
     pub(crate) max_ns: u64,
     pub(crate) traces: Vec<TraceId>,
     pub(crate) tail: TailTest,
+    pub(super) chains: Chains,
+    /// The places of recorded faults, and whether each failed a request. A rejection loses no time.
+    recorded: BTreeMap<Place, bool>,
     /// Facts about the component at fault on each store, from all of its spans.
     pub(crate) evidence: BTreeMap<i64, String>,
     /// The number of requests by the root operation of the application's request around them.
@@ -85,6 +92,7 @@ impl CauseTotals {
         keeps_all: bool,
     ) {
         self.count += 1;
+        self.unfinished += u64::from(read.facts.waits_in.is_some());
         self.failed += u64::from(read.facts.error.is_some());
         self.excess_ns = self.excess_ns.saturating_add(excess_ns);
         self.max_ns = self.max_ns.max(read.duration_ns);
@@ -96,6 +104,15 @@ impl CauseTotals {
             if self.waits.len() < MAX_KINDS {
                 let total = self.waits.entry((state, WaitSite::new(read, state))).or_default();
                 *total = total.saturating_add(ns);
+            }
+        }
+
+        if let Some(chain) = &explanation.chain {
+            self.chains.add(read, chain);
+            for place in
+                explanation.at_fault.iter().take(MAX_KINDS.saturating_sub(self.recorded.len()))
+            {
+                *self.recorded.entry(place.clone()).or_default() |= read.facts.error.is_some();
             }
         }
 
@@ -131,8 +148,8 @@ impl CauseTotals {
         totals.count += 1;
         totals.excess_ns = totals.excess_ns.saturating_add(excess_ns);
         let best = &totals.explanation;
-        if (explanation.confidence, explanation.wait_ns, trace)
-            > (best.confidence, best.wait_ns, totals.example)
+        if (explanation.confidence, shows_chain(explanation), explanation.wait_ns, trace)
+            > (best.confidence, shows_chain(best), best.wait_ns, totals.example)
         {
             totals.example = trace;
             totals.explanation.clone_from(explanation);
@@ -170,9 +187,13 @@ impl CauseTotals {
     pub(crate) fn merge(&mut self, other: &CauseTotals) {
         self.count += other.count;
         self.failed += other.failed;
+        self.unfinished += other.unfinished;
         self.excess_ns = self.excess_ns.saturating_add(other.excess_ns);
         self.max_ns = self.max_ns.max(other.max_ns);
         self.traces.extend(&other.traces);
+        for (place, has_failed) in &other.recorded {
+            *self.recorded.entry(place.clone()).or_default() |= has_failed;
+        }
         self.evidence.extend(other.evidence.clone());
         other.callers.iter().for_each(|(caller, requests)| self.add_caller(caller, *requests));
         other
@@ -215,8 +236,11 @@ impl CauseTotals {
 
         let mut blamed: Vec<_> = self.blamed.iter().collect();
         blamed.retain(|(place, ns)| {
-            let is_slow = place.store_id().is_some_and(|store| self.evidence.contains_key(&store));
-            **ns >= least_ns || is_slow && **ns >= least_ns / MIN_WAIT_FRACTION
+            let is_slow = self.recorded.contains_key(place)
+                || place.store_id().is_some_and(|store| self.evidence.contains_key(&store));
+            self.recorded.get(place) == Some(&true)
+                || **ns >= least_ns
+                || is_slow && **ns >= least_ns / MIN_WAIT_FRACTION
         });
         blamed.order_by_key(|(place, ns)| Reverse((Some(*place) == main, **ns)));
         blamed.into_iter().map(|(place, _)| place.clone()).collect()
@@ -253,6 +277,12 @@ impl CauseTotals {
         all.retain(|(_, ns)| **ns >= least_ns);
         all.into_iter().map(|((state, place), _)| (*state, place.to_string())).collect()
     }
+}
+
+/// Returns whether a request both waited and met the consequences of its fault, and so shows all of it.
+fn shows_chain(explanation: &Explanation) -> bool {
+    explanation.wait_ns >= LONG_NS
+        && explanation.chain.as_ref().is_some_and(|chain| !chain.effects.is_empty())
 }
 
 fn add_to<K: Ord>(sums: &mut BTreeMap<K, u64>, key: K, value: u64) {

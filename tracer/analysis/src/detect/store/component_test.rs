@@ -89,7 +89,9 @@ impl StoreSpans {
         period_ns: &Range<u64>,
     ) {
         let spans = parts.iter().flat_map(|assembly| assembly.traces().views());
-        for span in spans.filter(|span| span.name().starts_with("raft.")) {
+        for span in
+            spans.filter(|span| span.name().starts_with("raft.") && span.store_fact().is_none())
+        {
             self.has_stalls |= &**span.name() == "raft.stall";
             let store = span.number(Key::Store).filter(|_| &**span.name() == "raft.persist");
             let Some(store) = store else { continue };

@@ -2,7 +2,7 @@
 //! finding.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
@@ -116,7 +116,7 @@ fn doubt_symptoms(findings: &mut [Finding]) {
             finding.confidence = Confidence::Possible;
             finding.estimate = None;
             finding.evidence.insert(
-                1,
+                1 + usize::from(!finding.chain.is_empty()),
                 format!("it occurs only during {}, and may be a symptom of that", first.label),
             );
         }
@@ -135,9 +135,10 @@ fn doubt_network(findings: &mut [Finding]) {
     let Some(other) = larger.iter().find(is_at_end) else { return };
     if network.confidence > Confidence::Possible {
         network.confidence = Confidence::Possible;
-        network
-            .evidence
-            .insert(1, format!("the input is a sample, so it may be more of {}", other.label));
+        network.evidence.insert(
+            1 + usize::from(!network.chain.is_empty()),
+            format!("the input is a sample, so it may be more of {}", other.label),
+        );
     }
 }
 
@@ -157,8 +158,16 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     let estimates = parts.iter().filter_map(|part| estimate(key.cause.counted_as(), part.all));
     let estimate = estimates.min_by_key(|found| found.p99_without_ns > found.p99_ns / 10 * 9);
 
-    // The first part provides the example, which should show a caller if the finding names any.
-    parts.order_by_key(|part| (part.totals.callers.is_empty(), Reverse(part.totals.excess_ns)));
+    // Like the estimate, the chain is that of the reads if they have one.
+    let chain =
+        parts.iter().find_map(|part| part.totals.chains.describe(part.noun, part.totals.count));
+
+    // The first part provides the example, which should show a caller if the finding names any,
+    // and a read that met the consequences of the fault.
+    parts.order_by_key(|part| {
+        let has_story = !part.all.are_writes && part.totals.chains.has_effects();
+        (part.totals.callers.is_empty(), !has_story, Reverse(part.totals.excess_ns))
+    });
     let mut totals = CauseTotals::default();
     parts.iter().for_each(|part| totals.merge(part.totals));
 
@@ -170,6 +179,9 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     finding.estimate = estimate;
     finding.callers = callers;
+    if chain.is_some() {
+        finding.chain = chain_labels(key.cause, &parts);
+    }
     finding.at_fault = totals.at_fault();
     finding.verdicts = headline::verdicts(&totals);
     finding.windows_ns = totals.bursts.windows_ns();
@@ -205,14 +217,22 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
 
     let failed =
         if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
-    finding.evidence = vec![format!("{counted}{failed}; max {}", write_duration(totals.max_ns))];
+    let unfinished = if totals.unfinished > 0 {
+        format!(", {} unfinished", totals.unfinished)
+    } else {
+        String::new()
+    };
+    finding.evidence =
+        vec![format!("{counted}{failed}{unfinished}; max {}", write_duration(totals.max_ns))];
+    finding.evidence.extend(chain);
     finding.evidence.extend(
         finding
             .at_fault
             .iter()
             .filter_map(|place| totals.evidence.get(&place.store_id()?).cloned()),
     );
-    let of_example = main.explanation.evidence.iter();
+    let of_example =
+        main.explanation.evidence.iter().skip(usize::from(main.explanation.chain.is_some()));
     finding.evidence.extend(of_example.map(|line| format!("in the example: {line}")));
     if places.len() > 1 {
         finding.evidence.extend(places.iter().take(MAX_PLACES).map(|place| {
@@ -223,6 +243,14 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     finding.examples = places.iter().take(MAX_LISTED).map(|place| place.example).collect();
     finding.requests = totals.traces;
     Some(finding)
+}
+
+/// Returns the label of a cause and those of its consequences.
+fn chain_labels(cause: CauseId, parts: &[Affected<'_>]) -> Vec<String> {
+    let mut causes: BTreeSet<CauseId> =
+        parts.iter().flat_map(|part| part.totals.chains.causes()).collect();
+    causes.retain(|other| *other != cause && other.is_consequence());
+    [cause].iter().chain(&causes).map(|cause| cause.as_str().to_owned()).collect()
 }
 
 /// Returns the root operations around the requests of a cause, the most frequent first.

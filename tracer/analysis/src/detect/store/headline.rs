@@ -98,12 +98,42 @@ fn shared_fault(main: &PlaceTotals, at_fault: &[Place]) -> Option<String> {
     match verdict.id {
         _ if at_fault.len() < 2 => None,
         CauseId::DiskSync => Some(format!("slow Raft log fsync on {names}")),
+        CauseId::MemberDown => Some(format!("{names} each went down")),
+        CauseId::StoreUnreachable => Some(format!("{names} stopped responding")),
+        CauseId::Partition if verdict.at_fault.len() < at_fault.len() => {
+            Some(partition_sides(at_fault).unwrap_or(format!("network partition {names}")))
+        }
+        CauseId::Partition => Some(verdict.headline.clone()),
+        CauseId::QuorumNetwork if verdict.chain.is_some() => {
+            let what = if verdict.at_fault.len() > 1 { "loss or delay" } else { "delay" };
+            Some(format!("network {what} {names}"))
+        }
         CauseId::QuorumVoter => Some(format!("{names} slow to ack")),
         CauseId::RuntimeStall if verdict.blocker.is_some() && verdict.subject.is_none() => {
             Some(format!("{names} stalled (blocked worker, GC pause or CPU starvation)"))
         }
         _ => None,
     }
+}
+
+/// Names the two sides of a partition. One is all that the first store lost, and every link must end in it.
+fn partition_sides(links: &[Place]) -> Option<String> {
+    let first = links.first()?.ends().first()?;
+    let lost = links.iter().map(Place::ends).filter(|ends| ends.contains(first)).flatten();
+    let others: BTreeSet<i64> =
+        lost.filter(|end| *end != first).filter_map(Place::store_id).collect();
+
+    let mut cut_off = BTreeSet::new();
+    for link in links {
+        let mut ends =
+            link.ends().iter().filter_map(Place::store_id).filter(|id| !others.contains(id));
+        let (Some(store), None) = (ends.next(), ends.next()) else { return None };
+        cut_off.insert(store);
+    }
+
+    let verb = if cut_off.len() == 1 { "was" } else { "were" };
+    let [cut_off, others] = [cut_off, others].map(|side| list_stores(&Vec::from_iter(side)));
+    Some(format!("network partition: {cut_off} {verb} cut off from {others}"))
 }
 
 /// Joins the verdicts of several places. Too many different ones give way to the name of their cause.

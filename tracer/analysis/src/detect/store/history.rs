@@ -3,6 +3,7 @@
 use crate::account::raft::attribution::Attribution;
 use crate::account::timeline::history::{History, Judged, Track};
 use crate::requests::explanation::Explanation;
+use crate::results::cause::CauseId;
 use crate::results::place::Place;
 
 /// Adds a request and, if it has a verdict, its wait to each place at fault.
@@ -16,6 +17,10 @@ pub(super) fn add(history: &mut History, request: &Attribution, verdict: Option<
     let Some((verdict, judged)) = verdict.zip(judged) else { return };
     let wait =
         verdict.wait_state.and_then(|state| request.longest_interval(state)).unwrap_or(period);
+
+    // A partition rejects most requests at once, so their waits would not show how long it lasted.
+    let partition = verdict.chain.as_ref().filter(|_| verdict.id == CauseId::Partition);
+    let wait = partition.map_or(wait, |chain| chain.fault.period.clone());
     for place in &verdict.at_fault {
         history.add(place, Track::Blamed(judged), &wait);
     }

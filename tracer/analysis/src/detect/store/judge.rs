@@ -176,11 +176,6 @@ impl ReadJudge {
         self.totals.baseline = baseline.to_baseline();
     }
 
-    /// Adds a request that another judge counts, as context only.
-    pub(crate) fn add_context(&mut self, request: &Attribution) {
-        self.baseline.add_context(request);
-    }
-
     /// Adds a read. `spans` has observed its round, and is shared with the other judge.
     pub(crate) fn add(&mut self, pending: Pending, spans: &mut SpanContext) {
         if !self.is_in_period(pending.read.start_ns) {
@@ -360,7 +355,10 @@ impl ReadJudge {
                 self.totals.add_slow(&pending, explanation, excess_ns, slowdown);
                 self.totals.add_to_group(read, explanation);
             }
-            None => self.totals.add_normal(read),
+            None => {
+                self.totals.nearly_slow += usize::from(read.duration_ns > norm.threshold_ns / 2);
+                self.totals.add_normal(read);
+            }
         }
         if verdict.is_none() && read.duration_ns >= LONG_NS {
             self.totals.placement.add(read, &context.around.spans.timelines);

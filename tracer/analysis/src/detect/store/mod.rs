@@ -1,6 +1,7 @@
 //! Classifies the reads and writes of a store, traced or logged, and adds them up by cause.
 
 pub(crate) mod cause_totals;
+mod chains;
 pub(crate) mod component_test;
 pub mod contrast;
 pub(crate) mod findings;

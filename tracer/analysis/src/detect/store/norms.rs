@@ -13,7 +13,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::ReadKind;
 use crate::account::timeline::store::LONG_NS;
 use crate::detect::raft::verdict::ReadBaseline;
-use crate::detect::raft::waits::SteadyCost;
+use crate::detect::raft::waits::{SteadyCost, is_in_recorded_fault};
 use crate::stats::median;
 use crate::tuning::TUNING;
 
@@ -55,7 +55,8 @@ impl Norms {
         }
 
         for (series, requests) in by_series {
-            if requests.len() < TUNING.min_median_requests {
+            let is_few = requests.len() < TUNING.min_median_requests;
+            if is_few && !requests.iter().any(|request| is_in_recorded_fault(request, context)) {
                 continue;
             }
             match norm(requests, context, threshold_ns(series.0)) {

@@ -41,7 +41,8 @@ pub(super) fn add(
 }
 
 fn is_about(finding: &Finding, leader: &VanishedLeader) -> bool {
-    matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader))
+    let is_election = matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader));
+    (is_election || !finding.chain.is_empty())
         && !touching(&finding.windows_ns, &leader.leaderless).is_empty()
 }
 

@@ -37,6 +37,9 @@ use crate::stats::regression_gate::{Outcomes, WorseThan};
 
 /// Maximum number of distinct sentences and locations counted per group.
 const MAX_KINDS: usize = 256;
+/// An input has no latency tail if it has at most 1/N as many nearly slow reads as slow ones. A Pareto
+/// tail with index 1 has equally many, and a pause adds the few that arrive just before its end.
+const NO_TAIL_DIVISOR: usize = 5;
 /// Maximum number of groups.
 const MAX_GROUPS: usize = 1_000;
 /// Maximum number of trace ids retained per group, for its slowest reads.
@@ -107,6 +110,8 @@ pub struct ReadTotals {
     normal: Sums,
     count: usize,
     failed: usize,
+    /// The number of normal reads that took more than half of their threshold.
+    pub(super) nearly_slow: usize,
     /// The events that were judged in place of requests, and those of them that are errors. The
     /// released counts include them; budgets do not.
     pub(super) stand_ins: usize,
@@ -258,7 +263,16 @@ impl ReadTotals {
     /// tail. Call it once all reads are added.
     pub(crate) fn finish(&mut self) {
         let mut causes = std::mem::take(&mut self.causes);
+
+        // A sample of slow reads lacks those below its threshold, whether or not there is a tail.
+        let has_tail =
+            self.is_tail_sampled || self.nearly_slow * NO_TAIL_DIVISOR > self.slow.count();
         for (CauseKey { cause, .. }, totals) in &mut causes {
+            // A few stray verdicts beside a larger cause are no finding, unless a store recorded their fault.
+            let is_main = totals.count * 2 >= self.slow.count() as u64;
+            if !has_tail && (is_main || !totals.chains.is_empty()) {
+                totals.tail.rule_out_tail();
+            }
             if cause.counted_as() == CauseId::DiskSync {
                 let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
                 totals.evidence = self.store_spans.slow_fsyncs(before);

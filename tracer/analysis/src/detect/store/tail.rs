@@ -11,6 +11,8 @@
 //!   A binomial test rejects it. Only reads longer than a scheduler time slice count.
 //! - It persists: a node served more reads in a row with that cause than independent delays would
 //!   produce (the longest-run test). Concurrent reads count once, since one delay holds up them all.
+//! - The input has no tail. Under that hypothesis, as many reads lie between half the threshold and the
+//!   threshold as beyond it. If hardly any does, a read far beyond it is a second mode.
 //! - Its component is slow against its own normal values or its peers: see `component_test.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +27,8 @@ use crate::tuning::TUNING;
 
 /// The multiples `w` of the threshold that are tested.
 const WIDTHS: [u64; 6] = [2, 3, 4, 8, 16, 32];
+/// The multiple of the threshold that stands out of an input without a tail: about ten times the median.
+const OUTLIER_WIDTH: u64 = 3;
 /// Minimum latency of an extreme read, in nanoseconds: the shortest stall that the adapters record.
 const MIN_EXTREME_NS: u64 = 50_000_000;
 /// A read that exceeds the median by this much is extreme at any ratio, in nanoseconds: one period of
@@ -37,6 +41,10 @@ pub(crate) struct TailTest {
     reads: u64,
     /// For each of [`WIDTHS`], the number of reads beyond that multiple of their threshold.
     beyond: [u64; WIDTHS.len()],
+    /// The number of reads beyond [`OUTLIER_WIDTH`] that waited for no thread.
+    outliers: usize,
+    /// Whether any read beyond that took longer than a time slice.
+    has_long_outlier: bool,
     is_decided: bool,
 }
 
@@ -64,6 +72,16 @@ impl TailTest {
         self.is_decided |= latency - median >= EXTREME_EXCESS_NS
             || latency_ns >= MIN_EXTREME_NS && latency >= median * TUNING.extreme_slowdown;
         self.reads += 1;
+
+        // Even an idle machine takes a thread off its CPU for a time slice now and then. So a shorter delay
+        // has to be in another wait, and has to hit several reads.
+        let is_thread =
+            matches!(cause, CauseId::RuntimeStall | CauseId::PollerBusy | CauseId::QuorumVoter);
+        if latency_ns >= threshold_ns.saturating_mul(OUTLIER_WIDTH) {
+            self.has_long_outlier |= latency_ns >= TUNING.min_store_wait_ns;
+            self.outliers += usize::from(!is_thread && !cause.is_coarse());
+        }
+
         for (count, width) in self.beyond.iter_mut().zip(WIDTHS) {
             let limit_ns = threshold_ns.saturating_mul(width).max(TUNING.min_store_wait_ns);
             *count += u64::from(latency_ns >= limit_ns);
@@ -73,6 +91,11 @@ impl TailTest {
     /// Records that the cause stands out, whatever its latencies.
     pub(crate) fn decide(&mut self) {
         self.is_decided = true;
+    }
+
+    /// Records that the input has no ordinary latency tail.
+    pub(crate) fn rule_out_tail(&mut self) {
+        self.is_decided |= self.has_long_outlier || self.outliers >= TUNING.min_requests;
     }
 
     pub(crate) fn stands_out(&self) -> bool {

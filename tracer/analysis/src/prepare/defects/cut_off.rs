@@ -8,6 +8,7 @@ use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use super::{Defect, DefectKind};
+use crate::prepare::roles::Role;
 
 /// Returns the defect if reads waited for a quorum or for the Raft thread, and none has its `propose`.
 #[doc(hidden)]
@@ -25,7 +26,10 @@ pub fn cut_off_stages(traces: &TraceSet) -> Option<Defect> {
     let was_proposed = |read: &&Span| {
         routed.contains(&read.trace_id) && read.has(Key::Mailbox) && !read.has_failed()
     };
-    let reads: Vec<&Span> = with_role(StageRole::Request).filter(was_proposed).collect();
+    let retries =
+        traces.spans.iter().filter(|span| Role::from_span(*span) == Some(Role::RetryAttempt));
+    let reads: Vec<&Span> =
+        with_role(StageRole::Request).chain(retries).filter(was_proposed).collect();
     let longest = reads.iter().max_by_key(|read| (read.duration_ns(), read.trace_id))?;
 
     let proposed = traces_with(StageRole::Propose);

@@ -9,6 +9,7 @@ use std::mem;
 use raftlens_model::client_names::ClientSpanNames;
 use raftlens_model::view::polls::{self, Polls};
 use raftlens_model::view::recorded::{self, Dropped, Sampling};
+use raftlens_model::view::store_facts::{self, StoreFact};
 use raftlens_model::view::targets::is_peer_key;
 use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
@@ -72,6 +73,8 @@ enum Field {
     Text(Key, ArcStr),
     /// A value of any other type; only its presence is recorded.
     Other(Key),
+    /// The attributes of a fact of a store. Few spans are one, so they are boxed.
+    Fact(Box<StoreFact>),
 }
 
 impl Field {
@@ -83,9 +86,10 @@ impl Field {
         }
     }
 
-    fn key(&self) -> Key {
+    fn key(&self) -> Option<Key> {
         match self {
-            Field::Number(key, _) | Field::Text(key, _) | Field::Other(key) => *key,
+            Field::Number(key, _) | Field::Text(key, _) | Field::Other(key) => Some(*key),
+            Field::Fact(_) => None,
         }
     }
 }
@@ -144,6 +148,7 @@ impl CompactSpans {
         let mut seen = 0_u64;
         let (mut sampling, mut busy_percent, mut message_bytes) = (None, None, 0);
         let (mut has_peer, mut has_polls, mut has_dropped) = (false, false, false);
+        let mut is_fact = false;
         for Attribute { key: name, value } in &span.attributes {
             let Some(key) = self.keys.key(name) else {
                 match &**name {
@@ -152,6 +157,7 @@ impl CompactSpans {
                     polls::TASK | polls::SPAWNED | polls::LONGEST_POLL => has_polls = true,
                     recorded::DROPPED_ENTRIES | recorded::DROPPED_TRACES => has_dropped = true,
                     recorded::MESSAGE_BYTES => message_bytes = recorded::bytes(value).unwrap_or(0),
+                    store_facts::ELAPSED => is_fact = true,
                     key => has_peer = has_peer || is_peer_key(key),
                 }
                 continue;
@@ -163,6 +169,9 @@ impl CompactSpans {
                 text_bytes += value.as_str().map_or(0, str::len);
                 push(&mut self.fields, Field::new(key, value));
             }
+        }
+        if is_fact && let Some(fact) = StoreFact::of(span) {
+            push(&mut self.fields, Field::Fact(Box::new(fact)));
         }
         const READ_KEYS: u64 = 1 << Key::Store as u8 | 1 << Key::LogRequest as u8;
         self.has_reads |= seen & READ_KEYS != 0;
@@ -347,7 +356,7 @@ impl<'a> CompactSpanView<'a> {
     }
 
     fn fields(self, key: Key) -> Option<&'a Field> {
-        self.all.fields_of(self.record).iter().find(|field| field.key() == key)
+        self.all.fields_of(self.record).iter().find(|field| field.key() == Some(key))
     }
 }
 
@@ -457,6 +466,13 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
 
     fn dropped(self) -> Dropped {
         self.record.dropped
+    }
+
+    fn store_fact(self) -> Option<StoreFact> {
+        match self.all.fields_of(self.record).last()? {
+            Field::Fact(fact) => Some(**fact),
+            _ => None,
+        }
     }
 
     fn message_bytes(self) -> Option<u32> {

@@ -151,6 +151,9 @@ fn notes(analysis: &Analysis) -> Vec<String> {
         notes.push("Logs have only the slow requests.".to_owned());
     }
 
+    if history.has_only_slow_work {
+        notes.push("The stores record only work of 10 ms or more.".to_owned());
+    }
     if history.is_truncated {
         notes.push("The input has more members than a timeline keeps.".to_owned());
     }
@@ -167,6 +170,11 @@ impl Drawing<'_> {
             .iter()
             .filter_map(|place| self.history.places.get(place)?.tracks.get(&blamed));
         let half_ns = waits.filter_map(|waits| waits.lengths.quantile_ns(0.5)).min()? / 2;
+
+        // A recorded fault is longer than that, although it may reject most requests at once.
+        if half_ns < LONG_NS && !self.finding?.chain.is_empty() {
+            return None;
+        }
 
         let decade_ns = 10_u64.pow(half_ns.checked_ilog10()?);
         let round_ns =
@@ -229,7 +237,7 @@ impl Drawing<'_> {
         let verdict = finding.verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);
         match (verdict, finding.cause_id()) {
             (Some((_, verdict)), _) => verdict.clone(),
-            (None, Some(cause)) if self.faulty.len() > 1 => cause.name().to_owned(),
+            (None, Some(cause)) if self.faulty.len() > 1 => cause.traced_name().to_owned(),
             _ => finding.headline.clone(),
         }
     }
@@ -299,9 +307,10 @@ impl Drawing<'_> {
             Track::Fsync => Some(Mark::new(period, MarkKind::Fsync)),
             Track::Stall if peak.length_ns >= LONG_NS => Some(Mark::new(period, MarkKind::Stall)),
             Track::Event(_) => Some(Mark::new(period.end..period.end, MarkKind::Event)),
-            // Spans show who leads, but not since when.
+            // The spans of requests show who leads, but not since when.
             Track::Elected => Some(Mark {
-                is_inferred: place.store_id().is_some(),
+                is_inferred: place.store_id().is_some()
+                    && self.history.places.get(place).is_none_or(|it| !it.has_elections),
                 ..Mark::new(period, MarkKind::Election)
             }),
             Track::Blamed(cause) if Some(cause) == finding.map(judged) => Some(Mark {

@@ -6,6 +6,7 @@ use foldhash::fast::RandomState;
 use raftlens_model::conventions::OWNER;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::Key;
+use raftlens_model::view::store_facts::StoreFact;
 use raftlens_model::{Span, SpanEvent, TraceId, TraceSet};
 
 use super::names;
@@ -18,9 +19,10 @@ use crate::show::viewer::enclosed::{EVENT, SCOPE, enclose};
 pub(super) fn hide(view: &mut TraceSet) -> usize {
     let is_drawn = |span: &Span| *span.scope_name == *SCOPE;
     let is_own = |span: &Span| is_drawn(span) || span.attribute(OWNER).is_some();
-    // Node events from a log already appear in the evidence of its requests.
+    // The facts of stores, and node events from a log, already appear in the evidence of the requests.
     let is_background = |span: &Span| {
         names::is_background(&span.name) && is_own(span)
+            || StoreFact::of(span).is_some()
             || span.attribute(Key::LogEvent.as_str()).is_some()
     };
     let roots = view.spans.iter().enumerate().filter(|(_, span)| span.parent_span_id.is_none());

@@ -14,6 +14,11 @@ pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
     tags.extend(evidence(stored_verdicts::EVIDENCE, explanation));
     tags.push(text("cause.next_step", explanation.help));
     tags.push(text(stored_verdicts::AT_FAULT, serde_json::json!(explanation.at_fault).to_string()));
+
+    // The tag `cause` has only released causes, such as `quorum_network` for a `partition`.
+    if explanation.id.is_traced_outage() {
+        tags.push(text(stored_verdicts::LABEL, explanation.label));
+    }
     tags
 }
 
@@ -29,7 +34,7 @@ pub(super) fn draw(
     let at_fault = || explanation.at_fault.iter().filter_map(Place::store_id);
     let store = at_fault().find(|store| Some(*store) == own).or(at_fault().min()).or(own);
 
-    let mut row = Bar::new(format!("cause: {}", explanation.id.name()), store, (0, 0));
+    let mut row = Bar::new(format!("cause: {}", explanation.id.traced_name()), store, (0, 0));
     row.attributes.push(text("detail", explanation.headline.as_str()));
     row.attributes.extend(evidence("evidence.", explanation));
     row.attributes.push(text("next_step", explanation.help));

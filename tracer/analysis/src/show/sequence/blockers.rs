@@ -7,10 +7,10 @@ use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
-use super::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
 use super::wording::{timed, trace};
+use super::{NodeWork, chain};
 use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::analysis::{Explanation, Place, Subject};
@@ -35,7 +35,12 @@ pub(super) fn draw(
     let faulty = || place.into_iter().chain(others.iter().copied());
 
     // Recorded spans show the cause best. Each later step is a fallback for the one before.
+    let recorded = explanation.chain.as_deref();
+    let whole_chain = recorded.filter(|chain| chain::is_needed(stores, chain));
     match (explanation.cause, place) {
+        _ if whole_chain.is_some() => {
+            whole_chain.into_iter().for_each(|it| chain::draw(stores, it))
+        }
         (Cause::QuorumNetwork | Cause::ReadIndexLate, _) => mark_messages(stores, named, work),
         (Cause::DiskSync, Some(_)) => {
             faulty().for_each(|store| draw_spans(stores, (Role::Persist, store), work))
@@ -57,6 +62,12 @@ pub(super) fn draw(
     if !is_marked(stores) {
         faulty().for_each(|store| draw_thread(stores, explanation.cause, store));
     }
+    if let Some(recorded) = recorded
+        && !is_marked(stores)
+        && !matches!(explanation.cause, Cause::ApplyLagLeader | Cause::ApplyLagReplica)
+    {
+        chain::draw(stores, recorded);
+    }
     if let (Cause::QuorumVoter, Some(voter), false) = (explanation.cause, place, is_marked(stores))
     {
         mark_voter(stores, voter);
@@ -65,7 +76,9 @@ pub(super) fn draw(
         mark_wait(stores, explanation);
     }
     queue_behind_blockers(stores);
-    connect_follower(stores, place);
+    if whole_chain.is_none() {
+        connect_follower(stores, place);
+    }
 
     for store in explanation.at_fault.iter().flat_map(Place::ends).filter_map(Place::store_id) {
         if let Some(at) = stores.lifeline_of(store) {

@@ -149,9 +149,21 @@ fn accounted(read: &Attribution, step: &Step, transit_ns: Range<u64>) -> Range<u
     read.longest_interval(state).filter(is_same).unwrap_or(transit_ns)
 }
 
+/// Whether the wait that ends at `end_ns` is the last of an attempt that got no result.
+fn is_given_up(read: &Attribution, end_ns: u64) -> bool {
+    match read.shares.iter().find(|share| share.from_ns >= end_ns) {
+        Some(next) => next.state == WaitState::Backoff,
+        None => read.facts.error.is_some() || read.facts.waits_in.is_some(),
+    }
+}
+
 /// Returns the ack that completed the quorum: the last one before the quorum wait ended.
 fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
     let end_ns = read.shares.iter().rfind(|share| share.state == WaitState::Quorum)?.to_ns;
+    if is_given_up(read, end_ns) {
+        return None;
+    }
+
     let asked =
         steps.iter().filter(|step| step.kind == Some(RaftMessage::Heartbeat)).map(|step| step.to);
     let voters: BTreeSet<i64> =
@@ -290,7 +302,8 @@ fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
         sequence.infer((home, leader), wait.start, "ReadIndex, never handled").kind =
             MessageKind::Lost;
     }
-    if state != WaitState::NoAnswer && !steps.iter().any(|step| Some(step.to) == read.facts.store) {
+    let is_confirmed = state != WaitState::NoAnswer && !is_given_up(read, wait.end);
+    if is_confirmed && !steps.iter().any(|step| Some(step.to) == read.facts.store) {
         sequence.infer((leader, home), wait.end, "ReadIndex response");
     }
 }

@@ -12,6 +12,7 @@
 
 pub(super) mod blockers;
 mod calls;
+mod chain;
 mod culprits;
 mod focus;
 mod logged;

@@ -8,8 +8,9 @@ use super::stages::Callers;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork, blockers, messages};
 use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::errors::STORE_DOWN;
 use crate::analysis::{Analysis, Explanation, Place, Request};
-use crate::results::cause::Cause;
+use crate::results::cause::{Cause, CauseId};
 use crate::show::sequence::wording::NOT_SLOW;
 use crate::show::waits::{self, noun};
 use crate::stats::periods::length;
@@ -63,6 +64,13 @@ pub(super) fn draw(
     let mut stores = Stores { sequence, read, ids: Vec::new(), home: 0, leader: None };
     let mut others = explanation.map(Explanation::stores).unwrap_or_default();
     others.extend(&peers);
+    others.extend(
+        explanation
+            .iter()
+            .flat_map(|it| &it.chain)
+            .flat_map(|it| it.links())
+            .map(|link| link.store),
+    );
     others.extend(steps.iter().flat_map(|step| [step.from, step.to]));
     others.extend(facts.acks.iter().map(|ack| ack.store));
     let is_alone = !facts.asked_leader() && others.iter().all(|id| Some(*id) == facts.store);
@@ -111,7 +119,12 @@ fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reques
         matches!(cause, Some(Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader));
     let (before, after) =
         request.leaders().map_or((None, None), |leaders| (leaders.before, leaders.after));
-    let has_changed = is_election && before != after;
+    let chain = request.explanation().and_then(|explanation| explanation.chain.as_ref());
+    let mut effects = chain.iter().flat_map(|chain| &chain.effects);
+    let winner = effects.find(|link| link.cause == CauseId::LeaderChange).map(|link| link.store);
+    let after = winner.or(after);
+    let before = if winner.is_some() { facts.leader.or(before) } else { before };
+    let has_changed = (is_election || winner.is_some()) && before != after;
     let leader = match facts.asked_leader() {
         true => facts.leader.or(before.filter(|id| Some(*id) != facts.store)),
         false => facts.store,
@@ -138,6 +151,11 @@ fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reques
         Some(_) if has_changed && id == before => "old leader",
         _ if id == facts.store && facts.asked_leader() => facts.role.as_deref().unwrap_or_default(),
         _ if id == facts.store && facts.role.is_none() && facts.mode.is_none() => "",
+        Some(_) if id == winner => "new leader",
+        _ if id == leader && winner.is_some() => "old leader",
+        _ if id == leader && facts.error_type.as_deref() == Some("no_leader") => {
+            "last known leader"
+        }
         _ if id == leader => "leader",
         _ => "follower",
     };
@@ -146,7 +164,12 @@ fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reques
     for id in &voters[..left] {
         stores.add(Some(*id), "", role(Some(*id)));
     }
-    let serves = if facts.error.is_some() { "received" } else { "serves" };
+    let is_retried = read.shares.last().is_some_and(|last| last.state == WaitState::Backoff);
+    let serves = match facts.first_error() {
+        Some(STORE_DOWN) => "target of",
+        _ if facts.error.is_some() || is_retried => "received",
+        _ => "serves",
+    };
     let home_role = format!("{}, {serves} the {}", role(facts.store), noun(read));
     stores.home = stores.add(facts.store, "store", home_role.trim_start_matches(", "));
     stores.leader = match facts.asked_leader() {

@@ -42,7 +42,7 @@ impl<'a> Callers<'a> {
 
         let has_socket_wait =
             read.shares.first().is_some_and(|share| share.state == WaitState::Queue);
-        let has_task = stages.propose.is_some();
+        let has_task = stages.propose.is_some() || stages.retry.is_some();
         let client = match application {
             Some(span) => {
                 let service = traces
@@ -58,6 +58,7 @@ impl<'a> Callers<'a> {
         };
 
         let place = read.facts.store.map(|store| format!("on store {store}")).unwrap_or_default();
+        let place = if stages.retry.is_some() { "retries the read".to_owned() } else { place };
         let task = has_task.then(|| stores.add(None, "calling task", &place));
         Callers { root: &traces.spans[read.root], stages, application, client, task }
     }
@@ -72,9 +73,19 @@ impl<'a> Callers<'a> {
         let proposed_ns = self.stages.propose.map_or(read.end_ns(), |span| span.start_ns);
         let start_ns = first.map_or(proposed_ns, |share| share.from_ns.min(proposed_ns));
 
+        // The retries are the calling task's.
+        if let (Some(_), Some(last)) = (self.stages.retry, read.shares.last())
+            && last.state == WaitState::Backoff
+        {
+            return start_ns..last.from_ns.max(start_ns);
+        }
+
         let last = self.stages.apply_reads.map(|(_, span)| span).or(self.stages.propose);
         let last = last.filter(|_| {
-            read.in_state_ns(WaitState::NoAnswer) + read.in_state_ns(WaitState::Unattributed) == 0
+            let is_answered = read.facts.is_answered();
+            is_answered
+                && read.in_state_ns(WaitState::NoAnswer) + read.in_state_ns(WaitState::Unattributed)
+                    == 0
         });
         start_ns..last.map_or(read.end_ns(), |span| span.end_ns.min(read.end_ns())).max(start_ns)
     }
@@ -97,7 +108,10 @@ impl<'a> Callers<'a> {
         }
 
         let name = self.stages.route.map_or("to the mailbox", |span| &span.name);
-        let label = Label::new(name).with(["to the Raft thread".to_owned()]);
+        let label = match (self.stages.route, self.stages.retry) {
+            (None, Some(_)) => Label::new("first attempt"),
+            _ => Label::new(name).with(["to the Raft thread".to_owned()]),
+        };
         sequence.send((task, home), away.start..away.start, MessageKind::Request).label = label;
         sequence.activate(task, away, ActivationKind::Wait);
     }
@@ -110,9 +124,10 @@ impl<'a> Callers<'a> {
         let (sequence, error, end_ns) =
             (&mut stores.sequence, read.facts.error.as_deref(), read.end_ns());
         match (self.task, error) {
-            (Some(task), None) => {
+            (Some(task), None) if read.facts.waits_in.is_none() => {
+                let failure = read.facts.first_error().map(|error| format!("error: {error}"));
                 sequence.send((home, task), back_ns..back_ns, MessageKind::Response).label =
-                    Label::new("callback")
+                    Label::new(failure.unwrap_or("callback".to_owned()))
             }
             (Some(task), Some(error)) if self.client.is_none() => {
                 let bar = sequence.activate(task, end_ns..end_ns, ActivationKind::Work);
@@ -158,7 +173,7 @@ impl<'a> Callers<'a> {
             self.task.unwrap_or(home),
             first,
             &self.root.name,
-            policy.filter(|_| read.facts.error.is_none()),
+            policy.filter(|_| read.facts.error.is_none() && read.facts.reject.is_none()),
         );
 
         let outcome = if read.facts.mode.as_deref() == Some("read_local") {

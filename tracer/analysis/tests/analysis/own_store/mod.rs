@@ -358,7 +358,7 @@ fn a_failed_attempt_explains_the_time_until_the_retry() {
     cluster.span("raft.read_index", 1, Some(read), T..T + 100);
     cluster.set("error.type", Value::Str("leader_changed".into()));
     cluster.span("raft.read_index", 1, Some(read), T + 500..T + 502);
-    cluster.assert_verdict(Cause::LeaderChange, "leader election during the read");
+    cluster.assert_verdict(Cause::LeaderChange, "the store lost its leader during the read");
 }
 
 #[test]

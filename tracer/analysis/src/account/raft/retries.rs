@@ -1,0 +1,48 @@
+//! Joins the attempts of a read that its client retried into one request.
+//!
+//! The attempts may have gone to different stores, and a request has the facts of only one. So one
+//! attempt keeps its waits, and the others count as backoff, together with the pauses between them.
+
+use raftlens_model::WaitState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+
+use super::attribution::{Attribution, Share, attribute_attempt};
+use super::facts::RETRIED;
+use super::stages::Stages;
+
+/// Attributes the read at `root`, whose `raft.retry` span has the index `retry`.
+pub(super) fn attribute_retried<'a, S: SpanSet>(
+    assembly: &Assembly<'a, S>,
+    root: usize,
+    retry: usize,
+    stages: Stages<S::View<'a>>,
+) -> Option<Attribution> {
+    let spans = assembly.traces();
+    let request = spans.view(root)?;
+    let (start_ns, end_ns) = (request.start_ns(), request.end_ns().max(request.start_ns()));
+    let mut read = attribute_attempt(assembly, root, stages)?;
+    let (asked, first_error) = (read.facts.asked, read.facts.error_type.clone());
+
+    // The first attempt shows why there were retries, unless a later one took most of the time.
+    for at in assembly.children(retry) {
+        let attempt = spans.view(*at)?;
+        let is_inside = start_ns <= attempt.start_ns() && attempt.end_ns() <= end_ns;
+        if is_inside && attempt.duration_ns() > request.duration_ns() / 2 {
+            read = attribute_attempt(assembly, *at, Stages::new(assembly, *at))?;
+        }
+    }
+
+    let state = WaitState::Backoff;
+    read.shares.insert(0, Share { state, from_ns: start_ns, to_ns: read.start_ns });
+    read.shares.push(Share { state, from_ns: read.end_ns(), to_ns: end_ns });
+    read.shares.retain(|share| share.from_ns < share.to_ns);
+
+    // The outcome is that of the whole request.
+    let facts = &mut read.facts;
+    facts.reject = facts.error_type.take().or(first_error);
+    (facts.asked, facts.mode) = (asked, Some(RETRIED.into()));
+    facts.error = request.text(Key::Error).cloned();
+    facts.error_type = request.text(Key::ErrorType).cloned();
+    Some(Attribution { root, start_ns, duration_ns: end_ns - start_ns, ..read })
+}

@@ -1,0 +1,223 @@
+//! The ends of a walk: the faults that stores record, with their headlines and advice.
+
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::store_facts::{FactKind, FactReason};
+
+use super::Walk;
+use crate::account::raft::route::LinkId;
+use crate::account::timeline::outages::VanishedLeader;
+use crate::account::timeline::states::State;
+use crate::detect::raft::blame::Blame;
+use crate::requests::chain::{Chain, ChainLink};
+use crate::requests::explanation::Subject;
+use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
+use crate::results::place::{Place, list_stores};
+use crate::stats::periods::{Period, length, overlap};
+
+/// A state explains a wait if it covers 1/N of it. A round trip has three parts: two messages, and the
+/// store between them.
+pub(super) const COVERED_DIVISOR: u64 = 3;
+
+/// A fault, and its consequences so far.
+pub(super) struct Fault {
+    pub(super) blame: Blame,
+    pub(super) chain: Chain,
+}
+
+impl Fault {
+    fn new(blame: Blame, name: &'static str, text: String, store: i64, period: &Period) -> Fault {
+        let fault = ChainLink { cause: blame.cause, text, name, store, period: period.clone() };
+        Fault { blame, chain: Chain { fault, effects: Vec::new(), symptoms: Vec::new() } }
+    }
+
+    /// A fault that one span of a store measured.
+    fn measured(blame: Blame, name: &'static str, state: &State) -> Fault {
+        let State { store, period, .. } = state;
+        let text = format!("{name} of {} on store {store}", write_duration(length(period)));
+        Fault::new(blame.on(*store), name, text, *store, period)
+    }
+
+    pub(super) fn snapshot(snapshot: &State, store: i64) -> Fault {
+        let sentence = format!("store {store} waited for a snapshot");
+        let blame = Blame::new(CauseId::SnapshotInstall, sentence);
+        Fault::measured(blame, "snapshot wait", &State { store, ..snapshot.clone() })
+    }
+
+    pub(super) fn transfer(election: &State) -> Fault {
+        let from = election.peer.map(|store| format!(" from store {store}")).unwrap_or_default();
+        let to = election.leader.map(|store| format!(" to store {store}")).unwrap_or_default();
+        let text = match election.leader == election.peer {
+            true => format!("failed leader transfer{from}"),
+            false => format!("leader transfer{from}{to}"),
+        };
+
+        let blame = Blame::new(CauseId::LeaderChange, &text).naming(election.leader).advising(
+            "retry on the new leader; if transfers are frequent, check what requests them",
+        );
+        Fault::new(blame, "leader transfer", text, election.store, &election.period)
+    }
+
+    /// A store that was silent, and of which the input has no span from that time.
+    pub(super) fn unreachable(store: i64, silence: &State) -> Fault {
+        let sentence =
+            format!("store {store} stopped responding (down, or cut off and not recorded)");
+        let blame = Blame::new(CauseId::StoreUnreachable, sentence)
+            .on(store)
+            .at_most(Confidence::Likely)
+            .advising(VanishedLeader::HELP);
+        Fault::new(blame, "silent", format!("store {store} went silent"), store, &silence.period)
+    }
+
+    /// Messages between running stores that did not arrive in time.
+    pub(super) fn lost_messages(store: i64, others: &[i64], period: &Period) -> Fault {
+        let between = format!("between store {store} and {}", list_stores(others));
+        let mut blame =
+            Blame::new(CauseId::QuorumNetwork, format!("network loss or delay {between}"));
+
+        let mut links =
+            others.iter().map(|other| Place::link(Place::Store(store), Place::Store(*other)));
+        blame.at_fault = links.next();
+        blame.also_at_fault = links.collect();
+
+        let text = format!("{} without a heartbeat {between}", write_duration(length(period)));
+        Fault::new(blame, "no heartbeat", text, store, period)
+    }
+
+    /// The same, for so long that a store lost its leader or its quorum.
+    pub(super) fn partition(store: i64, others: &[i64], period: &Period) -> Fault {
+        let mut fault = Fault::lost_messages(store, others, period);
+        (fault.blame.cause, fault.chain.fault.cause) = (CauseId::Partition, CauseId::Partition);
+        fault.blame.sentence =
+            format!("network partition: store {store} was cut off from {}", list_stores(others));
+        fault
+    }
+
+    fn late_message((from, to): LinkId, transit: &Period) -> Fault {
+        let sentence = format!("network delay store {from} -> store {to}");
+        let blame = Blame::new(CauseId::QuorumNetwork, sentence).on_link((from, to));
+        let text = format!(
+            "{} in transit from store {from} to store {to}",
+            write_duration(length(transit))
+        );
+        Fault::new(blame, "message in transit", text, from, transit)
+    }
+
+    /// An append that had not reached a follower when a later message of its leader did.
+    pub(super) fn late_append((leader, follower): LinkId, wait: &Period) -> Fault {
+        let sentence = format!("append from store {leader} to store {follower} lost or late");
+        let blame = Blame::new(CauseId::QuorumNetwork, sentence).on_link((leader, follower));
+        let text = format!("a committed entry missing in the log of store {follower}");
+        Fault::new(blame, "replication lag", text, follower, wait)
+    }
+
+    /// A slow heartbeat round between two stores, neither of which recorded a busy thread.
+    pub(super) fn slow_round_trip(round: &State, voter: i64) -> Fault {
+        let between = format!("between store {} and store {voter}", round.store);
+        let blame = Blame::new(CauseId::QuorumNetwork, format!("network delay {between}"));
+        let text = format!("heartbeat RTT of {} {between}", write_duration(length(&round.period)));
+        Fault::new(
+            blame.on_link((round.store, voter)),
+            "heartbeat round",
+            text,
+            round.store,
+            &round.period,
+        )
+    }
+
+    /// Adds a consequence, unless the chain has one of its kind.
+    pub(super) fn then(mut self, effect: ChainLink) -> Fault {
+        if self.chain.links().all(|link| link.cause != effect.cause) {
+            self.chain.effects.push(effect);
+        }
+        self
+    }
+
+    pub(super) fn then_renewal(self, renewal: &State) -> Fault {
+        self.then(ChainLink {
+            cause: CauseId::LeaseExpired,
+            text: "a late lease renewal".to_owned(),
+            name: "lease renewal",
+            store: renewal.store,
+            period: renewal.period.clone(),
+        })
+    }
+
+    pub(super) fn into_blame(self, symptoms: Vec<CauseId>) -> Blame {
+        Blame { chain: Some(Box::new(Chain { symptoms, ..self.chain })), ..self.blame }
+    }
+}
+
+impl Walk<'_> {
+    /// Returns the main state of one kind on a store, and the nanoseconds of a wait that all such cover.
+    fn covering(&self, kind: FactKind, store: i64, wait: &Period) -> Option<(&State, u64)> {
+        let states =
+            || self.states.on_store(kind, store, wait).filter(|it| !self.states.is_refuted(it));
+        let covered_ns =
+            states().map(|state| overlap(&state.period, wait)).fold(0, u64::saturating_add);
+        let main = states().max_by_key(|state| overlap(&state.period, wait))?;
+        (covered_ns > length(wait) / COVERED_DIVISOR).then_some((main, covered_ns))
+    }
+
+    /// Returns what kept the Raft threads of a store from handling messages during a wait.
+    pub(super) fn blocked(&self, store: i64, wait: &Period) -> Option<Fault> {
+        // The adapters record a blocking fsync as a stall too, so the stall comes last.
+        let work = [FactKind::Persist, FactKind::Poll].map(|kind| self.covering(kind, store, wait));
+        let work = work.into_iter().flatten().max_by_key(|(_, covered_ns)| *covered_ns);
+        let (state, _) = work.or_else(|| self.covering(FactKind::Stall, store, wait))?;
+
+        let thread = format!("Raft thread on store {store}");
+        Some(match (state.kind, state.region) {
+            (FactKind::Persist, _) => Fault::measured(Blame::slow_fsync(store), "fsync", state),
+            (FactKind::Poll, Some(region)) => {
+                let blame =
+                    Blame::new(CauseId::PollerBusy, format!("{thread} busy with region {region}"));
+                Fault::measured(blame.about(Subject::Region(region)), "poll round", state)
+            }
+            (FactKind::Poll, None) => Fault::measured(
+                Blame::new(CauseId::PollerBusy, format!("{thread} busy")),
+                "poll round",
+                state,
+            ),
+            _ => {
+                let blame = Blame::new(CauseId::RuntimeStall, format!("{thread} off-CPU"));
+                Fault::measured(blame, "Raft thread stall", state)
+            }
+        })
+    }
+
+    /// Returns the backlog of a store's apply workers during a wait.
+    pub(super) fn slow_apply(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let (state, _) = self.covering(FactKind::Apply, store, wait)?;
+        Some(Fault::measured(
+            Blame::apply_lag(self.request, self.timelines),
+            "apply backlog",
+            state,
+        ))
+    }
+
+    /// Returns the link between two stores on which a message was late during a wait.
+    pub(super) fn slow_link(&self, one: i64, other: i64, wait: &Period) -> Option<Fault> {
+        let links = [(one, other), (other, one)].into_iter();
+        let late = links.filter_map(|link| Some((link, self.states.late_message(link, wait)?)));
+        let (link, transit) = late.max_by_key(|(_, transit)| overlap(transit, wait))?;
+
+        // A slow link delays every message alike, however little they overlap.
+        (length(&transit) > length(wait) / COVERED_DIVISOR)
+            .then(|| Fault::late_message(link, &transit))
+    }
+
+    /// Returns the outage of a store that is known to have been down at `at_ns`.
+    pub(super) fn down(&self, store: i64, at_ns: u64) -> Fault {
+        let period = self.states.down_around(store, at_ns).unwrap_or(at_ns..at_ns);
+        let blame = Blame::new(CauseId::MemberDown, format!("store {store} was down")).on(store);
+        Fault::new(blame, "down", format!("store {store} went down"), store, &period)
+    }
+
+    /// Returns the outage of a store that restarted within a period.
+    pub(super) fn restarted(&self, store: i64, period: &Period) -> Option<Fault> {
+        let start = self.states.on_store(FactKind::Start, store, period).next()?;
+        (start.reason == FactReason::Restart)
+            .then(|| self.down(store, start.period.start.saturating_sub(1)))
+    }
+}

@@ -1,0 +1,276 @@
+//! Follows a slow or failed request back through the recorded facts, to the fault.
+//!
+//! ```text
+//! the read failed: not_leader             its outcome
+//!   it waited 137 ms for a read index     its wait                 this file
+//!   store 2 won an election meanwhile     what it waited for       elections.rs
+//!   store 1 had been silent for 100 ms    why that happened        silences.rs
+//!   store 1 was in one fsync of 600 ms    the fault                faults.rs
+//! ```
+//!
+//! An election, an expired lease and a deadline are consequences. They remain the verdict only if nothing
+//! recorded explains them. Each step needs a span: where one is missing the walk stops, and the request
+//! keeps the smaller claim that its own trace supports.
+
+mod elections;
+mod faults;
+mod silences;
+
+use raftlens_model::WaitState;
+use raftlens_model::view::store_facts::FactKind;
+
+use self::faults::Fault;
+use super::blame::Blame;
+use super::quorum::completing_ack;
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::errors::known_error;
+use crate::account::timeline::Timelines;
+use crate::account::timeline::states::{PeerRole, State, States};
+use crate::account::timeline::store::LONG_NS;
+use crate::results::cause::CauseId;
+use crate::results::place::Place;
+use crate::stats::periods::{Period, length, overlap};
+
+/// A request that failed after a shorter wait was simply rejected, in nanoseconds: the minimum latency of
+/// a slow read.
+const MIN_WAIT_NS: u64 = 1_000_000;
+
+/// The walk of one request.
+#[derive(Clone, Copy)]
+struct Walk<'a> {
+    request: &'a Attribution,
+    timelines: &'a Timelines,
+    states: &'a States,
+    region: Option<i64>,
+    /// The number of elections that may still be followed. Clock skew can make two explain each other.
+    elections_left: usize,
+}
+
+/// Returns the fault behind the `symptom` that a request's own trace shows, which is about the wait `state`.
+pub(super) fn walk_back(
+    request: &Attribution,
+    timelines: &Timelines,
+    symptom: &Blame,
+    state: Option<WaitState>,
+) -> Option<Blame> {
+    let (states, region) = (&timelines.states, request.facts.region);
+    let walk = Walk { request, timelines, states, region, elections_left: elections::MAX_FOLLOWED };
+    let error = request.facts.first_error().and_then(|error| known_error(Some(error), ""));
+    let error = if request.facts.has_stale_term() { None } else { error.map(|(cause, _)| cause) };
+
+    // The timelines of other stores explain the waits of their successful requests.
+    let is_unanswered = !request.facts.is_answered();
+    let has_facts = states.has_facts || error == Some(CauseId::MemberDown);
+    if !(timelines.is_self_accounting || is_unanswered && has_facts) {
+        return None;
+    }
+
+    let of_wait = state.and_then(|state| walk.of_wait(symptom, state));
+    let mut fault = of_wait.or_else(|| walk.of_error(error?))?;
+    if matches!(error, Some(CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader)) {
+        fault = walk.with_election(fault);
+    }
+
+    // A transfer takes one round trip, so it is too small to explain a leader that cannot commit.
+    if fault.blame.cause == CauseId::LeaderChange && symptom.cause == CauseId::NewLeader {
+        fault.blame = symptom.clone();
+    }
+
+    // An error such as `leader_changed` also comes from a store that merely lost its leader.
+    let mut symptoms = Vec::from_iter([symptom.cause].into_iter().chain(error));
+    symptoms.retain(|cause| *cause != CauseId::LeaderChange);
+    Some(fault.into_blame(symptoms))
+}
+
+impl Walk<'_> {
+    /// Follows the longest wait of the request in one state.
+    fn of_wait(&self, symptom: &Blame, state: WaitState) -> Option<Fault> {
+        use WaitState::*;
+
+        let store = self.request.facts.store?;
+        let wait = self.request.longest_interval(state)?;
+        if length(&wait) < MIN_WAIT_NS && self.request.facts.first_error().is_some() {
+            return None;
+        }
+
+        // The trace itself may have measured on which store it waited.
+        let is_on_thread = matches!(
+            symptom.cause,
+            CauseId::DiskSync | CauseId::PollerBusy | CauseId::RuntimeStall | CauseId::QuorumVoter
+        );
+        if let (true, Some(Place::Store(busy))) = (is_on_thread, &symptom.at_fault)
+            && let Some(mut fault) = self.blocked(*busy, &wait)
+        {
+            match (symptom.cause, fault.blame.cause) {
+                // A busy voter has a label of its own, at any size.
+                (CauseId::QuorumVoter, CauseId::PollerBusy) => {
+                    fault.blame = Blame { also_at_fault: Vec::new(), ..symptom.clone() };
+                }
+                (CauseId::DiskSync, CauseId::DiskSync) => {
+                    fault.blame.also_at_fault.clone_from(&symptom.also_at_fault);
+                }
+                _ => {}
+            }
+            return Some(fault);
+        }
+        if symptom.cause == CauseId::DiskSync {
+            return None;
+        }
+
+        match state {
+            Mailbox | PollBatch | Propose | RaftLog => self.blocked(store, &wait),
+            ApplyLag | Applying | HeadOfLine | Install | Answer => self.of_apply_wait(store, &wait),
+            NoAnswer | Unattributed if self.request.facts.is_write() => {
+                self.of_round(store, &wait, symptom).or_else(|| self.slow_apply(store, &wait))
+            }
+            AskLeader | HopMailbox | Quorum | LeaderAnswer | NoAnswer => {
+                self.of_round(store, &wait, symptom)
+            }
+            _ => None,
+        }
+    }
+
+    /// Follows the error of a request that did not wait for a fault itself.
+    fn of_error(&self, cause: CauseId) -> Option<Fault> {
+        let failed_ns = self.failed_ns();
+        let moment = failed_ns.saturating_sub(1)..failed_ns;
+        if matches!(cause, CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader) {
+            return self.of_leader_error(cause);
+        }
+
+        let store = self.request.facts.store?;
+        match cause {
+            CauseId::MemberDown => Some(self.with_successor(self.down(store, failed_ns))),
+            CauseId::MailboxFull => self.blocked(store, &moment),
+            CauseId::SplitOrMerge => self.slow_apply(store, &moment),
+            CauseId::ApplyLagReplica | CauseId::SnapshotInstall => {
+                self.of_apply_wait(store, &moment)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the end of the attempt that failed.
+    fn failed_ns(&self) -> u64 {
+        let shares = &self.request.shares;
+        let backoff = shares.iter().find(|share| share.state == WaitState::Backoff);
+        backoff.map_or(self.request.end_ns(), |share| share.from_ns)
+    }
+
+    /// Explains why a store did not apply an entry: it could not, or it did not have it.
+    fn of_apply_wait(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let snapshots = self.states.in_group(FactKind::Snapshot, self.region, wait);
+        let snapshot = snapshots.into_iter().find(|snapshot| snapshot.peer == Some(store));
+
+        self.slow_apply(store, wait)
+            .or_else(|| self.blocked(store, wait))
+            .or_else(|| Some(Fault::snapshot(snapshot?, store)))
+            .or_else(|| self.of_way_to_leader(store, wait))
+            .or_else(|| self.of_missing_entry(store, wait))
+    }
+
+    /// Explains a wait for the leader, or for its quorum.
+    fn of_round(&self, store: i64, wait: &Period, symptom: &Blame) -> Option<Fault> {
+        let leader = self.leader(store, wait);
+        let voter = completing_ack(self.request, wait).map(|ack| ack.store);
+
+        let fault = self
+            .blocked(store, wait)
+            .or_else(|| self.of_way_to_leader(store, wait))
+            .or_else(|| self.of_quorum(leader?, wait))
+            .or_else(|| self.of_transfer(store, wait));
+        match (fault, symptom.cause) {
+            (Some(fault), _) => Some(fault),
+            (None, CauseId::LeaseSuspect | CauseId::Deadline) => None,
+            (None, CauseId::LeaseExpired) => self.of_renewal(store, wait),
+            (None, _) => voter
+                .and_then(|voter| self.of_round_trip(leader?, voter, wait))
+                .or_else(|| self.of_renewal(store, wait)),
+        }
+    }
+
+    /// Returns the leader that a store relied on when a wait began.
+    fn leader(&self, store: i64, wait: &Period) -> Option<i64> {
+        let recorded = self.states.leader_at(store, self.region, wait.start);
+        recorded.or_else(|| self.timelines.leader_of(self.request))
+    }
+
+    /// Explains the wait of a follower by its leader, or by the link between them.
+    fn of_way_to_leader(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let leader = self.leader(store, wait).filter(|leader| *leader != store)?;
+        self.of_round_trip(store, leader, wait)
+    }
+
+    /// Explains why one store waited for the response of another.
+    fn of_round_trip(&self, store: i64, other: i64, wait: &Period) -> Option<Fault> {
+        if let Some(fault) =
+            self.blocked(other, wait).or_else(|| self.slow_link(store, other, wait))
+        {
+            return Some(fault);
+        }
+
+        // A follower counts a silence from the last heartbeat, which may be well before the fault.
+        let mut silences = self.silences_between(store, other, wait);
+        if self.request.facts.is_answered() {
+            silences.retain(|it| it.role == PeerRole::Leader || it.noticed_ns <= wait.end);
+        }
+
+        let mut relevant = silences.into_iter().filter(|silence| holds_up(silence, wait));
+        relevant.find_map(|silence| self.of_silence(silence, wait))
+    }
+
+    /// Explains a follower that got the read index before the entry at that index.
+    fn of_missing_entry(&self, store: i64, wait: &Period) -> Option<Fault> {
+        if !self.states.lacked_entry(self.request.trace_id, &(self.request.start_ns..wait.end)) {
+            return None;
+        }
+        if let Some(fault) = self.of_catching_up(store, wait) {
+            return Some(fault);
+        }
+
+        // A new leader first probes for the end of each log, and so does any leader for a new peer.
+        let before = wait.start.saturating_sub(length(wait).max(LONG_NS))..wait.end;
+        if let [Some(election), _] = self.states.elections_around(store, self.region, wait.end)
+            && election.period.end >= before.start
+        {
+            return self.of_election(election);
+        }
+        Some(Fault::late_append((self.leader(store, wait)?, store), wait))
+    }
+
+    /// Explains a follower that lacks entries by the gap in its replication that has just ended. A leader
+    /// finds such a gap with its next heartbeat, and a silence is longer than that interval.
+    fn of_catching_up(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let leader = self.leader(store, wait)?;
+        let silences = self.silences_between(store, leader, &(0..wait.end));
+        let last = silences.into_iter().max_by_key(|silence| silence.period.end)?;
+
+        let interval_ns = last.noticed_ns - last.period.start;
+        if wait.end > last.period.end.saturating_add(interval_ns.saturating_mul(2)) {
+            return None;
+        }
+        self.of_silence(last, &last.period)
+    }
+
+    /// Explains a read without a lease by the slow round that should have renewed that.
+    fn of_renewal(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let renewals = self.states.in_group(FactKind::LeaseRenewal, self.region, &(0..wait.end));
+        let renewal = renewals.into_iter().find(|renewal| renewal.store == store)?;
+
+        // Once a round trip outlasts the lease, reads make all the rounds, and no renewal follows.
+        let round = &renewal.period;
+        let is_as_slow = length(wait) >= length(round) / 2;
+        if length(round) < LONG_NS || overlap(round, wait) == 0 && !is_as_slow {
+            return None;
+        }
+
+        let voter = renewal.peer?;
+        let fault = self.of_round_trip(store, voter, round).or_else(|| self.blocked(store, round));
+        Some(fault.unwrap_or_else(|| Fault::slow_round_trip(renewal, voter)).then_renewal(renewal))
+    }
+}
+
+/// Whether a silence can have held up a wait: it covers half of it, or the message that began it.
+fn holds_up(silence: &State, wait: &Period) -> bool {
+    silence.period.contains(&wait.start) || overlap(&silence.period, wait) >= length(wait) / 2
+}

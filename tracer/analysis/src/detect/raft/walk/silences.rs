@@ -1,0 +1,276 @@
+//! Finds out why a store was silent: it was down, it was blocked, or else the network lost its messages.
+//!
+//! The network is what remains, so it needs evidence that the silent store was running. A fault on a
+//! link belongs to both of its ends.
+
+use std::collections::BTreeSet;
+
+use raftlens_model::view::store_facts::{FactKind, FactReason};
+
+use super::faults::Fault;
+use super::{Walk, holds_up};
+use crate::account::timeline::states::{PeerRole, State};
+use crate::account::timeline::store::LONG_NS;
+use crate::requests::chain::ChainLink;
+use crate::results::cause::CauseId;
+use crate::results::place::Place;
+use crate::stats::periods::{Period, hull, intersection, length, overlap};
+
+impl<'a> Walk<'a> {
+    /// Returns the silences between a leader and its followers that touch a period, the latest first. A
+    /// candidate's are left out, because a voter that has a leader ignores it.
+    pub(super) fn silences(&self, period: &Period) -> Vec<&'a State> {
+        let mut silences = self.states.in_group(FactKind::Silence, self.region, period);
+        silences.retain(|silence| silence.role != PeerRole::Candidate);
+        silences
+    }
+
+    /// Returns those between two stores, with the ones that `store` recorded first.
+    pub(super) fn silences_between(
+        &self,
+        store: i64,
+        other: i64,
+        period: &Period,
+    ) -> Vec<&'a State> {
+        let all = self.silences(period);
+        let own = all.iter().filter(|it| (it.store, it.peer) == (store, Some(other)));
+        let others = all.iter().filter(|it| (it.store, it.peer) == (other, Some(store)));
+        own.chain(others).copied().collect()
+    }
+
+    /// Explains why a leader had no quorum during a wait, if so many voters were silent.
+    pub(super) fn of_quorum(&self, leader: i64, wait: &Period) -> Option<Fault> {
+        let mut silences = self.silences(wait);
+        silences
+            .retain(|it| it.store == leader && it.role == PeerRole::Leader && holds_up(it, wait));
+        let silent: BTreeSet<_> = silences.iter().map(|silence| silence.peer).collect();
+        if (silent.len() as u64) < silences.first()?.voters?.div_ceil(2) {
+            return None;
+        }
+
+        // The voter that went silent last broke the quorum. Those with the same fault share it.
+        let mut faults = silences.iter().filter_map(|silence| self.of_silence(silence, wait));
+        let mut last = faults.next()?;
+        for other in faults {
+            last.blame.share_with(&other.blame);
+        }
+
+        // A voter with another fault is a part of the story, too.
+        let places = last.blame.at_fault.iter().chain(&last.blame.also_at_fault);
+        let named: Vec<i64> = places.flat_map(Place::ends).filter_map(Place::store_id).collect();
+        let since_ns = last.chain.fault.period.start;
+        let earlier = silences.iter().filter(|silence| silence.noticed_ns < since_ns);
+        let Some(store) = earlier.filter_map(|silence| silence.peer).find(|it| !named.contains(it))
+        else {
+            return Some(last);
+        };
+        Some(last.then(ChainLink {
+            cause: CauseId::StoreUnreachable,
+            text: format!("no quorum, as store {store} was silent too"),
+            name: "silent",
+            store,
+            period: since_ns.min(wait.start)..wait.end,
+        }))
+    }
+
+    /// Explains a silence, as far as it precedes the end of a wait.
+    pub(super) fn of_silence(&self, silence: &State, wait: &Period) -> Option<Fault> {
+        let (store, silent) = (silence.store, silence.peer?);
+        let so_far = intersection(&silence.period, &(0..wait.end.max(silence.noticed_ns)));
+
+        let fault = self
+            .of_silent_store(silence, &so_far)
+            .or_else(|| self.slow_link(store, silent, &so_far));
+        if fault.is_some() {
+            return fault;
+        }
+        if self.is_on_network(silence) {
+            return Some(self.network_fault(silence, silent));
+        }
+
+        // An adapter does not see its store start, but it does see a new peer.
+        let unseen = match self.creation(silence) {
+            Some(created_ns) => silence.noticed_ns..created_ns.saturating_sub(LONG_NS),
+            None if silence.is_answered || !self.would_have_spans(silence) => return None,
+            None => overdue(silence).start..u64::MAX,
+        };
+        let is_gone = unseen.start < unseen.end && !self.states.was_up(silent, &unseen);
+        is_gone.then(|| Fault::unreachable(silent, silence))
+    }
+
+    /// Whether a silence went on for so long that the other store, if it ran, has recorded one too. A
+    /// leader misses its acks at once. A follower misses the heartbeats only after the leader steps down.
+    fn would_have_spans(&self, silence: &State) -> bool {
+        let onset_ns = silence.noticed_ns - silence.period.start;
+        if silence.role == PeerRole::Follower {
+            return length(&silence.period) / 3 >= onset_ns / 2;
+        }
+
+        let [_, step_down] =
+            self.states.elections_around(silence.store, self.region, silence.period.start);
+        step_down.is_some_and(|election| {
+            let timeout = silence.period.start..election.noticed_ns;
+            length(&(election.noticed_ns..silence.period.end)) >= length(&timeout) / 2
+        })
+    }
+
+    /// Returns when the silent store created its peer, if that is the first of its states since the silence.
+    fn creation(&self, silence: &State) -> Option<u64> {
+        let [_, next] =
+            self.states.elections_around(silence.peer?, self.region, silence.period.start);
+        let created_ns = next.filter(|election| election.reason == FactReason::Start)?.noticed_ns;
+        (!silence.is_answered || created_ns <= silence.period.end).then_some(created_ns)
+    }
+
+    /// Returns what the stores themselves recorded about a part of a silence.
+    fn of_silent_store(&self, silence: &State, period: &Period) -> Option<Fault> {
+        let silent = silence.peer?;
+        let onset = silence.period.start..silence.noticed_ns;
+        let blocked = self.blocked(silent, period).or_else(|| self.blocked(silent, &onset));
+        if blocked.is_some() {
+            return blocked;
+        }
+
+        // An idle store has no spans, so its outage may be a later one than this silence.
+        let outage = self.states.down_around(silent, silence.noticed_ns);
+        let is_down = outage.is_some_and(|it| !silence.is_answered || it.end <= silence.period.end);
+        if is_down && !self.is_mutual(silence) {
+            return Some(self.down(silent, silence.noticed_ns));
+        }
+
+        self.restarted(silent, period)
+            .or_else(|| self.of_step_down(silence))
+            .or_else(|| self.blocked(silence.store, &onset))
+    }
+
+    /// Explains the silence of a leader that had stepped down, and so sent no more heartbeats.
+    fn of_step_down(&self, silence: &State) -> Option<Fault> {
+        if silence.role != PeerRole::Follower {
+            return None;
+        }
+        let [election, _] =
+            self.states.elections_around(silence.peer?, self.region, silence.noticed_ns);
+        self.of_election(
+            election
+                .filter(|it| it.leader != silence.peer || it.period.end > silence.noticed_ns)?,
+        )
+    }
+
+    /// Whether the silent store missed the other one at the same time.
+    fn is_mutual(&self, silence: &State) -> bool {
+        let mut others = self.silences(&overdue(silence)).into_iter();
+        others.any(|other| (Some(other.store), other.peer) == (silence.peer, Some(silence.store)))
+    }
+
+    /// Whether the silent store is known to have run and, if it was the leader, to have sent heartbeats.
+    fn is_on_network(&self, silence: &State) -> bool {
+        if self.is_mutual(silence) {
+            return true;
+        }
+
+        // A voter that responds in the end, without a restart, only has to have run at some time before.
+        let mut period = overdue(silence);
+        if silence.is_answered {
+            period.start = silence.period.start;
+        }
+        let was_up = silence.peer.is_some_and(|store| self.states.was_up(store, &period));
+        was_up && silence.role == PeerRole::Leader && self.creation(silence).is_none()
+    }
+
+    /// Describes all links that failed together with the one of a silence.
+    fn network_fault(&self, silence: &State, silent: i64) -> Fault {
+        let mut concurrent = self.silences(&silence.period);
+        let without_elections = Walk { elections_left: 0, ..*self };
+        concurrent.retain(|other| {
+            let is_simultaneous = overlap(
+                &(other.period.start..other.noticed_ns),
+                &(silence.period.start..silence.noticed_ns),
+            ) > 0;
+            *other == silence
+                || is_simultaneous
+                    && self.is_on_network(other)
+                    && without_elections.of_silent_store(other, &other.period).is_none()
+        });
+
+        // The store that was cut off is the one that lost more links, or else the follower.
+        let (leader, follower) = match silence.role {
+            PeerRole::Leader => (silence.store, silent),
+            _ => (silent, silence.store),
+        };
+        let [of_leader, of_follower] =
+            [leader, follower].map(|store| other_ends(&concurrent, store));
+        let (store, others) = if of_leader.len() > of_follower.len() {
+            (leader, of_leader)
+        } else {
+            (follower, of_follower)
+        };
+
+        // It is a partition only if no message came through late, and Raft itself gave up.
+        let period =
+            concurrent.iter().map(|it| it.period.clone()).fold(silence.period.clone(), hull);
+        if let Some(delay) = others.iter().find_map(|other| self.slow_link(store, *other, &period))
+        {
+            return delay;
+        }
+        let elections = self.states.in_group(FactKind::Election, self.region, &period);
+        let has_timed_out = elections.iter().any(|election| {
+            // A timeout on any other link belongs to another fault.
+            let is_on_these_links = election.store == store
+                || election.peer == Some(store) && others.contains(&election.store);
+            is_on_these_links
+                && matches!(election.reason, FactReason::Timeout | FactReason::LostQuorum)
+        });
+        match has_timed_out {
+            true => Fault::partition(store, &others, &period),
+            false => Fault::lost_messages(store, &others, &period),
+        }
+    }
+
+    /// Adds the other voters that were down when a store asked them for their votes.
+    pub(super) fn with_absent_voters(&self, mut fault: Fault, store: i64, at_ns: u64) -> Fault {
+        if !matches!(fault.blame.cause, CauseId::MemberDown | CauseId::StoreUnreachable) {
+            return fault;
+        }
+
+        let since_fault = fault.chain.fault.period.start..at_ns;
+        if self.winner(&since_fault).is_some() {
+            return fault;
+        }
+
+        // A voter that is up misses the leader too, and records that.
+        let silences = self.states.in_group(FactKind::Silence, self.region, &(at_ns..at_ns));
+        for silence in silences.iter().filter(|silence| silence.store == store) {
+            if let Some(voter) = silence.peer
+                && silences.iter().all(|other| other.store != voter)
+                && !self.states.was_up(voter, &(silence.period.start..at_ns))
+                && self.blocked(voter, &silence.period).is_none()
+                && (fault.blame.cause == CauseId::StoreUnreachable
+                    || self.states.down_around(voter, at_ns).is_some())
+            {
+                fault.blame.share_with(&fault.blame.clone().on(voter));
+            }
+        }
+        fault
+    }
+}
+
+/// Returns the part of a silence in which a message was overdue: from about one tick before it was
+/// noticed, until just before the message that ended it was sent.
+fn overdue(silence: &State) -> Period {
+    let onset = silence.period.start..silence.noticed_ns;
+    let margin_ns = length(&onset) / 10;
+    onset.end - 3 * margin_ns..silence.period.end - margin_ns
+}
+
+/// Returns the stores that have a silence with `store`, in either direction.
+fn other_ends(silences: &[&State], store: i64) -> Vec<i64> {
+    let mut ends = BTreeSet::new();
+    for silence in silences {
+        if silence.store == store {
+            ends.extend(silence.peer);
+        } else if silence.peer == Some(store) {
+            ends.insert(silence.store);
+        }
+    }
+    ends.into_iter().collect()
+}

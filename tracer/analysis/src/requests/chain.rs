@@ -1,0 +1,43 @@
+//! The chain of recorded facts from a fault to a slow or failed request.
+
+use crate::results::cause::CauseId;
+use crate::stats::periods::Period;
+
+/// A fault, and what it led to before it harmed a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Chain {
+    pub(crate) fault: ChainLink,
+    /// In the order in which they followed.
+    pub(crate) effects: Vec<ChainLink>,
+    /// The causes that the request itself showed, such as that of its error.
+    pub(crate) symptoms: Vec<CauseId>,
+}
+
+/// One recorded state in a chain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ChainLink {
+    pub(crate) cause: CauseId,
+    /// Its words in the chain, such as `fsync of 600 ms on store 1`.
+    pub(crate) text: String,
+    /// Its name on the lifeline of its store, such as `fsync`.
+    pub(crate) name: &'static str,
+    pub(crate) store: i64,
+    pub(crate) period: Period,
+}
+
+impl Chain {
+    pub(crate) fn links(&self) -> impl Iterator<Item = &ChainLink> {
+        std::iter::once(&self.fault).chain(&self.effects)
+    }
+
+    /// Iterates over all causes, the fault first.
+    pub(crate) fn causes(&self) -> impl Iterator<Item = CauseId> {
+        self.links().map(|link| link.cause).chain(self.symptoms.iter().copied())
+    }
+
+    /// Returns it in one line, which ends with the `harm`.
+    pub(crate) fn describe(&self, harm: &str) -> String {
+        let texts: Vec<&str> = self.links().map(|link| &*link.text).chain([harm]).collect();
+        texts.join(", then ")
+    }
+}
