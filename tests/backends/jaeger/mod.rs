@@ -81,6 +81,11 @@ fn fetch_all(jaeger: &Jaeger, parameters: &str) -> TraceSet {
     all
 }
 
+fn slowest_read(traces: &TraceSet) -> &Span {
+    let reads = traces.spans.iter().filter(|span| &*span.name == "async_snapshot");
+    reads.max_by_key(|span| span.duration_ns()).unwrap()
+}
+
 fn chart(folder: &Path, arguments: &[&str]) -> String {
     succeed(raftlens(folder).args(["draw", "--title", "one read"]).args(arguments))
 }
@@ -112,7 +117,7 @@ fn sends_and_reads_back(protocol: &str, endpoint: fn(&Jaeger) -> String) {
     assert_same(&fetch_all(&jaeger, ""), &truth);
     assert_same(&in_legacy(fetch_all(&jaeger, "api=legacy")), &in_legacy(truth.clone()));
 
-    let longest = truth.spans.iter().max_by_key(|span| span.duration_ns()).unwrap();
+    let longest = slowest_read(&truth);
     let id = longest.trace_id.to_string();
     assert_eq!(fetch(&jaeger, &format!("traceID={id}")).api, Api::V3, "it comes first");
     let of_file = chart(folder.path(), &[file.to_str().unwrap(), "--trace-id", &id]);
@@ -210,7 +215,7 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
         jaeger.query(parameters).parse::<JaegerQuery>().unwrap().fetch().unwrap_err()
     };
     // Fetch one trace by id, through both APIs.
-    let wanted = truth.spans.iter().max_by_key(|span| span.duration_ns()).unwrap();
+    let wanted = slowest_read(&truth);
     let mut alone = truth.clone();
     alone.spans.retain(|span| span.trace_id == wanted.trace_id);
     for api in ["", "&api=legacy"] {
@@ -220,11 +225,12 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
     // A search matches the spans as they are displayed, and returns whole traces.
     let mode = "read_index";
     let is_wanted = |span: &Span| span.text("read.mode") == Some(mode);
-    let is_root = |span: &&Span| &*span.name == "async_snapshot" && is_wanted(span);
+    let is_attempt =
+        |span: &&Span| matches!(&*span.name, "async_snapshot" | "raft.attempt") && is_wanted(span);
     let ids = |spans: Vec<&Span>| -> BTreeSet<TraceId> {
         spans.into_iter().map(|span| span.trace_id).collect()
     };
-    let expected = ids(truth.spans.iter().filter(is_root).collect());
+    let expected = ids(truth.spans.iter().filter(is_attempt).collect());
     assert!(!expected.is_empty());
     let found = fetch_all(&jaeger, &format!("tags=read.mode={mode}"));
     assert_eq!(ids(found.spans.iter().collect()), expected);
