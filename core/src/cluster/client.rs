@@ -4,6 +4,7 @@
 #![allow(clippy::disallowed_methods)]
 
 use std::collections::BTreeMap;
+use std::panic::AssertUnwindSafe;
 use std::sync::PoisonError;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
@@ -20,6 +21,7 @@ use crate::raft_kv::record::{Cancellation, attempt_span, record_error};
 use crate::raft_kv::{Answer, Attempt, FailedAttempt, RaftKv, SnapContext};
 use crate::region::{PeerMeta, Region};
 use crate::request::{Mutation, RequestHeader};
+use crate::trace::context::Tracer;
 
 /// The [`RaftKv`] of each running store, shared with clients.
 pub(crate) type StoreHandles = Arc<RwLock<BTreeMap<StoreId, RaftKv<StoreEngine>>>>;
@@ -67,11 +69,13 @@ pub struct Client {
     handles: StoreHandles,
     pd: Pd,
     deadline: Duration,
+    /// The released `Client` is unwind-safe, and a tracer has no state that a panic could break.
+    tracer: Arc<AssertUnwindSafe<Tracer>>,
 }
 
 impl Client {
-    pub(crate) fn new(handles: StoreHandles, pd: Pd, deadline: Duration) -> Self {
-        Client { handles, pd, deadline }
+    pub(crate) fn new(handles: StoreHandles, pd: Pd, deadline: Duration, tracer: Tracer) -> Self {
+        Client { handles, pd, deadline, tracer: Arc::new(AssertUnwindSafe(tracer)) }
     }
 
     /// Reads `key` from the leader.
@@ -97,7 +101,8 @@ impl Client {
         let remaining = self.deadline.saturating_sub(started.elapsed());
         let result = if may_retry(from, &error) && !remaining.is_zero() {
             let cancellation = Cancellation::watch(&span);
-            let retries = Box::pin(self.retry(key, from).instrument(retry_span(&span, &error)));
+            let retries =
+                Box::pin(self.retry(key, from).instrument(retry_span(&self.tracer, &span, &error)));
             let result = tokio::time::timeout(remaining, retries).await;
             cancellation.disarm();
             result.unwrap_or_else(|_| Err(self.deadline_exceeded(key)))
@@ -183,6 +188,7 @@ impl Client {
             }),
         };
 
+        let _scope = self.tracer.scope();
         let span = match attempt {
             Attempt::Retry => attempt_span(store, region),
             Attempt::Only | Attempt::First => unsent_read_span(store, region, from),
@@ -191,6 +197,14 @@ impl Client {
             record_error(&span, &error);
         }
         FailedAttempt { error, span }
+    }
+
+    /// Sets `key` to `value`.
+    ///
+    /// # Errors
+    /// Those of [`Client::write`].
+    pub async fn put(&self, key: &[u8], value: &[u8]) -> Result<(), Error> {
+        self.write(key, Some(value.to_vec())).await
     }
 
     /// Puts `key`, or deletes it if `value` is `None`. Returns once the leader has applied the
@@ -285,7 +299,7 @@ impl Client {
         }
     }
 
-    fn deadline_exceeded(&self, key: &[u8]) -> Error {
+    pub(super) fn deadline_exceeded(&self, key: &[u8]) -> Error {
         let region = self.pd.region_for(key).map_or(RegionId(0), |(region, _)| region.region_id());
         let waited_ms = u64::try_from(self.deadline.as_millis()).unwrap_or(u64::MAX);
         Error::DeadlineExceeded { region, waited_ms }

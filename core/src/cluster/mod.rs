@@ -64,6 +64,13 @@ impl ClusterConfig {
         }
     }
 
+    /// Sets the duration of the leader lease, which must end before an election can.
+    #[must_use]
+    pub fn with_lease(mut self, lease: Duration) -> Self {
+        self.config.max_leader_lease = lease;
+        self
+    }
+
     /// The initial regions, each with a peer on every store.
     fn regions(&self) -> Vec<Region> {
         // Split keys may come in any order. The empty key splits nothing.
@@ -263,6 +270,57 @@ impl Cluster {
         }
     }
 
+    /// Stops a store if it is running, and starts it again on its data.
+    ///
+    /// # Errors
+    /// Those of [`Cluster::start_store`].
+    pub async fn restart_store(&mut self, id: StoreId) -> Result<(), StoreError> {
+        self.stop_store(id).await;
+        self.start_store(id)
+    }
+
+    /// The running store that last reported to PD as the leader of the region of `key`.
+    pub fn leader(&self, key: &[u8]) -> Option<StoreId> {
+        let store = self.pd.region_for(key)?.1?.store();
+        self.stores.contains_key(&store).then_some(store)
+    }
+
+    /// Transfers the leadership of the region of `key`, and waits until the store `to` has it.
+    ///
+    /// # Errors
+    /// [`Error::Stopped`] if that store is not running, [`Error::DeadlineExceeded`] if it does not lead
+    /// within the deadline of a request, or any error that is not retryable.
+    pub async fn transfer_leader(&self, key: &[u8], to: StoreId) -> Result<(), Error> {
+        let (client, settings) = (self.client(), &self.config.config);
+        let route = self.pd.region_for(key);
+        let region =
+            route.ok_or_else(|| Error::NoRegionForKey { key: key.to_vec() })?.0.region_id();
+        if self.store(to).is_none() {
+            return Err(Error::Stopped(region));
+        }
+
+        let attempts = async {
+            while self.leader(key) != Some(to) {
+                match client.transfer_leader(region, to).await {
+                    Err(error) if !error.is_retryable() => return Err(error),
+                    // A leader ignores the request while the peer lags behind, so it is repeated.
+                    _ => drop(
+                        tokio::time::timeout(settings.base_tick, self.until_leader(key, to)).await,
+                    ),
+                }
+            }
+            Ok(())
+        };
+        let result = tokio::time::timeout(settings.deadline, attempts).await;
+        result.unwrap_or_else(|_| Err(client.deadline_exceeded(key)))
+    }
+
+    async fn until_leader(&self, key: &[u8], store: StoreId) {
+        while self.leader(key) != Some(store) {
+            Client::back_off().await;
+        }
+    }
+
     /// Stops all stores.
     pub async fn stop(mut self) {
         let ids: Vec<_> = self.stores.keys().copied().collect();
@@ -274,7 +332,12 @@ impl Cluster {
     /// Creates a client.
     pub fn client(&self) -> Client {
         let deadline = self.config.config.deadline;
-        Client::new(Arc::clone(&self.handles), self.pd.clone(), deadline)
+        Client::new(
+            Arc::clone(&self.handles),
+            self.pd.clone(),
+            deadline,
+            self.config.tracer.clone(),
+        )
     }
 
     /// The store with this ID, if it is running.

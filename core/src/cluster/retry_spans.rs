@@ -13,6 +13,7 @@ use crate::cluster::client::ReadFrom;
 use crate::error::Error;
 use crate::ids::{RegionId, StoreId};
 use crate::local_reader::reject::RejectReason;
+use crate::trace::context::Tracer;
 use crate::trace::spans::stage_span;
 
 /// Starts the span of a read that reaches no store, because that is down or unknown.
@@ -40,9 +41,11 @@ pub(crate) fn unsent_read_span(
 }
 
 /// Starts the span around the retries of a request, whose first attempt failed with `error`.
-pub(super) fn retry_span(request: &Span, error: &Error) -> Span {
+pub(super) fn retry_span(tracer: &Tracer, request: &Span, error: &Error) -> Span {
     if request.is_disabled() {
         return Span::none();
     }
+
+    let _scope = tracer.scope();
     tracing::info_span!(parent: request, "raft.retry", error.type = error.code())
 }

@@ -15,6 +15,7 @@ use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::rules::{Rule, fail_point};
 use crate::trace::spans::enter_function;
+use crate::trace::thread_log::Work;
 
 impl<E: Engine> Peer<E> {
     /// Handles a Ready up to the point where its writes must be persisted.
@@ -39,7 +40,13 @@ impl<E: Engine> Peer<E> {
         self.release_parked_reads(ctx);
         let messages = ready.take_messages();
         self.send_raft_messages(ctx, messages);
+
+        // Gets read the engine on this thread. Unless that counts as work, a slow one looks like a stall.
+        let work = Work::Region(self.region_id());
+        let since = ctx.begin_work(work);
         self.apply_reads(ctx, ready.take_read_states(), role_changed);
+        ctx.end_work(work, since);
+
         self.handle_raft_committed_entries(ctx, ready.take_committed_entries());
         if let Err(error) =
             self.raft_group.mut_store().append(ready.entries(), &mut ctx.effects.writes)

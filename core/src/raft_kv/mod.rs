@@ -241,6 +241,7 @@ impl<E: Engine> RaftKv<E> {
         attempt: Attempt,
         slot: &mut ResponseSlot<E::Snapshot>,
     ) -> SubmittedRead {
+        let _scope = self.tracer.scope();
         let span = if attempt == Attempt::Retry {
             attempt_span(Some(self.router.store_id()), Some(ctx.header.region_id))
         } else {
@@ -439,6 +440,7 @@ impl<E: Engine> RaftKv<E> {
         request: RaftCmdRequest,
         deadline: Duration,
     ) -> (tracing::Span, oneshot::Receiver<WriteResponse>) {
+        let _scope = self.tracer.scope();
         let keys = match &request.body {
             Body::Write(mutations) => Some(mutations.len() as i64),
             _ => None,

@@ -108,6 +108,15 @@ impl<S> Mailbox<S> {
         queue.commands -= commands;
     }
 
+    /// Removes the last message if it is a command, so that the simulator can send it later.
+    #[cfg(feature = "sim")]
+    pub(crate) fn take_last_command(&self) -> Option<PeerMsg<S>> {
+        let mut queue = self.lock();
+        let PeerMsg::RaftCommand(_) = queue.messages.back()? else { return None };
+        queue.commands -= 1;
+        queue.messages.pop_back()
+    }
+
     /// Ends a poll. Reschedules the region if it has new messages or `unfinished` is set.
     pub(crate) fn release(&self, unfinished: bool) {
         let mut queue = self.lock();

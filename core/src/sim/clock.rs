@@ -37,7 +37,7 @@ impl TrueTime {
     }
 
     /// Ends the current thread's turn and returns how long it was blocked.
-    pub(super) fn drop_peer(&self) -> u64 {
+    pub(super) fn end_turn(&self) -> u64 {
         self.0.ahead_ns.swap(0, Ordering::Relaxed)
     }
 }

@@ -78,6 +78,15 @@ impl Reader {
         self.cost_state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns the result of `read`, and the statistics of the engine reads in it.
+    fn measure<R>(&self, care: Care, read: impl FnOnce() -> R) -> (R, EngineUsage) {
+        let before = self.cost_state().used;
+        let found = read();
+        let mut used = self.cost_state().used.since(before);
+        used.block_read = used.block_read.filter(|_| care == Care::Times);
+        (found, used)
+    }
+
     /// Charges a read of user data for its blocks and, in a scan, its tombstones.
     fn reads(&self, family: Family, is_scan: bool) {
         if family != Family::Data {
@@ -191,11 +200,7 @@ impl EngineSnapshot for DiskSnapshot {
     }
 
     fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
-        let before = self.reader.cost_state().used;
-        let found = read(self);
-        let mut used = self.reader.cost_state().used.since(before);
-        used.block_read = used.block_read.filter(|_| care == Care::Times);
-        (found, used)
+        self.reader.measure(care, || read(self))
     }
 }
 
@@ -213,6 +218,7 @@ impl Engine for Disk {
     }
 
     fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, EngineError> {
+        self.reader.reads(family, false);
         match &self.engine {
             AnyEngine::Memory(engine) => engine.get(family, key),
             #[cfg(feature = "rocksdb")]
@@ -232,6 +238,10 @@ impl Engine for Disk {
             #[cfg(feature = "rocksdb")]
             AnyEngine::Rocks(engine) => engine.scan(family, from, to, visit),
         }
+    }
+
+    fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
+        self.reader.measure(care, || read(self))
     }
 
     fn has_room(&self, _bytes: u64) -> bool {

@@ -275,7 +275,7 @@ impl<'a> Operator<'a> {
             }
             OperatorAction::SlowNetwork => {
                 let others = (1..=self.world.nodes()).filter(|other| *other != node).collect();
-                let edges = Edges { from: others, to: vec![node] };
+                let edges = Edges::new(others, vec![node]);
                 let extra = Duration::from_millis(self.rng.random_range(5..200));
                 let none = Command::Slow { edges: edges.clone(), extra: Duration::ZERO };
                 self.inject(node, Command::Slow { edges, extra }, none);

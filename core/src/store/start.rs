@@ -114,6 +114,7 @@ impl OpenStore {
         check_timing(&self.store, network)?;
         self.claim()?;
         let OpenStore { store, engine, regions, is_new, .. } = self;
+        let _scope = store.tracer.scope();
         Starting::new(store, engine, network.clone(), is_new).start(&regions)
     }
 }
@@ -240,10 +241,11 @@ impl Starting {
         kind: &str,
         run: impl FnOnce() + Send + 'static,
     ) -> Result<Ended, StoreError> {
-        let runtime = Handle::current();
+        let (runtime, tracer) = (Handle::current(), self.store.tracer.clone());
         let (ended, end) = oneshot::channel();
         let body = move || {
             let _entered = runtime.enter();
+            let _scope = tracer.scope();
             run();
             let _ = ended.send(());
         };
@@ -357,12 +359,13 @@ impl Starting {
         // A weak handle, so that the engine closes when the store stops.
         let engine = self.engine.downgrade();
         let (watchdog, clock) = (self.watchdog.clone(), Arc::clone(&self.store.clock));
-        let failure = Arc::clone(&self.failure);
+        let (failure, tracer) = (Arc::clone(&self.failure), self.store.tracer.clone());
         tokio::spawn(async move {
             let mut interval = tokio::time::interval(base_tick);
             interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 interval.tick().await;
+                let _scope = tracer.scope();
                 if let Some(engine) = engine.upgrade() {
                     disk_space.sample(&engine, reserve_bytes);
                 }

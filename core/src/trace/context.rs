@@ -8,7 +8,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use tracing::Span;
+use tracing::dispatcher::{self, DefaultGuard};
+use tracing::{Dispatch, Span};
 
 /// The IDs of a span, as in W3C Trace Context.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -123,27 +124,44 @@ impl Propagator for NoPropagation {
 
 /// A shared handle to a [`Propagator`].
 #[derive(Clone)]
-pub struct Tracer(Arc<dyn Propagator>);
+pub struct Tracer {
+    propagator: Arc<dyn Propagator>,
+    /// The subscriber of the store's spans, if that is not the thread's default.
+    subscriber: Option<Dispatch>,
+}
 
 impl Tracer {
     /// Wraps `propagator`.
     pub fn new(propagator: impl Propagator) -> Self {
-        Tracer(Arc::new(propagator))
+        Tracer { propagator: Arc::new(propagator), subscriber: None }
+    }
+
+    /// Sends the store's spans and events to `subscriber`, from its own threads and from its callers'.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_subscriber(self, subscriber: Dispatch) -> Self {
+        Tracer { subscriber: Some(subscriber), ..self }
+    }
+
+    /// Makes the store's subscriber the thread's default. The guard must not be held across an `await`.
+    #[inline]
+    pub(crate) fn scope(&self) -> Option<DefaultGuard> {
+        self.subscriber.as_ref().map(dispatcher::set_default)
     }
 
     pub(crate) fn context_of(&self, span: &Span) -> Option<TraceContext> {
-        if span.is_disabled() { None } else { self.0.context_of(span) }
+        if span.is_disabled() { None } else { self.propagator.context_of(span) }
     }
 
     pub(crate) fn link(&self, span: &Span, from: Option<TraceContext>, kind: HandOver) {
         if let Some(from) = from.filter(|_| !span.is_disabled()) {
-            self.0.link(span, from, kind);
+            self.propagator.link(span, from, kind);
         }
     }
 
     pub(crate) fn follow(&self, span: &Span, from: Option<TraceContext>, kind: HandOver) {
         if let Some(from) = from.filter(|_| !span.is_disabled()) {
-            self.0.follow(span, from, kind);
+            self.propagator.follow(span, from, kind);
         }
     }
 }

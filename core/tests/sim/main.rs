@@ -8,6 +8,7 @@ mod mutants;
 mod regions;
 mod rules;
 mod scenarios;
+mod script_loads;
 mod scripts;
 mod seeds;
 mod settings;

@@ -2,12 +2,13 @@
 
 use crate::error::Error;
 use crate::rules::UnknownRule;
+use crate::sim::command::examples::{example, synonym};
 use crate::sim::config::SimError;
 use crate::sim::world::network::UnknownMessage;
 
 /// An invalid script line.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-#[error("line {line}, `{text}`: {why}")]
+#[error("line {line}, `{text}`: {why}{}", usage(text, why))]
 pub struct PlayError {
     /// The line number, starting at 1.
     pub line: usize,
@@ -21,7 +22,7 @@ pub struct PlayError {
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum Mistake {
     /// An unknown command.
-    #[error("there is no command \"{name}\"; there are {known}")]
+    #[error("{}", unknown("command", name, known))]
     UnknownCommand {
         /// The given name.
         name: String,
@@ -29,9 +30,9 @@ pub enum Mistake {
         known: &'static str,
     },
     /// An unknown keyword.
-    #[error("\"{word}\" is no {what}; there are {known}")]
+    #[error("{}", unknown(what, word, known))]
     UnknownWord {
-        /// The given word.
+        /// The given word; empty if it is missing.
         word: String,
         /// The expected kind of word.
         what: &'static str,
@@ -73,8 +74,8 @@ pub enum Mistake {
     NoUnit(String),
     /// A value that was already written to this key.
     #[error(
-        "{value} was written to {key} before: give each write its own value, or nobody can tell which \
-         of them a read has seen"
+        "{value} was written to {key} before: give each write its own value, so that the check can \
+         tell which write a read saw"
     )]
     WrittenTwice {
         /// The key.
@@ -94,7 +95,7 @@ pub enum Mistake {
     #[error("n{0} is down: `restart n{0}` first")]
     Down(u64),
     /// The command needs a crashed node.
-    #[error("n{0} runs: `crash n{0}` first")]
+    #[error("n{0} is running: `crash n{0}` first")]
     Runs(u64),
     /// The node has no peer of the region.
     #[error("n{node} has no replica of region {region}")]
@@ -105,7 +106,7 @@ pub enum Mistake {
         region: u64,
     },
     /// An unknown request or batch name.
-    #[error("no {what} is called \"{name}\"; there are {known}")]
+    #[error("{}", unknown_name(what, name, known))]
     UnknownName {
         /// The kind of name.
         what: &'static str,
@@ -115,12 +116,10 @@ pub enum Mistake {
         known: String,
     },
     /// A duplicate name.
-    #[error("\"{0}\" is the name of an earlier request: give this one another name")]
+    #[error("\"{0}\" is the label of an earlier line; choose another label")]
     NameTaken(String),
     /// A name on a command that has no response.
-    #[error(
-        "{0} has no answer, so it has no name: write, read, transfer, split, merge, put and remove have"
-    )]
+    #[error("`{0}` cannot have a label, because it has no result to wait for; remove the label")]
     LabelOfNothing(String),
     /// An unknown message type.
     #[error(transparent)]
@@ -132,7 +131,9 @@ pub enum Mistake {
     #[error(transparent)]
     World(SimError),
     /// The node did not win the election.
-    #[error("n{node} was not elected: {error}")]
+    #[error(
+        "n{node} was not elected: {error}; it needs a majority that hears no leader, so try `transfer n{node}`"
+    )]
     NoLeader {
         /// The node.
         node: u64,
@@ -140,13 +141,80 @@ pub enum Mistake {
         error: Error,
     },
     /// A command before `world`.
-    #[error("there is no world yet: the first command is `world`")]
+    #[error("the first command must be `world`")]
     NoWorld,
     /// A second `world`.
-    #[error("there is a world already: a script has one")]
+    #[error("a script has only one `world` line")]
     SecondWorld,
 }
 
+impl Mistake {
+    /// Adds the number and the text of its line.
+    pub(in crate::sim) fn at(self, line: usize, text: &str) -> PlayError {
+        PlayError { line, text: text.trim().to_owned(), why: Box::new(self) }
+    }
+}
+
+/// Returns the usual form of a command whose arguments are malformed.
+fn usage(line: &str, why: &Mistake) -> String {
+    use Mistake::*;
+
+    match (why, example(line)) {
+        (UnknownWord { .. } | Missing(_) | Unexpected(_) | BadForm { .. }, Some(example)) => {
+            format!(" (example: `{example}`)")
+        }
+        _ => String::new(),
+    }
+}
+
 fn known_regions(regions: u64) -> String {
-    if regions == 1 { "r1 alone".to_owned() } else { format!("r1 to r{regions}") }
+    if regions == 1 { "only r1".to_owned() } else { format!("r1 to r{regions}") }
+}
+
+/// Says that `word` is none of the comma-separated `known` words.
+fn unknown(what: &str, word: &str, known: &str) -> String {
+    if word.is_empty() {
+        return format!("the {what} is missing; expected {}", alternatives(known));
+    }
+
+    match nearest(word, known.split(", ")) {
+        Some(nearest) => format!("unknown {what} \"{word}\"; did you mean \"{nearest}\"?"),
+        None => format!("unknown {what} \"{word}\"; expected {}", alternatives(known)),
+    }
+}
+
+fn unknown_name(what: &str, name: &str, known: &str) -> String {
+    if known == "none" {
+        return format!("unknown {what} \"{name}\"; no earlier line defines one");
+    }
+    unknown(what, name, known)
+}
+
+/// Turns `a, b, c` into `a, b or c`.
+fn alternatives(known: &str) -> String {
+    match known.rsplit_once(", ") {
+        Some((others, last)) => format!("{others} or {last}"),
+        None => known.to_owned(),
+    }
+}
+
+/// Returns the known word of which `word` is probably a typo: at most one edit in three letters, as in
+/// rustc's suggestions. The distance is the optimal string alignment, in which a swap is one edit.
+pub(in crate::sim) fn nearest<'a>(
+    word: &str,
+    known: impl Iterator<Item = &'a str> + Clone,
+) -> Option<&'a str> {
+    let word = word.to_lowercase();
+
+    // A synonym or an abbreviation, such as etcd's `MsgApp`, is more likely than a typo.
+    let is_meant = |known: &&str| {
+        synonym(&word) == Some(known) || word.len() >= 3 && known.to_lowercase().starts_with(&word)
+    };
+    if let Some(meant) = known.clone().find(is_meant) {
+        return Some(meant);
+    }
+
+    let distances = known.map(|known| (strsim::osa_distance(&word, &known.to_lowercase()), known));
+    let (distance, nearest) = distances.min_by_key(|(distance, _)| *distance)?;
+    (distance <= word.chars().count().max(3) / 3).then_some(nearest)
 }

@@ -4,6 +4,7 @@
 //! The nemesis and `operators` generate them at random, and the world executes them
 //! (`world/control/commands`).
 
+mod examples;
 pub(in crate::sim) mod mistake;
 mod parse;
 mod print;
@@ -16,6 +17,9 @@ use crate::region::PeerRole;
 use crate::sim::disk::Room;
 use crate::sim::world::network::MessagePattern;
 use crate::sim::world::requests::AskRead;
+
+/// The node of a read or write that goes to whichever node leads the key's region at that time.
+pub(in crate::sim) const LEADER: u64 = 0;
 
 /// A request or fault. Nodes and regions are numbered from 1.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,6 +57,8 @@ pub(in crate::sim) enum Command {
     SetRoom { node: u64, room: Room },
     /// Adds latency to a node's fsyncs.
     StallDisk { node: u64, extra: Duration },
+    /// Adds latency to each apply task of a node.
+    StallApply { node: u64, extra: Duration },
     /// Sets or clears a slowdown on a node.
     Burden { node: u64, burden: Burden },
     /// Injects a clock fault.
@@ -67,6 +73,8 @@ pub(in crate::sim) enum Command {
     Slow { edges: Edges, extra: Duration },
     /// Drops, duplicates or reorders a percentage of all messages.
     Spoil { fault: NetworkFault, percent: u32 },
+    /// Drops a percentage of the messages on links.
+    Lose { edges: Edges, percent: u32 },
     /// Drops all messages on links.
     Cut { edges: Edges },
     /// Restores links.
@@ -86,6 +94,8 @@ impl Command {
             Command::Pause { part, nodes } => Command::Resume { part, nodes },
             Command::Crash { nodes } => Command::Restart { nodes },
             Command::StallDisk { node, .. } => Command::StallDisk { node, extra: Duration::ZERO },
+            Command::StallApply { node, .. } => Command::StallApply { node, extra: Duration::ZERO },
+            Command::Lose { edges, .. } => Command::Lose { edges, percent: 0 },
             Command::Burden { node, burden } => Command::Burden { node, burden: burden.none() },
             Command::Hold { pattern, edges } => Command::Release { pattern, edges },
             Command::Slow { edges, .. } => Command::Slow { edges, extra: Duration::ZERO },
@@ -195,18 +205,30 @@ pub(in crate::sim) enum NetworkFault {
 pub(in crate::sim) struct Edges {
     pub(in crate::sim) from: Vec<u64>,
     pub(in crate::sim) to: Vec<u64>,
+    /// Whether it also has the links in the opposite direction.
+    pub(in crate::sim) is_two_way: bool,
 }
 
 impl Edges {
+    /// The links from each node of one set to each node of another.
+    pub(in crate::sim) fn new(from: Vec<u64>, to: Vec<u64>) -> Self {
+        Edges { from, to, is_two_way: false }
+    }
+
     /// A single directed link.
     pub(in crate::sim) fn one(from: u64, to: u64) -> Self {
-        Edges { from: vec![from], to: vec![to] }
+        Edges::new(vec![from], vec![to])
     }
 
     /// The individual links, excluding self-loops.
     pub(in crate::sim) fn pairs(&self) -> impl Iterator<Item = (u64, u64)> {
         let pairs = self.from.iter().flat_map(|from| self.to.iter().map(move |to| (*from, *to)));
-        pairs.filter(|(from, to)| from != to)
+
+        // Where the two sets overlap, the opposite link is among the pairs already.
+        let opposite = pairs.clone().map(|(from, to)| (to, from)).filter(|(from, to)| {
+            self.is_two_way && !(self.from.contains(from) && self.to.contains(to))
+        });
+        pairs.chain(opposite).filter(|(from, to)| from != to)
     }
 }
 

@@ -3,7 +3,9 @@
 use crate::region::PeerRole;
 use crate::sim::command::mistake::Mistake;
 use crate::sim::command::words::{Words, number, numbered, unescaped};
-use crate::sim::command::{Burden, ClockChange, Command, Edges, Member, Named, ReadHow, SplitAt};
+use crate::sim::command::{
+    Burden, ClockChange, Command, Edges, LEADER, Member, Named, ReadHow, SplitAt,
+};
 use crate::sim::world::network::MessagePattern;
 use crate::sim::world::requests::AskRead;
 
@@ -32,12 +34,12 @@ impl Command {
                 Command::Transfer { region: known.region(words)?, to }
             }
             "write" => {
-                let (node, key) = (known.node(words)?, words.key()?);
+                let (node, key) = (known.target(words)?, words.key()?);
                 let value = unescaped(words.word("a value")?)?;
                 Command::Write { node, key, value, client: known.client(words)? }
             }
             "read" => {
-                let (node, key) = (known.node(words)?, words.key()?);
+                let (node, key) = (known.target(words)?, words.key()?);
                 let how = known.how(words)?;
                 let version = words.option("version").map(number).transpose()?;
                 Command::Read { node, key, how, version, client: known.client(words)? }
@@ -83,13 +85,10 @@ impl Command {
             "downgrade" => Command::Downgrade { nodes: known.nodes(words)? },
             "disk" => {
                 let node = known.node(words)?;
-                Command::SetRoom { node, room: named(words, "state of a disk")? }
+                Command::SetRoom { node, room: named(words, "disk state")? }
             }
-            "stall" => {
-                words.one_of("part of a node", &["disk"])?;
-                let node = known.node(words)?;
-                Command::StallDisk { node, extra: words.span("how long a write takes")? }
-            }
+            "stall" => known.stall(words)?,
+            "slow" if matches!(words.peek(), Some("disk" | "apply")) => known.stall(words)?,
             "burden" => {
                 let node = known.node(words)?;
                 Command::Burden { node, burden: known.burden(words)? }
@@ -108,17 +107,13 @@ impl Command {
             }
             "slow" => {
                 let edges = known.edges(words)?;
-                Command::Slow { edges, extra: words.span("how much longer it takes")? }
+                Command::Slow { edges, extra: words.span("the added latency, such as 40ms")? }
             }
             "network" => {
-                let fault = named(words, "fault of a network")?;
-                let share = words.word("a share, such as 20%")?;
-                let percent = share.strip_suffix('%').and_then(|share| share.parse().ok());
-                let percent = percent.filter(|percent| *percent <= 100);
-                let what = "a share, such as 20%";
-                let bad = || Mistake::BadForm { word: share.to_owned(), what };
-                Command::Spoil { fault, percent: percent.ok_or_else(bad)? }
+                let fault = named(words, "network fault")?;
+                Command::Spoil { fault, percent: percent(words)? }
             }
+            "lose" => Command::Lose { edges: known.edges(words)?, percent: percent(words)? },
             "cut" => Command::Cut { edges: known.edges(words)? },
             "mend" => Command::Mend { edges: known.edges(words)? },
             "isolate" => Command::Isolate { nodes: known.nodes(words)? },
@@ -127,6 +122,15 @@ impl Command {
             _ => return Ok(None),
         };
         Ok(Some(command))
+    }
+}
+
+fn percent(words: &mut Words<'_>) -> Result<u32, Mistake> {
+    let what = "a whole percentage, such as 20%";
+    let word = words.word(what)?;
+    match word.strip_suffix('%').map(str::parse) {
+        Some(Ok(percent @ 0..=100)) => Ok(percent),
+        _ => Err(Mistake::BadForm { word: word.to_owned(), what }),
     }
 }
 
@@ -140,7 +144,7 @@ fn named<T: Named>(words: &mut Words<'_>, what: &'static str) -> Result<T, Mista
 /// `rate -20%`, `back 5ms`, `ahead 5ms`, `wall back 5ms`, `freeze`, `run`.
 fn clock_change(words: &mut Words<'_>) -> Result<ClockChange, Mistake> {
     let known = ["rate", "back", "ahead", "wall", "freeze", "run"];
-    Ok(match words.one_of("fault of a clock", &known)? {
+    Ok(match words.one_of("clock fault", &known)? {
         "rate" => {
             let word = words.word("a rate")?;
             let what = "a rate, such as -20%";
@@ -152,7 +156,7 @@ fn clock_change(words: &mut Words<'_>) -> Result<ClockChange, Mistake> {
         "freeze" => ClockChange::Freeze,
         "run" => ClockChange::Run,
         "wall" => {
-            let direction = words.one_of("way to set a clock", &["back", "ahead"])?;
+            let direction = words.one_of("direction", &["back", "ahead"])?;
             ClockChange::SetWall { by_ns: jump(direction, words)? }
         }
         direction => ClockChange::Step { by_ns: jump(direction, words)? },
@@ -161,7 +165,8 @@ fn clock_change(words: &mut Words<'_>) -> Result<ClockChange, Mistake> {
 
 /// Parses a clock step, in nanoseconds.
 fn jump(direction: &str, words: &mut Words<'_>) -> Result<i64, Mistake> {
-    let by_ns = i64::try_from(words.span("how far it jumps")?.as_nanos()).unwrap_or(i64::MAX);
+    let by_ns = i64::try_from(words.span("the size of the step, such as 5ms")?.as_nanos())
+        .unwrap_or(i64::MAX);
     Ok(if direction == "back" { -by_ns } else { by_ns })
 }
 
@@ -192,17 +197,38 @@ impl Known {
         }
     }
 
-    /// Parses links such as `n1->n2` or `n2,n3->n1`, or `*` for all.
+    /// Parses the node of a read or write, which may be `leader`.
+    pub(in crate::sim) fn target(self, words: &mut Words<'_>) -> Result<u64, Mistake> {
+        let what = "a node, such as n1 or leader";
+        match words.word(what)? {
+            "leader" => Ok(LEADER),
+            word if numbered(word, 'n').is_some() => self.node_named(word),
+            word => Err(Mistake::BadForm { word: word.to_owned(), what }),
+        }
+    }
+
+    /// Parses links such as `n1->n2`, `n2,n3->n1` or `n1<->n3`, or `*` for all.
     fn edges(self, words: &mut Words<'_>) -> Result<Edges, Mistake> {
-        let word = words.word("an edge, such as n1->n2")?;
-        let what = "an edge, such as n1->n2 or n2,n3->n1";
-        let (from, to) = match word {
-            "*" => ("*", "*"),
-            _ => word
-                .split_once("->")
-                .ok_or_else(|| Mistake::BadForm { word: word.to_owned(), what })?,
+        let what = "a link, such as n1->n2 or n1<->n2,n3, without spaces";
+        let word = words.word(what)?;
+        let ends = match word {
+            "*" => Some(("*", "*")),
+            _ => word.split_once("<->").or_else(|| word.split_once("->")),
         };
-        Ok(Edges { from: self.nodes_named(from)?, to: self.nodes_named(to)? })
+
+        let (from, to) = ends.ok_or_else(|| Mistake::BadForm { word: word.to_owned(), what })?;
+        let is_two_way = word.contains("<->");
+        Ok(Edges { from: self.nodes_named(from)?, to: self.nodes_named(to)?, is_two_way })
+    }
+
+    /// `disk n1 40ms` or `apply n3 5ms`.
+    fn stall(self, words: &mut Words<'_>) -> Result<Command, Mistake> {
+        let part = words.one_of("part of a node", &["disk", "apply"])?;
+        let (node, extra) = (self.node(words)?, words.span("the added latency, such as 40ms")?);
+        Ok(match part {
+            "disk" => Command::StallDisk { node, extra },
+            _ => Command::StallApply { node, extra },
+        })
     }
 
     /// Parses a message type and links: `MsgAppend n1->n2` or `* of=r2 n1->n2`.
@@ -260,13 +286,15 @@ impl Known {
 
     /// Like [`Known::how`], without the batch options.
     pub(in crate::sim) fn ask(self, words: &mut Words<'_>) -> Result<AskRead, Mistake> {
-        for (word, ask) in
-            [("quorum", AskRead::Quorum), ("scan", AskRead::Scan), ("replica", AskRead::Replica)]
-        {
-            if words.flag(word) {
-                return Ok(ask);
-            }
+        // Whatever else may follow has a `=` or a digit.
+        if words.peek().is_some_and(|word| word.chars().all(char::is_alphabetic)) {
+            return Ok(match words.one_of("read type", &["quorum", "replica", "scan"])? {
+                "quorum" => AskRead::Quorum,
+                "replica" => AskRead::Replica,
+                _ => AskRead::Scan,
+            });
         }
+
         Ok(match words.option("index") {
             Some(consumer) => AskRead::Index { consumer: self.node_named(consumer)? },
             None => AskRead::Leader,
@@ -276,12 +304,12 @@ impl Known {
     /// `snapshots 5ms`, `blocks 30 100us`, `tombstones 80000 100ns` or `rounds r2 5ms`; `0ms` ends it.
     fn burden(self, words: &mut Words<'_>) -> Result<Burden, Mistake> {
         let kind = words.one_of("burden", &["snapshots", "blocks", "tombstones", "rounds"])?;
-        let each = "how long each takes";
+        let each = "the duration of each, such as 100us";
         Ok(match kind {
             "snapshots" => Burden::Snapshots { each: words.span(each)? },
             "rounds" => Burden::Rounds { region: self.region(words)?, each: words.span(each)? },
             _ => {
-                let (count, each) = (number(words.word("how many")?)?, words.span(each)?);
+                let (count, each) = (number(words.word("a count")?)?, words.span(each)?);
                 match kind {
                     "blocks" => Burden::Blocks { count, each },
                     _ => Burden::Tombstones { count, each },
@@ -375,6 +403,9 @@ mod tests {
             "slow n1->n2 1500us",
             "network repeats 20%",
             "cut n1->n2",
+            "lose n1<->n2,n3 30%",
+            "stall apply n3 5ms",
+            "read leader k quorum",
             "mend n1->n2",
             "isolate n1,n2",
             "heal",

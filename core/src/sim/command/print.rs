@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use crate::region::PeerRole;
 use crate::sim::command::words::{escaped, format_duration};
-use crate::sim::command::{Burden, ClockChange, Command, Edges, Member, Named, ReadHow, SplitAt};
+use crate::sim::command::{
+    Burden, ClockChange, Command, Edges, LEADER, Member, Named, ReadHow, SplitAt,
+};
 use crate::sim::world::network::MessagePattern;
 use crate::sim::world::requests::AskRead;
 
@@ -16,10 +18,10 @@ impl fmt::Display for Command {
             Command::Transfer { region, to } => write!(f, "transfer n{to} r{region}"),
             Command::Write { node, key, value, client } => {
                 let (key, value) = (escaped(key), escaped(value));
-                write!(f, "write n{node} {key} {value}{}", By(*client))
+                write!(f, "write {} {key} {value}{}", target(*node), By(*client))
             }
             Command::Read { node, key, how, version, client } => {
-                write!(f, "read n{node} {}{how}", escaped(key))?;
+                write!(f, "read {} {}{how}", target(*node), escaped(key))?;
                 if let Some(version) = version {
                     write!(f, " version={version}")?;
                 }
@@ -60,6 +62,10 @@ impl fmt::Display for Command {
             Command::StallDisk { node, extra } => {
                 write!(f, "stall disk n{node} {}", format_duration(*extra))
             }
+            Command::StallApply { node, extra } => {
+                write!(f, "stall apply n{node} {}", format_duration(*extra))
+            }
+            Command::Lose { edges, percent } => write!(f, "lose {edges} {percent}%"),
             Command::Burden { node, burden } => write!(f, "burden n{node} {burden}"),
             Command::SetClock { node, change } => write!(f, "clock n{node} {change}"),
             Command::Hold { pattern, edges } => write!(f, "hold {} {edges}", Messages(*pattern)),
@@ -76,6 +82,11 @@ impl fmt::Display for Command {
             Command::Reseed { seed } => write!(f, "reseed {seed}"),
         }
     }
+}
+
+/// The word for the node of a read or write.
+fn target(node: u64) -> String {
+    if node == LEADER { "leader".to_owned() } else { format!("n{node}") }
 }
 
 /// The keyword for a peer's target role. Joint consensus roles map to their final role.
@@ -135,7 +146,8 @@ impl fmt::Display for ClockChange {
 
 impl fmt::Display for Edges {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}->{}", Nodes(&self.from), Nodes(&self.to))
+        let arrow = if self.is_two_way { "<->" } else { "->" };
+        write!(f, "{}{arrow}{}", Nodes(&self.from), Nodes(&self.to))
     }
 }
 

@@ -5,6 +5,12 @@ use std::time::Duration;
 
 use crate::sim::command::mistake::Mistake;
 
+/// Iterates over the lines of a script, which may have a byte order mark and end in LF, CRLF or CR.
+pub(in crate::sim) fn lines(script: &str) -> impl Iterator<Item = &str> {
+    let lines = script.trim_start_matches('\u{feff}').lines();
+    lines.flat_map(|line| line.trim_end_matches('\r').split('\r'))
+}
+
 /// The kind of a script line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum Line<'a> {
@@ -35,6 +41,8 @@ impl<'a> Line<'a> {
 }
 
 /// The remaining words of a line.
+///
+/// A key or value may begin with `#`, so a comment begins only where the command may end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::sim) struct Words<'a>(VecDeque<&'a str>);
 
@@ -44,13 +52,19 @@ impl<'a> Words<'a> {
         self.0.pop_front().ok_or(Mistake::Missing(what))
     }
 
+    /// The next word, unless it begins a comment.
+    pub(in crate::sim) fn peek(&self) -> Option<&'a str> {
+        self.0.front().copied().filter(|word| !word.starts_with('#'))
+    }
+
     /// Consumes the next word, which must be one of the given keywords.
     pub(in crate::sim) fn one_of(
         &mut self,
         what: &'static str,
         known: &[&'static str],
     ) -> Result<&'static str, Mistake> {
-        let word = self.word(what)?;
+        let word = self.peek().unwrap_or_default();
+        self.0.pop_front();
         if is_bare_number(word) {
             return Err(Mistake::NoUnit(word.to_owned()));
         }
@@ -77,7 +91,7 @@ impl<'a> Words<'a> {
 
     /// Consumes the next word if it is any `key=value`.
     pub(in crate::sim) fn any_option(&mut self) -> Option<(&'a str, &'a str)> {
-        let option = self.0.front()?.split_once('=')?;
+        let option = self.peek()?.split_once('=')?;
         self.0.pop_front();
         Some(option)
     }
@@ -96,7 +110,7 @@ impl<'a> Words<'a> {
 
     /// Whether a word at or after position `from` is `word` or `word=value`.
     pub(in crate::sim) fn has(&self, from: usize, word: &str) -> bool {
-        let mut rest = self.0.iter().skip(from);
+        let mut rest = self.0.iter().skip(from).take_while(|word| !word.starts_with('#'));
         rest.any(|candidate| {
             candidate.strip_prefix(word).is_some_and(|end| end.is_empty() || end.starts_with('='))
         })
@@ -116,22 +130,17 @@ impl<'a> Words<'a> {
         found
     }
 
-    /// Consumes the rest of the line as text.
+    /// Consumes the rest of the line as text, up to a `#` that stands alone.
     pub(in crate::sim) fn rest(&mut self) -> String {
-        let rest: Vec<&str> = self.0.drain(..).collect();
+        let rest: Vec<&str> = self.0.drain(..).take_while(|word| *word != "#").collect();
         rest.join(" ")
-    }
-
-    /// Discards the rest of the line.
-    pub(in crate::sim) fn clear(&mut self) {
-        self.0.clear();
     }
 
     /// Fails if any word is left.
     pub(in crate::sim) fn end(&self) -> Result<(), Mistake> {
-        match self.0.front() {
-            Some(word) if is_bare_number(word) => Err(Mistake::NoUnit((*word).to_owned())),
-            Some(word) => Err(Mistake::Unexpected((*word).to_owned())),
+        match self.peek() {
+            Some(word) if is_bare_number(word) => Err(Mistake::NoUnit(word.to_owned())),
+            Some(word) => Err(Mistake::Unexpected(word.to_owned())),
             None => Ok(()),
         }
     }
@@ -144,28 +153,42 @@ pub(in crate::sim) fn numbered(word: &str, letter: char) -> Option<u64> {
 
 /// Whether a word is a number without a unit, such as `25`.
 fn is_bare_number(word: &str) -> bool {
-    !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
+    word.ends_with(|letter: char| letter.is_ascii_digit()) && word.chars().all(is_decimal)
 }
 
-/// Parses a duration: `25ms`, `1s`, `500us` or `10ns`.
+fn is_decimal(letter: char) -> bool {
+    letter.is_ascii_digit() || letter == '.'
+}
+
+/// Parses a duration: `25ms`, `1.5s`, `500us`, `100µs` or `10ns`.
 pub(in crate::sim) fn span(word: &str) -> Result<Duration, Mistake> {
     if is_bare_number(word) {
         return Err(Mistake::NoUnit(word.to_owned()));
     }
-    let digits = word.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(word.len());
-    let (count, unit) = word.split_at(digits);
-    let count: Option<u64> = count.parse().ok();
-    let span = match (count, unit) {
-        (Some(count), "s") => Some(Duration::from_secs(count)),
-        (Some(count), "ms") => Some(Duration::from_millis(count)),
-        (Some(count), "us") => Some(Duration::from_micros(count)),
-        (Some(count), "ns") => Some(Duration::from_nanos(count)),
-        (Some(_) | None, _) => None,
+
+    let what = "a duration, such as 25ms or 1.5s; the units are s, ms, us and ns";
+    let ns = nanoseconds(word).ok_or_else(|| Mistake::BadForm { word: word.to_owned(), what })?;
+    Ok(Duration::from_nanos(ns))
+}
+
+/// Converts a duration exactly. Returns `None` unless it is a `u64` of nanoseconds, as simulated time is.
+fn nanoseconds(word: &str) -> Option<u64> {
+    let (number, unit) = word.split_at(word.find(|letter| !is_decimal(letter))?);
+    let decimals = match unit {
+        "s" => 9,
+        "ms" => 6,
+        // The micro sign, and the Greek letter that looks the same.
+        "us" | "\u{b5}s" | "\u{3bc}s" => 3,
+        "ns" => 0,
+        _ => return None,
     };
-    // Simulated time is a `u64` of nanoseconds.
-    let span = span.filter(|span| u64::try_from(span.as_nanos()).is_ok());
-    let what = "a duration, such as 25ms (s, ms, us, ns)";
-    span.ok_or_else(|| Mistake::BadForm { word: word.to_owned(), what })
+
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let fraction = fraction.trim_end_matches('0');
+    if !is_bare_number(number) || fraction.len() > decimals {
+        return None;
+    }
+    format!("{whole}{fraction:0<decimals$}").parse().ok()
 }
 
 /// Formats a duration in the largest unit that represents it exactly.
@@ -200,7 +223,7 @@ pub(in crate::sim) fn unescaped(word: &str) -> Result<Vec<u8>, Mistake> {
             let end = after.find(|c: char| !c.is_ascii_digit()).unwrap_or(after.len());
             let count: usize = after[..end].parse().map_err(|_| bad())?;
             let last = bytes.pop().ok_or_else(bad)?;
-            if count > WORD_MAX - bytes.len() {
+            if count > WORD_MAX.saturating_sub(bytes.len()) {
                 return Err(bad());
             }
             bytes.resize(bytes.len() + count, last);
@@ -239,7 +262,7 @@ pub(in crate::sim) fn escaped(bytes: &[u8]) -> String {
 
 /// Parses a number.
 pub(in crate::sim) fn number<T: std::str::FromStr>(word: &str) -> Result<T, Mistake> {
-    let what = "a number that fits here";
+    let what = "a number in the range of this setting";
     word.parse().map_err(|_| Mistake::BadForm { word: word.to_owned(), what })
 }
 
@@ -267,7 +290,11 @@ mod tests {
     fn durations_need_units() {
         assert_eq!(span("2s"), Ok(Duration::from_secs(2)));
         assert_eq!(span("7us"), Ok(Duration::from_micros(7)));
-        for bad in ["", "25", "ms", "-1ms", "1.5ms", "3h", "99999999999999s"] {
+        assert_eq!(span("1.5ms"), Ok(Duration::from_micros(1_500)));
+        assert_eq!(span("0.000000001s"), Ok(Duration::from_nanos(1)));
+        for bad in
+            ["", "25", "ms", "-1ms", "1.5", "1.5ns", "1.2.3ms", ".ms", "3h", "99999999999999s"]
+        {
             assert!(span(bad).is_err(), "{bad}");
         }
     }

@@ -56,7 +56,7 @@ pub(super) fn leader_change(plan: &mut Plan<'_>) {
 
 pub(super) fn no_leader(plan: &mut Plan<'_>) {
     let all: Vec<u64> = (1..=plan.nodes).collect();
-    plan.throughout(Command::Cut { edges: Edges { from: all.clone(), to: all } });
+    plan.throughout(Command::Cut { edges: Edges::new(all.clone(), all) });
 }
 
 /// Adds latency in one direction or both.
@@ -81,7 +81,7 @@ pub(super) fn split_or_merge(plan: &mut Plan<'_>) {
     let Some(target) = others.find(|other| source_region.touches(other)).cloned() else { return };
     let (start, all) = (plan.span.start, (1..=plan.nodes).collect::<Vec<u64>>());
     let held = start..start + plan.random_ms(60..250);
-    let edges = Edges { from: all.clone(), to: all };
+    let edges = Edges::new(all.clone(), all);
     plan.during(&held, Command::Hold { pattern: messages("MsgAppend", &target), edges });
     plan.at(start, Command::Merge { source, target: target.id });
     for at in plan.moments(held, 5..20) {

@@ -154,12 +154,12 @@ impl Plan<'_> {
 
     /// The links from a node to all others.
     pub(super) fn from(&self, node: u64) -> Edges {
-        Edges { from: vec![node], to: self.others(node) }
+        Edges::new(vec![node], self.others(node))
     }
 
     /// The links from all others to a node.
     pub(super) fn to(&self, node: u64) -> Edges {
-        Edges { from: self.others(node), to: vec![node] }
+        Edges::new(self.others(node), vec![node])
     }
 
     /// Partitions a node in both directions during `span`.

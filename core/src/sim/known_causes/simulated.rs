@@ -34,6 +34,9 @@ pub fn run_planted(
     let causes = plant.causes(Cause::ALL, &mut rng);
     let config = SimConfig { tracer, watch: Some(watch), ..shape(seed, &causes, &mut rng) };
     let mut world = World::new(config)?;
+
+    // Under this load a slow engine would saturate the Raft thread, and add causes that were not injected.
+    world.burdens_only_local_reads = true;
     // For causes on followers, all regions have the same leader.
     let (first, together) = (rng.random_range(1..=world.nodes()), need(&causes, Need::OneLeader));
     for region in world.known_regions() {

@@ -85,7 +85,9 @@ impl Stage {
 
     /// Rejects a duplicate label.
     pub(super) fn allow_name(&self, label: Option<&str>) -> Result<(), Mistake> {
-        match label.filter(|label| self.requests.contains_key(*label)) {
+        match label
+            .filter(|label| self.requests.contains_key(*label) || self.loads.contains_key(*label))
+        {
             Some(label) => Err(Mistake::NameTaken(label.to_owned())),
             None => Ok(()),
         }

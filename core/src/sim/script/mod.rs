@@ -27,20 +27,24 @@
 //! ```
 
 mod commands;
+mod repeat;
 mod requests;
 mod setup;
 mod show;
 mod shrink;
+mod size;
 mod stage;
 mod time;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use self::shrink::shrink;
-use self::stage::Stage;
+#[doc(hidden)]
+pub use self::size::{MAX_DETAILED_REQUESTS, count_requests};
+use self::stage::{Output, Stage};
 use crate::rules::Rule;
 pub use crate::sim::command::mistake::{Mistake, PlayError};
-use crate::sim::command::words::{Line, Words};
+use crate::sim::command::words::{Line, Words, lines};
 use crate::sim::config::SimConfig;
 use crate::sim::oracle::{Invariant, Violation};
 use crate::sim::world::World;
@@ -74,13 +78,11 @@ pub fn play_with(
     rules_off: &[Rule],
     change: impl Fn(&mut SimConfig),
 ) -> Result<Played, PlayError> {
-    let change = |config: &mut SimConfig| {
+    let is_large = count_requests(script)? > MAX_DETAILED_REQUESTS;
+    let make = |config: &mut SimConfig| {
         config.rules = rules_off.iter().fold(config.rules, |rules, rule| rules.without(*rule));
         change(config);
-    };
-    let make = |config: &mut SimConfig| {
-        change(config);
-        true
+        if is_large { Output::Results } else { Output::ResultsAndLog }
     };
     play_lines(script, &make, &|_| false)
 }
@@ -100,46 +102,72 @@ fn play_until(
 ) -> Result<Replay, PlayError> {
     let make = |config: &mut SimConfig| {
         config.rules = rules_off.iter().fold(config.rules, |rules, rule| rules.without(*rule));
-        false
+        Output::None
     };
     let Played { violations, world, .. } = play_lines(script, &make, ends)?;
     Ok(Replay { violations, events: world.map_or(0, |world| world.events()) })
 }
 
-/// Plays lines until `ends` returns true. `change` adjusts the configuration and decides whether
-/// the log is kept.
+/// A line of a script, and its output.
+struct PlayedLine<'a> {
+    text: &'a str,
+    label: Option<&'a str>,
+    output: Vec<String>,
+}
+
+/// Plays lines until `ends` returns true. `change` adjusts the configuration and decides what is kept.
 fn play_lines(
     script: &str,
-    change: &dyn Fn(&mut SimConfig) -> bool,
+    change: &dyn Fn(&mut SimConfig) -> Output,
     ends: &dyn Fn(&World) -> bool,
 ) -> Result<Played, PlayError> {
-    let (mut text, mut stage) = (String::new(), None);
-    for (number, raw) in (1..).zip(script.lines()) {
-        let line = Line::parse(raw);
-        if line == Line::Arrow {
-            continue;
-        }
-        text.push_str(raw.trim_end());
-        text.push('\n');
-        let Line::Command { label, words } = line else { continue };
-        let came = match command(&mut stage, label, words, change) {
-            Ok(came) => came,
-            Err(why) => {
-                return Err(PlayError {
-                    line: number,
-                    text: raw.trim().to_owned(),
-                    why: Box::new(why),
+    let (mut played, mut stage) = (Vec::new(), None);
+    for (number, text) in (1..).zip(lines(script)) {
+        match Line::parse(text) {
+            Line::Arrow => {}
+            Line::Prose => played.push(PlayedLine { text, label: None, output: Vec::new() }),
+            Line::Command { label, words } => {
+                let output = command(&mut stage, label, words, change);
+                played.push(PlayedLine {
+                    text,
+                    label,
+                    output: output.map_err(|why| why.at(number, text))?,
                 });
             }
-        };
-        came.iter().for_each(|line| text.push_str(&format!("  -> {line}\n")));
+        }
         if stage.as_ref().is_some_and(|stage| stage.has_panicked || ends(&stage.world)) {
             break;
         }
     }
+    if let Some(stage) = &mut stage {
+        finish_loads(stage, &mut played);
+    }
+
+    let mut text = String::new();
+    for line in played {
+        text += &format!("{}\n", line.text.trim_end());
+        text.extend(line.output.iter().map(|output| format!("  -> {output}\n")));
+    }
     let world = stage.map(|stage| stage.world);
     let violations = world.as_ref().map(|world| world.violations().to_vec()).unwrap_or_default();
     Ok(Played { text, violations, world })
+}
+
+/// Runs the background loads to their ends, and puts the results of each beneath its line.
+fn finish_loads(stage: &mut Stage, played: &mut [PlayedLine<'_>]) {
+    let mut of_loads = Vec::new();
+    for line in played {
+        let Some(&index) = line.label.and_then(|label| stage.loads.get(label)) else { continue };
+        if !stage.has_panicked {
+            stage.catch_panic(|stage| stage.world.finish_load(index, u64::MAX));
+        }
+        of_loads.push((line, index));
+    }
+
+    for (line, index) in of_loads {
+        line.output = stage.load_results(index);
+        line.output.extend(stage.new_violations());
+    }
 }
 
 /// Runs one command and returns its output lines.
@@ -147,7 +175,7 @@ fn command(
     stage: &mut Option<Stage>,
     label: Option<&str>,
     mut words: Words<'_>,
-    change: &dyn Fn(&mut SimConfig) -> bool,
+    change: &dyn Fn(&mut SimConfig) -> Output,
 ) -> Result<Vec<String>, Mistake> {
     let name = words.word("a command")?;
     if name == "world" {
@@ -155,54 +183,72 @@ fn command(
             return Err(Mistake::SecondWorld);
         }
         let mut config = setup::config(&mut words)?;
-        let keeps_log = change(&mut config);
+        let output = change(&mut config);
         let world = match words.flag("unchecked") {
             true => World::new_unchecked(config),
             false => World::new(config),
         };
         words.end()?;
-        *stage = Some(Stage::new(world.map_err(Mistake::World)?, keeps_log));
+        *stage = Some(Stage::new(world.map_err(Mistake::World)?, output));
         return Ok(Vec::new());
     }
-    let stage = stage.as_mut().ok_or(Mistake::NoWorld)?;
-    let (known, seen) = (stage.world.violations().len(), stage.world.events());
-    let ended = catch_unwind(AssertUnwindSafe(|| stage.command(name, label, &mut words)));
-    let mut came = match ended {
-        Ok(came) => came?,
-        // A store panicked. As in `run`, the interrupted step is lost.
-        Err(panic) => {
-            let words = panic_message(panic.as_ref());
-            stage.world.violate(Invariant::StoreStopped, words, Vec::new());
-            stage.has_panicked = true;
-            Vec::new()
-        }
-    };
-    debug_assert!(stage.world.events() >= seen, "a log only grows");
-    words.end()?;
-    // Print only the first violation of each kind.
-    for violation in stage.world.violations().iter().skip(known) {
-        if stage.reported.insert(violation.kind()) {
-            came.extend(show::violation(violation));
-        }
+    if !COMMANDS.split(", ").any(|known| known == name) {
+        return Err(Mistake::UnknownCommand { name: name.to_owned(), known: COMMANDS });
     }
-    Ok(came)
+
+    let stage = stage.as_mut().ok_or(Mistake::NoWorld)?;
+    let output = stage.catch_panic(|stage| stage.command(name, label, &mut words));
+    let mut output = output.transpose()?.unwrap_or_default();
+    words.end()?;
+    output.extend(stage.new_violations());
+    Ok(output)
 }
 
-/// The list of commands, for the error message.
+/// The list of commands.
 const COMMANDS: &str = "world, elect, campaign, transfer, write, read, go-on, repeat, batch, wait, result, \
                         split, merge, flashback, remember, put, remove, change, run, at, \
-                        mark, hold, release, drop, cut, mend, isolate, heal, slow, network, pause, resume, crash, \
+                        mark, hold, release, drop, cut, mend, isolate, heal, slow, lose, network, pause, resume, crash, \
                         restart, downgrade, stall, disk, clock, burden, reseed, settle, show, count, check, begin, say";
 
 impl Stage {
+    /// Returns `None` if a store panics, which is a violation. As in `run`, the interrupted step is lost.
+    fn catch_panic<T>(&mut self, act: impl FnOnce(&mut Stage) -> T) -> Option<T> {
+        let panic = match catch_unwind(AssertUnwindSafe(|| act(self))) {
+            Ok(result) => return Some(result),
+            Err(panic) => panic,
+        };
+        self.world.violate(Invariant::StoreStopped, panic_message(panic.as_ref()), Vec::new());
+        self.has_panicked = true;
+        None
+    }
+
+    /// Returns the output for the first violation of each kind, unless it was printed already.
+    fn new_violations(&mut self) -> Vec<String> {
+        let violations = self.world.violations().iter();
+        violations
+            .filter(|found| self.reported.insert(found.kind()))
+            .flat_map(show::violation)
+            .collect()
+    }
+
     fn command(
         &mut self,
         name: &str,
         label: Option<&str>,
         words: &mut Words<'_>,
     ) -> Result<Vec<String>, Mistake> {
-        let has_answer =
-            ["write", "read", "transfer", "split", "merge", "flashback", "put", "remove", "change"];
+        let has_answer = [
+            "write",
+            "read",
+            "repeat",
+            "transfer",
+            "split",
+            "merge",
+            "flashback",
+            "put",
+            "remove",
+            "change",
+        ];
         if label.is_some() && !has_answer.contains(&name) {
             return Err(Mistake::LabelOfNothing(name.to_owned()));
         }
@@ -214,7 +260,7 @@ impl Stage {
                 self.outcome(op, label, words)
             }
             "go-on" | "wait" | "result" => self.request_command(name, words),
-            "repeat" => self.repeat(words),
+            "repeat" => self.repeat(label, words),
             "remember" => self.remember(words),
             "run" => self.run(words),
             "at" => self.run_to_moment(words),

@@ -1,15 +1,10 @@
-//! Script commands for pending and special requests: `wait`, `result`, `repeat`, paused reads and
+//! Script commands for pending and special requests: `wait`, `result`, paused reads and
 //! reads with a stale region.
 //!
 //! `write n1 k v2` waits for the response. With a label, `late: write n1 k v2` returns immediately,
-//! and `wait late` or `result late` refers to it. `repeat 5ms for 300ms read n1 k` reads
-//! periodically and counts the distinct results.
-
-use std::collections::BTreeMap;
-use std::time::Duration;
+//! and `wait late` or `result late` refers to it.
 
 use crate::error::Error;
-use crate::sim::command::Command;
 use crate::sim::command::mistake::Mistake;
 use crate::sim::command::words::Words;
 use crate::sim::script::stage::{Stage, unknown};
@@ -21,6 +16,12 @@ impl Stage {
         name: &str,
         words: &mut Words<'_>,
     ) -> Result<Vec<String>, Mistake> {
+        if name != "go-on"
+            && let Some(results) = self.load_command(name, words)
+        {
+            return Ok(results);
+        }
+
         let op = match name {
             "go-on" => {
                 let name = words.word("a name")?;
@@ -49,7 +50,8 @@ impl Stage {
     ) -> Result<Vec<String>, Mistake> {
         let (node, key) = (self.node(words)?, words.key()?);
         words.one_of("word", &["stop"])?;
-        let name = label.ok_or(Mistake::Missing("a name in front, for `go-on`,"))?;
+        let name =
+            label.ok_or(Mistake::Missing("a label for `go-on`, as in `late: read n1 k stop`"))?;
         let stopped = self.world.start_read_and_stop(node, &key).ok_or(Mistake::Down(node))?;
         self.stopped.insert(name.to_owned(), stopped);
         Ok(Vec::new())
@@ -71,44 +73,6 @@ impl Stage {
             self.requests.insert(label.to_owned(), op);
         }
         Ok(op)
-    }
-
-    pub(super) fn repeat(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
-        let every = words.span("how often")?;
-        words.one_of("word", &["for"])?;
-        let whole = words.span("how long")?;
-        words.one_of("thing to repeat", &["read"])?;
-        let until_ns = self.world.now_ns().saturating_add(whole.as_nanos() as u64);
-        let mut reads = Vec::new();
-        loop {
-            let mut rest = words.clone();
-            let op = match rest.has(2, "as") {
-                true => self.read_as_known(None, &mut rest)?,
-                false => {
-                    let read = Command::parse("read", &mut rest, self.known())?;
-                    let asked = read.and_then(|read| self.world.execute(&read).op);
-                    asked.ok_or(Mistake::Missing("a read"))?
-                }
-            };
-            rest.end()?;
-            self.world.run_for(every.max(Duration::from_micros(1)));
-            reads.push(op);
-            if self.world.now_ns() >= until_ns {
-                break;
-            }
-        }
-        words.clear();
-
-        // A read may take longer than the time until the next one.
-        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-        for op in reads {
-            *counts.entry(self.answer(op)).or_default() += 1;
-        }
-        let lines = counts.into_iter().map(|(answer, count)| match count {
-            1 => format!("once {answer}"),
-            _ => format!("{count} times {answer}"),
-        });
-        Ok(lines.collect())
     }
 
     /// `remember old r1 n1` saves a node's current view of a region, for `read ... as=old`.

@@ -56,8 +56,14 @@ pub(super) fn config(words: &mut Words<'_>) -> Result<SimConfig, Mistake> {
                     config.rules = config.rules.without_id(id.parse()?);
                 }
             }
-            _ => return Err(unknown(key, "setting of a world", OPTIONS)),
+            _ => return Err(unknown(key, "option", OPTIONS)),
         }
+    }
+
+    // A snapshot must outlive an election, and a script has no option for that.
+    let core = &mut config.core;
+    if core.snapshot_idle_ticks <= core.election_ticks {
+        core.snapshot_idle_ticks = core.election_ticks.saturating_mul(2);
     }
     Ok(config)
 }
@@ -66,7 +72,7 @@ fn switch(value: &str) -> Result<bool, Mistake> {
     match value {
         "on" => Ok(true),
         "off" => Ok(false),
-        _ => Err(unknown(value, "switch", "on, off")),
+        _ => Err(unknown(value, "value", "on, off")),
     }
 }
 

@@ -42,7 +42,7 @@ impl Stage {
 
     fn show(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
         let known = ["leader", "lease", "replica", "value", "regions", "held", "asleep", "index"];
-        let came = match words.one_of("thing to show", &known)? {
+        let came = match words.one_of("argument", &known)? {
             "leader" => match self.world.leader(self.region(words)?) {
                 Some(node) => format!("n{node}"),
                 None => "nobody".to_owned(),

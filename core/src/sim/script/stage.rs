@@ -11,10 +11,22 @@ use crate::sim::world::World;
 use crate::sim::world::control::StoppedRead;
 use crate::sim::world::requests::OpId;
 
+/// What a run keeps, besides its violations.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Output {
+    None,
+    /// The counts of messages, which commands print, and the event log of a watched period.
+    Results,
+    /// Also the whole event log.
+    ResultsAndLog,
+}
+
 #[derive(Debug)]
 pub(super) struct Stage {
     pub(super) world: World,
     pub(super) requests: BTreeMap<String, OpId>,
+    /// The index of each background load, by its label.
+    pub(super) loads: BTreeMap<String, usize>,
     /// Reads paused between their checks and their snapshot.
     pub(super) stopped: BTreeMap<String, StoppedRead>,
     /// The values written to each key, which must be unique.
@@ -29,14 +41,19 @@ pub(super) struct Stage {
 }
 
 impl Stage {
-    pub(super) fn new(mut world: World, keeps_log: bool) -> Self {
-        if keeps_log {
+    pub(super) fn new(mut world: World, output: Output) -> Self {
+        if output == Output::ResultsAndLog {
             world.keep_log();
+        } else if let Some(watch) = world.config.watch.clone() {
+            world.keep_log_of(watch.story);
+        }
+        if output != Output::None {
             world.start_tally();
         }
         Stage {
             world,
             requests: BTreeMap::new(),
+            loads: BTreeMap::new(),
             stopped: BTreeMap::new(),
             written: BTreeSet::new(),
             remembered: BTreeMap::new(),
@@ -64,7 +81,15 @@ impl Stage {
 
     /// The request with this label.
     pub(super) fn request(&self, name: &str) -> Result<OpId, Mistake> {
-        self.requests.get(name).copied().ok_or_else(|| unknown("request", name, &self.requests))
+        if self.loads.contains_key(name) {
+            let what = "a single request; use `wait` or `result` for a `repeat`";
+            return Err(Mistake::BadForm { word: name.to_owned(), what });
+        }
+
+        self.requests.get(name).copied().ok_or_else(|| {
+            let labels = self.requests.keys().chain(self.loads.keys());
+            unknown("label", name, &labels.map(|label| (label.clone(), ())).collect())
+        })
     }
 
     /// The saved region with this name.

@@ -63,12 +63,13 @@ impl Stage {
 
     /// `run 25ms`, `run to 15ms after every 100ms`, `run until n2,n3 lead`.
     pub(super) fn run(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
-        if let Some(span) = words.maybe_span() {
+        if !words.peek().is_some_and(|word| word.starts_with(char::is_alphabetic)) {
+            let span = words.span("a duration, such as 25ms")?;
             words.end()?;
             self.world.run_for(span);
             return Ok(Vec::new());
         }
-        match words.one_of("end of a run, such as 25ms", &["to", "until"])? {
+        match words.one_of("argument", &["to", "until"])? {
             "to" => self.run_to(words),
             _ => self.run_until(words),
         }
@@ -86,7 +87,7 @@ impl Stage {
 
     /// `at 3204ms`: runs until that true time, unless it has passed.
     pub(super) fn run_to_moment(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
-        let at = words.span("a moment, such as 3204ms")?;
+        let at = words.span("a time, such as 3204ms")?;
         // A request is submitted one nanosecond after the preceding event.
         let until_ns = u64::try_from(at.as_nanos()).unwrap_or(u64::MAX).saturating_sub(1);
         self.world.run_until(until_ns);
@@ -112,10 +113,10 @@ impl Stage {
     }
 
     fn run_until(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
-        let first = words.word("what to wait for")?;
+        let first = words.word("a condition, such as `n2 leads`")?;
         let until = if first == "lease" {
             let (node, region) = (self.node(words)?, self.region(words)?);
-            let state = match words.one_of("state of a lease", &["valid", "suspect", "expired"])? {
+            let state = match words.one_of("lease state", &["valid", "suspect", "expired"])? {
                 "valid" => LeaseState::Valid,
                 "suspect" => LeaseState::Suspect,
                 _ => LeaseState::Expired,
@@ -133,7 +134,7 @@ impl Stage {
             let region = self.region(words)?;
             match (
                 words.one_of(
-                    "state of a node",
+                    "condition",
                     &["leads", "lead", "covers", "has", "lacks", "installs"],
                 )?,
                 &nodes[..],

@@ -12,7 +12,7 @@ use crate::sim::oracle::{Invariant, not_hung};
 use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
-use crate::sim::world::waiting::{Answer, Found, Receiver};
+use crate::sim::world::waiting::{Answer, Found, Receiver, Response};
 
 /// Election timeouts without faults after which a read that is still pending counts as lost.
 const HUNG_TIMEOUTS: u64 = 5;
@@ -23,8 +23,13 @@ const AWAIT_APPLIED_NS: u64 = 500_000;
 impl World {
     /// Handles the responses delivered since the last call.
     pub(in crate::sim) fn take_answers(&mut self) {
-        let now_ns = self.now_ns();
-        for (op, answer) in self.waiting.take_answered(now_ns, &self.config.tracer) {
+        for (op, response) in self.waiting.take_due(&self.config.tracer) {
+            let answer = match response {
+                Response::Read(response, span) => self.receive_read(op, *response, &span),
+                Response::Recorded(answer) => Some(*answer),
+            };
+            let Some(answer) = answer else { continue };
+
             let request = self.request(op);
             let node = self.node(request.node);
             let runs = node.running.is_some() && node.incarnation == request.incarnation;

@@ -1,5 +1,7 @@
 //! A node's apply worker in simulated time, and the oracles that watch what it applies.
 
+use std::time::Duration;
+
 use rand::Rng;
 
 use crate::apply::{ApplyRes, ApplyTask, apply};
@@ -20,6 +22,7 @@ impl World {
         let (now_ns, span) = (self.now_ns(), self.config.apply_ns.clone());
         let (is_paused, incarnation) =
             (self.node(node).paused_apply > 0, self.node(node).incarnation);
+        let extra_ns = self.node(node).apply_extra_ns;
         let Some(running) = &mut self.node_mut(node).running else { return };
         if is_paused
             || running.apply.is_empty()
@@ -27,7 +30,9 @@ impl World {
         {
             return;
         }
-        let at_ns = now_ns + random_span(&mut self.rng, &span);
+
+        running.apply_delay_ns = extra_ns;
+        let at_ns = (now_ns + random_span(&mut self.rng, &span)).saturating_add(extra_ns);
         self.queue.push(at_ns, Event::Apply { node, incarnation });
     }
 
@@ -100,7 +105,7 @@ impl World {
         let Some(running) = &mut self.node_mut(node).running else { return };
         let before = running.applied.insert(region, last_index);
         let now = running.ctx.monotonic_raw_now();
-        result.applying = Some(now..now);
+        result.applying = Some(now - Duration::from_nanos(running.apply_delay_ns)..now);
         running.router.post(region, PeerMsg::ApplyRes(result));
 
         if let (Some(first), Some(before)) = (first_index, before)

@@ -259,13 +259,13 @@ impl World {
             Fault::Delay => {
                 let other = self.other(node);
                 let extra_ns = self.nemesis.rng.random_range(1_000_000..250_000_000);
-                let to_it = Edges { from: self.all_but(node), to: nodes() };
+                let to_it = Edges::new(self.all_but(node), nodes());
                 let ways = match self.nemesis.rng.random_range(0..5) {
                     0 => vec![Edges::one(node, other)],
                     1 => vec![Edges::one(node, other), Edges::one(other, node)],
                     // The node's messages are delayed too, so earlier requests are answered
                     // afterwards.
-                    2 => vec![Edges { from: nodes(), to: self.all_but(node) }, to_it],
+                    2 => vec![Edges::new(nodes(), self.all_but(node)), to_it],
                     // The node's messages arrive, but it learns too late that it was deposed.
                     _ => vec![to_it],
                 };

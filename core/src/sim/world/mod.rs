@@ -13,11 +13,13 @@ mod former_regions;
 mod freshness;
 mod holds;
 mod leases;
+pub(in crate::sim) mod load;
 pub(in crate::sim) mod network;
 pub(in crate::sim) mod node;
 pub(in crate::sim) mod observe;
 pub(in crate::sim) mod poll;
 pub(in crate::sim) mod queue;
+mod read_costs;
 pub(in crate::sim) mod recording;
 pub(in crate::sim) mod requests;
 pub(in crate::sim) mod run;
@@ -55,6 +57,7 @@ use crate::sim::trace_log::TraceLog;
 use crate::sim::world::client::{Interest, SimClient};
 use crate::sim::world::faults::Nemesis;
 use crate::sim::world::former_regions::FormerRegion;
+use crate::sim::world::load::Load;
 use crate::sim::world::network::{MessageLine, Network};
 use crate::sim::world::node::{Node, PollStage};
 use crate::sim::world::poll::random_span;
@@ -101,6 +104,7 @@ pub struct World {
     pub(in crate::sim) history: Vec<Option<Op>>,
     pub(in crate::sim) waiting: Waiting,
     pub(in crate::sim) clients: Vec<SimClient>,
+    pub(in crate::sim) loads: Vec<Load>,
     pub(in crate::sim) interest: Interest,
     pub(in crate::sim) nemesis: Nemesis,
     /// Named batches of reads.
@@ -109,6 +113,8 @@ pub struct World {
     pub(in crate::sim) speaks_as: Option<usize>,
     /// Whether a flashback has occurred, which enables the flashback oracle.
     pub(in crate::sim) has_flashbacks: bool,
+    /// Whether read costs spare the reads that pass a Raft thread.
+    pub(in crate::sim) burdens_only_local_reads: bool,
     /// Number of active faults that keep the clients idle.
     pub(in crate::sim) lulls: u32,
     /// Number of times that a leader hibernated.
@@ -168,17 +174,19 @@ impl World {
             pd,
             regions: regions.into_iter().map(Arc::new).collect(),
             former_regions: Vec::new(),
+            waiting: Waiting::new(truth.clone()),
             truth,
             queue: EventQueue::default(),
             requests: Vec::new(),
             history: Vec::new(),
-            waiting: Waiting::default(),
             clients,
+            loads: Vec::new(),
             interest: Interest::default(),
             nemesis: Nemesis::new(rng.random()),
             batches: BTreeMap::new(),
             speaks_as: None,
             has_flashbacks: false,
+            burdens_only_local_reads: false,
             lulls: 0,
             sleeps: 0,
             oracles: Oracles::default(),
@@ -273,19 +281,16 @@ impl World {
             Event::Tick { node, incarnation } if self.runs(node, incarnation) => self.tick(node),
             Event::Poll { node, incarnation } if self.runs(node, incarnation) => {
                 self.note(node, "poll", "");
-                self.poll(node);
-                self.take_answers();
+                self.on_raft_thread(node, World::poll);
             }
             Event::Persisted { node, incarnation } if self.runs(node, incarnation) => {
                 self.note(node, "persisted", "");
-                self.persisted(node);
-                self.take_answers();
+                self.on_raft_thread(node, World::persisted);
             }
             Event::Apply { node, incarnation } if self.runs(node, incarnation) => self.apply(node),
             Event::ContinuePoll { node, incarnation } if self.runs(node, incarnation) => {
                 self.note(node, "polls-on", "");
-                self.poll_on(node);
-                self.take_answers();
+                self.on_raft_thread(node, World::poll_on);
             }
             // Scheduled before the node crashed.
             Event::Tick { .. }
@@ -294,10 +299,12 @@ impl World {
             | Event::ContinuePoll { .. }
             | Event::Apply { .. } => {}
             Event::Client { client } => self.client_step(client),
+            Event::Load { index } => self.continue_load(index),
             Event::BatchNext { op } => self.submit(op),
             Event::TimeOut { op } => self.time_out(op),
             Event::GiveUp { op } => self.give_up(op),
             Event::AwaitApplied { op } => self.await_applied(op),
+            Event::Route { op } => self.route(op),
             Event::ReadersResume => self.take_answers(),
             Event::Turn { seed } => self.execute_random(Command::Reseed { seed }),
             Event::FaultsBegin => self.faults_begin(),
@@ -341,7 +348,11 @@ impl World {
         if let (Some(running), Some(_)) = (&node.running, next) {
             running.ctx.disk_space.sample(&node.disk, self.core.disk_reserve_bytes);
             let regions = running.router.regions();
-            running.ctx.watchdog.on_tick(!regions.is_empty(), running.ctx.monotonic_raw_now());
+
+            // The watchdog has seen the end of those reads already, and would take the thread for stalled.
+            if now_ns >= running.reads_until_ns {
+                running.ctx.watchdog.on_tick(!regions.is_empty(), running.ctx.monotonic_raw_now());
+            }
             for region in regions {
                 running.router.post(region, PeerMsg::Tick);
             }

@@ -11,6 +11,7 @@ use rand::rngs::SmallRng;
 
 use crate::codec::{MESSAGE_TYPES, message_type_name};
 use crate::router::message::{MessageKind, Payload, RaftMessage};
+use crate::sim::command::mistake::nearest;
 use crate::sim::world::tally::Tally;
 
 /// Selects messages by type and region.
@@ -22,8 +23,16 @@ pub struct MessagePattern {
 
 /// The error for an unknown message type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no message type \"{0}\": name one of raft-rs, such as MsgHeartbeat, or *")]
+#[error("unknown message type \"{}\"; {}", .0, message_advice(.0))]
 pub struct UnknownMessage(pub String);
+
+fn message_advice(name: &str) -> String {
+    let of_raft = MESSAGE_TYPES.iter().copied().map(message_type_name);
+    match nearest(name, of_raft.chain(MessageKind::OWN.map(MessageKind::as_str))) {
+        Some(nearest) => format!("did you mean \"{nearest}\"?"),
+        None => "expected * or a type of raft-rs, such as MsgHeartbeat".to_owned(),
+    }
+}
 
 impl MessagePattern {
     /// Matches all messages.

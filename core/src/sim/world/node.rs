@@ -20,7 +20,7 @@ use crate::peer_storage::{PeerStorage, load_regions};
 use crate::raft_kv::RaftKv;
 use crate::region::Region;
 use crate::router::mailbox::{Mailbox, Scheduled};
-use crate::router::message::ClusterTag;
+use crate::router::message::{ClusterTag, PeerMsg};
 use crate::router::message_checks::MessageGate;
 use crate::router::{RaftRouter, Router};
 use crate::rules::Rules;
@@ -74,6 +74,8 @@ pub(in crate::sim) struct Node {
     pub(in crate::sim) stopped_reads: Vec<StoppedRead>,
     /// Added latency of synced writes.
     pub(in crate::sim) disk_extra_ns: u64,
+    /// Added latency of apply tasks, in nanoseconds.
+    pub(in crate::sim) apply_extra_ns: u64,
     /// The injected cost of engine reads.
     pub(in crate::sim) read_cost: ReadCost,
     /// Injected time per poll of a region, in nanoseconds.
@@ -107,7 +109,13 @@ pub(in crate::sim) struct Running {
     /// Peers destroyed in this round.
     pub(in crate::sim) ended: BTreeMap<RegionId, PeerFsm<Disk>>,
     pub(in crate::sim) apply: VecDeque<ApplyTask>,
+    /// The reads that blocked reader threads have yet to send to a mailbox.
+    pub(in crate::sim) unrouted: BTreeMap<OpId, PeerMsg<DiskSnapshot>>,
     pub(in crate::sim) apply_planned: bool,
+    /// The added latency of the planned apply task, in nanoseconds.
+    pub(in crate::sim) apply_delay_ns: u64,
+    /// The true time until which engine reads occupy the Raft thread, in nanoseconds.
+    pub(in crate::sim) reads_until_ns: u64,
     /// The apply worker's own applied index for each region.
     pub(in crate::sim) applied: BTreeMap<RegionId, u64>,
     /// The regions whose peers were hibernating at the last observation.
@@ -150,6 +158,7 @@ impl Node {
             paused_reading: 0,
             stopped_reads: Vec::new(),
             disk_extra_ns: 0,
+            apply_extra_ns: 0,
             read_cost: ReadCost::default(),
             burdens: BTreeMap::new(),
             tracer: Tracer::default(),
@@ -196,7 +205,10 @@ impl Node {
             round: Round::default(),
             ended: BTreeMap::new(),
             apply: VecDeque::new(),
+            unrouted: BTreeMap::new(),
             apply_planned: false,
+            apply_delay_ns: 0,
+            reads_until_ns: 0,
             applied,
             asleep: BTreeSet::new(),
             observed: BTreeMap::new(),

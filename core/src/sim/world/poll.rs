@@ -21,6 +21,7 @@ use crate::peer::{
 use crate::router::mailbox::{Mailbox, Scheduled};
 use crate::router::message::{PeerMsg, RaftMessage};
 use crate::router::{NO_REGION, Router};
+use crate::sim::clock::TrueTime;
 use crate::sim::disk::{Disk, DiskSnapshot};
 use crate::sim::oracle::{CommittedEntries, Entry, Invariant};
 use crate::sim::trace_log::mix;
@@ -34,7 +35,7 @@ use crate::trace::thread_log::Work;
 /// The regions of a round, and the simulated queues of the store.
 struct Simulated<'a> {
     node: u64,
-    now_ns: u64,
+    truth: &'a TrueTime,
     polled: &'a mut Vec<(RegionId, bool)>,
     fsms: &'a mut BTreeMap<RegionId, PeerFsm<Disk>>,
     ended: &'a mut BTreeMap<RegionId, PeerFsm<Disk>>,
@@ -67,11 +68,12 @@ impl Polled<Disk> for Simulated<'_> {
 
 impl EffectSink<Disk> for Simulated<'_> {
     fn send(&mut self, messages: Vec<RaftMessage>) {
-        let Simulated { network, rng, queue, incarnations, story, now_ns, .. } = self;
+        let Simulated { network, rng, queue, incarnations, story, truth, .. } = self;
+        let now_ns = truth.now_ns();
         for message in messages {
-            story.sent(*now_ns, &message);
+            story.sent(now_ns, &message);
             let lost = network.counts.lost;
-            network.send(*now_ns, rng, message, &mut |at_ns, message| {
+            network.send(now_ns, rng, message, &mut |at_ns, message| {
                 let incarnation = incarnations[message.to.store_id as usize - 1];
                 let message = Box::new(message);
                 queue.push(at_ns, Event::Deliver { message, incarnation });
@@ -154,7 +156,7 @@ impl World {
             return;
         }
         running.stage = PollStage::Planned;
-        let at_ns = now_ns + random_span(&mut self.rng, &delay);
+        let at_ns = now_ns.max(running.reads_until_ns) + random_span(&mut self.rng, &delay);
         self.queue.push(at_ns, Event::Poll { node, incarnation });
     }
 
@@ -211,7 +213,9 @@ impl World {
             let (Some(mailbox), Some(fsm)) = (router.mailbox(*region), fsms.get_mut(region)) else {
                 return false;
             };
+            let since = ctx.begin_work(Work::Region(*region));
             handle_messages(ctx, &mailbox, fsm, &mut messages);
+            ctx.end_work(Work::Region(*region), since);
             true
         });
         self.resume(node);
@@ -281,14 +285,14 @@ impl World {
         node: u64,
         step: impl FnOnce(&mut OneRound<'_>, &mut Simulated<'_>) -> Result<R, Error>,
     ) -> Result<R, Error> {
-        let now_ns = self.now_ns();
-        let World { nodes, network, rng, queue, incarnations, story, oracles, pd, .. } = self;
+        let World { truth, nodes, network, rng, queue, incarnations, story, oracles, pd, .. } =
+            self;
         let Some(running) = &mut nodes[node as usize - 1].running else { return Ok(R::default()) };
         let Running { ctx, round, polled, fsms, ended, applied, apply, router, scheduler, .. } =
             running;
         let mut store = Simulated {
             node,
-            now_ns,
+            truth,
             polled,
             fsms,
             ended,

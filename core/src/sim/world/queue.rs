@@ -18,6 +18,8 @@ pub(in crate::sim) enum Event {
     Poll { node: u64, incarnation: u32 },
     /// A node's Raft thread finishes a slow region.
     ContinuePoll { node: u64, incarnation: u32 },
+    /// A reader thread that was blocked sends its read to the Raft thread.
+    Route { op: OpId },
     /// A blocked reader thread continues.
     ReadersResume,
     /// The synced write of a node's round completes.
@@ -26,6 +28,8 @@ pub(in crate::sim) enum Event {
     Apply { node: u64, incarnation: u32 },
     /// A client starts its next operation.
     Client { client: usize },
+    /// A background load submits its next request.
+    Load { index: usize },
     /// The next read of a batch.
     BatchNext { op: OpId },
     /// The deadline of a read passes.

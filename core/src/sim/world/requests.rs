@@ -14,11 +14,10 @@ use crate::raft_kv::record::record_error;
 use crate::raft_kv::{Attempt, RaftKv, SnapContext, SubmittedRead};
 use crate::region::Region;
 use crate::request::admin::{AdminCommand, PeerChangeKind};
-use crate::request::callback::{Callback, ReadMode, ResponseSlot};
-use crate::request::region_snapshot::ScanRange;
+use crate::request::callback::{ReadMode, ResponseSlot};
 use crate::request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
 use crate::sim::clock::whole_ns;
-use crate::sim::disk::{Disk, ReadCost};
+use crate::sim::disk::Disk;
 use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::waiting::{Answer, Receiver};
@@ -92,7 +91,7 @@ pub(in crate::sim) enum RequestBody {
 }
 
 impl RequestBody {
-    fn is_scan(&self) -> bool {
+    pub(super) fn is_scan(&self) -> bool {
         matches!(self, RequestBody::Read(AskRead::Scan))
     }
 }
@@ -279,34 +278,35 @@ impl World {
             sim.op = op.0, raft.store_id = node, raft.region_id = region.0
         )
         .entered();
-        // Read costs block only this reader thread.
-        self.node(node).disk.set_read_cost(self.node(node).read_cost);
-        let receiver = match (&self.node(node).running, self.command(request)) {
-            (Some(running), Some(command)) => {
-                let reader = &running.handles
-                    [request.client.or(request.reader).map_or(0, |client| client + 1)];
-                self.enter(reader, request, command)
-            }
-            // The node is down: the connection is refused and nothing happens.
-            (running, _) => {
-                let error = match running {
-                    Some(_) => Error::RegionNotFound(region),
-                    None => Error::Stopped(region),
-                };
-                record_error(&request.unsent_span(), &error);
+        let (receiver, blocked_until) = self.on_reader_thread(node, |world| {
+            let receiver = world.send(world.request(op));
+            drop(span);
+            receiver
+        });
 
-                let (callback, receiver) = Callback::read(region);
-                callback.fail(Error::RegionNotFound(region), 0);
-                Receiver::Read(receiver, tracing::Span::none())
-            }
-        };
-        drop(span);
-        self.node(node).disk.set_read_cost(ReadCost::default());
-        let held_up_ns = self.truth.drop_peer();
-        if held_up_ns > 0 {
-            self.queue.push(self.now_ns() + held_up_ns, Event::ReadersResume);
+        if let (Receiver::Read(..), Some(at_ns)) = (&receiver, blocked_until) {
+            self.delay_route(op, at_ns);
         }
         self.waiting.add(op, receiver);
+    }
+
+    fn send(&self, request: &Request) -> Receiver {
+        let running = &self.node(request.node).running;
+        if let (Some(running), Some(command)) = (running, self.command(request)) {
+            let thread = request.client.or(request.reader).map_or(0, |client| client + 1);
+            return self.enter(&running.handles[thread], request, command);
+        }
+
+        // The node is down or has no peer of the region, so no store sees the request.
+        let region = RegionId(request.region);
+        let error = match running {
+            Some(_) => Error::RegionNotFound(region),
+            None => Error::Stopped(region),
+        };
+        record_error(&request.unsent_span(), &error);
+
+        let answer = Answer { result: Err(Error::RegionNotFound(region)), term: 0, mode: None };
+        Receiver::Answered(Box::new(answer), self.now_ns())
     }
 
     fn enter(&self, reader: &RaftKv<Disk>, request: &Request, command: RaftCmdRequest) -> Receiver {
@@ -321,16 +321,13 @@ impl World {
                 let mut place = ResponseSlot::Empty;
                 let SubmittedRead { span, .. } =
                     reader.submit(&context, read, Attempt::Only, &mut place);
-                let is_scan = request.what.is_scan();
                 if let Some((_, true)) = request.batch {
                     reader.end_batch();
                 }
                 match place {
-                    ResponseSlot::Ready(mut response) => {
-                        if is_scan {
-                            response = reader.scan_response(&span, response, &ScanRange::all());
-                        }
-                        Receiver::Answered(Box::new(Answer::from_read(response)), self.now_ns())
+                    ResponseSlot::Ready(response) => {
+                        let answer = self.read_snapshot(request, response, &span);
+                        Receiver::Answered(Box::new(answer), self.now_ns())
                     }
                     ResponseSlot::Pending(receiver) => Receiver::Read(receiver, span),
                     // A dropped callback responds, so this one was leaked.
@@ -358,6 +355,8 @@ impl World {
                 // Exercise both gets and snapshots.
                 _ if request.batch.is_some() => ReadCommand::Snap,
                 AskRead::Scan => ReadCommand::Snap,
+                // A get on the Raft thread takes no snapshot. `Client` asks for one, as TiKV does.
+                _ if self.routed_read_cost(request.node).snapshot_ns > 0 => ReadCommand::Snap,
                 AskRead::Leader | AskRead::Quorum | AskRead::Replica => {
                     ReadCommand::Get { key: request.key.clone() }
                 }

@@ -10,7 +10,7 @@ use crate::peer::Peer;
 use crate::region::{PeerMeta, Region};
 use crate::sim::command::Command;
 use crate::sim::command::words::escaped;
-use crate::sim::disk::Disk;
+use crate::sim::disk::{Disk, ReadCost};
 use crate::sim::oracle::Invariant;
 use crate::sim::world::World;
 use crate::sim::world::requests::AskRead;
@@ -37,7 +37,9 @@ impl World {
             while self.node(node).paused_reading > 0 {
                 self.resume_reading(node);
             }
-            self.node_mut(node).disk_extra_ns = 0;
+            let faults = self.node_mut(node);
+            (faults.disk_extra_ns, faults.apply_extra_ns) = (0, 0);
+            faults.read_cost = ReadCost::default();
             self.restart(node);
         }
         self.calm_down();

@@ -1,14 +1,19 @@
 //! Pending requests and their responses.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Wake, Waker};
+
 use tokio::sync::oneshot;
-use tokio::sync::oneshot::error::TryRecvError;
+use tokio::task::unconstrained;
 
 use crate::error::Error;
 use crate::ids::RegionId;
 use crate::raft_kv::record::record_write;
-use crate::raft_kv::{Attempt, RaftKv};
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, WriteResponse};
-use crate::sim::disk::{Disk, DiskSnapshot};
+use crate::sim::clock::TrueTime;
+use crate::sim::disk::DiskSnapshot;
 use crate::sim::world::requests::OpId;
 use crate::trace::context::Tracer;
 
@@ -55,51 +60,118 @@ impl Answer {
     }
 }
 
-/// The pending requests, oldest first.
-#[derive(Debug, Default)]
-pub(in crate::sim) struct Waiting(Vec<(OpId, Receiver)>);
+/// A response that its caller has yet to handle.
+pub(in crate::sim) enum Response {
+    /// The response to a read, with the span of the read.
+    Read(Box<ReadResponse<DiskSnapshot>>, tracing::Span),
+    /// Any other, which is recorded already.
+    Recorded(Box<Answer>),
+}
+
+/// The requests that have a response: its true time in nanoseconds, and their sequence number.
+type Due = Arc<Mutex<BTreeSet<(u64, u64)>>>;
+
+/// Marks a request as due when its callback responds. A search of all pending requests after each event
+/// would take quadratic time during a stall.
+struct Notifier {
+    sequence: u64,
+    time: TrueTime,
+    due: Due,
+}
+
+impl Wake for Notifier {
+    fn wake(self: Arc<Self>) {
+        lock(&self.due).insert((self.time.now_ns(), self.sequence));
+    }
+}
+
+fn lock(due: &Due) -> MutexGuard<'_, BTreeSet<(u64, u64)>> {
+    due.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The pending requests.
+#[derive(Debug)]
+pub(in crate::sim) struct Waiting {
+    /// The requests by their sequence number, which is the order in which they were added.
+    pending: BTreeMap<u64, (OpId, Receiver)>,
+    added: u64,
+    time: TrueTime,
+    due: Due,
+}
 
 impl Waiting {
+    pub(in crate::sim) fn new(time: TrueTime) -> Self {
+        Waiting { pending: BTreeMap::new(), added: 0, time, due: Due::default() }
+    }
+
     /// Adds a pending request.
-    pub(in crate::sim) fn add(&mut self, op: OpId, receiver: Receiver) {
-        self.0.push((op, receiver));
+    pub(in crate::sim) fn add(&mut self, op: OpId, mut receiver: Receiver) {
+        self.added += 1;
+        match &mut receiver {
+            Receiver::Read(channel, _) => self.watch(channel),
+            Receiver::Write(channel, _) => self.watch(channel),
+            Receiver::Answered(_, at_ns) => {
+                lock(&self.due).insert((*at_ns, self.added));
+            }
+        }
+        self.pending.insert(self.added, (op, receiver));
+    }
+
+    /// Makes the last added request due as soon as its channel has a response, or is closed.
+    fn watch<T>(&self, channel: &mut oneshot::Receiver<T>) {
+        let (time, due) = (self.time.clone(), Arc::clone(&self.due));
+        let waker = Waker::from(Arc::new(Notifier { sequence: self.added, time, due }));
+        if !channel.is_empty() {
+            return waker.wake();
+        }
+
+        // Within a tokio task, an exhausted budget would keep the waker from being registered.
+        if pin!(unconstrained(channel)).poll(&mut Context::from_waker(&waker)).is_ready() {
+            waker.wake();
+        }
     }
 
     /// Removes a pending request and returns its receiver.
     pub(in crate::sim) fn take(&mut self, op: OpId) -> Option<Receiver> {
-        let position = self.0.iter().position(|(waiting, _)| *waiting == op)?;
-        Some(self.0.remove(position).1)
+        let (&sequence, _) = self.pending.iter().find(|(_, (waiting, _))| *waiting == op)?;
+        Some(self.pending.remove(&sequence)?.1)
     }
 
-    /// Takes the available responses.
-    pub(in crate::sim) fn take_answered(
-        &mut self,
-        now_ns: u64,
-        tracer: &Tracer,
-    ) -> Vec<(OpId, Answer)> {
-        let mut answered = Vec::new();
-        self.0.retain_mut(|(op, receiver)| {
-            let answer = match receiver {
-                Receiver::Answered(_, from_ns) if *from_ns > now_ns => return true,
-                Receiver::Answered(answer, _) => Ok(std::mem::take(&mut **answer)),
-                Receiver::Read(receiver, span) => receiver.try_recv().map(|response| {
-                    RaftKv::<Disk>::record_response(tracer, span, &response, Attempt::Only);
-                    Answer::from_read(response)
-                }),
-                Receiver::Write(receiver, span) => receiver.try_recv().map(|response| {
-                    record_write(tracer, span, &response);
-                    Answer::from_write(response)
-                }),
-            };
-            let answer = match answer {
-                Ok(answer) => answer,
-                Err(TryRecvError::Empty) => return true,
-                // A dropped callback responds, so this one was leaked.
-                Err(TryRecvError::Closed) => Answer::default(),
-            };
-            answered.push((*op, answer));
-            false
-        });
-        answered
+    /// The times after `now_ns` at which a response is due, in nanoseconds.
+    pub(in crate::sim) fn due_after(&self, now_ns: u64) -> BTreeSet<u64> {
+        lock(&self.due).range((now_ns + 1, 0)..).map(|(at_ns, _)| *at_ns).collect()
+    }
+
+    /// Takes the responses that are due, the oldest request first.
+    pub(in crate::sim) fn take_due(&mut self, tracer: &Tracer) -> Vec<(OpId, Response)> {
+        let (now_ns, mut sequences) = (self.time.now_ns(), Vec::new());
+        let mut due = lock(&self.due);
+        while due.first().is_some_and(|(at_ns, _)| *at_ns <= now_ns) {
+            sequences.extend(due.pop_first().map(|(_, sequence)| sequence));
+        }
+        drop(due);
+        sequences.sort_unstable();
+
+        // A request that timed out is no longer pending.
+        let requests = sequences.iter().filter_map(|sequence| self.pending.remove(sequence));
+        requests.map(|(op, receiver)| (op, receiver.into_response(tracer))).collect()
+    }
+}
+
+impl Receiver {
+    fn into_response(self, tracer: &Tracer) -> Response {
+        let response = match self {
+            Receiver::Answered(answer, _) => Ok(Response::Recorded(answer)),
+            Receiver::Read(mut channel, span) => {
+                channel.try_recv().map(|response| Response::Read(Box::new(response), span))
+            }
+            Receiver::Write(mut channel, span) => channel.try_recv().map(|response| {
+                record_write(tracer, &span, &response);
+                Response::Recorded(Box::new(Answer::from_write(response)))
+            }),
+        };
+
+        // A dropped callback responds, so one without a response was leaked.
+        response.unwrap_or_else(|_| Response::Recorded(Box::default()))
     }
 }

@@ -1,8 +1,12 @@
 //! Executes scripted and random commands, and maps requests back to commands.
 
+use crate::ids::RegionId;
 use crate::region::PeerRole;
 use crate::request::admin::{AdminCommand, PeerChange, PeerChangeKind};
-use crate::sim::command::{Burden, ClockChange, Command, Edges, Member, Part, ReadHow, SplitAt};
+use crate::sim::clock::whole_ns;
+use crate::sim::command::{
+    Burden, ClockChange, Command, Edges, LEADER, Member, Part, ReadHow, SplitAt,
+};
 use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, Request, RequestBody};
 
@@ -44,7 +48,7 @@ impl World {
     }
 
     /// The request that a command submits, if any.
-    fn request_for(&mut self, command: &Command) -> Option<Request> {
+    pub(in crate::sim) fn request_for(&mut self, command: &Command) -> Option<Request> {
         match command {
             Command::Transfer { region, to } => {
                 let from = self.leader(*region).unwrap_or(*to);
@@ -54,7 +58,7 @@ impl World {
             }
             Command::Write { node, key, value, client } => {
                 let body = RequestBody::Write(value.clone());
-                let request = Request::new(*node, self.region_for(key), key, body);
+                let request = self.key_request(*node, key, body);
                 Some(Request { reader: *client, ..request })
             }
             Command::Read { node, key, how, version, client } => {
@@ -65,8 +69,7 @@ impl World {
                         (AskRead::Leader, id.map(|id| (id, *is_last)))
                     }
                 };
-                let request =
-                    Request::new(*node, self.region_for(key), key, RequestBody::Read(ask));
+                let request = self.key_request(*node, key, RequestBody::Read(ask));
                 let request = Request { reader: *client, batch, ..request };
                 Some(self.in_version(request, *version))
             }
@@ -86,6 +89,21 @@ impl World {
             }
             _ => None,
         }
+    }
+
+    /// A request for the region of `key`, to a node or to its [`LEADER`].
+    fn key_request(&self, node: u64, key: &[u8], body: RequestBody) -> Request {
+        let region = self.region_for(key);
+        if node != LEADER {
+            return Request::new(node, region, key, body);
+        }
+
+        // While no node leads, a client keeps asking the last leader that PD has heard of.
+        let leader = self.leader(region).or_else(|| {
+            let (region, last_leader) = self.pd.region(RegionId(region))?;
+            Some(last_leader.or(region.peers.first().copied())?.store_id)
+        });
+        Request::new(leader.unwrap_or(1), region, key, body)
     }
 
     /// Executes a command that submits no request. Returns the number of messages released or
@@ -125,6 +143,9 @@ impl World {
             Command::Downgrade { nodes } => each(nodes, &mut |node| self.downgrade(node)),
             Command::SetRoom { node, room } => self.set_disk_room(*node, *room),
             Command::StallDisk { node, extra } => self.stall_disk(*node, *extra),
+            Command::StallApply { node, extra } => {
+                self.node_mut(*node).apply_extra_ns = whole_ns(*extra)
+            }
             Command::Burden { node, burden } => match *burden {
                 Burden::Snapshots { each } => self.slow_snapshots(*node, each),
                 Burden::Blocks { count, each } => self.lose_cache(*node, count.into(), each),
@@ -156,11 +177,16 @@ impl World {
                 edges.pairs().for_each(|(from, to)| self.slow(from, to, *extra));
             }
             Command::Spoil { fault, percent } => self.set_network_fault(*fault, *percent),
+            Command::Lose { edges, percent } => {
+                for (from, to) in edges.pairs() {
+                    self.network.edge(from, to).drop_percent = *percent;
+                }
+            }
             Command::Cut { edges } => edges.pairs().for_each(|(from, to)| self.cut(from, to)),
             Command::Mend { edges } => edges.pairs().for_each(|(from, to)| self.mend(from, to)),
             Command::Isolate { nodes } => {
                 let others = (1..=self.nodes()).filter(|node| !nodes.contains(node)).collect();
-                let edges = Edges { from: nodes.clone(), to: others };
+                let edges = Edges::new(nodes.clone(), others);
                 for (node, other) in edges.pairs() {
                     self.cut(node, other);
                     self.cut(other, node);

@@ -120,19 +120,19 @@ impl World {
         self.node_mut(node).disk_extra_ns = whole_ns(extra);
     }
 
-    /// Sets the duration of an engine snapshot for a node's readers; zero removes it.
+    /// Sets the duration of an engine snapshot on a node; zero removes it.
     pub fn slow_snapshots(&mut self, node: u64, span: Duration) {
         self.node_mut(node).read_cost.snapshot_ns = whole_ns(span);
     }
 
-    /// Makes each get and scan of a node's readers read `blocks` blocks, taking `each` per block.
+    /// Makes each get and scan on a node read `blocks` blocks, taking `each` per block.
     /// Zero removes it.
     pub fn lose_cache(&mut self, node: u64, blocks: u64, each: Duration) {
         let read_cost = &mut self.node_mut(node).read_cost;
         (read_cost.blocks, read_cost.block_ns) = (blocks, whole_ns(each));
     }
 
-    /// Makes each scan of a node's readers skip `tombstones` tombstones, taking `each` per
+    /// Makes each scan on a node skip `tombstones` tombstones, taking `each` per
     /// tombstone. Zero removes it.
     pub fn add_tombstones(&mut self, node: u64, tombstones: u64, each: Duration) {
         let read_cost = &mut self.node_mut(node).read_cost;

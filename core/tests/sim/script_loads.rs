@@ -1,0 +1,124 @@
+//! Background loads, the faults that they meet, and scripts as people type them.
+
+use raftlens_core::sim::script::{Played, play};
+
+/// Plays commands, separated by `;`, in a world whose leader n1 has written `k`.
+fn run(commands: &str) -> Played {
+    let script = format!("world;elect n1;write n1 k v;run 25ms;{commands}").replace(';', "\n");
+    let played = play(&script, &[]).expect("a valid script");
+    assert_eq!(played.violations, [], "{}", played.text);
+    played
+}
+
+/// Returns the true latency of each answered read, in microseconds.
+fn read_latencies(played: &Played) -> Vec<u64> {
+    let history = played.world.as_ref().expect("a world").history();
+    let reads = history.ops.iter().filter(|op| !op.is_write());
+    reads.filter_map(|op| Some((op.returned_ns? - op.invoked_ns) / 1_000)).collect()
+}
+
+#[test]
+fn loads_overlap_and_run_to_their_ends_after_the_last_line() {
+    let played = run("a: repeat 10ms for 1s read n2 k replica;b: repeat 20ms for 1s write n1 x;\
+                      c: repeat 20ms for 1s write n1 x;run 95ms;result b");
+
+    assert_eq!(read_latencies(&played).len(), 100);
+    assert_eq!(played.text.matches("write n1 x\n  -> 50 times written\n").count(), 2);
+    assert!(played.text.ends_with("result b\n  -> 5 times written\n"), "{}", played.text);
+    assert_eq!(play(&played.text, &[]).unwrap().text, played.text);
+
+    let mut world = played.world.unwrap();
+    assert!(world.now_ns() < 1_010_000_000);
+    assert!(world.check_history());
+}
+
+#[test]
+fn a_load_follows_the_leader() {
+    let played = run("a: repeat 10ms for 1s read leader k;run 105ms;transfer n2;wait a");
+    assert_eq!(read_latencies(&played).len(), 100);
+
+    let story = played.world.unwrap().story();
+    assert_eq!(story.operations.values().filter(|operation| operation.node == 2).count(), 89);
+}
+
+#[test]
+fn a_load_on_a_paused_node_ends() {
+    let played = run("pause all n1;a: repeat 10ms for 100ms read n1 k;wait a");
+    assert!(played.text.contains("10 times no answer yet"), "{}", played.text);
+}
+
+#[test]
+fn a_short_interval_gives_the_exact_count() {
+    assert_eq!(read_latencies(&run("repeat 1us for 3ms read n1 k")).len(), 3_000);
+}
+
+#[test]
+fn slow_apply_delays_the_reads_of_that_node_until_it_ends() {
+    let played = run("stall apply n3 20ms;write n1 k b;read n2 k replica;read n3 k replica;\
+                      stall apply n3 0ms;write n1 k c;read n3 k replica");
+    assert!(matches!(read_latencies(&played)[..], [..1_000, 19_000..21_000, ..1_000]));
+}
+
+#[test]
+fn only_the_named_link_loses_messages() {
+    let played = run(
+        "lose n1<->n3 100%;read n2 k replica;read n3 k replica 10ms;lose * 0%;read n3 k replica",
+    );
+    assert!(
+        matches!(read_latencies(&played)[..], [..1_000, 10_000..50_000, ..1_000]),
+        "{}",
+        played.text
+    );
+}
+
+#[test]
+fn a_burden_slows_every_kind_of_read() {
+    for burden in ["blocks 10 500us", "snapshots 5ms"] {
+        for read in [
+            "read n1 k",
+            "read n1 k quorum",
+            "read n1 k scan",
+            "read n2 k replica",
+            "run 200ms;read n1 k",
+            "run 200ms;read n1 k scan",
+            "batch b n1;read n1 k last-of=b",
+        ] {
+            let latencies =
+                read_latencies(&run(&format!("burden n1 {burden};burden n2 {burden};{read}")));
+            assert!(matches!(latencies[..], [5_000..5_500]), "{burden}, {read}: {latencies:?}");
+        }
+    }
+}
+
+#[test]
+fn gets_on_the_raft_thread_wait_for_each_other() {
+    let played =
+        run("burden n2 blocks 10 500us;a: read n2 k replica;b: read n2 k replica;run 20ms");
+    assert!(matches!(read_latencies(&played)[..], [5_000..5_500, 10_000..10_500]));
+}
+
+#[test]
+fn a_read_that_outlasts_its_lease_reaches_the_raft_thread_only_after_its_snapshot() {
+    // Ticks wake that thread meanwhile.
+    let played = run("burden n1 snapshots 90ms;a: read n1 k;burden n1 snapshots 0ms;run 200ms");
+    assert!(matches!(read_latencies(&played)[..], [90_000..91_000]), "{}", played.text);
+}
+
+#[test]
+fn other_spellings_give_the_same_run() {
+    let hash = |script: &str| play(script, &[]).unwrap().world.unwrap().trace_hash();
+    let plain =
+        "world\nelect n1\nslow n1->n3 1500us\nslow n3->n1 1500us\nrun 100us\nread n3 k replica\n";
+    let typed = "\u{feff}world # seed=9\nelect n1\t#first\nslow n1<->n3 1.5ms\nrun 100µs\n\
+                 read n3 k replica # do not stop as planned\n";
+
+    for end in ["\n", "\r\n", "\r"] {
+        assert_eq!(hash(&typed.replace('\n', end)), hash(plain), "{end:?}");
+    }
+}
+
+#[test]
+fn a_key_and_a_value_may_still_begin_like_a_comment() {
+    let played = run("write n1 #k #1 # a comment;read n1 #k");
+    assert!(played.text.ends_with("-> #1, by lease_local\n"), "{}", played.text);
+}
