@@ -16,7 +16,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use std::{env, fs};
 
-use raftlens_cluster::{Cluster, ClusterConfig, ReadFrom, StoreId, TraceSet, write_otlp_protobuf};
+use raftlens_cluster::{Cluster, ClusterConfig, ReadFrom, StoreId, TraceSet, save};
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Options, draw};
 
 const USAGE: &str = "usage: read_path [--lease MS] [--link MS] [--disk MS] [--output DIRECTORY]";
@@ -62,7 +62,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
     // Without the feature `rocksdb` of `raftlens-cluster`, the data stays in memory.
     let mut config = ClusterConfig::new(knobs.output.join("data"), Vec::new());
     if let Some(lease) = knobs.lease {
-        config.config.max_leader_lease = lease;
+        config = config.with_lease(lease);
     }
 
     let cluster = raftlens_cluster::start(config).await?;
@@ -113,7 +113,7 @@ async fn run_workload(
 
         let mut from = ReadFrom::Leader;
         if round % 10 == 0 {
-            client.write(KEY, Some(round.to_string().into_bytes())).await?;
+            client.put(KEY, round.to_string().as_bytes()).await?;
             from = ReadFrom::Replica(FOLLOWERS[0]);
         }
 
@@ -135,7 +135,7 @@ fn write_files(traces: &TraceSet, directory: &Path) -> Result<(), Box<dyn Error>
     }
 
     let path = directory.join("spans.otlp.pb");
-    write_otlp_protobuf(traces, &path)?;
+    save(traces, &path)?;
     println!("wrote {}", path.display());
     Ok(())
 }

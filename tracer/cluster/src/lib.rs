@@ -3,19 +3,18 @@
 //! ```no_run
 //! use std::time::Duration;
 //!
-//! use raftlens_cluster::{ClusterConfig, write_otlp_protobuf};
+//! use raftlens_cluster::ClusterConfig;
 //!
 //! # #[tokio::main]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let mut config = ClusterConfig::new("data", Vec::new());
-//! config.config.max_leader_lease = Duration::from_millis(5);
+//! let config = ClusterConfig::new("data", Vec::new()).with_lease(Duration::from_millis(5));
 //! let cluster = raftlens_cluster::start(config).await?;
 //!
 //! for _ in 0..100 {
 //!     cluster.client().get(b"key").await?;
 //!     tokio::time::sleep(Duration::from_millis(10)).await;
 //! }
-//! write_otlp_protobuf(&cluster.stop().await?, "reads.otlp.pb".as_ref())?;
+//! raftlens_cluster::save(&cluster.stop().await?, "reads.otlp.pb")?;
 //! # Ok(())
 //! # }
 //! ```
@@ -24,13 +23,20 @@
 //! |---|---|
 //! | send the traces to Jaeger | `start_with_otlp`, with the feature `otlp` |
 //! | delay a link, or slow a disk | [`Cluster::delay_link`], [`Cluster::slow_disk`] |
-//! | keep the program's own subscriber | [`tracer`] |
+//! | find or move the leader | [`Cluster::leader`], [`Cluster::transfer_leader`] |
+//! | stop or restart a node | [`Cluster::stop_store`], [`Cluster::restart_store`] |
+//! | record only with the program's own subscriber | [`tracer`] |
 //! | store the data on disk | the feature `rocksdb`; without it, the path of the data is only a name |
 
+#[cfg(feature = "otlp")]
+mod export;
+mod file;
 mod propagation;
 mod recording;
+mod tee;
 mod traced;
 
+pub use file::save;
 pub use propagation::tracer;
 pub use raftlens_core as store;
 #[doc(no_inline)]

@@ -1,9 +1,18 @@
 //! Connects two independent crates: the store needs span IDs, and the recorder has them.
 
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use raftlens_core::{HandOver, Propagator, TraceContext as StoreContext, Tracer};
 use raftlens_record::TraceContext;
 use raftlens_record::model::{SpanId, TraceId};
-use tracing::Span;
+use tracing::{Dispatch, Span};
+
+use crate::tee::Tee;
+
+/// The host's context of a span is kept for at least this many later ones: about as many spans as a
+/// one-line chart holds.
+const KEPT_CONTEXTS: usize = 1 << 18;
 
 /// Returns the value of `ClusterConfig::tracer` for a program that installs its own subscriber: a flight
 /// recorder, or the OpenTelemetry layer of `raftlens_record::init`.
@@ -33,6 +42,71 @@ impl Propagator for RecordedIds {
 
     fn follow(&self, span: &Span, from: StoreContext, kind: HandOver) {
         TraceContext::follow(span, from_store(from), kind.as_str());
+    }
+}
+
+/// Returns the tracer of a cluster whose spans go to `tee`.
+pub(crate) fn tee_tracer(tee: Tee) -> Tracer {
+    Tracer::new(TeeIds::default()).with_subscriber(Dispatch::new(tee))
+}
+
+/// Gives the store the IDs of the recording, and repeats each link with the IDs of the host, if it has any.
+#[derive(Default)]
+struct TeeIds(Mutex<HostContexts>);
+
+/// The host's context for each recorded one, in two generations. A link may name a span that has closed.
+#[derive(Default)]
+struct HostContexts {
+    recent: HashMap<StoreContext, StoreContext>,
+    older: HashMap<StoreContext, StoreContext>,
+}
+
+impl HostContexts {
+    fn insert(&mut self, recorded: StoreContext, of_host: StoreContext) {
+        if self.recent.len() >= KEPT_CONTEXTS {
+            self.older = std::mem::take(&mut self.recent);
+        }
+        self.recent.insert(recorded, of_host);
+    }
+
+    fn get(&self, recorded: StoreContext) -> Option<StoreContext> {
+        self.recent.get(&recorded).or_else(|| self.older.get(&recorded)).copied()
+    }
+}
+
+impl TeeIds {
+    fn contexts(&self) -> MutexGuard<'_, HostContexts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Calls `act` with each copy of `span`, and with `from` as the subscriber of that copy knows it.
+    fn for_each_copy(&self, span: &Span, from: StoreContext, act: impl Fn(&Span, StoreContext)) {
+        let Some(copies) = Tee::copies_of(span) else { return };
+        act(&copies.recorded, from);
+
+        let of_host = self.contexts().get(from);
+        if let Some(from) = of_host {
+            act(&copies.of_host, from);
+        }
+    }
+}
+
+impl Propagator for TeeIds {
+    fn context_of(&self, span: &Span) -> Option<StoreContext> {
+        let copies = Tee::copies_of(span)?;
+        let context = RecordedIds.context_of(&copies.recorded)?;
+        if let Some(of_host) = RecordedIds.context_of(&copies.of_host) {
+            self.contexts().insert(context, of_host);
+        }
+        Some(context)
+    }
+
+    fn link(&self, span: &Span, from: StoreContext, kind: HandOver) {
+        self.for_each_copy(span, from, |span, from| RecordedIds.link(span, from, kind));
+    }
+
+    fn follow(&self, span: &Span, from: StoreContext, kind: HandOver) {
+        self.for_each_copy(span, from, |span, from| RecordedIds.follow(span, from, kind));
     }
 }
 

@@ -1,48 +1,63 @@
-//! The flight recorder of the process, which traced clusters use one after another.
+//! The flight recorder of a traced cluster: the global subscriber if that is free, and otherwise its own.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use raftlens_core::Tracer;
 use raftlens_record::model::TraceSet;
 use raftlens_record::model::view::recorded::KEPT;
 use raftlens_record::recorder::FlightRecorder;
+use tracing::dispatcher::{Dispatch, get_default, set_global_default};
 use tracing::level_filters::LevelFilter;
+use tracing::subscriber::NoSubscriber;
 
-use crate::traced::ClusterError;
+use crate::propagation::{tee_tracer, tracer};
+use crate::tee::Tee;
 
 /// The recorder's memory budget, in bytes. Finished traces get 3/8 of it, which is taken as they come.
 const MEMORY_BYTES: usize = 256 << 20;
 
-/// The stores have threads of their own, so only a global subscriber sees their spans. It is `None` if the
-/// program had set another one.
-static RECORDER: OnceLock<Option<FlightRecorder>> = OnceLock::new();
-static IS_IN_USE: AtomicBool = AtomicBool::new(false);
+/// The global subscriber, if a cluster has installed it.
+static GLOBAL: Mutex<Option<Dispatch>> = Mutex::new(None);
+static IS_GLOBAL_IN_USE: AtomicBool = AtomicBool::new(false);
 
-/// The exclusive use of the recorder, until it is dropped.
+/// The exclusive use of a recorder, until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Recording(pub(crate) &'static FlightRecorder);
+pub(crate) struct Recording {
+    pub(crate) recorder: FlightRecorder,
+    is_global: bool,
+}
 
 impl Recording {
-    /// Installs the recorder if necessary. It records nothing yet.
-    pub(crate) fn claim() -> Result<Recording, ClusterError> {
-        let recorder =
-            RECORDER.get_or_init(install).as_ref().ok_or(ClusterError::OtherSubscriber)?;
-        if IS_IN_USE.swap(true, Ordering::AcqRel) {
-            return Err(ClusterError::AlreadyRunning);
+    /// Returns a recording that has not begun, and the tracer that sends a cluster's spans to it.
+    pub(crate) fn claim() -> (Recording, Tracer) {
+        let mut host = get_default(Dispatch::clone);
+
+        // In a program without a subscriber, the recorder becomes that, and so has the program's spans too.
+        if let Some(recorder) = global_recorder(&host) {
+            if !IS_GLOBAL_IN_USE.swap(true, Ordering::AcqRel) {
+                return (Recording { recorder, is_global: true }, tracer());
+            }
+
+            // Another cluster has that recorder, and must not get the spans of this one.
+            host = Dispatch::none();
         }
-        Ok(Recording(recorder))
+
+        let recorder = new_recorder();
+        let tee = Tee::new(Dispatch::new(recorder.clone()), host);
+        (Recording { recorder, is_global: false }, tee_tracer(tee))
     }
 
     /// Starts to keep every trace, with the spans of its stages.
     pub(crate) fn begin(&self) {
-        self.0.keep_all_for(Duration::MAX);
-        self.0.set_level(LevelFilter::INFO);
+        self.recorder.keep_all_for(Duration::MAX);
+        self.recorder.set_level(LevelFilter::INFO);
     }
 
     /// Returns the traces. If some had no room, the first span counts them.
     pub(crate) fn end(self) -> TraceSet {
-        let mut traces = self.0.kept();
+        let mut traces = self.recorder.kept();
 
         // All traces are kept. With the reasons for keeping each, an analysis would take them for a sample.
         for span in &mut traces.spans {
@@ -54,17 +69,35 @@ impl Recording {
 
 impl Drop for Recording {
     fn drop(&mut self) {
-        self.0.set_level(LevelFilter::OFF);
-        drop(self.0.take_kept());
-        IS_IN_USE.store(false, Ordering::Release);
+        self.recorder.set_level(LevelFilter::OFF);
+        drop(self.recorder.take_kept());
+        if self.is_global {
+            IS_GLOBAL_IN_USE.store(false, Ordering::Release);
+        }
     }
 }
 
-fn install() -> Option<FlightRecorder> {
+fn install() -> Option<Dispatch> {
+    let subscriber = Dispatch::new(new_recorder());
+    set_global_default(subscriber.clone()).ok()?;
+    Some(subscriber)
+}
+
+/// Returns the global recorder, unless `host`, the thread's default, is a subscriber of the program.
+fn global_recorder(host: &Dispatch) -> Option<FlightRecorder> {
+    let mut global = GLOBAL.lock().unwrap_or_else(PoisonError::into_inner);
+    if global.is_none() && host.is::<NoSubscriber>() {
+        *global = install();
+    }
+
+    let recorder = global.as_ref()?.downcast_ref::<FlightRecorder>()?;
+    let is_host = host.downcast_ref().is_some_and(|host| std::ptr::eq(host, recorder));
+    (is_host || host.is::<NoSubscriber>()).then(|| recorder.clone())
+}
+
+fn new_recorder() -> FlightRecorder {
     let builder = FlightRecorder::builder().level(LevelFilter::OFF).memory_bytes(MEMORY_BYTES);
 
     // A snapshot of an open trace would repeat its spans, and all traces end with the cluster.
-    let recorder = builder.show_open_after(None).build();
-    tracing::subscriber::set_global_default(recorder.clone()).ok()?;
-    Some(recorder)
+    builder.show_open_after(None).build()
 }

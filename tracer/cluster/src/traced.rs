@@ -6,10 +6,11 @@ use raftlens_core::{Cluster, ClusterConfig, StoreError};
 use raftlens_record::model::TraceSet;
 use raftlens_record::recorder::FlightRecorder;
 #[cfg(feature = "otlp")]
-use raftlens_record::{Destination, ExportError, InitError};
+use raftlens_record::{ExportError, InitError};
 use thiserror::Error;
 
-use crate::propagation::tracer;
+#[cfg(feature = "otlp")]
+use crate::export::Export;
 use crate::recording::Recording;
 
 /// The first leaders are awaited for this many election timeouts: as long as the simulator gives a cluster
@@ -20,13 +21,13 @@ const ELECTION_TIMEOUTS: u32 = 30;
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum ClusterError {
-    /// The program has a global subscriber of its own.
+    /// Never returned: a cluster runs beside the program's subscriber.
     #[error(
         "the program already has a global `tracing` subscriber; to record with that one, set \
          `config.tracer = raftlens_cluster::tracer()` and call `Cluster::start`"
     )]
     OtherSubscriber,
-    /// The traces of two clusters would be mixed up.
+    /// Never returned: several clusters can run at once.
     #[error("another traced cluster is running in this process; stop it first")]
     AlreadyRunning,
     /// A store did not start.
@@ -56,20 +57,21 @@ pub struct TracedCluster {
     cluster: Cluster,
     recording: Recording,
     #[cfg(feature = "otlp")]
-    destination: Option<Destination>,
+    export: Option<Export>,
 }
 
-/// Starts a cluster on the current tokio runtime, and waits for its leaders. From then on, every trace of
-/// the process is recorded in memory, at the level INFO. Beyond 96 MiB the oldest traces are dropped.
+/// Starts a cluster on the current tokio runtime, and waits for its leaders. From then on, its
+/// traces are recorded in memory, at the level INFO. Beyond 96 MiB the oldest traces are dropped.
 ///
-/// It replaces `config.tracer`, and installs a flight recorder as the global subscriber.
+/// It replaces `config.tracer`. Set up a logger or chart first: that then gets the stores' events and spans
+/// too. In a program without one, the recorder becomes the global subscriber.
 ///
 /// # Errors
-/// Fails if the program has another subscriber or another traced cluster, or the cluster does not start.
+/// Fails if a store does not start, or a region elects no leader.
 pub async fn start(mut config: ClusterConfig) -> Result<TracedCluster, ClusterError> {
-    let recording = Recording::claim()?;
+    let (recording, tracer) = Recording::claim();
     let settings = config.config.clone();
-    config.tracer = tracer();
+    config.tracer = tracer;
 
     let cluster = Cluster::start(config).await?;
     let limit = settings.election_timeout().saturating_mul(ELECTION_TIMEOUTS);
@@ -84,7 +86,7 @@ pub async fn start(mut config: ClusterConfig) -> Result<TracedCluster, ClusterEr
         cluster,
         recording,
         #[cfg(feature = "otlp")]
-        destination: None,
+        export: None,
     })
 }
 
@@ -98,38 +100,41 @@ pub async fn start_with_otlp(
     config: ClusterConfig,
     url: &str,
 ) -> Result<TracedCluster, ClusterError> {
-    let destination = Destination::find(Some(url))?;
-    Ok(TracedCluster { destination, ..start(config).await? })
+    let export = Export::new(url, &config.path)?;
+    Ok(TracedCluster { export, ..start(config).await? })
 }
 
 impl TracedCluster {
     /// Returns the recorder. Its `set_level` with TRACE records every function of the read path.
     pub fn recorder(&self) -> &FlightRecorder {
-        self.recording.0
+        &self.recording.recorder
     }
 
-    /// Stops all stores, and returns the recorded spans. Another traced cluster can then start.
+    /// Stops all stores, and returns the recorded spans.
     ///
     /// # Errors
-    /// Fails only if the cluster has an OTLP endpoint, and the traces did not reach it.
+    /// Fails only if the cluster has an OTLP endpoint, and the traces did not reach it. They are then
+    /// saved as `unsent.otlp.pb` in the data directory.
     pub async fn stop(self) -> Result<TraceSet, ClusterError> {
+        let (traces, delivery) = self.stop_and_keep().await;
+        delivery.map(|()| traces)
+    }
+
+    /// Like [`stop`](Self::stop), but returns the recorded spans beside any error.
+    pub async fn stop_and_keep(self) -> (TraceSet, Result<(), ClusterError>) {
         self.cluster.stop().await;
         let traces = self.recording.end();
 
         #[cfg(feature = "otlp")]
-        if let Some(destination) = self.destination {
-            return tokio::task::spawn_blocking(|| send(destination, traces)).await?;
+        if let Some(export) = self.export {
+            let copy = traces.clone();
+            return match tokio::task::spawn_blocking(move || export.send(&copy)).await {
+                Ok(delivery) => (traces, delivery.map_err(ClusterError::Export)),
+                Err(error) => (traces, Err(error.into())),
+            };
         }
-        Ok(traces)
+        (traces, Ok(()))
     }
-}
-
-/// Sends each request with its stages, waits and cause, and returns the spans as they were recorded.
-#[cfg(feature = "otlp")]
-fn send(destination: Destination, traces: TraceSet) -> Result<TraceSet, ClusterError> {
-    let view = raftlens_analysis::show::reader_view::reader_view(&traces).without_background();
-    destination.send(&view.traces)?;
-    Ok(traces)
 }
 
 impl Deref for TracedCluster {

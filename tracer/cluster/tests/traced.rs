@@ -2,17 +2,26 @@
 
 #![allow(clippy::unwrap_used)]
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use raftlens_analysis::analysis::inputs::defects;
 use raftlens_analysis::analysis::{Analysis, Cause, Finding, Options, Place, Population};
-use raftlens_cluster::{ClusterConfig, ClusterError, ReadFrom, StoreId, TraceSet, TracedCluster};
+use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
+use raftlens_record::recorder::FlightRecorder;
 use tempfile::TempDir;
 use tokio::sync::{Mutex, MutexGuard};
+use tracing::Instrument as _;
+use tracing::level_filters::LevelFilter;
+use tracing::span::{Attributes, Id};
+use tracing::subscriber::set_default;
+use tracing_subscriber::layer::{Context, SubscriberExt as _};
+use tracing_subscriber::{Layer, Registry};
 
 const DELAY: Duration = Duration::from_millis(60);
 
-/// A process has one traced cluster at a time.
+/// The tests measure real time, so they take turns.
 static TURN: Mutex<()> = Mutex::const_new(());
 
 async fn start() -> (TracedCluster, TempDir, MutexGuard<'static, ()>) {
@@ -20,6 +29,10 @@ async fn start() -> (TracedCluster, TempDir, MutexGuard<'static, ()>) {
     let data = tempfile::tempdir().unwrap();
     let cluster = raftlens_cluster::start(ClusterConfig::new(data.path(), Vec::new())).await;
     (cluster.unwrap(), data, turn)
+}
+
+async fn start_in(data: &TempDir, name: &str) -> TracedCluster {
+    raftlens_cluster::start(ClusterConfig::new(data.path().join(name), Vec::new())).await.unwrap()
 }
 
 async fn read(cluster: &TracedCluster, count: usize) {
@@ -42,31 +55,132 @@ fn causes(traces: TraceSet) -> Vec<Cause> {
 async fn each_read_has_its_five_stages_and_nothing_else_is_a_read() {
     let (cluster, _data, _turn) = start().await;
     read(&cluster, 3).await;
-    let traces = cluster.stop().await.unwrap();
+    assert_whole_reads(&cluster.stop().await.unwrap(), 3);
+}
 
+fn assert_whole_reads(traces: &TraceSet, count: usize) {
     let reads = Vec::from_iter(traces.spans.iter().filter(|span| &*span.name == "async_snapshot"));
-    assert_eq!(reads.len(), 3);
+    assert_eq!(reads.len(), count);
     for read in reads {
         for stage in ["route", "propose", "inspect", "apply_reads"] {
             let mut own = traces.spans.iter().filter(|span| span.trace_id == read.trace_id);
             assert!(own.any(|span| &*span.name == stage), "no {stage}");
         }
     }
-    assert_eq!(defects::cut_off_stages(&traces), None);
+    assert_eq!(defects::cut_off_stages(traces), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_second_cluster_is_refused_while_the_first_runs() {
-    let (cluster, data, _turn) = start().await;
-    let config = ClusterConfig::new(data.path().join("second"), Vec::new());
+async fn clusters_that_run_at_once_record_only_their_own_reads() {
+    let (first, data, _turn) = start().await;
+    let second = start_in(&data, "second").await;
+    let third = start_in(&data, "third").await;
 
-    let refused = raftlens_cluster::start(config.clone()).await;
-    assert!(matches!(refused, Err(ClusterError::AlreadyRunning)), "{refused:?}");
+    tokio::join!(read(&first, 3), read(&second, 5), read(&third, 7));
+    for (cluster, reads) in [(first, 3), (second, 5), (third, 7)] {
+        assert_whole_reads(&cluster.stop().await.unwrap(), reads);
+    }
+    assert_whole_reads(&start_in(&data, "later").await.stop().await.unwrap(), 0);
+}
 
-    read(&cluster, 1).await;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_value_survives_a_transfer_and_a_restart() {
+    let (mut cluster, _data, _turn) = start().await;
+    cluster.client().put(b"key", b"value").await.unwrap();
+
+    cluster.transfer_leader(b"key", StoreId(2)).await.unwrap();
+    assert_eq!(cluster.leader(b"key"), Some(StoreId(2)));
+
+    cluster.stop_store(StoreId(3)).await;
+    cluster.transfer_leader(b"key", StoreId(3)).await.unwrap_err();
+    cluster.restart_store(StoreId(3)).await.unwrap();
+
+    let answer = cluster.client().read(b"key", ReadFrom::Replica(StoreId(3))).await.unwrap();
+    assert_eq!(answer.value.unwrap(), b"value");
     cluster.stop().await.unwrap();
-    let second = raftlens_cluster::start(config).await.unwrap().stop().await.unwrap();
-    assert!(second.spans.iter().all(|span| &*span.name != "async_snapshot"));
+}
+
+/// A logger that lists the scope of each span that closes, and counts the open ones.
+#[derive(Clone, Default)]
+struct Scopes {
+    closed: Arc<std::sync::Mutex<Vec<String>>>,
+    open: Arc<AtomicI64>,
+}
+
+impl Layer<Registry> for Scopes {
+    fn on_new_span(&self, _: &Attributes<'_>, _: &Id, _: Context<'_, Registry>) {
+        self.open.fetch_add(1, Ordering::Relaxed);
+    }
+
+    fn on_close(&self, id: Id, context: Context<'_, Registry>) {
+        let scope = context.span_scope(&id).unwrap().from_root().map(|span| span.name());
+        self.closed.lock().unwrap().push(Vec::from_iter(scope).join(" > "));
+        self.open.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+#[tokio::test]
+async fn a_logger_keeps_its_filter_and_its_spans_beside_a_cluster() {
+    for (level, logged_reads) in [(LevelFilter::INFO, 4), (LevelFilter::WARN, 0)] {
+        let scopes = Scopes::default();
+        let _logger = set_default(Registry::default().with(scopes.clone().with_filter(level)));
+
+        let (cluster, _data, _turn) = start().await;
+        read(&cluster, 4).instrument(tracing::warn_span!("request")).await;
+        assert_whole_reads(&cluster.stop().await.unwrap(), 4);
+
+        let closed = scopes.closed.lock().unwrap();
+        let count = |scope: &str| closed.iter().filter(|closed| *closed == scope).count();
+        assert_eq!((count("request"), count("request > async_snapshot")), (1, logged_reads));
+        assert_eq!(scopes.open.load(Ordering::Relaxed), 0);
+    }
+}
+
+#[tokio::test]
+async fn the_recorder_of_the_program_also_gets_whole_reads() {
+    let recorder = FlightRecorder::builder().build();
+    recorder.keep_all_for(Duration::MAX);
+    let _chart = set_default(recorder.clone());
+
+    let (cluster, _data, _turn) = start().await;
+    read(&cluster, 4).await;
+    assert_whole_reads(&cluster.stop().await.unwrap(), 4);
+    assert_whole_reads(&recorder.kept(), 4);
+}
+
+#[tokio::test]
+async fn a_stopped_leader_is_named_beside_a_logger() {
+    let _logger = set_default(Registry::default());
+    let (mut cluster, _data, _turn) = start().await;
+    read(&cluster, 30).await;
+    cluster.stop_store(StoreId(1)).await;
+    read(&cluster, 30).await;
+
+    let finding = finding(cluster.stop().await.unwrap(), "member_down", 1);
+    assert_eq!(finding.chain, ["member_down", "leader_change"]);
+}
+
+#[cfg(feature = "otlp")]
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recording_that_is_not_delivered_is_returned_and_saved() {
+    let (_turn, data) = (TURN.lock().await, tempfile::tempdir().unwrap());
+    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let config = ClusterConfig::new(data.path(), Vec::new());
+    let cluster =
+        raftlens_cluster::start_with_otlp(config, &format!("http://{closed}")).await.unwrap();
+    read(&cluster, 3).await;
+
+    let (traces, delivery) = cluster.stop_and_keep().await;
+    let error = delivery.unwrap_err();
+    assert!(matches!(error, raftlens_cluster::ClusterError::Export(_)), "{error}");
+    assert!(error.to_string().contains("unsent.otlp.pb"), "{error}");
+    assert_whole_reads(&traces, 3);
+
+    let saved = raftlens_analysis::analysis::analyze(
+        [data.path().join("unsent.otlp.pb")],
+        &Options::default(),
+    );
+    assert_whole_reads(saved.unwrap().traces().unwrap(), 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
