@@ -289,3 +289,29 @@ fn what_a_collector_forwards_is_recorded() {
         assert_same(&read(&counts.files[0]), &truth);
     }
 }
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn slow_and_failed_reads_get_no_warning() {
+    let jaeger = Jaeger::start();
+    let folder = tempfile::tempdir().unwrap();
+    for incident in ["slow_apply", "partition", "hung_disk"] {
+        let script = format!("examples/incidents/{incident}.sim");
+        succeed(
+            raftlens(folder.path()).args(["sim", "--script", &script, "-o"]).arg(folder.path()),
+        );
+        let file = std::fs::read(folder.path().join("script.jaeger.json")).unwrap();
+        let rows = format::read_shown_as(&file[..], Format::JaegerJson).traces;
+        jaeger.send(&rows);
+
+        let causes = Vec::from_iter(rows.spans.iter().filter(|row| row.name.starts_with("cause")));
+        assert!(causes.len() > 10, "{incident}");
+        for cause in causes {
+            let response = jaeger.get(&format!("/api/traces/{}", cause.trace_id));
+            let response: serde_json::Value = serde_json::from_slice(&response).unwrap();
+            for span in response["data"][0]["spans"].as_array().unwrap() {
+                assert!(span["warnings"].is_null(), "{incident}: {span}");
+            }
+        }
+    }
+}

@@ -11,7 +11,7 @@ use foldhash::{HashMap, HashSet};
 use raftlens_graph::internal::{Mark, span_to_node, units};
 use raftlens_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::analysis::spans::{Attribution, is_read};
+use raftlens_tracer::analysis::spans::{Attribution, SharedRounds, is_read};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::Span;
 use raftlens_tracer::model::read_stages::StageRole::{self, *};
@@ -20,13 +20,15 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::read_walk::{Stages, Walk};
-use super::reads::{MIN_WAIT_SHARES, StateTimes};
+use super::reads::StateTimes;
 
 /// The position of waits and messages among the callees of a node. It is the number of stages below the
 /// root span, without calls, so that those come first.
 pub(super) const AFTER_STAGES: usize = 9;
 /// The waits that are drawn whenever they occur.
 const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];
+/// Any other wait is drawn from this share of the time, from which a node prints its share.
+const MIN_WAIT_SHARE: f64 = 0.05;
 /// The waits before `propose`.
 pub(super) const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
 /// The waits for a confirmed and applied read index, in their order.
@@ -54,6 +56,11 @@ const MAX_KINDS: usize = 8;
 /// Whether a span is a read or one of its stages.
 pub(super) fn is_stage(span: &Span) -> bool {
     is_read(span) || StageRole::of(&span.name).is_some()
+}
+
+/// Whether the leader's lease confirmed a read that went to the Raft thread.
+fn is_served_by_lease(read: &Attribution) -> bool {
+    matches!(read.facts.mode.as_deref(), Some("read_local" | "replica_lease"))
 }
 
 /// The time of one read in each wait state that has no node yet, in nanoseconds.
@@ -109,7 +116,7 @@ impl NamedNodes {
     }
 }
 
-/// The graph of the reads so far, for one choice of waits.
+/// The graph of the reads so far.
 #[derive(Default)]
 pub(super) struct Builder {
     pub(super) graph: FlowGraph,
@@ -118,8 +125,12 @@ pub(super) struct Builder {
     pub(super) drawn: HashSet<WaitState>,
     /// The node that holds the time of each wait state.
     state_nodes: BTreeMap<WaitState, NodeId>,
-    /// The time of each wait state without a node, in nanoseconds.
-    undrawn_ns: StateTimes,
+    /// The time of the wait states without a node, in nanoseconds.
+    undrawn_ns: u128,
+    /// The time in which leaders answered follower reads from their lease, in nanoseconds. The report
+    /// counts it as quorum wait, although those reads waited for no quorum.
+    lease_answers_ns: u64,
+    shared_rounds: SharedRounds,
     /// Stages, messages and logged operations, by name.
     named: NamedNodes,
     /// The number of messages and logged operations among them.
@@ -131,13 +142,13 @@ pub(super) struct Builder {
 }
 
 impl Builder {
-    pub(super) fn new(totals_ns: &StateTimes, marked: Option<WaitState>, min_share: f64) -> Self {
+    pub(super) fn new(totals_ns: &StateTimes, marked: Option<WaitState>) -> Self {
         let total_ns: u128 = totals_ns.values().sum();
 
         let is_drawn = |(state, ns): &(WaitState, u128)| {
             MAIN_WAITS.contains(state)
                 || marked == Some(*state)
-                || *ns as f64 >= total_ns as f64 * min_share
+                || *ns as f64 >= total_ns as f64 * MIN_WAIT_SHARE
         };
         let drawn =
             totals_ns.clone().into_iter().filter(is_drawn).map(|(state, _)| state).collect();
@@ -158,6 +169,7 @@ impl Builder {
             self.graph.emphasis.pinned.extend(stages);
         }
 
+        self.finish_quorum_wait();
         self.add_legend();
         self.label_conditions();
         self.drop_rare_edges();
@@ -165,11 +177,29 @@ impl Builder {
         (self.graph, self.state_nodes)
     }
 
+    fn finish_quorum_wait(&mut self) {
+        let Some(&id) = self.state_nodes.get(&WaitState::Quorum) else {
+            self.undrawn_ns += u128::from(self.lease_answers_ns);
+            return;
+        };
+
+        self.add_time(id, WaitState::Quorum, self.lease_answers_ns);
+        if let Some(shared) = self.shared_rounds.describe() {
+            self.graph.node_mut(id).add_note(shared);
+        }
+    }
+
     pub(super) fn add_read(&mut self, assembly: &Assembly<'_>, read: &Attribution) {
         let spans = &assembly.traces().spans;
         let root = self.add_span(assembly, &spans[read.root]);
         let mut left: UndrawnWaits = read.by_state().filter(|(_, ns)| *ns > 0).collect();
         self.graph.annotations.total_ns += left.values().map(|ns| u128::from(*ns)).sum::<u128>();
+
+        self.shared_rounds.add(&read.facts);
+        if is_served_by_lease(read) {
+            let ns = left.remove(&WaitState::Quorum).unwrap_or(0);
+            self.lease_answers_ns = self.lease_answers_ns.saturating_add(ns);
+        }
 
         // A logged request has only waits.
         let mut stages = Stages::default();
@@ -220,7 +250,7 @@ impl Builder {
                         last = wait;
                     }
                 }
-                None => *self.undrawn_ns.entry(state).or_default() += u128::from(ns),
+                None => self.undrawn_ns += u128::from(ns),
             }
         }
 
@@ -278,9 +308,7 @@ impl Builder {
                 WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
                     read.facts.asked_leader()
                 }
-                WaitState::Quorum => {
-                    read.facts.error.is_none() && read.facts.mode.as_deref() != Some("read_local")
-                }
+                WaitState::Quorum => read.facts.error.is_none() && !is_served_by_lease(read),
                 _ => true,
             };
             if self.drawn.contains(&state) && (is_passed || left.contains_key(&state)) {
@@ -439,25 +467,15 @@ impl Builder {
         }
     }
 
-    /// Says how much time has no node, and names the waits that would have printed their share.
+    /// Says how much time has no node.
     fn add_legend(&mut self) {
-        let total_ns = self.graph.annotations.total_ns.max(1);
-        let percent = |ns: u128| ns as f64 / total_ns as f64 * 100.0;
-        let (named, minor): (Vec<_>, Vec<_>) =
-            self.undrawn_ns.iter().partition(|(_, ns)| percent(**ns) >= MIN_WAIT_SHARES[0] * 100.0);
-
-        let mut parts = Vec::new();
-        for (state, ns) in named {
-            parts.push(format!("{} {:.0}%", wait_label(*state), percent(*ns)));
-        }
-        if let rest @ 0.5.. = percent(minor.iter().map(|(_, ns)| **ns).sum()) {
-            parts.push(format!("other waits {rest:.0}%"));
-        }
-        if !parts.is_empty() {
+        let percent =
+            self.undrawn_ns as f64 / self.graph.annotations.total_ns.max(1) as f64 * 100.0;
+        if percent >= 0.5 {
             self.graph
                 .annotations
                 .legend
-                .push(format!("not drawn: {} of the time", parts.join(", ")));
+                .push(format!("not drawn: other waits {percent:.0}% of the time"));
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The call flow of Raft reads, with its finding and as many waits as are legible.
+//! The call flow of Raft reads, with its finding and its largest waits.
 
 use std::collections::BTreeMap;
 
 use raftlens_graph::FlowGraph;
-use raftlens_graph::internal::{Distribution, PlotKind, ReportSummary, Sample, is_legible, units};
+use raftlens_graph::internal::{Distribution, PlotKind, ReportSummary, Sample, units};
 use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::analysis::spans::{Attribution, is_read};
 use raftlens_tracer::analysis::{Finding, WaitState};
@@ -15,10 +15,6 @@ use super::requests::in_time_order;
 use super::{
     CallFlow, CallFlowError, CallFlowOptions, Drawn, Waits, distribution, draws_reads, finding,
 };
-
-/// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
-/// adds a rank, which makes all text smaller.
-pub(super) const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
 
 /// The time of reads in each wait state, in nanoseconds.
 pub(super) type StateTimes = BTreeMap<WaitState, u128>;
@@ -36,8 +32,7 @@ pub(super) struct ReadFlow<'a> {
     finding: Option<&'a Finding>,
     affected: TraceIds,
     marked: Option<WaitState>,
-    /// One for each distinct choice of waits, with the most waits first.
-    builders: Vec<Builder>,
+    builder: Builder,
     /// The same reads with every function, if the options may ask for those.
     detailed: Option<Builder>,
     blocking_work: Option<BlockingWork>,
@@ -86,19 +81,14 @@ impl<'a> ReadFlow<'a> {
         let marked =
             finding.and_then(|finding| marked_state(&state_times(own), finding.wait_state));
 
-        let mut builders =
-            Vec::from(MIN_WAIT_SHARES.map(|share| Builder::new(totals_ns, marked, share)));
-        builders.dedup_by(|one, other| one.drawn == other.drawn);
-
         let may_need_functions = options.max_nodes.is_some() || names_functions(options);
-        let detailed = may_need_functions
-            .then(|| Builder::new(totals_ns, marked, MIN_WAIT_SHARES[0]).with_functions());
+        let detailed = may_need_functions.then(|| Builder::new(totals_ns, marked).with_functions());
         ReadFlow {
             detailed,
             finding,
             affected,
             marked,
-            builders,
+            builder: Builder::new(totals_ns, marked),
             blocking_work: finding.and_then(BlockingWork::new),
             samples: Vec::new(),
             has_logged: false,
@@ -114,7 +104,7 @@ impl<'a> ReadFlow<'a> {
         }
 
         for read in reads {
-            for builder in self.builders.iter_mut().chain(&mut self.detailed) {
+            for builder in std::iter::once(&mut self.builder).chain(&mut self.detailed) {
                 builder.add_read(assembly, read);
             }
             self.samples.push((
@@ -128,7 +118,7 @@ impl<'a> ReadFlow<'a> {
 
     /// Returns the stages or, for a higher node limit, also the functions around them.
     pub(super) fn finish(mut self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
-        let stages = self.legible_stages(options);
+        let stages = self.stages(options);
         let has_room = options.max_nodes.is_some_and(|max| max > stages.node_count());
 
         let Some(builder) = self.detailed.take().filter(|_| has_room || names_functions(options))
@@ -147,20 +137,15 @@ impl<'a> ReadFlow<'a> {
         Ok(CallFlow { graph, drawn: Drawn::All, full_node_count })
     }
 
-    /// Returns the graph with as many of the minor waits as are legible.
-    fn legible_stages(&mut self, options: &CallFlowOptions) -> FlowGraph {
-        let mut builders = std::mem::take(&mut self.builders).into_iter();
-        let mut graph = FlowGraph::default();
-        while let Some(builder) = builders.next() {
-            graph = self.graph(builder);
-            self.describe(&mut graph, options);
-            for (identity, note) in &options.stage_notes {
-                if let Some(id) = graph.find_identity(identity) {
-                    graph.node_mut(id).add_note(note.clone());
-                }
-            }
-            if builders.len() > 0 && is_legible(&graph) {
-                break;
+    /// Returns the graph of the stages and their waits.
+    fn stages(&mut self, options: &CallFlowOptions) -> FlowGraph {
+        let builder = std::mem::take(&mut self.builder);
+        let mut graph = self.graph(builder);
+        self.describe(&mut graph, options);
+
+        for (identity, note) in &options.stage_notes {
+            if let Some(id) = graph.find_identity(identity) {
+                graph.node_mut(id).add_note(note.clone());
             }
         }
         graph

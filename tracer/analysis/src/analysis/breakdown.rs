@@ -9,6 +9,7 @@ use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
 use crate::account::raft::facts::ReadKind;
+use crate::account::raft::shared_rounds::SharedRounds;
 use crate::account::what_if::Outcome;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::defects::Defect;
@@ -81,6 +82,8 @@ pub struct StoreBreakdown {
     pub durations: Sketch,
     /// The time per wait state, largest first.
     pub states: Vec<StateTotal>,
+    /// The ReadIndex rounds with several reads.
+    pub shared_rounds: SharedRounds,
     /// The slow threshold of each read mode.
     pub thresholds: Vec<StoreThreshold>,
     /// The slow and failed requests in groups, by descending total latency.

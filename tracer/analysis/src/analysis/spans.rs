@@ -14,4 +14,5 @@ pub use crate::account::raft::attribution::{
     Attribution, attribute, is_read, is_store_span, is_store_work, is_write,
 };
 pub use crate::account::raft::facts::ThreadActivity;
+pub use crate::account::raft::shared_rounds::SharedRounds;
 pub use crate::results::one_request::{ComparedPart, Comparison, PartChange, TimeReason, TimeRow};

@@ -52,6 +52,7 @@ fn store(totals: &ReadTotals) -> StoreBreakdown {
         records,
         durations: totals.durations().clone(),
         states: totals.states(),
+        shared_rounds: totals.shared_rounds,
         thresholds: totals.limits().map(threshold).collect(),
         groups: groups.map(|(name, group)| slow_group(name, group, totals.logs())).collect(),
         ungrouped: totals.ungrouped(),

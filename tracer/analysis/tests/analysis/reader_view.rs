@@ -85,7 +85,7 @@ fn waits_have_bars_of_their_length_that_cover_the_read() {
             let inner = waits().filter(|inner| inner.parent_span_id == Some(bar.span_id));
             let inner_ns: u64 = inner.map(Span::duration_ns).sum();
             *by_state.entry(state).or_default() += bar.duration_ns() - inner_ns;
-            let blames_caller = bar.name.contains("caller wakeup: thread off-CPU");
+            let blames_caller = bar.text("raftlens.detail") == Some("thread off-CPU");
             assert_eq!(
                 blames_caller,
                 state == WaitState::Wake.as_str() && bar.duration_ns() >= 500_000,
@@ -127,7 +127,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     let strict =
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
     let cause = strict.spans.iter().find(is_cause).unwrap();
-    assert_eq!((&*cause.name, cause.duration_ns()), ("cause: network delay to the quorum", 0));
+    assert_eq!((&*cause.name, cause.duration_ns()), ("cause: network delay to the quorum", 1_000));
     assert!(cause.text("detail").unwrap().contains("store 1 -> store 2"));
 
     // Viewers order rows by their start, and search and compare traces by name.
@@ -153,7 +153,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     assert_eq!((service(&view, last), ends), ("store-2", 1), "who decided ends last, alone");
     assert_eq!(&*last.name, "ack completed the quorum");
     let other = parts.iter().find(|span| service(&view, span) == "store-3").unwrap();
-    assert_eq!(&*other.name, "slower ack, not needed");
+    assert_eq!(&*other.name, "ack not needed");
     assert_eq!(other.duration_ns() + 1_000, last.duration_ns(), "both followers look slow");
     let below =
         |bar: &Span| of_trace().filter(|child| child.parent_span_id == Some(bar.span_id)).count();

@@ -345,7 +345,10 @@ fn attribute_stages<'a, S: SpanSet>(
     if install > 0 {
         timeline.until(apply_reads.start_ns(), WaitState::Install);
     }
-    timeline.with_engine(apply_reads.end_ns(), engine, WaitState::Answer);
+
+    // The caller may have its response before the Raft thread leaves the span.
+    let served = apply_reads.end_ns().min(timeline.end.saturating_sub(engine.by_caller_ns));
+    timeline.with_engine(served, engine, WaitState::Answer);
     timeline.with_engine(timeline.end, engine.on_caller(), WaitState::Wake);
 }
 
@@ -464,6 +467,9 @@ fn attribute_hop<'a, S: SpanSet>(
     let deliver = |timeline: &mut Timeline, step: S::View<'a>, transit: WaitState| {
         let sent = timeline.now.saturating_add(time(step, Key::MessageKept));
         let arrived = step.start_ns().saturating_sub(time(step, Key::Mailbox));
+
+        // The delay on the sender overlaps the end of the stage that created the message.
+        let sent = if is_complete { sent.min(arrived) } else { sent };
         timeline.until(sent.min(confirmed), WaitState::HopMailbox);
         timeline.until(arrived.min(confirmed), transit);
         timeline.until(step.start_ns().min(confirmed), WaitState::HopMailbox);

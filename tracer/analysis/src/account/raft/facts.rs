@@ -380,15 +380,21 @@ pub(crate) fn acks<'a, S: SpanSet>(
     };
     let responses = stages.steps.iter().filter(|step| step.message == Some(response));
     let is_heartbeat = |step: &S::View<'a>| MessageKind::from_span(*step) == Some(request);
+    let has_one_round = stages.attempts().nth(1).is_none();
+    let mut voters = Vec::new();
     let ack = |Step { at, span, .. }: &Step<S::View<'a>>| {
         let store = span.number(Key::MessageFrom)?;
+        let is_first = has_one_round && !voters.contains(&store);
+        voters.push(store);
+
         let cause = sender(assembly, *at);
         let heartbeat = cause.and_then(|at| assembly.traces().view(at)).filter(is_heartbeat);
-        // A store that passes on the read's own context links no ack to its heartbeat.
-        let heartbeat = heartbeat.or_else(|| {
-            let mut heartbeats = stages.steps_of(request).take(MAX_SEARCHED);
-            heartbeats.find(|step| step.number(Key::Store) == Some(store))
-        });
+        let mut heartbeats = stages.steps_of(request).take(MAX_SEARCHED);
+        let earliest = heartbeats.find(|step| step.number(Key::Store) == Some(store));
+
+        // If a voter's first ack answers a repeated heartbeat, the time was lost on the way back. And a
+        // store that passes on the read's own context links no ack to its heartbeat.
+        let heartbeat = if is_first { earliest.or(heartbeat) } else { heartbeat.or(earliest) };
         Some(Ack {
             store,
             asked_ns: heartbeat.map(|step| step.start_ns()),

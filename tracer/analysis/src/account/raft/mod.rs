@@ -7,4 +7,5 @@ pub mod facts;
 mod retries;
 pub(crate) mod route;
 pub(crate) mod sampling;
+pub(crate) mod shared_rounds;
 pub(crate) mod stages;

@@ -20,6 +20,7 @@
 
 mod blockers;
 pub(crate) mod coverage;
+pub(crate) mod engine_work;
 pub(crate) mod history;
 pub(crate) mod holdups;
 pub(crate) mod links;

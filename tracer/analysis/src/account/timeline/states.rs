@@ -1,7 +1,7 @@
 //! The states that stores recorded about themselves, indexed by store and time.
 //!
-//! Nothing here is inferred from requests. Those add only three measurements: when a Raft thread ran,
-//! when a client found a store down, and how long a message was in transit.
+//! Nothing here is inferred from requests. Those add only four measurements: when a Raft thread ran,
+//! when a client found a store down, how long a message was in transit, and how long the engine took.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +11,7 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::view::store_facts::{FactKind, FactReason};
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
+use super::engine_work::{EngineCall, EngineWork};
 use super::store::LONG_NS;
 use super::{MAX_ENTRIES, MAX_KEYS, MAX_STORES, keep_latest};
 use crate::account::raft::errors::STORE_DOWN;
@@ -157,6 +158,7 @@ pub(crate) struct States {
     series: BTreeMap<Series, Vec<State>>,
     liveness: BTreeMap<i64, Liveness>,
     transits: BTreeMap<LinkId, Transits>,
+    engine_work: BTreeMap<i64, EngineWork>,
     /// The start and the trace of each apply wait that began before the entry was in the log.
     unreplicated: Vec<(u64, TraceId)>,
     /// Whether any store recorded a fact.
@@ -188,6 +190,7 @@ impl States {
             {
                 liveness.down_ns.push(span.end_ns());
             }
+            Role::Read => self.engine_work.entry(store).or_default().add(span),
             _ => {}
         }
 
@@ -238,6 +241,9 @@ impl States {
             keep_latest(&mut liveness.down_ns, limit);
             keep_latest(&mut liveness.dequeued_ns, limit);
         }
+
+        // A call takes the memory of three timestamps.
+        self.engine_work.values_mut().for_each(|work| work.settle(limit / 3));
 
         let limit = MAX_ENTRIES / 4 / self.transits.len().max(1);
         for transits in self.transits.values_mut() {
@@ -341,6 +347,11 @@ impl States {
         let first = self.unreplicated.partition_point(|(at_ns, _)| *at_ns < period.start);
         let mut waits = self.unreplicated[first..].iter().take(MAX_COMPARED);
         waits.any(|(at_ns, id)| *id == trace && *at_ns <= period.end)
+    }
+
+    /// Returns the engine calls that took most of a poll round.
+    pub(crate) fn engine_calls_in(&self, poll: &State) -> Option<EngineCall> {
+        self.engine_work.get(&poll.store)?.filling(&poll.period)
     }
 
     /// Whether a Raft thread ran well within a recorded stall. To the store, a jump of its clock looks like one.

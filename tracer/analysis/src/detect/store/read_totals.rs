@@ -15,6 +15,7 @@ use super::placement::{self, Placement};
 use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
+use crate::account::raft::shared_rounds::SharedRounds;
 use crate::account::timeline::history::History;
 use crate::account::timeline::outages::Outages;
 use crate::account::what_if::{Outcome, WhatIf};
@@ -120,6 +121,7 @@ pub struct ReadTotals {
     /// The number of reads beyond the group limit.
     ungrouped: usize,
     states: Vec<Sketch>,
+    pub(crate) shared_rounds: SharedRounds,
     durations: Sketch,
     outcomes: Vec<Outcome>,
     time_range_ns: Option<(u64, u64)>,
@@ -191,6 +193,7 @@ impl ReadTotals {
         let kind = self.kinds.entry(read.facts.asked).or_default();
         kind.durations.add(read.duration_ns);
         kind.failed += u64::from(read.facts.error.is_some());
+        self.shared_rounds.add(&read.facts);
         for ((_, ns), times) in read.by_state().zip(&mut self.states).filter(|((_, ns), _)| *ns > 0)
         {
             times.add(ns);

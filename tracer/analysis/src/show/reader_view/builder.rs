@@ -9,12 +9,18 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 
+use super::{Audience, resolution};
 use crate::show::viewer::enclosed::{SCOPE, enclose, parts};
 
 /// One microsecond in nanoseconds: the resolution of viewers.
 pub(super) const US: u64 = 1_000;
 /// The number of spans that the Jaeger UI 2.20 shows without scrolling, in a window of 1440 by 800 pixels.
 const MAX_ROWS: usize = 18;
+/// A detail with 1/N of its request or more stays, even beyond [`MAX_ROWS`]. The overview of reads
+/// draws a wait from the same share.
+const MAJOR_DETAIL_DIVISOR: u64 = 20;
+/// The shortest work of a Raft thread that our store attributes a wait to, in nanoseconds.
+const MIN_QUEUEING_NS: u64 = 20 * US;
 /// Holds the recorded service name, which the store's name replaces.
 const SERVICE_NAMESPACE: &str = "service.namespace";
 
@@ -31,13 +37,14 @@ pub(super) struct Service {
 /// The output trace set under construction, with a resource for each store.
 pub(super) struct Services<'a> {
     recorded: &'a [Resource],
+    audience: Audience,
     places: HashMap<Service, u32, RandomState>,
     pub(super) traces: TraceSet,
 }
 
 impl<'a> Services<'a> {
-    pub(super) fn new(recorded: &'a [Resource]) -> Self {
-        Services { recorded, places: HashMap::default(), traces: TraceSet::default() }
+    pub(super) fn new(recorded: &'a [Resource], audience: Audience) -> Self {
+        Services { recorded, audience, places: HashMap::default(), traces: TraceSet::default() }
     }
 
     fn place_of(&mut self, service: &Service) -> u32 {
@@ -124,8 +131,6 @@ pub(super) struct TraceBuilder<'a, 'b> {
     first: usize,
     /// The stages and main waits. All other bars are details.
     kept: Vec<SpanId>,
-    /// No further bar starts before this time, in nanoseconds since the Unix epoch.
-    earliest_ns: u64,
 }
 
 impl<'a, 'b> TraceBuilder<'a, 'b> {
@@ -154,7 +159,6 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             bars: 0,
             first,
             kept,
-            earliest_ns: 0,
         }
     }
 
@@ -177,19 +181,40 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
         Some(self.push(parent, Bar { to_ns, ..bar }))
     }
 
-    /// Draws a recorded stage under `parent`, even if it took no time.
+    /// Draws a step of the request under `parent`, even if it took no time.
     pub(super) fn draw_stage(&mut self, parent: SpanId, bar: Bar) -> SpanId {
         let stage = self.push(parent, bar);
         self.keep(stage);
         stage
     }
 
-    /// Draws a bar without a duration at the start of the request. Viewers list spans that start together
-    /// in any order, so the bars after it leave out the first microsecond.
-    pub(super) fn draw_first_row(&mut self, bar: Bar) {
-        let start_ns = self.services.traces.spans[self.first].start_ns;
-        self.draw_stage(self.root, Bar { from_ns: start_ns, to_ns: start_ns, ..bar });
-        self.earliest_ns = start_ns.saturating_add(US);
+    /// Whether a trace viewer shows the request. That compares two requests by the names of their bars.
+    pub(super) fn is_for_viewer(&self) -> bool {
+        self.services.audience == Audience::Viewer
+    }
+
+    /// Returns the shortest queueing that is drawn within a wait, in nanoseconds. For a viewer, it is the
+    /// same in a slow request as in a fast one.
+    pub(super) fn min_queueing_ns(&self) -> u64 {
+        if self.is_for_viewer() { MIN_QUEUEING_NS } else { self.min_part_ns }
+    }
+
+    /// Ends the request.
+    pub(super) fn finish(self) {
+        if self.is_for_viewer() {
+            resolution::fit(&mut self.services.traces.spans[self.first..]);
+        }
+    }
+
+    /// Whether the request has a bar with this parent, name and store.
+    pub(super) fn has(&mut self, parent: SpanId, bar: &Bar) -> bool {
+        let service = Service { store: bar.store, recorded: self.recorded, is_kept: false };
+        let resource = self.services.place_of(&service);
+        self.services.traces.spans[self.first..].iter().any(|span| {
+            span.parent_span_id == Some(parent)
+                && span.name == bar.name
+                && span.resource == resource
+        })
     }
 
     /// Exempts a bar from [`drop_shortest_details`](Self::drop_shortest_details).
@@ -197,14 +222,16 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
         self.kept.push(bar);
     }
 
-    /// Removes details without children, the shortest first, until the request fits a screen.
+    /// Removes minor details without children, the shortest first, until the request fits a screen. One
+    /// with two screens of steps, such as a retried read, stays whole.
     pub(super) fn drop_shortest_details(&mut self) {
         let spans = &mut self.services.traces.spans;
-        // With so many waits, as of a read that was retried, it cannot fit anyway.
-        while spans.len() - self.first > MAX_ROWS && self.kept.len() < MAX_ROWS {
+        let major_ns = spans[self.first].duration_ns() / MAJOR_DETAIL_DIVISOR;
+        while spans.len() - self.first > MAX_ROWS && self.kept.len() < 2 * MAX_ROWS {
             let bars = &spans[self.first..];
             let is_detail = |bar: &Span| {
-                !self.kept.contains(&bar.span_id)
+                bar.duration_ns() < major_ns
+                    && !self.kept.contains(&bar.span_id)
                     && bars.iter().all(|child| child.parent_span_id != Some(bar.span_id))
             };
 
@@ -225,7 +252,7 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             parent_span_id: Some(parent),
             name: bar.name,
             kind: SpanKind::Internal,
-            start_ns: floor_to_us(bar.from_ns.max(self.earliest_ns.min(bar.to_ns))),
+            start_ns: floor_to_us(bar.from_ns),
             end_ns: floor_to_us(bar.to_ns),
             resource,
             scope_name: SCOPE.into(),

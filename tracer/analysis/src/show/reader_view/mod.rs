@@ -21,7 +21,7 @@
 //! `read.rs` draws a read, `stages.rs` its stages, `round.rs` its heartbeat round, `verdict.rs` its
 //! cause, and `request.rs` other requests.
 //! `owners.rs` assigns spans to requests, `builder.rs` builds the output spans, `names.rs` names
-//! them, and `background.rs` hides background work.
+//! them, `resolution.rs` fits them to whole microseconds, and `background.rs` hides background work.
 
 mod background;
 mod builder;
@@ -29,6 +29,7 @@ mod names;
 mod owners;
 mod read;
 mod request;
+mod resolution;
 mod round;
 mod stages;
 mod verdict;
@@ -180,7 +181,7 @@ fn draw(
 
     // Reads and writes become their stages and waits.
     let mut view = ReaderView::default();
-    let mut services = Services::new(&recorded.resources);
+    let mut services = Services::new(&recorded.resources, audience);
     for ((at, request), events) in in_store.into_iter().zip(enclosed) {
         let span = &corrected.spans[at];
         let (Some(waits), Some(spans)) = (read::waits(request, span), of_requests.get(&at)) else {
@@ -209,6 +210,7 @@ fn draw(
             verdict::draw(&mut builder, cause, waits.facts.store);
         }
         read::draw(&mut builder, &waits, &stages::find(&assembly, at), explanation);
+        builder.finish();
 
         if is_write(span) {
             view.requests += 1;

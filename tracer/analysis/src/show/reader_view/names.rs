@@ -33,21 +33,36 @@ pub fn cause_label(cause: Cause) -> String {
 const STALL_NS: u64 = 500_000;
 
 /// Names an interval of a read after its wait state. `stay` is the matching mailbox wait.
-pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&MailboxWait>) -> String {
+pub(super) fn share_name(
+    share: &Share,
+    facts: &Facts,
+    stay: Option<&MailboxWait>,
+    cause: Option<Cause>,
+) -> String {
     let leader = facts.leader.map_or_else(|| "leader".to_owned(), |store| format!("store {store}"));
     let label = wait_label(share.state);
+    match share.state {
+        WaitState::AskLeader => format!("{label} to {leader}"),
+        WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {
+            format!("{label} at the sender")
+        }
+        WaitState::Quorum if facts.mode.as_deref() == Some("replica_lease") => {
+            "lease check at the leader".to_owned()
+        }
+        WaitState::NoAnswer if cause == Some(Cause::NoLeader) => format!("{label}: no leader"),
+        WaitState::NoAnswer if facts.asked_leader() => format!("{label}: ReadIndex to {leader}"),
+        _ => label.to_owned(),
+    }
+}
+
+/// Returns what sets an interval apart from the same one in other reads.
+pub(super) fn share_detail(share: &Share, facts: &Facts) -> Option<String> {
     let has_stalled = share.to_ns.saturating_sub(share.from_ns) >= STALL_NS;
-    let detail = match share.state {
+    match share.state {
         WaitState::Wake if has_stalled => Some("thread off-CPU".to_owned()),
         WaitState::LocalReader => facts.reject.as_deref().map(reject_label),
-        WaitState::AskLeader => return format!("{label} to {leader}"),
-        WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {
-            return format!("{label} at the sender");
-        }
-        WaitState::NoAnswer if facts.asked_leader() => Some(format!("ReadIndex to {leader}")),
         _ => None,
-    };
-    detail.map_or_else(|| label.to_owned(), |detail| format!("{label}: {detail}"))
+    }
 }
 
 /// Prepares attributes for display: omits `code.*`, `wait.*` and `owner`, and formats durations.

@@ -19,6 +19,9 @@ use crate::results::cause::Cause;
 const SEQUENTIAL_LAYOUT: (&str, &str) =
     ("laid", "sequentially: the duration was recorded, the start time was not");
 
+/// The attribute that says more about a wait than its name.
+const DETAIL: &str = "raftlens.detail";
+
 /// Minimum duration of a read whose class is stored: the lowest threshold of `raftlens slow`.
 const VERDICT_MIN_NS: u64 = 1_000_000;
 
@@ -103,10 +106,17 @@ pub(super) fn draw(
 ) {
     let (root, store) = (builder.root(), read.facts.store);
     let whole = (read.start_ns, read.end_ns());
-    let rows = stages::rows(intervals(read), stages);
+
+    // A caller that wakes up before the Raft thread leaves its stage has no time of its own for that.
+    let mut intervals = intervals(read);
+    let was_woken = read.facts.mode.is_some() && stages.iter().any(ReadStage::is_row);
+    if builder.is_for_viewer() && was_woken && read.in_state_ns(WaitState::Wake) == 0 {
+        intervals.push(Share { state: WaitState::Wake, from_ns: whole.1, to_ns: whole.1 });
+    }
+    let rows = stages::rows(intervals, stages);
 
     let nested_in = |row: Option<usize>| -> Vec<&Span> {
-        let own = stages.iter().filter(|stage| !stage.is_row() && stage.host(&rows, read) == row);
+        let own = stages.iter().filter(|stage| !stage.is_row() && stage.host(&rows) == row);
         own.map(|stage| stage.span).collect()
     };
     stages::draw_nested(builder, root, &nested_in(None), store, whole);
@@ -173,7 +183,7 @@ fn draw_stage(
     }
 }
 
-/// Draws one interval for the time `within`. Returns `None` if it is too short for a viewer.
+/// Draws one interval for the time `within`. Returns `None` if it is too short to draw.
 fn draw_interval(
     builder: &mut TraceBuilder<'_, '_>,
     parent: SpanId,
@@ -182,18 +192,24 @@ fn draw_interval(
     explanation: Option<&Explanation>,
 ) -> Option<SpanId> {
     let stay = mailbox_wait_during(read, share);
-    let name = match (share.state, explanation.map(|explanation| explanation.cause)) {
-        (WaitState::NoAnswer, Some(Cause::NoLeader)) => {
-            format!("{}: no leader", names::wait_label(share.state))
-        }
-        _ => names::share_name(share, &read.facts, stay),
-    };
-
+    let name = names::share_name(share, &read.facts, stay, explanation.map(|it| it.cause));
     let mut bar = Bar::new(name, store(read, share, stay), within);
     bar.attributes.push(text("wait.state", share.state.as_str()));
     explain(&mut bar, read, share);
 
-    let drawn = builder.draw(parent, bar, false)?;
+    // A viewer matches the steps of two reads by name, so what may differ between them is a tag there.
+    match names::share_detail(share, &read.facts) {
+        Some(detail) if builder.is_for_viewer() => bar.attributes.push(text(DETAIL, detail)),
+        Some(detail) => bar.name = format!("{}: {detail}", bar.name).into(),
+        None => {}
+    }
+
+    // For the same reason, it gets each step once, however short.
+    let drawn = if builder.is_for_viewer() && !builder.has(parent, &bar) {
+        builder.draw_stage(parent, bar)
+    } else {
+        builder.draw(parent, bar, false)?
+    };
     if share.to_ns - share.from_ns >= read.duration_ns / MINOR_WAIT_DIVISOR {
         builder.keep(drawn);
     }
@@ -261,7 +277,10 @@ fn draw_blocker(
 fn intervals(read: &Attribution) -> Vec<Share> {
     let mut intervals: Vec<Share> = Vec::new();
     for share in &read.shares {
-        match intervals.last_mut().filter(|last| last.state == share.state) {
+        // A message is queued at its sender and then at its receiver, even without any transit between.
+        let is_same =
+            |last: &&mut Share| last.state == share.state && share.state != WaitState::HopMailbox;
+        match intervals.last_mut().filter(is_same) {
             Some(last) => last.to_ns = share.to_ns,
             None => intervals.push(*share),
         }
@@ -269,17 +288,36 @@ fn intervals(read: &Attribution) -> Vec<Share> {
     intervals
 }
 
-/// Returns the mailbox wait that corresponds to an interval. A replica read has several, which are
-/// matched by duration.
+/// Returns the mailbox wait that corresponds to an interval.
 fn mailbox_wait_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a MailboxWait> {
-    let took_ns = share.to_ns.saturating_sub(share.from_ns);
+    use WaitState::*;
+
     match share.state {
-        WaitState::Mailbox => read.facts.stay.as_ref(),
-        WaitState::HopMailbox => {
-            read.facts.hop_stays.iter().min_by_key(|stay| stay.wait_ns.abs_diff(took_ns))
-        }
-        _ => None,
+        Mailbox => return read.facts.stay.as_ref(),
+        HopMailbox => {}
+        _ => return None,
     }
+
+    // A follower read has up to four: each of its two messages waits at its sender and at its receiver.
+    let earlier = read.shares.iter().filter(|other| other.to_ns <= share.from_ns);
+    let earlier = Vec::from_iter(earlier.map(|other| other.state));
+    let (own, leader) = (read.facts.store, read.facts.leader);
+    let (store, with_sender) = match earlier[..] {
+        [.., LeaderAnswer] | [.., Quorum, HopMailbox] => (own, false),
+        [.., Quorum] | [.., AskLeader, HopMailbox] => (leader, true),
+        [.., AskLeader | HopMailbox] => (leader, false),
+        _ => (own, true),
+    };
+
+    // A wait without any time has no interval, so the position may mislead. The duration then decides.
+    let took_ns = share.to_ns.saturating_sub(share.from_ns);
+    let mut stays = read.facts.hop_stays.iter();
+    let nearest = stays.clone().min_by_key(|stay| stay.wait_ns.abs_diff(took_ns));
+    stays
+        .find(|stay| {
+            (stay.store, stay.with_sender) == (store, with_sender) && stay.wait_ns >= took_ns
+        })
+        .or(nearest)
 }
 
 /// Returns the store on which a read waited: the one that received it, or the leader for waits
@@ -358,7 +396,7 @@ fn parts(
     known: &[(&str, u64)],
     (from, to): (u64, u64),
 ) {
-    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= builder.min_part_ns).collect();
+    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= builder.min_queueing_ns()).collect();
     let mut now = from;
     for (at, (name, ns)) in matter.iter().enumerate() {
         let end = now.saturating_add(*ns).min(to);

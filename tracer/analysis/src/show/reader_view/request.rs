@@ -76,6 +76,7 @@ pub(super) fn draw(
         bar.attributes.extend(message.map(|kind| text(Key::MessageType.as_str(), kind)));
         builder.draw(parent, bar, at < last);
     }
+    builder.finish();
 }
 
 /// The first span of the stage that a span is part of.

@@ -41,7 +41,7 @@ pub(super) fn draw(
             Ordering::Less => ("earlier ack", ack.at_ns.min(before_ns)),
             Ordering::Equal => ("ack completed the quorum", decided_ns),
             // Had this voter been fast, the read would have been fast too.
-            Ordering::Greater if is_cause => ("slower ack, not needed", before_ns),
+            Ordering::Greater if is_cause => ("ack not needed", before_ns),
             // Only a marker: viewers count a bar's duration as time that the read spent on that
             // store.
             Ordering::Greater => ("ack not needed", from.saturating_add(US)),
@@ -53,7 +53,18 @@ pub(super) fn draw(
             bar.attributes.push(text("came", format!("{late} after the quorum")));
         }
         let Some(voter) = builder.draw(under, bar, false) else { continue };
+        if builder.is_for_viewer() {
+            builder.keep(voter);
+        }
+
         if at <= deciding {
+            // A round that the read joined began earlier. The recorded heartbeat may be a later repetition,
+            // which shows neither when the first one left nor when it arrived.
+            let has_joined = read.facts.carrier.is_some() || read.facts.joined_renewal;
+            let is_unknown =
+                has_joined && (ack.at_ns > to.saturating_add(US) || ack.asked_ns > Some(from));
+            let ack = &Ack { asked_ns: if is_unknown { None } else { ack.asked_ns }, ..**ack };
+
             let message = if read.facts.is_write() { "append" } else { "heartbeat" };
             let trip = RoundTrip { builder, under: voter, now: from, until };
             draw_round_trip(trip, (message, ack), leader, blocker);
@@ -71,7 +82,7 @@ fn draw_round_trip(
     let store = ack.store;
     let from = trip.now;
     // A short mailbox wait counts as network time.
-    let least_ns = trip.builder.min_part_ns;
+    let least_ns = trip.builder.min_queueing_ns();
     let wait = |stay: Option<MailboxWait>| {
         stay.map(|stay| stay.wait_ns).filter(|ns| *ns >= least_ns).unwrap_or(0)
     };
@@ -113,7 +124,17 @@ impl RoundTrip<'_, '_, '_> {
         });
 
         let transit = Bar::new(format!("{message} in transit"), Some(voter), (0, 0));
-        self.go(queued.map_or(to, |(from_ns, _)| from_ns), transit, None);
+        let arrived = queued.map_or(to, |(from_ns, _)| from_ns);
+        if self.builder.is_for_viewer() {
+            // Every message has its transit, so a comparison expects that row in both reads.
+            let (from_ns, to_ns) = (self.now, arrived.min(self.until).max(self.now));
+            let end_ns = if to_ns < self.until { to_ns.saturating_sub(US) } else { to_ns };
+            self.builder.draw_stage(self.under, Bar { from_ns, to_ns: end_ns, ..transit });
+            self.now = to_ns;
+        } else {
+            self.go(arrived, transit, None);
+        }
+
         if let Some((_, receiver)) = queued {
             self.go(to, Bar::new(format!("{message} queued"), Some(receiver), (0, 0)), None);
         }

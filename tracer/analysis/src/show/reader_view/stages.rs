@@ -8,7 +8,8 @@ use raftlens_model::{Span, SpanId, WaitState};
 
 use super::builder::{Bar, TraceBuilder, US, text};
 use super::names;
-use crate::account::raft::attribution::{Attribution, Share};
+use super::resolution::RECORDED_DURATION;
+use crate::account::raft::attribution::Share;
 use crate::account::raft::stages::Stages;
 use crate::stats::periods::overlap;
 
@@ -31,16 +32,16 @@ impl ReadStage<'_> {
     }
 
     /// Returns the index of the row that it is drawn below, or `None` for the root span.
-    pub(super) fn host(&self, rows: &[Row<'_>], read: &Attribution) -> Option<usize> {
+    pub(super) fn host(&self, rows: &[Row<'_>]) -> Option<usize> {
         let own = self.span.start_ns..self.span.end_ns;
         let fit = |row: &Row<'_>| match (row, self.caller) {
             (Row::Route { span, .. } | Row::Stage { span, .. }, Some(caller)) => {
                 u64::from(*span == caller)
             }
-            // The local reader decides within its own interval, if that is long enough to be drawn.
-            (Row::Interval(share), None) if self.role == Inspect => u64::from(
-                share.state == WaitState::LocalReader && read.in_state_ns(share.state) >= 2 * US,
-            ),
+            // The local reader decides within its own interval.
+            (Row::Interval(share), None) if self.role == Inspect => {
+                u64::from(share.state == WaitState::LocalReader)
+            }
             (Row::Interval(share), None) => overlap(&own, &(share.from_ns..share.to_ns)),
             _ => 0,
         };
@@ -69,10 +70,11 @@ pub(super) fn find<'a>(assembly: &Assembly<'a>, root: usize) -> Vec<ReadStage<'a
         let named = candidates.filter(|span| StageRole::of(&span.name) == Some(Inspect));
         Some(ReadStage { role: Inspect, span: named.min_by_key(|span| span.start_ns)?, caller })
     };
-    // The decision of the local reader is drawn only if the Raft thread made none.
+    // The local reader decides first, and the Raft thread again if the read gets there.
+    found.extend(first_inspect(&assembly.descendants(root), None));
     let propose = stages.propose.and_then(|span| assembly.find(span.trace_id, span.span_id));
     let of_peer = propose.and_then(|at| first_inspect(assembly.children(at), stages.propose));
-    found.extend(of_peer.or_else(|| first_inspect(&assembly.descendants(root), None)));
+    found.extend(of_peer);
 
     for at in stages.calls {
         let ancestors = std::iter::successors(Some(at), |at| assembly.parent(*at));
@@ -158,7 +160,7 @@ pub(super) fn draw(
 
     // Every bar may lose the microsecond before its successor; only a larger difference needs telling.
     if span.duration_ns().abs_diff(to - from) > 2 * US {
-        bar.attributes.push(text("recorded_duration", write_duration(span.duration_ns())));
+        bar.attributes.push(text(RECORDED_DURATION, write_duration(span.duration_ns())));
     }
     builder.draw_stage(parent, bar)
 }

@@ -22,7 +22,7 @@ pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
     tags
 }
 
-/// Draws the cause as a row without a duration, so that it adds nothing to a viewer's statistics.
+/// Draws the cause as the first row. It gets the first microsecond, so that it adds little to a viewer's statistics.
 ///
 /// The row is on a store at fault, or else on the `own` store of the request, as for a link. Its
 /// name has no place, so there are only as many names as causes.
@@ -38,7 +38,7 @@ pub(super) fn draw(
     row.attributes.push(text("detail", explanation.headline.as_str()));
     row.attributes.extend(evidence("evidence.", explanation));
     row.attributes.push(text("next_step", explanation.help));
-    builder.draw_first_row(row);
+    builder.draw_stage(builder.root(), row);
 }
 
 /// Returns a numbered attribute for each line of evidence.

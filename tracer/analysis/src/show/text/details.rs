@@ -88,6 +88,9 @@ pub(super) fn wait_states(document: &mut Document, store: &StoreBreakdown, popul
         table.row([share, total.times.count().to_string(), p50, p99, label]);
     }
     document.heading(format!("time of all {noun}s, by wait state:")).table(table);
+    if let Some(shared) = store.shared_rounds.describe() {
+        document.item(shared);
+    }
 
     // A store decides by its own threshold what it logs.
     if store.logged == store.requests {

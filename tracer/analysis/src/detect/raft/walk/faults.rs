@@ -5,6 +5,7 @@ use raftlens_model::view::store_facts::{FactKind, FactReason};
 
 use super::Walk;
 use crate::account::raft::route::LinkId;
+use crate::account::timeline::engine_work::EngineCall;
 use crate::account::timeline::outages::VanishedLeader;
 use crate::account::timeline::states::State;
 use crate::detect::raft::blame::Blame;
@@ -36,6 +37,21 @@ impl Fault {
         let State { store, period, .. } = state;
         let text = format!("{name} of {} on store {store}", write_duration(length(period)));
         Fault::new(blame.on(*store), name, text, *store, period)
+    }
+
+    /// A poll round that was long because of the reads that it served.
+    fn slow_engine(call: EngineCall, poll: &State) -> Fault {
+        let (cause, what, name) = match call {
+            EngineCall::BlockReads => {
+                (CauseId::EngineBlocks, "block cache misses", "block reads in a poll round")
+            }
+            EngineCall::Snapshot => (
+                CauseId::EngineSnapshot,
+                "slow engine snapshot",
+                "engine snapshots in a poll round",
+            ),
+        };
+        Fault::measured(Blame::new(cause, format!("{what} on store {}", poll.store)), name, poll)
     }
 
     pub(super) fn snapshot(snapshot: &State, store: i64) -> Fault {
@@ -165,6 +181,12 @@ impl Walk<'_> {
         let work = [FactKind::Persist, FactKind::Poll].map(|kind| self.covering(kind, store, wait));
         let work = work.into_iter().flatten().max_by_key(|(_, covered_ns)| *covered_ns);
         let (state, _) = work.or_else(|| self.covering(FactKind::Stall, store, wait))?;
+
+        if state.kind == FactKind::Poll
+            && let Some(call) = self.states.engine_calls_in(state)
+        {
+            return Some(Fault::slow_engine(call, state));
+        }
 
         let thread = format!("Raft thread on store {store}");
         Some(match (state.kind, state.region) {
