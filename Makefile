@@ -215,6 +215,7 @@ bench: setup
 	$(CARGO) bench --locked -p raftlens-tracer --bench ingest
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench spans
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench growth
+	$(BUILD) bench --locked -p raftlens --features rocksdb --bench long_script
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench log_export
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench prometheus
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench commands

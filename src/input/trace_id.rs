@@ -47,10 +47,17 @@ pub(crate) fn find(traces: &TraceSet, query: &str) -> Result<TraceId> {
     parse(query)
 }
 
-/// Returns the one of `ids` that `text` is, or is the start of. Fails if there are several.
+/// Returns the one of `ids` that `text` is, or is the start or the lower half of. Fails if there are several.
 pub(crate) fn among(ids: impl Iterator<Item = TraceId>, text: &str) -> Result<Option<TraceId>> {
     let query = TraceQuery::new(text);
-    let found: BTreeSet<TraceId> = ids.filter(|id| query.matches(*id)).collect();
+    let has_lower_half = |id: TraceId| query.equals(TraceId(u128::from(id.0 as u64)));
+    let mut found: BTreeSet<TraceId> =
+        ids.filter(|id| query.matches(*id) || has_lower_half(*id)).collect();
+
+    // The lower 64 bits are the last resort. Up to 0.1.3, they were the whole ID of a simulated read.
+    if found.iter().any(|id| query.matches(*id)) {
+        found.retain(|id| query.matches(*id));
+    }
     let exact = found.iter().find(|id| query.equals(**id));
     if exact.is_some() || found.len() <= 1 {
         return Ok(exact.or(found.first()).copied());

@@ -1,7 +1,7 @@
 //! Display names of inputs for messages, titles and suggested commands.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use raftlens_tracer::analysis::inputs::{MAX_NAMED, list_names};
@@ -83,4 +83,35 @@ pub(crate) fn short_name(input: &str) -> &str {
     }
     let name = Path::new(input).file_name().and_then(|name| name.to_str());
     name.filter(|name| *name != "-").unwrap_or("trace")
+}
+
+/// The names of two inputs for a title, with as many of their directories as tell them apart.
+pub(crate) fn distinct_names(before: &str, after: &str) -> [String; 2] {
+    let names = [before, after].map(short_name);
+    if names[0] != names[1] {
+        return names.map(str::to_owned);
+    }
+    if backend(before).is_some() || Path::new(before) == Path::new(after) {
+        return ["before", "after"].map(|side| format!("{} ({side})", names[0]));
+    }
+
+    let paths = [before, after].map(|input| Vec::from_iter(Path::new(input).components()));
+    let pairs = paths[0].iter().rev().zip(paths[1].iter().rev());
+    let common = pairs.take_while(|(one, other)| one == other).count();
+    paths.map(|path| {
+        PathBuf::from_iter(&path[path.len().saturating_sub(common + 1)..]).display().to_string()
+    })
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_inputs_get_the_shortest_names_that_differ() {
+        assert_eq!(distinct_names("a/old.json", "b/new.json"), ["old.json", "new.json"]);
+        assert_eq!(distinct_names("/x/a/out/t.pb", "b/out/t.pb"), ["a/out/t.pb", "b/out/t.pb"]);
+        assert_eq!(distinct_names("t.pb", "new/t.pb"), ["t.pb", "new/t.pb"]);
+        assert_eq!(distinct_names("t.pb", "t.pb"), ["t.pb (before)", "t.pb (after)"]);
+    }
 }

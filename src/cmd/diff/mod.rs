@@ -37,7 +37,7 @@ use crate::input::backend::jaeger;
 use crate::input::charts;
 use crate::input::input_options::InputOptions;
 use crate::input::overlay;
-use crate::output::input_names::{short_name, source_name, to_paste};
+use crate::output::input_names::{distinct_names, source_name, to_paste};
 use crate::output::picture::{self, AppearanceArgs, PictureArgs};
 use crate::output::{self, note};
 
@@ -164,10 +164,11 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
     args.compared_ids()?;
     let picture = args.picture()?;
     let Read { graphs: [before, after], runs } = read(args, input_options)?;
-    let title =
-        args.appearance.title.clone().unwrap_or_else(|| {
-            format!("{} to {}", short_name(&args.before), short_name(args.after()))
-        });
+    let title = args
+        .appearance
+        .title
+        .clone()
+        .unwrap_or_else(|| distinct_names(&args.before, args.after()).join(" to "));
     let mut difference = diff(&title, &before, &after);
     let compared = runs.as_ref().map(|runs| runs.compare(args.root.as_deref())).unwrap_or_default();
 

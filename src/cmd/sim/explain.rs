@@ -13,6 +13,7 @@ use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::simulated::Recorder;
 use raftlens_viz::{DrawOptions, FlowGraph, Format, Heat, Options, draw, interactive};
 
+use super::export::Export;
 use super::violation;
 use crate::cmd::sim::propagation::RecordedPropagator;
 use crate::cmd::sim::search::Workload;
@@ -143,13 +144,14 @@ pub(crate) fn write(
     output::write_file(&path, &watched.log)?;
     written.push(path);
     let path = directory.join("trace.otlp.jsonl");
-    format::write_file(&watched.traces, &path, format::Format::OtlpJsonLines)?;
+    let exported = Export::new(&watched.log).prepare(watched.traces.clone());
+    format::write_file(&exported, &path, format::Format::OtlpJsonLines)?;
     written.push(path);
     // There are no spans if all operations precede the recorded time range.
-    if !watched.traces.spans.is_empty() {
+    if !exported.spans.is_empty() {
         let title = "What the operations of the violation went through".to_owned();
         let options = Options { title, ..Options::default() };
-        let graph = FlowGraph::from_trace(&watched.traces, &options).context("the read path")?;
+        let graph = FlowGraph::from_trace(&exported, &options).context("the read path")?;
         write_graph(&directory.join("read_path"), &graph, &mut written)?;
     }
     Ok(written)

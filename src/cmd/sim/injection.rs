@@ -16,6 +16,7 @@ use raftlens_tracer::simulated::Recorder;
 use serde_json::{Value, json};
 use tracing::level_filters::LevelFilter;
 
+use super::export::Export;
 use super::propagation::RecordedPropagator;
 use crate::output;
 
@@ -63,10 +64,13 @@ pub(crate) fn write(
         if stop.load(Ordering::Relaxed) { None } else { seeds.next() }
     };
     let write_run = |seed| {
-        let run = run(seed).with_context(|| format!("seed {seed}"))?;
+        let mut run = run(seed).with_context(|| format!("seed {seed}"))?;
         let name = format!("seed-{seed}.otlp.jsonl");
+        let truth = truth(seed, &run, &name);
+
+        run.traces = Export::new(&truth.to_string()).prepare(run.traces);
         format::write_file(&run.traces, &directory.join(&name), Format::OtlpJsonLines)?;
-        Ok::<_, anyhow::Error>((seed, truth(seed, &run, &name)))
+        Ok::<_, anyhow::Error>((seed, truth))
     };
     let count = AtomicU64::new(0);
     let (sender, written) = mpsc::channel();

@@ -8,6 +8,7 @@
 //! read path charts leave open.
 
 mod explain;
+mod export;
 mod injection;
 mod injection_in_stores;
 mod labels;
@@ -17,6 +18,8 @@ mod production;
 mod proof;
 mod propagation;
 mod questions;
+mod script_diagram;
+mod script_files;
 mod scripted;
 mod search;
 mod summary;

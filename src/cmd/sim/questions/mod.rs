@@ -14,7 +14,7 @@ use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind, Opt
 
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
-use super::scripted::{Shown, diagram};
+use super::script_diagram::{Shown, diagram};
 use super::{explain, labels};
 use crate::args::usage::Usage;
 

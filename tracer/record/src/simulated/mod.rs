@@ -26,6 +26,7 @@ mod fields;
 mod spans;
 
 use std::ops::Range;
+use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tracing::dispatcher::{self, Dispatch};
@@ -50,6 +51,13 @@ struct Recording {
     window: Range<u64>,
     level: LevelFilter,
     spans: Mutex<Spans>,
+    stream: Mutex<Option<Stream>>,
+}
+
+/// Where spans go as they close, and under which service name.
+struct Stream {
+    service: String,
+    batches: SyncSender<TraceSet>,
 }
 
 impl Recorder {
@@ -61,12 +69,31 @@ impl Recorder {
     /// Like [`Recorder::new`], with a level filter.
     pub fn with_level(time: impl TimeSource, window: Range<u64>, level: LevelFilter) -> Self {
         let (time, spans) = (Box::new(time), Mutex::default());
-        Recorder(Arc::new(Recording { time, window, level, spans }))
+        Recorder(Arc::new(Recording { time, window, level, spans, stream: Mutex::default() }))
     }
 
     /// Runs `act`, and records the spans that it creates on this thread.
     pub fn record<T>(&self, act: impl FnOnce() -> T) -> T {
         dispatcher::with_default(&Dispatch::new(Arc::clone(&self.0)), act)
+    }
+
+    /// Like [`Recorder::record`], and sends the spans to `batches` as they close. The last batch has those
+    /// that are still open.
+    #[doc(hidden)]
+    pub fn stream<T>(
+        &self,
+        service: &str,
+        batches: SyncSender<TraceSet>,
+        act: impl FnOnce() -> T,
+    ) -> T {
+        *self.0.stream() = Some(Stream { service: service.to_owned(), batches });
+        let result = self.record(act);
+
+        // A receiver that has gone reports its own error.
+        if let Some(stream) = self.0.stream().take() {
+            let _ = stream.batches.send(self.take(service));
+        }
+        result
     }
 
     /// Removes and returns the recorded spans, under the service name `service`. Open spans end
@@ -106,6 +133,10 @@ fn with_recording<T>(span: &tracing::Span, act: impl FnOnce(&Recording, &Id) -> 
 }
 
 impl Recording {
+    fn stream(&self) -> MutexGuard<'_, Option<Stream>> {
+        self.stream.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn spans(&self) -> MutexGuard<'_, Spans> {
         // A panic in another thread leaves the records intact.
         self.spans.lock().unwrap_or_else(PoisonError::into_inner)
@@ -159,7 +190,13 @@ impl Subscriber for Recording {
     }
 
     fn try_close(&self, id: Id) -> bool {
-        self.spans().drop_handle(&id, self.time.now_ns())
+        let is_closed = self.spans().drop_handle(&id, self.time.now_ns());
+        if let Some(stream) = &*self.stream()
+            && let Some(batch) = self.spans().take_batch(&stream.service)
+        {
+            let _ = stream.batches.send(batch);
+        }
+        is_closed
     }
 
     fn current_span(&self) -> Current {

@@ -1,5 +1,7 @@
 //! The span storage and span stack of the deterministic recorder.
 
+use std::collections::BTreeMap;
+
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Metadata};
 use tracing_core::span::Current;
@@ -18,15 +20,21 @@ use raftlens_model::{
 /// on which of them are recorded. No run has so many requests.
 const FIRST_STATE_TRACE: u64 = 0xf000_0000;
 
+/// The size of a batch, in spans: the default of the OpenTelemetry Collector's batch processor.
+const BATCH_SPANS: usize = 8_192;
+
 /// All recorded spans. A span's id is its one-based sequence number.
 #[derive(Debug, Default)]
 pub(super) struct Spans {
-    /// The number of spans already taken.
-    taken: u64,
+    /// The number of spans that have begun.
+    begun: u64,
     traces: u64,
     /// The number of root spans that are states of a Raft store.
     states: u64,
-    slots: Vec<Slot>,
+    /// The spans that were not taken, by their id.
+    slots: BTreeMap<u64, Box<Slot>>,
+    /// The number of those that have no handle left.
+    closed: usize,
     /// The stack of entered spans, innermost last.
     entered: Vec<Id>,
 }
@@ -40,14 +48,8 @@ struct Slot {
 }
 
 impl Spans {
-    fn index(&self, id: &Id) -> Option<usize> {
-        // Spans that were taken have no slot.
-        usize::try_from(id.into_u64().checked_sub(self.taken + 1)?).ok()
-    }
-
     fn slot(&mut self, id: &Id) -> Option<&mut Slot> {
-        let index = self.index(id)?;
-        self.slots.get_mut(index)
+        self.slots.get_mut(&id.into_u64()).map(Box::as_mut)
     }
 
     pub(super) fn begin(&mut self, attributes: &Attributes<'_>, now_ns: u64) -> Id {
@@ -57,7 +59,7 @@ impl Spans {
             None if attributes.is_contextual() => self.entered.last().cloned(),
             None => None,
         };
-        let parent = parent.and_then(|id| self.slot(&id).map(|slot| slot.span.clone()));
+        let parent = parent.and_then(|id| self.context_of(&id));
         let trace_id = match &parent {
             Some(parent) => parent.trace_id,
             None if is_store_state(metadata) => {
@@ -69,7 +71,8 @@ impl Spans {
                 TraceId(u128::from(self.traces))
             }
         };
-        let number = self.taken + self.slots.len() as u64 + 1;
+        self.begun += 1;
+        let number = self.begun;
         let mut fields = Fields::default();
         attributes.record(&mut fields);
         if let (Some(file), Some(line)) = (metadata.file(), metadata.line()) {
@@ -97,7 +100,8 @@ impl Spans {
             dropped_links: 0,
             status: Status::Unset,
         };
-        self.slots.push(Slot { metadata, span, handles: 1, was_entered: false });
+        self.slots
+            .insert(number, Box::new(Slot { metadata, span, handles: 1, was_entered: false }));
         Id::from_u64(number)
     }
 
@@ -158,12 +162,14 @@ impl Spans {
         if slot.handles == 0 && !slot.was_entered {
             slot.span.end_ns = slot.span.end_ns.max(now_ns);
         }
-        slot.handles == 0
+
+        let is_closed = slot.handles == 0;
+        self.closed += usize::from(is_closed);
+        is_closed
     }
 
     pub(super) fn current(&self) -> Current {
-        let current = self.entered.last().and_then(|id| Some((id, self.index(id)?)));
-        match current.and_then(|(id, index)| Some((id, self.slots.get(index)?))) {
+        match self.entered.last().and_then(|id| Some((id, self.slots.get(&id.into_u64())?))) {
             Some((id, slot)) => Current::new(id.clone(), slot.metadata),
             None => Current::none(),
         }
@@ -195,17 +201,37 @@ impl Spans {
     }
 
     pub(super) fn take(&mut self, service: &str, now_ns: u64) -> TraceSet {
-        let name = Attribute { key: SERVICE_NAME.into(), value: Value::Str(service.into()) };
-        let slots = std::mem::take(&mut self.slots);
-        self.taken += slots.len() as u64;
-        let spans = slots.into_iter().map(|mut slot| {
+        self.closed = 0;
+        let spans = std::mem::take(&mut self.slots).into_values().map(|mut slot| {
             if slot.handles > 0 {
                 slot.span.end_ns = slot.span.end_ns.max(now_ns);
             }
             slot.span
         });
-        TraceSet { spans: spans.collect(), resources: vec![Resource { attributes: vec![name] }] }
+        trace_set(service, spans.collect())
     }
+
+    /// Removes the closed spans, once they fill a batch. It waits until no span is entered, so that a
+    /// batch has the callers of its spans.
+    pub(super) fn take_batch(&mut self, service: &str) -> Option<TraceSet> {
+        if self.closed < BATCH_SPANS || !self.entered.is_empty() {
+            return None;
+        }
+
+        let mut spans = Vec::with_capacity(std::mem::take(&mut self.closed));
+        self.slots.retain(|_, slot| {
+            if slot.handles == 0 {
+                spans.push(std::mem::take(&mut slot.span));
+            }
+            slot.handles > 0
+        });
+        Some(trace_set(service, spans))
+    }
+}
+
+fn trace_set(service: &str, spans: Vec<Span>) -> TraceSet {
+    let name = Attribute { key: SERVICE_NAME.into(), value: Value::Str(service.into()) };
+    TraceSet { spans, resources: vec![Resource { attributes: vec![name] }] }
 }
 
 fn is_store_state(root: &Metadata<'_>) -> bool {

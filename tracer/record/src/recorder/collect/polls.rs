@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use raftlens_model::view::Key;
 use raftlens_model::view::polls::{
     CANCELLED, CREATED_BEFORE, FIRST_ENTRY, LONGEST_POLL, OUTCOME, PANICKED, PARENT_RESUMED,
     SPAWNED, TASK, WAKE_UP_NS,
@@ -53,6 +54,11 @@ pub(crate) fn apply_panic(span: &mut Span, words: &[u64]) {
     if PollState(words[POLL_STATE]).has(PollState::PANICKED) {
         span.status = Status::Error(PANICKED.into());
         set(&mut span.attributes, OUTCOME.into(), Value::Str(PANICKED.into()));
+
+        // The semantic conventions ask for it with an error status. The program's own is more specific.
+        if span.attribute(Key::ErrorType.as_str()).is_none() {
+            set(&mut span.attributes, Key::ErrorType.as_str().into(), Value::Str("panic".into()));
+        }
     }
 }
 
