@@ -30,7 +30,7 @@ fn examples(block: &str) -> Option<Vec<Example<'_>>> {
 }
 
 /// Whether the printed lines are the shown ones, with `...` as a wildcard.
-fn matches(shown: &[&str], printed: &[&str]) -> bool {
+pub(crate) fn matches(shown: &[&str], printed: &[&str]) -> bool {
     match shown.split_first() {
         None => printed.is_empty(),
         Some((&"...", rest)) => (0..=printed.len()).any(|skip| matches(rest, &printed[skip..])),
@@ -71,6 +71,9 @@ fn console_blocks_show_the_real_output() {
     let files = fs::read_dir("docs").unwrap().map(|entry| entry.unwrap().path());
     let pages = files.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
     let mut checked = Vec::new();
+
+    // `own_runs` runs the gallery.
+    let pages = pages.filter(|path| !path.ends_with("incidents.md"));
     for page in pages.chain([PathBuf::from("README.md")]) {
         let text = fs::read_to_string(&page).unwrap();
         let blocks = text.split("\n```console\n").skip(1);

@@ -34,6 +34,7 @@ mod production;
 mod questions;
 mod recipes;
 mod recorded_polls;
+mod replays;
 mod reports;
 mod sequence;
 mod service_findings;

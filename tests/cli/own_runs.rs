@@ -8,8 +8,10 @@ use std::process::Command;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
 
+use crate::replays::{assert_no_jaeger_warning, first_finding, read_paths};
+
 /// Returns standard output and standard error together.
-fn raftlens(directory: &Path, arguments: &str) -> String {
+pub(crate) fn raftlens(directory: &Path, arguments: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     let output = command.args(arguments.split(' ')).current_dir(directory).output().unwrap();
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
@@ -24,8 +26,46 @@ fn run_with_lease(directory: &Path, lease: &str) {
     raftlens(directory, &format!("sim --script own.sim -o {lease}"));
 }
 
-fn shown(file: &Path) -> TraceSet {
+pub(crate) fn shown(file: &Path) -> TraceSet {
     format::read_shown_as(&fs::read(file).unwrap()[..], Format::JaegerJson).traces
+}
+
+/// Runs the commands of a page of the manual, and compares their output with what it shows.
+#[cfg(unix)]
+fn run_page(path: &str) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
+    std::os::unix::fs::symlink(examples, directory.path().join("examples")).unwrap();
+
+    let page = fs::read_to_string(path).unwrap();
+    for line in page.lines() {
+        let command = line.trim_start_matches("$ ");
+        if !command.starts_with("raftlens ") && !command.starts_with("sed ") {
+            continue;
+        }
+
+        let mut shell = Command::new("sh");
+        shell.arg("-c").arg(format!("raftlens() {{ \"$0\" \"$@\"; }}; {command}"));
+        shell.arg(env!("CARGO_BIN_EXE_raftlens")).current_dir(directory.path());
+        let printed = String::from_utf8(shell.output().unwrap().stdout).unwrap();
+
+        let Some((_, shown)) = page.split_once(&format!("$ {command}\n")) else { continue };
+        let shown = Vec::from_iter(shown.lines().take_while(|line| !line.starts_with(['`', '$'])));
+        assert!(
+            crate::docs::matches(&shown, &Vec::from_iter(printed.lines())),
+            "`{command}` prints:\n{printed}"
+        );
+    }
+    directory
+}
+
+#[cfg(unix)]
+fn assert_picture(drawn: &Path, stored: &str) {
+    let drawn = fs::read_to_string(drawn).unwrap();
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        fs::write(stored, &drawn).unwrap();
+    }
+    assert!(fs::read_to_string(stored).unwrap() == drawn, "{stored}: UPDATE_GOLDENFILES=1");
 }
 
 #[test]
@@ -43,34 +83,68 @@ fn a_script_of_a_hundred_reads_gets_a_chart_that_fits_a_screen() {
 #[cfg(unix)]
 #[test]
 fn the_tutorial_shows_what_its_commands_give() {
-    let directory = tempfile::tempdir().unwrap();
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
-    std::os::unix::fs::symlink(examples, directory.path().join("examples")).unwrap();
-
-    let page = fs::read_to_string("docs/tutorial.md").unwrap();
-    for line in page.lines() {
-        let command = line.trim_start_matches("$ ");
-        if !command.starts_with("raftlens ") && !command.starts_with("sed ") {
-            continue;
-        }
-
-        let mut shell = Command::new("sh");
-        shell.arg("-c").arg(format!("raftlens() {{ \"$0\" \"$@\"; }}; {command}"));
-        shell.arg(env!("CARGO_BIN_EXE_raftlens")).current_dir(directory.path());
-        let printed = String::from_utf8(shell.output().unwrap().stdout).unwrap();
-
-        let Some((_, shown)) = page.split_once(&format!("$ {command}\n")) else { continue };
-        let shown = shown.split("```").next().unwrap().trim_end_matches("...\n");
-        assert!(printed.starts_with(shown), "`{command}` prints:\n{printed}");
+    let directory = run_page("docs/tutorial.md");
+    for run in ["long", "short"] {
+        assert_picture(
+            &directory.path().join(run).join("script.svg"),
+            &format!("docs/tutorial/{run}.svg"),
+        );
     }
 
-    for run in ["long", "short"] {
-        let drawn = fs::read_to_string(directory.path().join(run).join("script.svg")).unwrap();
-        let path = format!("docs/tutorial/{run}.svg");
-        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-            fs::write(&path, &drawn).unwrap();
-        }
-        assert!(fs::read_to_string(&path).unwrap() == drawn, "{path}: UPDATE_GOLDENFILES=1");
+    // Step 2 has the five stages, and step 4 compares a read of each run.
+    let [long, short] = ["long", "short"]
+        .map(|run| read_paths(&shown(&directory.path().join(run).join("script.jaeger.json"))));
+    assert!(long.is_subset(&short), "{long:?} {short:?}");
+    for stage in ["route", "propose > inspect", "apply_reads"] {
+        assert!(short.contains(&format!("async_snapshot > {stage}")), "{short:?}");
+    }
+
+    assert_eq!(first_finding(directory.path(), "disk"), "disk_sync 1");
+}
+
+#[test]
+fn the_program_of_the_tutorial_is_the_example_that_is_run() {
+    let page = include_str!("../../docs/tutorial.md").split_once("```rust\n").unwrap().1;
+    let program = page.split_once("```").unwrap().0;
+    assert!(include_str!("../../README.md").contains(program));
+
+    let words = |text: &str| String::from_iter(text.split_whitespace());
+    assert!(
+        words(include_str!("../../tracer/cluster/tests/tutorial.rs")).contains(&words(program))
+    );
+}
+
+#[cfg(unix)]
+#[test]
+fn each_incident_of_the_gallery_has_its_injected_cause() {
+    let incidents = [
+        ("lease", "lease_expired"),
+        ("batching", "lease_expired"),
+        ("slow_apply", "apply_lag_replica 3"),
+        ("hung_disk", "disk_sync 1"),
+        ("partition", "partition 31"),
+        ("transfer", "leader_change"),
+        ("lossy_link", "read_index_late 31"),
+        ("cold_cache", "engine_blocks 2"),
+    ];
+    assert_eq!(fs::read_dir("examples/incidents").unwrap().count(), incidents.len());
+
+    let directory = run_page("docs/incidents.md");
+    let directory = directory.path();
+    for (name, cause) in incidents {
+        let found = first_finding(directory, name);
+        assert!(found.starts_with(cause), "{name}: {found}");
+        assert_picture(
+            &directory.join(format!("{name}.svg")),
+            &format!("docs/incidents/{name}.svg"),
+        );
+        assert_no_jaeger_warning(&shown(&directory.join(name).join("script.jaeger.json")));
+    }
+
+    // A round takes 10.2 ms, and a read arrives each 0.2 ms.
+    for command in ["slow --verbose", "draw -f dot"] {
+        let output = raftlens(directory, &format!("{command} batching/script.otlp.jsonl"));
+        assert!(output.contains("52 reads shared 1 ReadIndex round"), "{output}");
     }
 }
 

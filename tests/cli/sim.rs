@@ -146,7 +146,7 @@ fn a_script_is_run_and_drawn_and_shows_the_purpose_of_a_rule() {
     fs::write(directory.path().join("wrong"), "world\nelect n1\nteleport n1\n").unwrap();
     // (script, exit code, what the message must say)
     for (script, code, says) in
-        [("wrong", 2, "line 3, `teleport n1`: there is no command"), ("missing", 1, "missing")]
+        [("wrong", 2, "line 3, `teleport n1`: unknown command"), ("missing", 1, "missing")]
     {
         let output = run(directory.path(), &format!("sim --script {script}"));
         let message = text(&output.stderr);
