@@ -30,13 +30,13 @@ struct StageChart {
     words: DrawnWords,
 }
 
-/// Writes all charts into `out` as DOT and SVG, and returns their paths.
+/// Writes all charts into `out` as DOT and SVG, and returns their paths and the SVG of the overview.
 pub(crate) fn write(
     traces: &TraceSet,
     analysis: &Analysis,
     out: &Path,
     engine: Engine,
-) -> Result<Vec<PathBuf>> {
+) -> Result<(Vec<PathBuf>, String)> {
     // A chart shows a link that equals its file as a source path, and follows only other links.
     let source_url = Some("./{file}".to_owned());
     let options = DrawOptions { engine, source_url, heat: Heat::Share, ..DrawOptions::default() };
@@ -53,7 +53,7 @@ pub(crate) fn write(
 
     let overview = overview(traces, analysis, out)?;
     written.extend(write_chart(&overview, &options, &out.join("read_path"))?);
-    Ok(written)
+    Ok((written, draw(&overview, &options)?))
 }
 
 /// Returns the chart of a stage, with a link to the overview.

@@ -45,13 +45,14 @@ pub(crate) fn write(
 ) -> Result<Vec<PathBuf>> {
     let mut written = vec![out.join(INDEX), out.join(PAGE)];
     let diagram = slow_read::diagram(&analysis, faults);
-    output::write_file(&out.join(INDEX), super::index::page(diagram.is_some()))?;
+    let (charts, overview) = super::charts::write(traces, &analysis, out, engine)?;
+    output::write_file(&out.join(INDEX), super::index::page(&overview, diagram.is_some()))?;
     if let Some(diagram) = diagram {
         let path = out.join(SLOW_READ);
         output::write_file(&path, sequence::svg(&diagram))?;
         written.push(path);
     }
-    written.extend(super::charts::write(traces, &analysis, out, engine)?);
+    written.extend(charts);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
     let extra: Vec<TraceId> = slowest_reads(&analysis).chain(typical_traces(&analysis)).collect();

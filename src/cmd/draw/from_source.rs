@@ -41,6 +41,8 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
     let trace_only_options = [
         ("--trace-id", args.trace_id.is_some()),
         ("--service", !args.service.is_empty()),
+        ("--no-times", args.no_times),
+        ("--all-roots", args.all_roots),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None) && args.trace.is_none()),
     ];
     if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
@@ -168,6 +170,8 @@ pub(super) fn recipe(args: &DrawArgs) -> Recipe {
     recipe.direction = appearance.direction.and_then(choice_name);
     recipe.layout =
         choice_name(appearance.layout).filter(|_| appearance.layout != LayoutArg::default());
+    recipe.times = args.no_times.then_some(false);
+    recipe.all_roots = args.all_roots;
     recipe.width = args.width;
     recipe.aspect = appearance.aspect;
     recipe

@@ -88,7 +88,7 @@ pub(crate) struct DrawArgs {
     /// Save this command as a recipe, FILE.toml. Without -o, its chart is written to FILE.svg.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["chart", "json", "previous", "outline", "sequence"], help_heading = help::IN_BOTH)]
     save_recipe: Option<PathBuf>,
-    /// Width of the column that a call flow is read in. The default is 750 for a source, and 1440 for a trace.
+    /// Width of the column that a call flow is read in. The default is 750 for a source, and 880 for a trace. More than 880 gives a chart for a screen.
     #[arg(long, value_name = "PIXELS", value_parser = clap::value_parser!(u32).range(320..=4_000), help_heading = help::IN_BOTH)]
     width: Option<u32>,
     #[command(flatten)]
@@ -114,6 +114,12 @@ pub(crate) struct DrawArgs {
     /// Draw only requests with a span of this service. May be repeated.
     #[arg(long, value_name = "NAME", help_heading = help::IN_TRACE)]
     service: Vec<String>,
+    /// Leave out times, shading and the bold path. Tooltips keep the times.
+    #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]
+    no_times: bool,
+    /// Also draw the housekeeping and set-up outside the requests.
+    #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]
+    all_roots: bool,
     /// Draw one request as a sequence diagram. It is that of --trace-id, or else the example of the
     /// first finding.
     #[arg(long, conflicts_with_all = ["source", "trace", "chart", "root", "previous", "hide", "show", "width"], help_heading = help::IN_TRACE)]
@@ -189,6 +195,8 @@ impl DrawArgs {
         options.edits.hide.clone_from(&self.hide);
         options.edits.show = self.show.iter().map(|name| name.trim().to_owned()).collect();
         options.edits.width = self.width;
+        options.edits.omits_times = self.no_times;
+        options.edits.has_all_roots = self.all_roots;
         options
     }
 
@@ -198,6 +206,8 @@ impl DrawArgs {
             ("--hide", !self.hide.is_empty()),
             ("--show", !self.show.is_empty()),
             ("--width", self.width.is_some()),
+            ("--no-times", self.no_times),
+            ("--all-roots", self.all_roots),
             ("--save-recipe", self.save_recipe.is_some()),
         ];
         match options.iter().find(|(_, is_given)| *is_given) {

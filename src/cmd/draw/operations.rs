@@ -73,7 +73,7 @@ pub(super) fn report(args: &DrawArgs, flow: Result<CallFlow, CallFlowError>) -> 
             let (drawn, others) = all.split_at(*drawn);
             note!(
                 "{} root operations; drew {} ({:.0}% of total time). Others: {} \
-                 (--root NAME draws one of them, -o DIR/ draws each)",
+                 (--root NAME draws one of them, -o DIR/ draws each, --all-roots adds housekeeping)",
                 all.len(),
                 list(drawn),
                 total_ns(drawn) / total_ns(all).max(1.0) * 100.0,

@@ -45,7 +45,7 @@ pub struct CallFlowOptions {
     pub operation: Option<RootOperation>,
     /// A title that stays in place; a finding is then stated in the subtitle.
     pub title: Option<String>,
-    /// Maximum number of nodes. By default, as many as are legible on a laptop.
+    /// Maximum number of nodes. By default, as many as are legible on a page.
     pub max_nodes: Option<usize>,
     /// Maximum call depth of a node, from the chart's entry points.
     pub max_depth: Option<usize>,

@@ -83,6 +83,7 @@ impl ProgramFlow {
     /// Returns one without any span.
     pub fn new(options: &CallFlowOptions) -> ProgramFlow {
         let mut tree = ContextTree::new(&options.edits.hide);
+        tree.set_names(&options.edits.names);
         tree.set_source(options.source.clone());
         ProgramFlow {
             tree,

@@ -182,6 +182,7 @@ impl<'a> ReadFlow<'a> {
 
     /// Sets the title and the subtitle.
     fn describe(&self, graph: &mut FlowGraph, options: &CallFlowOptions) {
+        graph.annotations.screen_width = options.edits.width;
         if self.is_diagnosis {
             return finding::describe(graph, self.finding, options, self.distribution());
         }
@@ -200,7 +201,11 @@ impl<'a> ReadFlow<'a> {
         // The bold path leads to the most time, as in any chart.
         finding::largest_share(graph);
         let subtitle = "Each step has its number of calls, and their p50 / p99 latency".to_owned();
-        let subtitle = if self.samples.len() > 1 { subtitle } else { String::new() };
+        let subtitle = if self.samples.len() > 1 && !options.edits.omits_times {
+            subtitle
+        } else {
+            String::new()
+        };
         graph.annotations.report = Some(Box::new(ReportSummary { subtitle, distribution: None }));
     }
 

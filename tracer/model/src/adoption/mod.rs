@@ -21,6 +21,8 @@ use crate::conventions::LINE;
 use crate::coverage::covered_ns;
 use crate::fingerprint::Fingerprinter;
 use crate::operation_names::shape;
+use crate::view::polls::nanoseconds;
+use crate::view::recorded::BUSY;
 use crate::view::{Key, SpanView as _};
 use crate::{Span, SpanKind, Value};
 
@@ -188,6 +190,9 @@ impl Steps {
     ) -> HashMap<(usize, usize), usize, RandomState> {
         let disjoint = self.all.iter().filter(|step| !step.has_overlaps);
         let mut waiting = Vec::from_iter(disjoint.flat_map(|step| &step.spans).copied());
+
+        // A span that was never entered is only open. No code of it runs that could start a task.
+        waiting.retain(|at| spans[*at].attribute(BUSY).and_then(nanoseconds) != Some(0));
         waiting.sort_by_key(|at| Reverse((spans[*at].start_ns, Reverse(spans[*at].end_ns))));
 
         let (mut counts, mut open) = (HashMap::default(), Vec::new());

@@ -73,14 +73,14 @@ pub(super) fn edge_defaults() -> Attributes {
 }
 
 /// A cluster with its title.
-pub(super) fn for_cluster(title: &[String], path: &[String], is_group: bool) -> Attributes {
+pub(super) fn for_cluster(title: &[String], path: &[String], is_dashed: bool) -> Attributes {
     let depth = path.len() - 1;
     vec![
         ("label", quoted_lines(title)),
         ("tooltip", quoted(&path.join(" / "))),
         ("class", quoted("owner")),
         ("labeljust", quoted("l")),
-        ("style", quoted(if is_group { "rounded,dashed,filled" } else { "rounded,filled" })),
+        ("style", quoted(if is_dashed { "rounded,dashed,filled" } else { "rounded,filled" })),
         ("fontsize", quoted(&CLUSTER_SIZE.to_string())),
         ("fontcolor", quoted(style::SECONDARY_TEXT.light)),
         ("color", quoted(style::CLUSTER_LINE.light)),
@@ -212,6 +212,9 @@ pub(super) fn for_edge(
     let (class, style) = match (edge.kind, edge.tone) {
         (EdgeKind::Call, _) if is_inferred => ("call inferred", "dotted"),
         (EdgeKind::Data, _) if is_inferred => ("data inferred", "dotted"),
+        (EdgeKind::Data, _) if graph.emphasis.awaited_edges.contains(&id) => {
+            ("data awaited", "solid")
+        }
         (EdgeKind::Call, Tone::Plain) => ("call", "solid"),
         (EdgeKind::Data, Tone::Plain) => ("data", "dashed"),
         (EdgeKind::Call, Tone::Wrong) => ("call wrong", "bold"),

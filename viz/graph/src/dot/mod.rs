@@ -68,7 +68,8 @@ impl Writer<'_> {
             let attributes = attributes::for_cluster(
                 &self.graph.cluster_title_lines(&clusters[*index]),
                 path,
-                self.graph.annotations.groups.contains(path),
+                self.graph.annotations.groups.contains(path)
+                    || self.graph.is_condition(&clusters[*index]),
             );
             let inner = self.statements_in(*index, clusters, members);
             stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use crate::graph::cluster::Frames;
 use crate::graph::emphasis::ReportSummary;
 use crate::graph::span_source::DrawnWords;
 
@@ -21,8 +22,12 @@ pub struct Annotations {
     /// Whether the nodes are calling contexts in pre-order. The first edge into each is from its caller, and
     /// shared code has more.
     pub(crate) is_context_tree: bool,
-    /// For a chart of spans: the width that it is read at, in points, if that is not a laptop's.
-    pub(crate) screen_width: Option<u32>,
+    /// For a chart of spans: the width that it is read at, in points, if that is not a page's.
+    pub screen_width: Option<u32>,
+    /// For a chart of spans: whether only its tooltips have times, and it has no shading or bold path.
+    pub(crate) omits_times: bool,
+    /// For a tree of contexts: its frames.
+    pub(crate) frames: Frames,
     /// For a tree of contexts: what `check` compares.
     pub(crate) calls: Option<Box<DrawnCalls>>,
     /// For a chart of spans: what it has taken from a source.

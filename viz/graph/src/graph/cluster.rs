@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
 
 /// A cluster: an owner path that contains a node or another cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,11 +20,47 @@ pub(crate) struct ClusterMembers {
     pub(crate) clusters: Vec<usize>,
 }
 
+/// The frames of a tree of calling contexts. One cluster for all nodes of an owner would break the order
+/// of the calls, so `span_chart` chooses them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Frames {
+    /// Parents before children.
+    pub(crate) clusters: Vec<Cluster>,
+    /// The innermost frame of each node.
+    pub(crate) of_node: Vec<Option<usize>>,
+    /// The frames that stand for a condition.
+    pub(crate) conditions: Vec<usize>,
+    /// The edges into those frames.
+    pub(crate) labels: HashMap<EdgeId, FramedLabel>,
+    /// The most frames that may stand side by side, and so share the width.
+    pub(crate) columns: usize,
+}
+
+/// The lines of a call's whole condition, and those of the part that no frame around it states.
+#[derive(Clone, Debug)]
+pub(crate) struct FramedLabel {
+    pub(crate) whole: Vec<String>,
+    pub(crate) rest: Vec<String>,
+}
+
 impl FlowGraph {
+    /// Returns the frames of a tree of calling contexts, unless a user has changed its shape.
+    pub(crate) fn frames(&self) -> Option<&Frames> {
+        let frames = &self.annotations.frames;
+        (frames.of_node.len() == self.node_count() && self.context_callers().is_some())
+            .then_some(frames)
+    }
+
+    /// Whether a cluster stands for a condition that several calls share.
+    pub(crate) fn is_condition(&self, cluster: &Cluster) -> bool {
+        let Frames { clusters, conditions, .. } = &self.annotations.frames;
+        conditions.iter().any(|index| clusters[*index] == *cluster)
+    }
+
     /// Returns all clusters, parents before children, and the cluster of each node.
     pub fn clusters(&self) -> (Vec<Cluster>, Vec<Option<usize>>) {
-        if let Some(callers) = self.context_callers() {
-            return self.connected_clusters(&callers);
+        if let Some(frames) = self.frames() {
+            return (frames.clusters.clone(), frames.of_node.clone());
         }
 
         let mut clusters: Vec<Cluster> = Vec::new();
@@ -53,27 +89,6 @@ impl FlowGraph {
         (clusters, node_clusters)
     }
 
-    /// Returns the clusters of a tree of calling contexts. A node joins that of its caller, or else of its
-    /// previous sibling. One cluster for all nodes of an owner would break the order of the calls.
-    fn connected_clusters(&self, callers: &[Option<NodeId>]) -> (Vec<Cluster>, Vec<Option<usize>>) {
-        let (mut clusters, mut node_clusters) = (Vec::new(), Vec::<Option<usize>>::new());
-        let mut last_callees = HashMap::new();
-
-        for ((id, node), caller) in self.nodes().zip(callers) {
-            let mut neighbours = caller.iter().copied().chain(last_callees.insert(*caller, id));
-            let cluster = match neighbours.find(|other| self.node(*other).owner == node.owner) {
-                Some(other) => node_clusters[other.index()],
-                None if node.owner.is_empty() => None,
-                None => {
-                    clusters.push(Cluster { path: node.owner.clone(), parent: None });
-                    Some(clusters.len() - 1)
-                }
-            };
-            node_clusters.push(cluster);
-        }
-        (clusters, node_clusters)
-    }
-
     /// Returns the nodes and clusters directly inside each of `clusters`; the last entry is the top
     /// level. The arguments are those that [`FlowGraph::clusters`] returns.
     pub(crate) fn cluster_members(
@@ -91,10 +106,13 @@ impl FlowGraph {
         members
     }
 
-    /// Returns the lines of a cluster's title. Only a condition in a chart of source code has several.
+    /// Returns the lines of a cluster's title. Only a condition has several.
     pub(crate) fn cluster_title_lines(&self, cluster: &Cluster) -> Vec<String> {
         let title = self.cluster_title(cluster);
-        if self.call_tree().is_none() && self.annotations.map_width.is_none() {
+        if self.call_tree().is_none()
+            && self.annotations.map_width.is_none()
+            && !self.is_condition(cluster)
+        {
             return vec![title];
         }
         title.split('\n').map(str::to_owned).collect()

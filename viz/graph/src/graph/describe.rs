@@ -14,6 +14,13 @@ pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
     let node = graph.node(id);
     let mut lines: Vec<String> = measurements(graph, id).into_iter().collect();
     lines.extend(node.note.iter().flat_map(|note| note.split('\n')).map(str::to_owned));
+
+    if let Some(context) = graph.timings.contexts.get(&id) {
+        lines.extend(context.database.iter().map(|name| format!("database: {name}")));
+        if !context.qualifier.is_empty() {
+            lines.push(format!("in {}", context.qualifier.trim_end_matches([':', '.', ' '])));
+        }
+    }
     lines
 }
 
@@ -21,6 +28,10 @@ pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
 pub(crate) fn measurements(graph: &FlowGraph, id: NodeId) -> Option<String> {
     match graph.timings.contexts.get(&id) {
         Some(context) => context.measurement.clone(),
+        None if graph.annotations.omits_times => {
+            let calls = graph.node(id).calls;
+            (calls > 1).then(|| format!("{}×", units::count(calls)))
+        }
         None => measurement_line(graph.node(id)),
     }
 }
@@ -69,7 +80,8 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
     }
     let is_on_head = graph.annotations.is_context_tree
         || edge.kind == EdgeKind::Call && (head.latency.count() > 0 || edge.count == head.calls);
-    if edge.count > 0 && !is_on_head && !graph.timings.untimed_edges.contains(&id) {
+    let is_untimed = graph.annotations.omits_times || graph.timings.untimed_edges.contains(&id);
+    if edge.count > 0 && !is_on_head && !is_untimed {
         lines.extend(units::p50_p99(&edge.latency));
     }
     lines

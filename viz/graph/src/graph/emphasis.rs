@@ -31,6 +31,8 @@ pub struct Emphasis {
     pub(crate) inferred_edges: HashSet<EdgeId>,
     /// The calls that overlap others of their caller.
     pub(crate) concurrent_edges: HashSet<EdgeId>,
+    /// The calls to another process that their caller waits for.
+    pub(crate) awaited_edges: HashSet<EdgeId>,
     /// The routing hints of a documented chart.
     pub(crate) routing: HashMap<EdgeId, EdgeHints>,
 }
@@ -49,6 +51,7 @@ impl Emphasis {
         self.main_edges.extend(other.main_edges.contains(&from).then_some(to));
         self.inferred_edges.extend(other.inferred_edges.contains(&from).then_some(to));
         self.concurrent_edges.extend(other.concurrent_edges.contains(&from).then_some(to));
+        self.awaited_edges.extend(other.awaited_edges.contains(&from).then_some(to));
         self.routing.extend(other.routing.get(&from).map(|hints| (to, *hints)));
     }
 
@@ -92,7 +95,9 @@ impl FlowGraph {
     /// Whether the width of an edge shows its share of the time. Other bold edges would hide a main path,
     /// and a tree of contexts has its times in its nodes.
     pub(crate) fn has_edge_widths(&self) -> bool {
-        !self.emphasis.has_main_path() && !self.annotations.is_context_tree
+        !self.emphasis.has_main_path()
+            && !self.annotations.is_context_tree
+            && !self.annotations.omits_times
     }
 
     /// Whether a provenance has no colour here. In a report, labels say what is slower, and the only

@@ -398,6 +398,7 @@ impl FlowGraph {
             authored: self.authored.clone(),
             annotations: Annotations {
                 is_context_tree: false,
+                frames: Default::default(),
                 calls: None,
                 ..self.annotations.clone()
             },

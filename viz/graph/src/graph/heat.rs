@@ -75,6 +75,9 @@ pub(crate) struct HeatMap {
 
 impl HeatMap {
     pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> HeatMap {
+        let is_omitted = graph.annotations.omits_times && heat != Heat::Count;
+        let heat = if is_omitted { Heat::None } else { heat };
+
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
         let is_path_share = heat == Heat::Share && graph.annotations.total_ns > 0;
         let is_tree_share = heat == Heat::Share && graph.annotations.is_context_tree;
@@ -126,6 +129,9 @@ impl HeatMap {
             Heat::P50 => format!("p50, {} to {}", units::duration(min), units::duration(max)),
             Heat::P99 => format!("p99, {} to {}", units::duration(min), units::duration(max)),
             Heat::Share if self.is_path_share => "share of the critical path".to_owned(),
+            Heat::Share if self.is_self_time => {
+                return (self.max > 0.0).then(|| "self time".to_owned());
+            }
             Heat::Share => "share of total time".to_owned(),
         };
         let text = if self.is_self_time && !self.is_path_share {
@@ -174,6 +180,37 @@ mod tests {
         }
         let heat_map = HeatMap::new(&graph, Heat::Count);
         (0..calls.len()).map(|index| heat_map.node_step(index)).collect()
+    }
+
+    /// Returns the contrast ratio of two colours, as WCAG 2 defines it.
+    fn contrast(one: &str, other: &str) -> f64 {
+        let [one, other] = [one, other].map(|color| {
+            let [red, green, blue] = [1, 3, 5].map(|at| {
+                let value = f64::from(u8::from_str_radix(&color[at..at + 2], 16).unwrap()) / 255.0;
+                if value <= 0.04045 { value / 12.92 } else { ((value + 0.055) / 1.055).powf(2.4) }
+            });
+            0.2126 * red + 0.7152 * green + 0.0722 * blue + 0.05
+        });
+        one.max(other) / one.min(other)
+    }
+
+    #[test]
+    fn text_has_enough_contrast_on_every_shade_in_both_modes() {
+        use crate::graph::style::*;
+        assert!((contrast("#000000", "#ffffff") - 21.0).abs() < 1e-9);
+
+        let styles = NODE_STYLES.iter().chain(&PROVENANCE_STYLES).chain([&ERROR, &FINDING]);
+        let shades = QUIET_SCALE.iter().chain(&WARM_SCALE).map(|(fill, _)| *fill);
+        let mut pairs = vec![(FINDING.stroke, FINDING.fill)];
+        for fill in shades.chain(styles.map(|style| style.fill)) {
+            pairs.extend([TEXT, NOTE_ON_SHADE, FAILURE_ON_SHADE].map(|text| (text, fill)));
+        }
+        pairs.extend(CLUSTER_FILLS.map(|fill| (SECONDARY_TEXT, fill)));
+
+        for (text, fill) in pairs {
+            let least = contrast(text.light, fill.light).min(contrast(text.dark, fill.dark));
+            assert!(least >= 4.5, "{text:?} on {fill:?}: {least:.2}");
+        }
     }
 
     #[test]

@@ -37,6 +37,10 @@ impl FlowGraph {
     /// States the share of a node. Reports add up an operation over all its callers, so that figure
     /// follows if it differs.
     fn share_line(&self, id: NodeId) -> Option<String> {
+        if self.annotations.omits_times {
+            return None;
+        }
+
         let own = self.time_share(id)?;
         let in_all_ns = self.timings.contexts.get(&id).map_or(0, |context| context.in_all_ns);
         let in_all = own.max(in_all_ns as f64 / self.annotations.total_ns as f64);

@@ -2,7 +2,7 @@
 
 pub(crate) mod annotations;
 pub(crate) mod authored;
-mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod collapsed_group;
 pub(crate) mod describe;
 pub(crate) mod distribution;

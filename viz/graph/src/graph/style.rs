@@ -22,7 +22,7 @@ pub(crate) const NOTE_SIZE: f64 = 9.5;
 /// Font size of an edge label, in points.
 pub(crate) const EDGE_LABEL_SIZE: f64 = 9.0;
 /// Font size of measurements in a chart of spans, where they are most of the text, in points.
-pub(crate) const MEASUREMENT_SIZE: f64 = 10.5;
+pub(crate) const MEASUREMENT_SIZE: f64 = 11.0;
 /// Font size of a cluster title, in points.
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
 /// Font size of the chart title, in points.
@@ -77,6 +77,10 @@ pub const BACKGROUND: Color = color("#ffffff", "#14181d");
 pub const TEXT: Color = color("#1f2933", "#e4e9ee");
 /// Secondary text.
 pub const SECONDARY_TEXT: Color = color("#55636f", "#9fb0bd");
+/// Secondary text and failure rates in the nodes of a chart of spans. On the darkest shade, they still have
+/// the contrast of 4.5 to 1 that WCAG 2 asks for.
+pub(crate) const NOTE_ON_SHADE: Color = color("#434f5b", "#bfcbd5");
+pub(crate) const FAILURE_ON_SHADE: Color = color("#9a1616", "#ffb8b1");
 /// Border of a cluster.
 pub(crate) const CLUSTER_LINE: Color = color("#cdd6de", "#37424d");
 /// Clusters, by depth; deeper ones repeat.
@@ -133,7 +137,7 @@ pub(crate) const ERROR: NodeStyle = NodeStyle {
 pub(crate) const FINDING: NodeStyle = NodeStyle {
     class: "finding",
     name: "finding",
-    fill: color("#ffe8d9", "#4a2410"),
+    fill: color("#ffefe4", "#4a2410"),
     stroke: color("#c2410c", "#fb923c"),
 };
 /// Stroke width of a finding and of the main path, in points.

@@ -16,8 +16,14 @@ pub(crate) struct ContextNode {
     pub(crate) service: String,
     /// The name of its operation. Its identity also has a number if that has several nodes.
     pub(crate) operation: String,
-    /// The line below its title.
+    /// The line below its title in DOT and Mermaid.
     pub(crate) measurement: Option<String>,
+    /// The same beside its title in SVG, without what its caller or the subtitle says already.
+    pub(crate) figure: String,
+    /// The type, module or service before its title, with a separator, if no frame names that.
+    pub(crate) qualifier: String,
+    /// The database that it calls, unless its name says so.
+    pub(crate) database: Option<String>,
     pub(crate) tooltip: Vec<String>,
     /// The part of its time that no callee covers, in nanoseconds.
     pub(crate) self_ns: u128,
@@ -127,7 +133,9 @@ impl FlowGraph {
                         >= self.edge(*id).latency.sum_ns().max(1)
                 }
             };
-            if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
+            if let Some(times) =
+                units::p50_p99(transit).filter(|_| is_significant && !self.annotations.omits_times)
+            {
                 let graph = labelled.get_or_insert_with(|| self.clone());
                 graph.edge_mut(*id).words.extend(["transit".to_owned(), times]);
             }

@@ -1,56 +1,49 @@
 //! Lays out a tree of calling contexts from left to right, with callees from top to bottom in input order.
 //!
 //! The layered engine reorders nodes to reduce crossings, and gives each call a rank. A tree needs no
-//! crossings, its order is meaningful, and it is often too deep for a screen. So callees stand beside their
-//! caller where there is room, and otherwise below it. Hill climbing chooses between the two.
+//! crossings, its order is meaningful, and it is often too deep for a page. So the layout starts as an
+//! outline, with all callees below their caller, which is its narrowest form. A greedy search then moves
+//! callees beside their caller wherever the width allows, and the tree gets no taller.
 //!
 //! Nodes come in pre-order, and each takes the highest place below all earlier ones: a skyline, as in the
-//! contours of Reingold and Tilford (1981). A cluster is connected, and its callees in other clusters stand
-//! to the right of it or, after its last node, below it.
+//! contours of Reingold and Tilford (1981). A frame encloses only its members: any other callee stands to
+//! the right of it or, after its last node, below it. An inner frame holds whole subtrees.
 //!
-//! Shared code stands below its first caller. The edges from the others are routed around the finished tree.
-//! A tall forest stands in two columns.
+//! Shared code stands at its first caller. The edges from the others are routed around the finished tree.
 
 use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph};
 use super::{LayoutError, channels, validate};
 
-/// Gaps in points: between two nodes above each other, and before the only callee straight below a node.
-const ROW_GAP: f64 = 7.0;
-const CHAIN_GAP: f64 = 16.0;
-/// The gap below either end of a further edge into shared code, in points: room for two tracks.
-const TRACK_GAP: f64 = 20.0;
+/// The gap between two nodes above each other, in points.
+const ROW_GAP: f64 = 6.0;
+/// The gap below either end of a further edge into shared code, in points: room for one track.
+const TRACK_GAP: f64 = 15.0;
+/// The room that further edges may take beside and below the tree, in points: two tracks.
+const TRACK_ROOM: f64 = 12.0;
 /// Length of an edge before its vertical part, and after it, in points.
 const STUB: f64 = 10.0;
 const BRANCH: f64 = 17.0;
-/// Padding of a cluster, in points.
+/// Padding of a frame, in points.
 const PADDING: f64 = 6.0;
 /// A node gives way to a later sibling that is this much wider, which can then stand next to its callees.
-const ALIGNMENT: f64 = 90.0;
-/// Maximum number of nodes for hill climbing, whose time grows with their fourth power.
-const MAX_CLIMBED: usize = 64;
-/// The cost of several callees below their caller, and of each node beyond the screen, as a fraction of
-/// the screen. Both only break ties.
-const OUTLINE_COST: f64 = 0.004;
-const OVERFLOW_COST: f64 = 0.01;
+const ALIGNMENT: f64 = 60.0;
+/// Maximum number of nodes for the search, whose time grows with their cube. A larger tree is an outline.
+const MAX_SEARCHED: usize = 300;
 
-/// Lays out a forest whose nodes are in pre-order, so that it is as large as possible in `viewport`.
+/// Lays out a forest whose nodes are in pre-order, within `width` points if its outline fits those.
 /// Returns `None` if a further edge into a node cannot be routed.
-pub(crate) fn place_tree(
-    graph: &SizedGraph,
-    viewport: Size,
-) -> Result<Option<Placed>, LayoutError> {
+pub(crate) fn place_tree(graph: &SizedGraph, width: f64) -> Result<Option<Placed>, LayoutError> {
     validate(graph)?;
-    let mut tree = Tree::new(graph);
+    let tree = Tree::new(graph);
+    Ok(channels::add_edges(graph, tree.search(width), &tree.further_edges))
+}
 
-    let (mut best, least) = tree.climb(viewport);
-    if best.size.height > viewport.height {
-        tree.second_column = tree.middle_root(&best);
-        let columns = tree.second_column.map(|_| tree.climb(viewport));
-        if let Some((placed, _)) = columns.filter(|(_, cost)| *cost < least) {
-            best = placed;
-        }
-    }
-    Ok(channels::add_edges(graph, best, &tree.further_edges))
+/// Returns the size that [`place_tree`] needs. It routes no further edge, which would take most of the time.
+pub(crate) fn tree_size(graph: &SizedGraph, width: f64) -> Result<Size, LayoutError> {
+    validate(graph)?;
+    let tree = Tree::new(graph);
+    let Size { width, height } = tree.search(width).size;
+    Ok(Size { width: width + tree.track_room(), height: height + tree.track_room() })
 }
 
 struct Tree<'a> {
@@ -61,10 +54,10 @@ struct Tree<'a> {
     /// The room that each node needs below it besides the usual gap, in points.
     margins: Vec<f64>,
     callees: Vec<Vec<usize>>,
-    /// The nodes of each cluster, in order.
+    /// The frames around each node, innermost first.
+    frames: Vec<Vec<usize>>,
+    /// The nodes of each frame and of the frames in it, in order.
     members: Vec<Vec<usize>>,
-    /// The root with which a second column begins.
-    second_column: Option<usize>,
 }
 
 /// The lowest occupied point at each x, as ranges of x that may overlap, each with its y.
@@ -92,8 +85,8 @@ impl<'a> Tree<'a> {
             further_edges: Vec::new(),
             margins: vec![0.0; count],
             callees: vec![Vec::new(); count],
+            frames: (0..count).map(|node| graph.clusters_of(node)).collect(),
             members: vec![Vec::new(); graph.clusters.len()],
-            second_column: None,
         };
 
         for (index, edge) in graph.arrows.iter().enumerate() {
@@ -106,321 +99,281 @@ impl<'a> Tree<'a> {
             tree.edges[edge.to] = Some(index);
             tree.callees[edge.from].push(edge.to);
         }
-        for (node, sized) in graph.boxes.iter().enumerate() {
-            sized.cluster.inspect(|cluster| tree.members[*cluster].push(node));
+        for (node, frames) in tree.frames.iter().enumerate() {
+            frames.iter().for_each(|frame| tree.members[*frame].push(node));
         }
         tree
     }
 
-    /// Returns the best layout that hill climbing finds, with its cost.
-    fn climb(&self, viewport: Size) -> (Placed, f64) {
-        let mut is_below = vec![false; self.graph.boxes.len()];
-        let mut best = self.place(&is_below);
-        let mut least = self.cost(&best, &is_below, viewport);
+    fn track_room(&self) -> f64 {
+        if self.further_edges.is_empty() { 0.0 } else { TRACK_ROOM }
+    }
 
-        // Shared code stays beside its first caller, where the edges of the others can reach it.
-        let is_shared =
-            |node: &usize| self.further_edges.iter().any(|at| self.graph.arrows[*at].to == *node);
-        let mut movable = Vec::from_iter(0..is_below.len());
-        movable.retain(|node| {
-            let callees = &self.callees[*node];
-            !callees.is_empty() && !is_shared(node) && !callees.iter().any(is_shared)
+    /// Returns the lowest layout within `width` that the greedy search finds.
+    fn search(&self, width: f64) -> Placed {
+        let count = self.graph.boxes.len();
+        let mut callers = Vec::from_iter(0..count);
+        callers.retain(|node| count <= MAX_SEARCHED && !self.callees[*node].is_empty());
+
+        // The width goes to the nodes that are tried first: those near the roots, or near the leaves.
+        let from_roots = self.move_beside(callers.clone(), width);
+        callers.reverse();
+        let from_leaves = self.move_beside(callers, width);
+
+        if from_leaves.size.height < from_roots.size.height { from_leaves } else { from_roots }
+    }
+
+    /// Moves the callees of each of `callers` beside it, if that fits and adds no height.
+    fn move_beside(&self, mut callers: Vec<usize>, width: f64) -> Placed {
+        let mut is_below = vec![true; self.graph.boxes.len()];
+        let mut best = Draft::place(self, &is_below);
+        let max_width = best.size.width.max(width - self.track_room());
+
+        // Shared code comes first: beside one caller, the edges of the others can reach it.
+        callers.sort_by_key(|node| {
+            self.callees[*node].iter().all(|callee| self.further_callers(*callee).next().is_none())
         });
 
-        while is_below.len() <= MAX_CLIMBED && best.size.width > viewport.width {
-            let mut chosen = None;
-            for node in movable.iter().copied() {
-                is_below[node] ^= true;
-                let placed = self.place(&is_below);
-                let cost = self.cost(&placed, &is_below, viewport);
-                if cost < least {
-                    (best, least, chosen) = (placed, cost, Some(node));
-                }
-                is_below[node] ^= true;
-            }
-
-            let Some(node) = chosen else { break };
-            is_below[node] ^= true;
-        }
-        (best, least)
-    }
-
-    /// Returns the root nearest to the middle of a layout at which that can be cut in two: no edge crosses
-    /// there, and no cluster unless it holds all nodes.
-    fn middle_root(&self, placed: &Placed) -> Option<usize> {
-        let count = self.graph.boxes.len();
-        let is_cut = |root: &usize| {
-            let mut further = self.further_edges.iter().map(|at| &self.graph.arrows[*at]);
-            let mut clusters = self.members.iter().filter(|members| members.len() < count);
-
-            self.caller(*root).is_none()
-                && further.all(|edge| (edge.from < *root) == (edge.to < *root))
-                && clusters.all(|members| members[0] >= *root || members[members.len() - 1] < *root)
-        };
-
-        let off_middle = |root: &usize| (placed.boxes[*root].y - placed.size.height / 2.0).abs();
-        (1..count).filter(is_cut).min_by(|one, other| off_middle(one).total_cmp(&off_middle(other)))
-    }
-
-    /// Moves the nodes from `first` on, with their clusters, to the right of all others.
-    fn move_column(&self, first: usize, trunks: &mut [f64], placed: &mut Placed) {
-        let earlier = self.members.iter().zip(&placed.clusters);
-        let frames = earlier.filter(|(members, _)| members[members.len() - 1] < first);
-        let rects = placed.boxes[..first].iter().chain(frames.map(|(_, frame)| frame));
-        let offset = rects.map(Rect::right).fold(0.0, f64::max) + STUB + BRANCH;
-
-        placed.boxes[first..].iter_mut().for_each(|rect| rect.x += offset);
-        trunks[first..].iter_mut().for_each(|x| *x += offset);
-
-        let right = placed.boxes.iter().map(Rect::right).fold(0.0, f64::max) + PADDING;
-        for (members, frame) in self.members.iter().zip(&mut placed.clusters) {
-            if members[0] >= first {
-                frame.x += offset;
-            } else if members[members.len() - 1] >= first {
-                frame.width = frame.width.max(right - frame.x);
+        for node in callers {
+            is_below[node] = false;
+            let placed = Draft::place(self, &is_below);
+            if placed.size.width <= max_width && placed.size.height <= best.size.height {
+                best = placed;
+            } else {
+                is_below[node] = true;
             }
         }
+        best
     }
 
     fn caller(&self, node: usize) -> Option<usize> {
         self.edges[node].map(|edge| self.graph.arrows[edge].from)
     }
 
-    fn cluster(&self, node: usize) -> Option<usize> {
-        self.graph.boxes[node].cluster
+    fn further_callers(&self, node: usize) -> impl Iterator<Item = usize> {
+        let further = self.further_edges.iter().map(|index| &self.graph.arrows[*index]);
+        further.filter(move |edge| edge.to == node).map(|edge| edge.from)
+    }
+
+    fn outer_frame(&self, node: usize) -> Option<usize> {
+        self.frames[node].last().copied()
+    }
+
+    /// Whether a node is a root, or the edge into it enters or leaves an outermost frame.
+    fn is_entry(&self, node: usize) -> bool {
+        self.caller(node).is_none_or(|caller| self.outer_frame(caller) != self.outer_frame(node))
+    }
+
+    /// Returns the number of frames that the edge into a node enters.
+    fn entered_frames(&self, node: usize) -> usize {
+        let outer = self.caller(node).map_or(&[][..], |caller| &self.frames[caller]);
+        self.frames[node].iter().filter(|frame| !outer.contains(frame)).count()
     }
 
     fn label(&self, node: usize) -> Option<Size> {
         self.graph.arrows[self.edges[node]?].label
     }
 
-    /// Whether the only callee of a node stands straight below it.
-    fn is_chained(&self, node: usize, is_below: &[bool]) -> bool {
-        let [callee] = self.callees[node][..] else { return false };
-        is_below[node] && self.cluster(callee) == self.cluster(node) && self.label(callee).is_none()
+    /// Returns the width that the label of the edge into a node takes before it, in points.
+    fn label_room(&self, node: usize) -> f64 {
+        self.label(node).map_or(0.0, |label| label.width + PADDING)
     }
 
-    fn cost(&self, placed: &Placed, is_below: &[bool], viewport: Size) -> f64 {
-        let shrinking =
-            (placed.size.width / viewport.width).max(placed.size.height / viewport.height);
-        let overflow: f64 =
-            placed.boxes.iter().map(|rect| (rect.right() / viewport.width - 1.0).max(0.0)).sum();
-        let outlines =
-            (0..is_below.len()).filter(|node| is_below[*node] && !self.is_chained(*node, is_below));
-
-        shrinking + OVERFLOW_COST * overflow + OUTLINE_COST * outlines.count() as f64
+    /// Returns the distance from the top of a node to the line on which its edges attach, in points.
+    fn anchor(&self, node: usize) -> f64 {
+        let sized = &self.graph.boxes[node];
+        sized.anchor.unwrap_or(sized.size.height / 2.0)
     }
 
-    fn place(&self, is_below: &[bool]) -> Placed {
-        let rect = |size: Size| Rect { width: size.width, height: size.height, ..Rect::default() };
-        let mut placed = Placed {
-            boxes: self.graph.boxes.iter().map(|node| rect(node.size)).collect(),
-            clusters: vec![Rect::default(); self.members.len()],
-            arrows: vec![PlacedEdge::default(); self.graph.arrows.len()],
-            size: Size::default(),
-        };
-
-        let mut trunks = self.place_columns(is_below, &mut placed);
-        if let Some(first) = self.second_column {
-            self.move_column(first, &mut trunks, &mut placed);
-        }
-
-        let mut skyline = Skyline::default();
-        for node in 0..is_below.len() {
-            self.place_row(node, is_below, &trunks, &mut skyline, &mut placed);
-        }
-
-        placed.normalize();
-        placed
+    /// Returns the height of a node and its label above that line, in points.
+    fn ascent(&self, node: usize) -> f64 {
+        self.anchor(node).max(self.label(node).map_or(0.0, |label| label.height + 1.0))
     }
 
-    /// Sets the left edges, cluster by cluster. Returns the x at which the edges of each node run down.
-    fn place_columns(&self, is_below: &[bool], placed: &mut Placed) -> Vec<f64> {
-        let mut trunks = vec![0.0; is_below.len()];
-
-        for first in 0..is_below.len() {
-            let cluster = self.cluster(first);
-            let nodes =
-                cluster.map_or(std::slice::from_ref(&first), |cluster| &self.members[cluster]);
-            if nodes[0] != first {
-                continue;
-            }
-
-            for node in nodes {
-                let x = self.left_edge(*node, is_below, &trunks, placed);
-                placed.boxes[*node].x = x;
-                trunks[*node] =
-                    x + STUB + if is_below[*node] { 0.0 } else { self.column_width(*node) };
-            }
-
-            let Some(cluster) = cluster else { continue };
-            let rects = || nodes.iter().map(|node| &placed.boxes[*node]);
-            let left = rects().map(|rect| rect.x).fold(f64::INFINITY, f64::min) - PADDING;
-            let right = rects().map(Rect::right).fold(0.0, f64::max) + PADDING;
-            let width =
-                (right - left).max(self.graph.clusters[cluster].title.width + 3.0 * PADDING);
-            placed.clusters[cluster] = Rect { x: left, width, ..Rect::default() };
-        }
-        trunks
+    fn title_height(&self, frame: usize) -> f64 {
+        self.graph.clusters[frame].title.height + PADDING
     }
 
     /// Returns the width of a node, or of a later sibling that is slightly wider.
     fn column_width(&self, node: usize) -> f64 {
-        let width = |node: usize| self.graph.boxes[node].size.width;
+        let own = self.graph.boxes[node].size.width;
         let Some(caller) = self.caller(node).filter(|_| self.callees[node].len() > 1) else {
-            return width(node);
+            return own;
         };
 
-        let later = self.callees[caller].iter().filter(|sibling| **sibling >= node);
-        let widths = later.map(|sibling| {
-            width(*sibling) + if self.cluster(*sibling).is_some() { PADDING } else { 0.0 }
-        });
-        widths.filter(|own| *own <= width(node) + ALIGNMENT).fold(0.0, f64::max)
+        let later = self.callees[caller].iter().filter(|sibling| **sibling > node);
+        let widths = later.map(|sibling| self.graph.boxes[*sibling].size.width);
+        widths.filter(|width| *width <= own + ALIGNMENT).fold(own, f64::max)
+    }
+}
+
+/// One layout of a tree, while it is built.
+struct Draft<'a> {
+    tree: &'a Tree<'a>,
+    /// By node: whether its callees stand below it, and the x at which the edges to them run down.
+    is_below: &'a [bool],
+    trunks: Vec<f64>,
+    skyline: Skyline,
+    placed: Placed,
+}
+
+impl Draft<'_> {
+    fn place(tree: &Tree<'_>, is_below: &[bool]) -> Placed {
+        let rect = |size: Size| Rect { width: size.width, height: size.height, ..Rect::default() };
+        let placed = Placed {
+            boxes: tree.graph.boxes.iter().map(|node| rect(node.size)).collect(),
+            clusters: vec![Rect::default(); tree.members.len()],
+            arrows: vec![PlacedEdge::default(); tree.graph.arrows.len()],
+            size: Size::default(),
+        };
+        let trunks = vec![0.0; is_below.len()];
+        let mut draft = Draft { tree, is_below, trunks, skyline: Skyline::default(), placed };
+
+        // The width of a frame must be known before any node to the right of it is placed.
+        for node in 0..is_below.len() {
+            match tree.outer_frame(node).map(|frame| &tree.members[frame]) {
+                None => draft.place_column(&[node]),
+                Some(members) if members[0] == node => draft.place_column(members),
+                Some(_) => {}
+            }
+        }
+        (0..is_below.len()).for_each(|node| draft.place_row(node));
+
+        draft.placed.normalize();
+        draft.placed
     }
 
-    fn left_edge(&self, node: usize, is_below: &[bool], trunks: &[f64], placed: &Placed) -> f64 {
-        let Some(caller) = self.caller(node) else { return PADDING };
-        if self.is_chained(caller, is_below) {
-            return placed.boxes[caller].x;
+    /// Sets the left edges of the nodes of one outermost frame, and the widths of their frames.
+    fn place_column(&mut self, nodes: &[usize]) {
+        let tree = self.tree;
+
+        // The entries of a frame line up, so that no edge of their callers runs through it.
+        let entries = nodes.iter().filter(|node| tree.is_entry(**node));
+        let entry_x = entries.map(|node| self.least_x(*node)).fold(0.0, f64::max);
+
+        for node in nodes.iter().copied() {
+            let start = if tree.is_entry(node) { entry_x } else { self.least_x(node) };
+
+            // The first frame has room on the last part of the edge, so that siblings line up.
+            let padding = PADDING * tree.entered_frames(node).saturating_sub(1) as f64;
+            let x = start + padding + tree.label_room(node);
+            self.placed.boxes[node].x = x;
+            self.trunks[node] =
+                x + STUB + if self.is_below[node] { 0.0 } else { tree.column_width(node) };
+
+            let (mut left, mut right) = (start + padding, self.placed.boxes[node].right());
+            for frame in tree.frames[node].iter().copied() {
+                let rect = &mut self.placed.clusters[frame];
+                (left, right) = (left - PADDING, right + PADDING);
+                if tree.members[frame][0] != node {
+                    (left, right) = (left.min(rect.x), right.max(rect.right()));
+                }
+                right = right.max(left + tree.graph.clusters[frame].title.width + 3.0 * PADDING);
+                (rect.x, rect.width) = (left, right - left);
+            }
         }
+    }
+
+    /// Returns the least x at which a node or its label can begin.
+    fn least_x(&self, node: usize) -> f64 {
+        let tree = self.tree;
+        let Some(caller) = tree.caller(node) else { return 0.0 };
+        let mut start = self.trunks[caller];
 
         // Shared code stands to the right of the entry points that call it.
-        let further = self.further_edges.iter().map(|index| &self.graph.arrows[*index]);
-        let roots = further.filter(|edge| edge.to == node && self.caller(edge.from).is_none());
-        let widths = roots.map(|edge| self.graph.boxes[edge.from].size.width + PADDING + STUB);
-        let mut start = widths.fold(trunks[caller], f64::max);
-
-        // A callee leaves the cluster of its caller on the right, unless that has ended above it.
-        if let Some(outer) = self.cluster(caller).filter(|outer| self.cluster(node) != Some(*outer))
-        {
-            let has_ended = is_below[caller] && self.members[outer].last() < Some(&node);
-            if !has_ended {
-                start = start.max(placed.clusters[outer].right() - STUB / 2.0);
+        for other in tree.further_callers(node) {
+            if tree.caller(other).is_none() && !self.is_below[caller] {
+                start = start.max(tree.graph.boxes[other].size.width + PADDING + STUB);
             }
         }
 
-        // Siblings line up, so each leaves room for the widest label on its side of the border.
-        let is_crossing = |node: usize| self.cluster(node) != self.cluster(caller);
-        let siblings =
-            self.callees[caller].iter().filter(|other| is_crossing(**other) == is_crossing(node));
-        let label = siblings
-            .filter_map(|other| self.label(*other))
-            .map(|label| label.width)
-            .fold(0.0, f64::max);
-
-        start + BRANCH + label + if is_crossing(node) { PADDING } else { 0.0 }
-    }
-
-    /// Sets the top edge of a node, and routes the edge into it.
-    fn place_row(
-        &self,
-        node: usize,
-        is_below: &[bool],
-        trunks: &[f64],
-        skyline: &mut Skyline,
-        placed: &mut Placed,
-    ) {
-        let caller = self.caller(node);
-        let middle = match caller {
-            Some(caller) if caller + 1 == node && !is_below[caller] => {
-                placed.boxes[caller].center().y
+        // A callee leaves the frame of its caller on the right, unless that has ended above it.
+        if let Some(frame) = tree.outer_frame(caller).filter(|_| tree.is_entry(node)) {
+            let is_in_row = !self.is_below[caller] && caller + 1 == node;
+            if is_in_row || tree.members[frame].last() > Some(&node) {
+                start = start.max(self.placed.clusters[frame].right());
             }
-            _ => self.highest_row(node, is_below, trunks, skyline, placed),
-        };
-        let rect = &mut placed.boxes[node];
-        rect.y = middle - rect.height / 2.0;
-        let rect = *rect;
-
-        if let Some((caller, edge)) = caller.zip(self.edges[node]) {
-            placed.arrows[edge] =
-                self.route(node, placed.boxes[caller], rect, trunks[caller], is_below);
-            skyline.add(trunks[caller].min(rect.x) - STUB / 2.0, rect.x, middle);
         }
+        start + BRANCH
+    }
 
-        // Later nodes of a cluster stay below its title.
-        let lowest = rect.bottom() + self.margins[node];
-        let Some(cluster) = self.cluster(node) else {
-            return skyline.add(rect.x - PADDING, rect.right() + PADDING / 2.0, lowest);
+    /// Sets the top edge of a node, routes the edge into it, and extends its frames.
+    fn place_row(&mut self, node: usize) {
+        let (tree, caller) = (self.tree, self.tree.caller(node));
+        let line = match caller {
+            Some(caller) if caller + 1 == node && !self.is_below[caller] => self.line(caller),
+            _ => self.highest_line(node),
         };
-        let (members, frame) = (&self.members[cluster], placed.clusters[cluster]);
-        if members[0] == node {
-            skyline.add(frame.x, frame.right(), rect.y - ROW_GAP);
+        self.placed.boxes[node].y = line - tree.anchor(node);
+        let rect = self.placed.boxes[node];
+
+        if let Some((caller, edge)) = caller.zip(tree.edges[node]) {
+            self.placed.arrows[edge] = self.route(caller, node);
+            self.skyline.add(self.trunks[caller] - STUB / 2.0, rect.x, line);
         }
-        skyline.add(rect.x, rect.right() + PADDING / 2.0, lowest);
+        let lowest = rect.bottom() + tree.margins[node];
+        self.skyline.add(rect.x - PADDING / 2.0, rect.right() + PADDING / 2.0, lowest);
 
-        if members.last() == Some(&node) {
-            let rects = || members.iter().map(|member| &placed.boxes[*member]);
-            let top = rects().map(|rect| rect.y).fold(f64::INFINITY, f64::min)
-                - self.title_height(cluster);
-            let bottom = rects().map(Rect::bottom).fold(f64::NEG_INFINITY, f64::max) + PADDING;
+        let (mut top, mut bottom) = (line - tree.ascent(node), rect.bottom());
+        for frame in tree.frames[node].iter().copied() {
+            let (members, rect) = (&tree.members[frame], &mut self.placed.clusters[frame]);
+            (top, bottom) = (top - tree.title_height(frame), bottom + PADDING);
+            if members[0] == node {
+                // Its later nodes stay below its title.
+                self.skyline.add(rect.x, rect.right(), top + tree.title_height(frame) - ROW_GAP);
+            } else {
+                (top, bottom) = (top.min(rect.y), bottom.max(rect.bottom()));
+            }
+            (rect.y, rect.height) = (top, bottom - top);
 
-            placed.clusters[cluster] = Rect { y: top, height: bottom - top, ..frame };
-            skyline.add(frame.x - PADDING / 2.0, frame.right() + PADDING / 2.0, bottom);
+            if members.last() == Some(&node) {
+                self.skyline.add(rect.x - PADDING / 2.0, rect.right() + PADDING / 2.0, bottom);
+            }
         }
     }
 
-    fn title_height(&self, cluster: usize) -> f64 {
-        self.graph.clusters[cluster].title.height + PADDING
+    /// Returns the y at which the edges of a placed node attach.
+    fn line(&self, node: usize) -> f64 {
+        self.placed.boxes[node].y + self.tree.anchor(node)
     }
 
-    /// Returns the highest centre line that has room for a node, and for the first callees beside it.
-    fn highest_row(
-        &self,
-        first: usize,
-        is_below: &[bool],
-        trunks: &[f64],
-        skyline: &Skyline,
-        placed: &Placed,
-    ) -> f64 {
-        let mut middle = f64::NEG_INFINITY;
+    /// Returns the highest line that has room for a node, and for the first callees beside it.
+    fn highest_line(&self, first: usize) -> f64 {
+        let Draft { tree, skyline, placed, .. } = self;
+        let mut line = f64::NEG_INFINITY;
 
         for node in first.. {
-            let (rect, caller) = (placed.boxes[node], self.caller(node));
-            let is_chained = caller.is_some_and(|caller| self.is_chained(caller, is_below));
-            let gap = if is_chained { CHAIN_GAP } else { ROW_GAP };
-            middle = middle.max(skyline.bottom(rect.x, rect.right()) + gap + rect.height / 2.0);
+            let rect = placed.boxes[node];
+            let left = match tree.caller(node) {
+                None => rect.x,
+                Some(caller) if node == first => self.trunks[caller],
+                Some(caller) => placed.boxes[caller].right(),
+            };
+            let mut above = ROW_GAP + tree.ascent(node);
+            line = line.max(skyline.bottom(left, rect.right()) + above);
 
-            // A cluster that begins in this row needs room for its title.
-            if let Some(cluster) =
-                self.cluster(node).filter(|cluster| self.members[*cluster][0] >= first)
-            {
-                let frame = placed.clusters[cluster];
-                let top = skyline.bottom(frame.x, frame.right()) + ROW_GAP;
-                middle = middle.max(top + self.title_height(cluster) + rect.height / 2.0);
+            // A frame that begins in this row needs room for its title.
+            for frame in tree.frames[node].iter().filter(|it| tree.members[**it][0] >= first) {
+                let rect = placed.clusters[*frame];
+                above += tree.title_height(*frame);
+                line = line.max(skyline.bottom(rect.x, rect.right()) + above);
             }
 
-            if let Some(caller) = caller.filter(|_| !is_chained) {
-                let left =
-                    if node == first { trunks[caller] } else { placed.boxes[caller].right() };
-                let label = self.label(node).map_or(0.0, |label| label.height);
-                middle = middle.max(skyline.bottom(left, rect.x) + 2.0 * ROW_GAP + label);
-            }
-
-            if self.callees[node].is_empty() || is_below[node] {
+            if self.is_below[node] {
                 break;
             }
         }
-        middle
+        line
     }
 
     /// Routes the edge into a node, with its label above the last part.
-    fn route(
-        &self,
-        node: usize,
-        from: Rect,
-        to: Rect,
-        trunk: f64,
-        is_below: &[bool],
-    ) -> PlacedEdge {
-        let caller = self.caller(node).unwrap_or(node);
-        let (start, end) =
-            (Point { x: from.right(), y: from.center().y }, Point { x: to.x, y: to.center().y });
+    fn route(&self, caller: usize, node: usize) -> PlacedEdge {
+        let (from, trunk) = (self.placed.boxes[caller], self.trunks[caller]);
+        let start = Point { x: from.right(), y: self.line(caller) };
+        let end = Point { x: self.placed.boxes[node].x, y: self.line(node) };
         let corner = Point { x: trunk, y: end.y };
 
-        let points = if self.is_chained(caller, is_below) {
-            let x = from.x + from.width.min(to.width) / 2.0;
-            vec![Point { x, y: from.bottom() }, Point { x, y: to.y }]
-        } else if is_below[caller] {
+        let points = if self.is_below[caller] {
             vec![Point { x: trunk, y: from.bottom() }, corner, end]
         } else if caller + 1 == node {
             vec![start, end]
@@ -428,8 +381,8 @@ impl<'a> Tree<'a> {
             vec![start, Point { x: trunk, y: start.y }, corner, end]
         };
 
-        let label = self.label(node).map(|Size { width, height }| Rect {
-            x: to.x - PADDING - STUB / 2.0 - width,
+        let label = self.tree.label(node).map(|Size { width, height }| Rect {
+            x: end.x - STUB - width,
             y: end.y - height - 2.0,
             width,
             height,

@@ -24,7 +24,7 @@ use thiserror::Error;
 use crate::graph::geometry;
 
 pub(crate) use channels::{separate_edges, widen_gaps};
-pub(crate) use context_tree::place_tree;
+pub(crate) use context_tree::{place_tree, tree_size};
 pub use embedded::Embedded;
 pub(crate) use fit::place_to_fit;
 pub use geometry::{

@@ -1,4 +1,4 @@
-//! Checks whether labels are legible on a laptop screen, and collapses a graph until they are.
+//! Checks whether labels are legible on a page or a screen, and collapses a graph until they are.
 
 use std::collections::{HashMap, HashSet};
 
@@ -7,6 +7,7 @@ use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
 use crate::layout::{
     Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit, place_tree,
+    tree_size,
 };
 use crate::output::column::place_in_column;
 use crate::output::measure::measure;
@@ -22,7 +23,8 @@ const MIN_GAIN: f64 = 1.06;
 const NODE_LIMIT_PERCENTS: [usize; 7] = [90, 75, 62, 50, 40, 30, 22];
 
 /// Returns the font size of node names, in points, when the chart of `graph` with title and legend
-/// is scaled to fit a 1440 by 800 point laptop window. It never exceeds the unscaled size.
+/// is scaled to fit a 1440 by 800 point laptop window or, for a call flow of spans, a page of 880 by
+/// 1,100 points. It never exceeds the unscaled size.
 ///
 /// # Errors
 /// Fails if layout fails.
@@ -37,9 +39,25 @@ pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
     Ok(TITLE_SIZE * svg::size(graph, &placed).scale_to_fit(svg::screen(graph)))
 }
 
-/// Whether all text of a report's chart is legible on a laptop.
+/// Whether all text of a report's chart is legible on its page or screen.
 pub fn is_legible(graph: &FlowGraph) -> bool {
-    fitted_font_size(graph).is_ok_and(|size| size >= MIN_REPORT_FONT_SIZE)
+    if graph.frames().is_none() {
+        return fitted_font_size(graph).is_ok_and(|size| size >= min_font_size(graph));
+    }
+
+    let graph = &*graph.labelled();
+    let Ok(size) = tree_size(&measure(graph).sized, svg::inner_width(graph)) else { return false };
+    let whole = svg::size(graph, &Placed { size, ..Placed::default() });
+    TITLE_SIZE * whole.scale_to_fit(svg::screen(graph)) >= min_font_size(graph)
+}
+
+/// Returns the least legible size of the names in a chart, in points. On a page, nothing may shrink.
+fn min_font_size(graph: &FlowGraph) -> f64 {
+    match (svg::is_for_page(graph), graph.is_report()) {
+        (true, _) => TITLE_SIZE,
+        (false, true) => MIN_REPORT_FONT_SIZE,
+        (false, false) => MIN_LEGIBLE_FONT_SIZE,
+    }
 }
 
 /// Lays out a graph in the direction that suits a screen, and stores that in the hints of `sized`.
@@ -51,17 +69,13 @@ pub(super) fn place_on_screen(
     if let Some(width) = graph.annotations.map_width {
         return place_in_column(graph, sized, width);
     }
-    if sized.hints.aspect.is_none() && graph.context_callers().is_some() {
-        let mut all = Vec::new();
-        for viewport in svg::viewports(graph) {
-            let Some(placed) = place_tree(sized, viewport)? else { continue };
-            all.push((svg::screen_scale(graph, svg::size(graph, &placed)), placed));
-        }
 
-        // The layered engine can route any edge.
-        if let Some((_, placed)) = all.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)) {
-            return Ok(placed);
-        }
+    // If the tree has no room for an edge, the layered engine routes it.
+    if sized.hints.aspect.is_none()
+        && graph.frames().is_some()
+        && let Some(placed) = place_tree(sized, svg::inner_width(graph))?
+    {
+        return Ok(placed);
     }
     if !graph.is_report()
         || sized.hints.aspect.is_some()
@@ -92,7 +106,8 @@ pub(super) fn place_on_screen(
         }
     }
     for (candidate, is_last_resort) in [(vertical, false), (stepped, true)] {
-        if is_last_resort && scale(&best) >= 1.0 {
+        // A chart that fits its page stays left to right, like the documented ones.
+        if (is_last_resort || svg::is_for_page(graph)) && scale(&best) >= 1.0 {
             break;
         }
         let placed = Embedded.place(&candidate)?;
@@ -132,8 +147,7 @@ impl FlowGraph {
         }
         let max_nodes = options.boxes_max.min(self.node_count());
         let mut best_font_size = font_size(&best);
-        let min_font_size =
-            if self.is_report() { MIN_REPORT_FONT_SIZE } else { MIN_LEGIBLE_FONT_SIZE };
+        let min_font_size = min_font_size(self);
         for percent in NODE_LIMIT_PERCENTS {
             if best_font_size >= min_font_size {
                 break;

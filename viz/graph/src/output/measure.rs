@@ -1,6 +1,7 @@
 //! Measures a [`FlowGraph`]: computes the text lines of each node and the size they need.
 
 pub(crate) mod cells;
+pub(crate) mod compact;
 pub(crate) mod end_labels;
 mod hints;
 pub(crate) mod polygons;
@@ -38,8 +39,6 @@ pub(crate) const CLUSTER_LINE: f64 = 16.0;
 const NODE_TEXT_WIDTH: f64 = 250.0;
 /// The same in a call tree, whose texts were already fitted to their place.
 const TREE_TEXT_WIDTH: f64 = 700.0;
-/// The same in a tree of contexts, which mostly runs out of height first.
-const CONTEXT_TEXT_WIDTH: f64 = 300.0;
 /// The same in a swimlane layout, where several columns share the width.
 const LANE_TEXT_WIDTH: f64 = 176.0;
 /// Maximum width of a cluster title.
@@ -60,8 +59,10 @@ const END_LABEL_GAP: f64 = 36.0;
 const MIN_WIDTH: f64 = 46.0;
 
 /// The text of a node.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct NodeText {
+    /// The texts of a compact node, which replace title and notes.
+    pub(crate) placed: Vec<compact::PlacedText>,
     pub(crate) title: Vec<Line>,
     /// Measurements and notes.
     pub(crate) notes: Vec<Line>,
@@ -111,20 +112,20 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     }
     let max_width = match graph.reading {
         ChartKind::Flow if graph.annotations.is_for_column() => TREE_TEXT_WIDTH,
-        ChartKind::Flow if graph.annotations.is_context_tree => CONTEXT_TEXT_WIDTH,
         ChartKind::Flow => NODE_TEXT_WIDTH,
         ChartKind::Time => LANE_TEXT_WIDTH,
     };
+    let is_compact = graph.frames().is_some();
     let note_size = style::note_size(graph);
     for ((id, node), cluster) in graph.nodes().zip(node_clusters) {
         let (sized, text) = match &node.authored {
             Some(authored) => {
                 let notes = notes(graph, id, note_size, max_width);
                 let (sized, cells) = cells::authored(authored, &notes);
-                let text =
-                    NodeText { title: Vec::new(), notes, fields: Vec::new(), cells: Some(cells) };
+                let text = NodeText { notes, cells: Some(cells), ..NodeText::default() };
                 (sized, text)
             }
+            None if is_compact => compact::measure(graph, id),
             None => {
                 let mut text = node_text(graph, id, note_size, max_width);
                 if graph.emphasis.finding_nodes.contains(&id) {
@@ -148,7 +149,11 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     ports.resize_with(graph.node_count(), Ports::default);
     let label_size = style::edge_label_size(graph);
     for (id, from, to, edge) in graph.edges() {
-        let label = describe::distinct_edge_label(graph, id, to);
+        let mut label = describe::distinct_edge_label(graph, id, to);
+        if is_compact && let Some(framed) = graph.annotations.frames.labels.get(&id) {
+            label.retain(|line| !framed.whole.contains(line));
+            label.extend_from_slice(&framed.rest);
+        }
         let lines =
             label.iter().map(|line| Line::truncated(line, label_size, label_width)).collect();
         let (ends, lines) = end_labels::split(graph, (from, to), edge, lines);
@@ -210,7 +215,7 @@ fn widen_ranks(hints: &mut Hints, ends: &[Vec<Line>; 2]) {
 }
 
 /// Returns the height of a node's header, above its fields.
-pub(crate) fn header_height(text: &NodeText) -> f64 {
+fn header_height(text: &NodeText) -> f64 {
     2.0 * PAD_Y + TITLE_LINE * text.title.len() as f64 + NOTE_LINE * text.notes.len() as f64
 }
 
@@ -250,28 +255,18 @@ fn notes(graph: &FlowGraph, id: NodeId, size: f64, max_width: f64) -> Vec<Line> 
 
 fn node_text(graph: &FlowGraph, id: NodeId, note_size: f64, max_width: f64) -> NodeText {
     let node = graph.node(id);
-    let fields = match &node.kind {
-        NodeKind::Struct { fields } => fields.as_slice(),
-        NodeKind::Function | NodeKind::Variable | NodeKind::Case => &[],
-    };
-
-    // The names in a tree of contexts are already short and distinct, and must not be cut again.
-    let mut title = wrap(&node.title, TITLE_SIZE, max_width, MAX_TITLE_LINES);
-    let is_cut = title.last().is_some_and(|line| line.text.ends_with('…'));
-    if is_cut && graph.annotations.is_context_tree && !node.title.ends_with('…') {
-        title = wrap(&node.title, TITLE_SIZE, TREE_TEXT_WIDTH, MAX_TITLE_LINES);
-    }
-
     NodeText {
-        title,
+        title: wrap(&node.title, TITLE_SIZE, max_width, MAX_TITLE_LINES),
         notes: notes(graph, id, note_size, max_width),
-        cells: None,
-        fields: fields
-            .iter()
-            .take(MAX_FIELDS)
-            .map(|field| Line::truncated(field, note_size, max_width.max(NODE_TEXT_WIDTH)))
-            .collect(),
+        fields: field_lines(node, note_size, max_width.max(NODE_TEXT_WIDTH)),
+        ..NodeText::default()
     }
+}
+
+/// Returns the rows of a node, if it is a record.
+fn field_lines(node: &FlowNode, size: f64, max_width: f64) -> Vec<Line> {
+    let NodeKind::Struct { fields } = &node.kind else { return Vec::new() };
+    fields.iter().take(MAX_FIELDS).map(|field| Line::truncated(field, size, max_width)).collect()
 }
 
 fn sized_node(text: &NodeText, kind: &NodeKind) -> SizedNode {
@@ -281,18 +276,22 @@ fn sized_node(text: &NodeText, kind: &NodeKind) -> SizedNode {
         NodeKind::Function | NodeKind::Struct { .. } => 0.0,
         NodeKind::Variable | NodeKind::Case => 2.0 * SHAPE_PADDING,
     };
-    let head = header_height(text);
     // Whole points keep the output small and borders sharp.
     let width = (widest + 2.0 * PAD_X + shape).ceil().max(MIN_WIDTH);
+    with_fields(width, header_height(text), text.fields.len())
+}
+
+/// Returns a node with `count` rows below a header that is `head` points high.
+fn with_fields(width: f64, head: f64, count: usize) -> SizedNode {
     let port = |index: usize| {
         let y = head + FIELD_ROW * index as f64;
         SizedPort { area: Rect { x: 0.0, y, width, height: FIELD_ROW }, side: None }
     };
     SizedNode {
-        size: Size { width, height: head + FIELD_ROW * text.fields.len() as f64 },
+        size: Size { width, height: head + FIELD_ROW * count as f64 },
         cluster: None,
-        anchor: (!text.fields.is_empty()).then_some(head / 2.0),
-        ports: (0..text.fields.len()).map(port).collect(),
+        anchor: (count > 0).then_some(head / 2.0),
+        ports: (0..count).map(port).collect(),
         ..SizedNode::default()
     }
 }

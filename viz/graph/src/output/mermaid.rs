@@ -108,7 +108,8 @@ fn label(graph: &FlowGraph, id: NodeId) -> String {
 
 fn edge_statement(graph: &FlowGraph, id: EdgeId, from: NodeId, to: NodeId) -> String {
     let (edge, is_inferred) = (graph.edge(id), graph.emphasis.inferred_edges.contains(&id));
-    let is_dotted = edge.kind == EdgeKind::Data || edge.provenance.is_dashed() || is_inferred;
+    let is_hand_off = edge.kind == EdgeKind::Data && !graph.emphasis.awaited_edges.contains(&id);
+    let is_dotted = is_hand_off || edge.provenance.is_dashed() || is_inferred;
     let shaft = if is_dotted { "-.->" } else { "-->" };
     let mut lines = describe::edge_label(graph, id, to);
     if is_inferred && (lines.is_empty() || !graph.annotations.is_context_tree) {

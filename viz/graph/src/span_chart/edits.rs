@@ -15,7 +15,7 @@ use crate::input::from_trace::similar_names;
 
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
 #[derive(Clone, Debug, Default)]
-#[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize), serde(default))]
 #[doc(hidden)]
 pub struct Edits {
     /// Steps, modules and services whose callees go to their callers.
@@ -26,12 +26,16 @@ pub struct Edits {
     pub highlight: Vec<String>,
     /// A line of text for each of some steps.
     pub notes: BTreeMap<String, String>,
-    /// Another title for each of some steps.
+    /// Another title for each of some steps. `{key}` in it is the value of that attribute.
     pub names: BTreeMap<String, String>,
     /// The steps in each titled frame.
     pub groups: BTreeMap<String, Vec<String>>,
-    /// The width of the column that the chart is read in, in points; by default, that of a laptop.
+    /// The width of the column that the chart is read in, in points; by default, that of a page.
     pub width: Option<u32>,
+    /// Whether to leave out times, shading and the bold path.
+    pub omits_times: bool,
+    /// Whether to draw housekeeping and set-up too.
+    pub has_all_roots: bool,
 }
 
 /// The reason that a chart cannot have a named step.
@@ -75,7 +79,8 @@ impl crate::input::from_source::recipe::Recipe {
     /// Returns what it changes in a chart of spans.
     pub fn edits(&self) -> Edits {
         let Self { hide, show, highlight, notes, names, groups, width, .. } = self.clone();
-        Edits { hide, show, highlight, notes, names, groups, width }
+        let (omits_times, has_all_roots) = (self.times == Some(false), self.all_roots);
+        Edits { hide, show, highlight, notes, names, groups, width, omits_times, has_all_roots }
     }
 }
 
@@ -102,6 +107,10 @@ impl Edits {
     /// Adds the notes, highlights and groups to the nodes that `is_named` accepts for their names.
     pub(super) fn annotate(&self, graph: &mut FlowGraph, is_named: &dyn Fn(NodeId, &str) -> bool) {
         graph.annotations.screen_width = self.width;
+        graph.annotations.omits_times = self.omits_times;
+        if self.omits_times {
+            graph.emphasis.clear_main_path();
+        }
 
         // In a tree, a group also has the steps below its members, as far as their service reaches.
         let callers = graph.context_callers().unwrap_or_default();

@@ -1,11 +1,11 @@
-//! Grows the chart of a calling context tree until it fills a screen.
+//! Grows the chart of a calling context tree until it fills a page.
 
 use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
 
 use super::contexts::ContextTree;
 use super::edits::{StepError, unused_hide};
-use super::growth::{Growth, Limits, TreeChart};
+use super::growth::{Form, Growth, Limits, TreeChart};
 use super::source_words::SourceWords;
 use crate::change::collapse::DEFAULT_MAX_NODES;
 use crate::graph::flow_graph::FlowGraph;
@@ -13,9 +13,12 @@ use crate::graph::span_source::SpanSource;
 use crate::input::from_trace::{FromTraceError, Options, Scope};
 use crate::output::legible::is_legible;
 
+/// A chart that cannot have all calls gives up 1/N of those that would fit, if it gets clearer frames.
+const FRAME_COST_DIVISOR: usize = 10;
+
 impl FlowGraph {
     /// Builds the call flow of `traces`: the chart of `raftlens draw` for any program but a Raft store. It
-    /// grows from the root spans for as long as it is legible on a laptop. A node is an operation below one
+    /// grows from the root spans for as long as it is legible on a page. A node is an operation below one
     /// caller, or code that several share.
     ///
     /// [`FlowGraph::from_trace`] has one node per operation instead, and so has this if `options` names
@@ -29,7 +32,7 @@ impl FlowGraph {
     ///            checkout: close time.busy=10ms time.idle=0ns\n";
     /// let traces = raftlens_tracer::format::read(log.as_bytes())?.traces;
     /// let graph = FlowGraph::call_flow(&traces, &Default::default())?;
-    /// assert!(draw(&graph, &Default::default())?.contains("checkout: 1 request of 10.0 ms"));
+    /// assert!(draw(&graph, &Default::default())?.contains("checkout: 1 run of 10.0 ms"));
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
@@ -120,41 +123,19 @@ impl ContextTree {
         let unexpanded = Limits { expand: Vec::new(), ..limits.clone() };
         let words = SourceWords::new(self, &limits.edits);
         let growth = Growth::new(self, &unexpanded, &words)?;
-        let build = |growth: &Growth<'_>, (count, has_chains): (usize, bool)| {
-            let mut chart = growth.chart(count, has_chains);
+        let build = |growth: &Growth<'_>, form: Form| {
+            let mut chart = growth.chart(form);
             describe(&mut chart);
             chart
         };
 
-        let fits = |size: (usize, bool)| {
-            let TreeChart { graph, state_count, .. } = build(&growth, size);
-            match limits.max_nodes {
-                Some(max) => graph.node_count() - state_count <= max,
-                None => graph.node_count() <= DEFAULT_MAX_NODES && is_legible(&graph),
-            }
-        };
-
-        // Pass-throughs and further calls of a shared step need no node of their own.
-        let most = limits.max_nodes.unwrap_or(DEFAULT_MAX_NODES).saturating_mul(2);
-        let most = most.clamp(growth.required, growth.len());
-
-        // Pass-throughs give up their own nodes only for steps that matter or that an author chose, or
-        // in a narrow column.
-        let is_chosen = limits.edits.width.is_some() || !limits.edits.show.is_empty();
-        let wanted = if is_chosen { most } else { growth.major.min(most) };
-        let plain = largest(growth.required, most, &|count| fits((count, false)));
-        let mut size = (plain.unwrap_or(growth.required), false);
-        let is_cramped = plain.is_none() || limits.max_nodes.is_none() && size.0 < wanted;
-        if is_cramped {
-            let chained = largest(size.0, most, &|count| fits((count, true)));
-            if plain.is_none() || chained > plain {
-                size = (chained.unwrap_or(size.0), true);
-            }
-        }
-
+        let form = best_form(&growth, limits, &|form| build(&growth, form));
         let mut chart = match limits.expand.is_empty() {
-            true => build(&growth, size),
-            false => build(&Growth::new(self, limits, &words)?, (size.0, false)),
+            true => build(&growth, form),
+            false => {
+                let form = Form { has_chains: false, columns: form.columns.min(1), ..form };
+                build(&Growth::new(self, limits, &words)?, form)
+            }
         };
         let mut contexts = Vec::from_iter(chart.nodes.keys().copied());
         contexts.sort_unstable();
@@ -165,7 +146,7 @@ impl ContextTree {
 
         chart.graph.annotations.calls = Some(Box::new(self.drawn_calls(&chart, &words)));
         chart.graph.annotations.warnings.extend(self.unused_hide().map(|name| unused_hide(name)));
-        if !limits.edits.show.is_empty() && size.0 < growth.len() {
+        if !limits.edits.show.is_empty() && form.count < growth.len() {
             chart.graph.annotations.warnings.push(
                 "some paths to the steps to show do not fit; hide a step, or raise max-nodes"
                     .into(),
@@ -173,6 +154,64 @@ impl ContextTree {
         }
         Ok(chart)
     }
+}
+
+/// Finds how many calls fit without frames, and then the best frames with which nearly as many do.
+fn best_form(growth: &Growth<'_>, limits: &Limits, build: &dyn Fn(Form) -> TreeChart) -> Form {
+    let fits = |form: Form| {
+        let TreeChart { graph, state_count, .. } = build(form);
+        match limits.max_nodes {
+            Some(max) => graph.node_count() - state_count <= max,
+            None => graph.node_count() <= DEFAULT_MAX_NODES && is_legible(&graph),
+        }
+    };
+    let dense = densest_form(growth, limits, &fits);
+
+    // No frame is worth a stage, a step that an author chose, or the last steps of a complete chart.
+    let is_fixed =
+        dense.count == growth.len() || limits.max_nodes.is_some() || !limits.edits.show.is_empty();
+    let spare = if is_fixed { 0 } else { dense.count / FRAME_COST_DIVISOR };
+    let least = (dense.count - spare).max(growth.major).min(dense.count);
+
+    // A chart with that many nodes fits no page in any form.
+    if dense.count <= 4 * DEFAULT_MAX_NODES {
+        for columns in growth.column_choices().iter().copied() {
+            let fits_page = |count| {
+                let form = Form { count, columns, ..dense };
+                if is_fixed { is_legible(&build(form).graph) } else { fits(form) }
+            };
+            if let Some(count) = largest(least, dense.count, &fits_page) {
+                return Form { count, columns, ..dense };
+            }
+        }
+    }
+    Form { columns: 1, ..dense }
+}
+
+/// Returns the form with the most calls that fits without frames.
+fn densest_form(growth: &Growth<'_>, limits: &Limits, fits: &dyn Fn(Form) -> bool) -> Form {
+    // Pass-throughs and further calls of a shared step need no node of their own.
+    let most = limits.max_nodes.unwrap_or(DEFAULT_MAX_NODES).saturating_mul(2);
+    let most = most.clamp(growth.required, growth.len());
+
+    let mut form = Form { count: growth.required, has_chains: false, columns: 0 };
+    let plain = largest(form.count, most, &|count| fits(Form { count, ..form }));
+    form.count = plain.unwrap_or(form.count);
+
+    // Pass-throughs give up their own nodes only for steps that matter or that an author chose, or in a
+    // column of a given width.
+    let is_chosen = limits.edits.width.is_some() || !limits.edits.show.is_empty();
+    let wanted = if is_chosen { most } else { growth.major.min(most) };
+    if plain.is_some() && (limits.max_nodes.is_some() || form.count >= wanted) {
+        return form;
+    }
+
+    let chained = Form { has_chains: true, ..form };
+    let count = largest(form.count, most, &|count| fits(Form { count, ..chained }));
+    if plain.is_some() && count <= plain {
+        return form;
+    }
+    Form { count: count.unwrap_or(form.count), ..chained }
 }
 
 /// Returns the largest count from `least` to `most` that fits, by bisection.

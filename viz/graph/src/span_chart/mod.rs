@@ -4,9 +4,10 @@
 //! | step | where |
 //! |---|---|
 //! | find the caller of each span, hide some, and add the others up by caller | `contexts/` |
+//! | choose the subject: repeated requests, or one run | `contexts/subject.rs` |
 //! | merge the contexts of shared code | `steps.rs` |
 //! | order the calls, and build the graph of the first ones | `growth/` |
-//! | choose how many fit a screen | `fit.rs` |
+//! | choose how many fit a page, and with which frames | `fit.rs` |
 //! | ask a source for conditions, queues and fields | `source_words.rs` |
 //! | add an author's notes, names and groups | `edits.rs` |
 //! | list the drawn calls, for `check` | `drawn_calls.rs` |

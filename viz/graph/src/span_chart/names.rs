@@ -4,16 +4,19 @@
 use std::collections::{HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
+use raftlens_model::{Span, Value};
 
 use super::contexts::{ContextId, ContextTree, Operation};
 use crate::graph::flow_graph::FlowNode;
 use crate::graph::span_source::Placement;
 use crate::input::from_trace::similar_names;
 
-/// Maximum length of a node's title, in characters: two lines.
+/// Maximum length of a node's title, in characters: half a page.
 const MAX_TITLE: usize = 60;
 /// The characters at the start of a long name that stay, even if others have them too.
 const KEPT_START: usize = 26;
+/// A qualified name loses its package beyond this many characters: a third of a page.
+const MAX_QUALIFIED: usize = 40;
 /// Maximum length of a module as the title of a cluster, in characters: the width of a large node.
 const MAX_MODULE: usize = 26;
 
@@ -29,6 +32,61 @@ pub(super) fn owner(operation: &Operation, has_services: bool) -> Vec<String> {
         false => short_module(&operation.module),
     };
     if name.is_empty() { Vec::new() } else { vec![name.to_owned()] }
+}
+
+/// Returns what stands before the title of an operation outside its cluster, as in `Peer::` or `auth: `.
+pub(super) fn qualifier(operation: &Operation, title: &str, has_services: bool) -> String {
+    let Operation { node, module, service, .. } = operation;
+    let service =
+        if has_services && !service.is_empty() { format!("{service}: ") } else { String::new() };
+    let inner = match node.owner.last() {
+        Some(owner) => owner,
+        None if has_services => "",
+        None => module.rsplit([':', '.', '\\']).next().unwrap_or_default(),
+    };
+
+    // A value or a branch is no member of the type whose function records it.
+    if inner.is_empty() || operation.outer.is_some() {
+        return service;
+    }
+
+    // Only the name of a function makes a path with it.
+    let is_function = title.chars().all(|it| it.is_alphanumeric() || it == '_');
+    match (is_function, module.contains('.')) {
+        (false, _) if title.contains(inner) => service,
+        (false, _) => format!("{service}{inner}: "),
+        (true, true) => format!("{service}{inner}."),
+        (true, false) => format!("{service}{inner}::"),
+    }
+}
+
+/// Returns the database that an operation calls, unless its title or its service is named after that.
+pub(super) fn database(operation: &Operation, title: &str) -> Option<String> {
+    let name = operation.database.as_ref()?;
+    let is_named =
+        title.to_lowercase().contains(&name.to_lowercase()) || operation.service == *name;
+    (!is_named).then(|| shortened(name, 0))
+}
+
+/// Returns the key of each `{key}` in an author's name.
+pub(super) fn placeholders(name: &str) -> impl Iterator<Item = &str> {
+    name.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
+}
+
+/// Replaces each `{key}` in a name by that attribute of a span. Returns `None` if the span lacks one.
+pub(super) fn filled(template: &str, span: &Span) -> Option<String> {
+    let mut pieces = template.split('{');
+    let mut name = pieces.next()?.to_owned();
+    for piece in pieces {
+        let (key, after) = piece.split_once('}')?;
+        match span.attribute(key)? {
+            Value::Int(number) => name += &number.to_string(),
+            Value::Bool(flag) => name += &flag.to_string(),
+            other => name += other.as_str()?,
+        }
+        name += after;
+    }
+    Some(name)
 }
 
 /// Returns the outer part of a long Rust module, or the type at the end of a long Java or PHP name.
@@ -49,6 +107,8 @@ pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
     let Operation { node, module, .. } = operation;
     if is_node(node, name)
         || matches(name, operation.recorded_name())
+        || operation.renamed_from.as_ref().is_some_and(|own| matches(name, own))
+        || without_package(&node.title) == Some(name)
         || without_directory(&node.title).is_some_and(|title| title == name)
     {
         return true;
@@ -154,11 +214,9 @@ pub(super) fn titles(operations: &[&Operation]) -> Vec<String> {
         // The end of a path or a qualified name says the most.
         let by_end = shortened(name, 0);
         let is_path = !name.contains(' ') && ends[&by_end] == 1;
-        let mut title = match without_directory(name) {
-            Some(title) => title,
-            None if is_path => by_end,
-            None => shortened(name, shared.max().unwrap_or(0)),
-        };
+        let is_distinct = is_path || ends[&by_end] == 1 && without_directory(name).is_some();
+        let mut title =
+            if is_distinct { by_end } else { shortened(name, shared.max().unwrap_or(0).max(1)) };
         if !taken.insert(title.clone()) {
             title = format!("{title} #{}", at + 1);
         }
@@ -223,31 +281,65 @@ fn without_directory(name: &str) -> Option<String> {
     Some(format!("{function} ({file})")).filter(|title| title.chars().count() <= MAX_TITLE)
 }
 
-/// Shortens a long name whose first `shared` characters another name has too. It keeps its start, and the
-/// word in which they differ. Without such a name, it keeps its end.
+/// Shortens a long `package.Service/Method` or `package.Class.method` to its last parts.
+fn without_package(name: &str) -> Option<&str> {
+    let (package, rest) = name.split_at(name.find(char::is_uppercase)?);
+    let is_package =
+        package.ends_with('.') && !package.trim_start_matches('/').contains([' ', '/']);
+    (is_package && name.len() > MAX_QUALIFIED && rest.len() <= MAX_TITLE).then_some(rest)
+}
+
+/// Shortens a long name at separators. If another name has its first `shared` characters too, it keeps its
+/// start and the word in which they differ. Otherwise it loses its package or its directory, or its middle.
 fn shortened(name: &str, shared: usize) -> String {
+    if shared == 0
+        && let Some(short) =
+            without_package(name).map(str::to_owned).or_else(|| without_directory(name))
+    {
+        return short;
+    }
     let letters: Vec<char> = name.chars().collect();
     if letters.len() <= MAX_TITLE {
         return name.to_owned();
     }
 
-    let room = MAX_TITLE - KEPT_START - 2;
+    let slack = KEPT_START / 3;
+    let after_start = (KEPT_START - 2..KEPT_START + slack).chain((1..KEPT_START).rev());
+    let start_end = first_cut(&letters, after_start).unwrap_or(KEPT_START);
+
+    let room = MAX_TITLE - start_end - 2;
     let last_part = letters.len() - room;
-    let mut from = last_part;
-    if shared >= KEPT_START {
-        let word = letters[..shared]
-            .iter()
-            .rev()
-            .take(room / 2)
-            .take_while(|letter| letter.is_alphanumeric());
-        from = (shared - word.count()).clamp(KEPT_START, last_part);
+    let mut from = first_cut(&letters, last_part..letters.len()).unwrap_or(last_part);
+    if (start_end..from).contains(&shared) {
+        let before = (shared.saturating_sub(room - 1).max(start_end)..=shared).rev();
+        from = first_cut(&letters, before).unwrap_or(shared);
     }
 
-    let gap = if from > KEPT_START { "…" } else { "" };
-    let end = if from < last_part { "…" } else { "" };
-    let [start, part] =
-        [&letters[..KEPT_START], &letters[from..from + room]].map(String::from_iter);
+    let mut to = letters.len();
+    if from < last_part {
+        to = first_cut(&letters, (shared + 1..=from + room).rev()).unwrap_or(from + room);
+    }
+
+    let gap = if from > start_end { "…" } else { "" };
+    let end = if to < letters.len() { "…" } else { "" };
+    let [start, part] = [&letters[..start_end], &letters[from..to]].map(String::from_iter);
     format!("{start}{gap}{part}{end}")
+}
+
+/// Returns the first of some positions at which a word begins: after a separator or, failing that, within
+/// an identifier in snake case or camel case.
+fn first_cut(
+    letters: &[char],
+    mut positions: impl Iterator<Item = usize> + Clone,
+) -> Option<usize> {
+    let is_in_word = |at: usize| letters[at].is_alphanumeric() || letters[at] == '_';
+    let after_separator = positions.clone().find(|at| !is_in_word(at - 1) && is_in_word(*at));
+
+    after_separator.or_else(|| {
+        positions.find(|at| {
+            letters[at - 1] == '_' || letters[at - 1].is_lowercase() && letters[*at].is_uppercase()
+        })
+    })
 }
 
 /// Returns the words with which all names begin, if they say anything.

@@ -8,7 +8,9 @@
 
 use foldhash::HashMap;
 
-use super::contexts::{Arrivals, Context, ContextId, ContextTree, Merged, Operation, Recursion};
+use super::contexts::{
+    Arrivals, Context, ContextId, ContextTree, Merged, Operation, Recursion, Subject,
+};
 use super::source_words::SourceWords;
 
 /// Two calls are concurrent if 1/N of the rarer one overlap the other. Less would be an exception.
@@ -45,6 +47,10 @@ pub(super) struct Call<'a> {
     pub(super) figures: Merged<'a>,
     pub(super) before: Merged<'a>,
     pub(super) arrivals: Arrivals,
+    /// The number of spans of the caller that make it, and of its spans that they do not wait for. Unlike
+    /// `arrivals`, both look past a client span without a node.
+    pub(super) distinct_callers: u64,
+    detached: u64,
     /// The time in which the caller has such a call open, in nanoseconds. That includes the transit.
     pub(super) time_ns: u128,
     /// The critical-path time of its client spans, in nanoseconds, if those have no node.
@@ -56,6 +62,11 @@ pub(super) struct Call<'a> {
 }
 
 impl Call<'_> {
+    /// Whether it mostly goes to another process, and its caller waits for the answer.
+    pub(super) fn is_awaited_remote(&self) -> bool {
+        self.arrivals.are_most(self.arrivals.answered) && !self.arrivals.are_most(self.detached)
+    }
+
     /// Returns its number of spans; in a comparison, those of both runs.
     fn count(&self) -> u64 {
         self.figures.calls + self.before.calls
@@ -95,7 +106,7 @@ impl<'a> Steps<'a> {
             steps: Vec::new(),
             calls: Vec::new(),
             call_of: vec![0; callees.len()],
-            has_totals: is_one_run(tree),
+            has_totals: tree.subject != Subject::Requests,
         };
         let mut codes = shared_code(tree, &callees);
         codes
@@ -122,6 +133,13 @@ impl<'a> Steps<'a> {
     /// Returns the number of steps, with each client span that is only an edge.
     pub(super) fn full_node_count(&self) -> usize {
         self.steps.len() + self.calls.iter().filter(|call| call.transit_ns.is_some()).count()
+    }
+
+    /// Whether the steps are of several services. One that is hidden altogether has no step.
+    pub(super) fn has_services(&self) -> bool {
+        let services = (0..self.steps.len()).map(|step| &self.operation(step).service);
+        let mut services = services.filter(|name| !name.is_empty());
+        services.next().is_some_and(|first| services.any(|name| name != first))
     }
 
     /// Returns the step of a context.
@@ -177,6 +195,8 @@ impl<'a> Steps<'a> {
             let call = &mut self.calls[self.call_of[id]];
             let has_client = context.caller.is_some_and(|caller| is_edge[caller]);
             if !has_client {
+                call.distinct_callers += context.arrivals.callers;
+                call.detached += context.arrivals.detached;
                 call.time_ns += context.figures.open_ns.max(context.before.open_ns);
                 call.is_after_recursion &= is_after_recursion;
             }
@@ -249,15 +269,6 @@ impl<'a> Steps<'a> {
             }
         }
     }
-}
-
-/// Whether the spans are of a profile, or their longest root operation happened once.
-fn is_one_run(tree: &ContextTree) -> bool {
-    let roots = tree.contexts.iter().filter(|context| context.caller.is_none());
-    let longest = roots.max_by_key(|root| root.figures.open_ns.max(root.before.open_ns));
-
-    tree.operations().iter().any(|operation| operation.is_slice)
-        || longest.is_some_and(|root| root.arrivals.count <= 1 + u64::from(root.before.calls > 0))
 }
 
 /// Whether a context is a client whose calls one server span each answers.

@@ -72,9 +72,7 @@ impl Surroundings<'_> {
         // Only the edges that come near this one can be covered.
         let reach = grown(&bounds(line)?, size.width.max(size.height) + 2.0 * PITCH);
         let others = self.lines.iter().enumerate().filter(|(other, _)| *other != index);
-        let others: Vec<Vec<Point>> = others
-            .map(|(_, other)| other.iter().copied().filter(|at| holds(&reach, *at)).collect())
-            .collect();
+        let others = Vec::from_iter(others.map(|(_, other)| pieces_within(other, &reach)));
 
         let mut best: Option<(f64, Rect)> = None;
         for (position, at) in line.iter().enumerate().step_by(2) {
@@ -87,7 +85,9 @@ impl Surroundings<'_> {
 
                 let least = best.map_or(TEXT_COST, |(cost, _)| cost);
                 let mut cost = off_middle + if (x, y) == (0.0, 0.0) { 0.0 } else { BESIDE_COST };
-                cost += self.cost_of_shapes(&rect, path);
+                if cost < least {
+                    cost += self.cost_of_shapes(&rect, path);
+                }
                 if cost < least {
                     cost += others.iter().map(|other| cost_of_edge(&rect, other)).sum::<f64>();
                 }
@@ -125,9 +125,23 @@ impl Surroundings<'_> {
     }
 }
 
-fn cost_of_edge(label: &Rect, line: &[Point]) -> f64 {
+/// Successive points of an edge, with their bounding box.
+struct Piece<'a> {
+    bounds: Rect,
+    points: &'a [Point],
+}
+
+/// Cuts an edge into pieces, and returns those that touch an area. A label then skips most of them whole.
+fn pieces_within<'a>(line: &'a [Point], area: &Rect) -> Vec<Piece<'a>> {
+    let pieces = line.chunks(line.len().isqrt().max(1) * 2);
+    let pieces = pieces.filter_map(|points| Some(Piece { bounds: bounds(points)?, points }));
+    pieces.filter(|piece| piece.bounds.overlaps(area, -GAP)).collect()
+}
+
+fn cost_of_edge(label: &Rect, pieces: &[Piece<'_>]) -> f64 {
     let near = grown(label, PITCH / 2.0 + GAP);
-    let mut close = line.iter().filter(|at| holds(&near, **at)).peekable();
+    let pieces = pieces.iter().filter(|piece| piece.bounds.overlaps(&near, -GAP));
+    let mut close = pieces.flat_map(|it| it.points).filter(|at| holds(&near, **at)).peekable();
     if close.peek().is_none() {
         return 0.0;
     }

@@ -111,6 +111,7 @@ pub(super) fn write(
         let dashed = match edge.provenance {
             _ if is_inferred => Some(DOTTED),
             provenance if provenance.is_dashed() => Some("3 3"),
+            _ if graph.emphasis.awaited_edges.contains(&id) => None,
             _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some("6 3"),
             _ => None,
         };

@@ -40,6 +40,7 @@ enum Sample {
     Faint,
     Inferred(EdgeKind),
     Concurrent,
+    Awaited,
     Heat(&'static [(Color, Color); STEPS]),
     Finding,
     MainPath,
@@ -62,9 +63,14 @@ impl Legend {
         let mut rows: Vec<Vec<Entry>> = Vec::new();
         let mut used = f64::INFINITY;
         for mut entry in entries(graph, shading) {
-            if graph.annotations.is_for_column() {
+            if graph.annotations.is_for_column() || graph.is_report() {
                 entry.size = style::TREE_TEXT_SIZE;
                 entry.caption = Line::truncated(&entry.caption.text, entry.size, width);
+            }
+
+            // A report's legend should fit one line, so it reserves no room for a wider font.
+            if graph.is_report() {
+                entry.caption.max_width = entry.caption.width - GAP / 4.0;
             }
             let entry_width = entry.width();
             if used + entry_width > width {
@@ -194,6 +200,13 @@ impl Entry {
                 edges::parallel_bars(out, &ends, color);
                 out.close("g");
             }
+            Sample::Awaited => {
+                let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
+                out.open("g", &[("class", "arrow data")]);
+                let color = style::edge_color(EdgeKind::Data).light;
+                edges::line(out, &ends, color, None, style::edge_width(0.1));
+                out.close("g");
+            }
             Sample::Finding => {
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", "accent"), ("stroke-width", "2")]);
@@ -273,20 +286,31 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         ChartKind::Flow
             if is_tree && graph.nodes().all(|(_, node)| node.kind == NodeKind::Function) =>
         {
-            [(EdgeKind::Call, "call"), (EdgeKind::Data, "runs elsewhere, or outlives its caller")]
+            [(EdgeKind::Call, "call"), (EdgeKind::Data, "hand-off")]
         }
         ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data or hand-off")],
         ChartKind::Time => {
             [(EdgeKind::Call, "next event in this process"), (EdgeKind::Data, "message")]
         }
     };
-    for (kind, caption) in edges {
+    let has_forks = is_tree && graph.edges().any(|(_, from, to, _)| from.index() + 1 < to.index());
+    let awaited = &graph.emphasis.awaited_edges;
+    for (kind, mut caption) in edges {
+        if has_forks && kind == EdgeKind::Call {
+            caption = "calls, in order of start";
+        }
         let is_plain = |edge: &FlowEdge| edge.kind == kind && edge.tone == Tone::Plain;
         let is_dotted = |id| (is_map || is_tree) && graph.emphasis.inferred_edges.contains(&id);
-        if graph.edges().any(|(id, .., edge)| is_plain(edge) && !is_dotted(id)) {
+        if graph
+            .edges()
+            .any(|(id, .., edge)| is_plain(edge) && !is_dotted(id) && !awaited.contains(&id))
+        {
             let sample = Sample::Edge((kind, Tone::Plain), style::edge_width(0.1));
             entries.push(Entry::new(sample, caption));
         }
+    }
+    if !awaited.is_empty() {
+        entries.push(Entry::new(Sample::Awaited, "awaited remote call"));
     }
     if !graph.emphasis.inferred_edges.is_empty() {
         entries.push(match is_map {
@@ -310,7 +334,10 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         let is_by_time = is_tree && graph.emphasis.finding_nodes.is_empty();
         let caption = if is_by_time { "the most time" } else { graph.emphasis.main_path_name() };
         entries.push(Entry::new(Sample::MainPath, caption));
-    } else if !is_tree && graph.edges().any(|(.., edge)| edge.latency.count() > 0) {
+    } else if !is_tree
+        && !graph.annotations.omits_times
+        && graph.edges().any(|(.., edge)| edge.latency.count() > 0)
+    {
         let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "edge width: share of time"));
     }
@@ -318,14 +345,14 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         || graph.nodes().any(|(_, node)| node.latency.count() > 1);
 
     // A tree of contexts says itself what its figures are.
-    if has_percentiles && !is_tree {
+    if has_percentiles && !is_tree && !graph.annotations.omits_times {
         entries.push(Entry::new(Sample::None, "n× p50 / p99: calls, latency"));
     } else if !is_tree
         && graph.edges().any(|(.., edge)| edge.count > u64::from(graph.is_from_spans()))
     {
         entries.push(Entry::new(Sample::None, "n×: calls"));
     }
-    if !graph.collapsed_groups().is_empty() {
+    if !is_tree && !graph.collapsed_groups().is_empty() {
         entries.push(Entry::new(Sample::None, "n more: collapsed nodes, listed in the tooltip"));
     }
     let heat = Sample::Heat(shading.heat_map.scale);

@@ -31,7 +31,7 @@ use crate::output::measure::{CLUSTER_LINE, Scene, embolden};
 use ids::Ids;
 use markup::{Markup, TextStyle, number};
 use page_layout::PageLayout;
-pub(crate) use page_layout::{screen, screen_scale, viewports};
+pub(crate) use page_layout::{inner_width, is_for_page, screen, screen_scale};
 
 const CLUSTER_TITLE_STYLE: TextStyle =
     TextStyle { class: "title", size: CLUSTER_SIZE, fill: SECONDARY_TEXT.light };
@@ -144,7 +144,7 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
         // Its author alone knows what the colours mean.
         ChartKind::Flow if graph.authored.is_some() => ".",
         ChartKind::Flow if graph.annotations.is_context_tree => {
-            ". Solid grey edges are calls, and dashed green edges lead to work that runs elsewhere."
+            ". Solid grey edges are calls, and green edges lead to work that runs elsewhere."
         }
         ChartKind::Flow => {
             ". Grey edges are calls and dashed green edges are data; labels show the call count \
@@ -201,6 +201,15 @@ fn clusters<'a>(
                     embolden(&mut line);
                     out.text(CLUSTER_TITLE_STYLE, &line, at);
                 }
+                out.close("g");
+            }
+            None if graph.is_condition(cluster) => {
+                let [fill, stroke] = appearance;
+                let color = style::edge_color(EdgeKind::Call).light;
+                let border = format!("stroke:{color};stroke-dasharray:2 2");
+                out.rect("ground", rect, 2.0, &[fill, stroke, ("style", &border)]);
+                out.open("g", &[("font-style", "italic")]);
+                lines.for_each(|(line, at)| out.text(CLUSTER_TITLE_STYLE, line, at));
                 out.close("g");
             }
             None => {

@@ -15,9 +15,8 @@ use crate::graph::source_link::source_link;
 use crate::graph::style::{self, NOTE_SIZE, NodeStyle, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 use crate::graph::text::Line;
 use crate::layout::{Placed, Point, Rect};
-use crate::output::measure::{
-    FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, Scene, TITLE_LINE, header_height,
-};
+use crate::output::measure::compact::{PlacedText, Role};
+use crate::output::measure::{FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, Scene, TITLE_LINE};
 
 /// Side of the folded corner of a value.
 const DOG_EAR: f64 = 9.0;
@@ -228,7 +227,7 @@ fn note_shape(out: &mut Markup, rect: &Rect, colors: [(&str, &str); 2]) {
     out.empty("path", &[("class", "shape"), ("d", &outline), colors[0], colors[1]]);
 }
 
-/// Title and measurements, centred; fields below them, from the left as in a table.
+/// Writes the title and the measurements of a node, and the fields of a record below them.
 fn texts(
     out: &mut Markup,
     rect: &Rect,
@@ -236,7 +235,7 @@ fn texts(
     (graph, id): (&FlowGraph, NodeId),
     style: NodeStyle,
 ) {
-    let (node, failures, size) = (graph.node(id), graph.failures(id), style::note_size(graph));
+    let (node, size) = (graph.node(id), style::note_size(graph));
     let is_finding = graph.emphasis.finding_nodes.contains(&id);
     let accent = TextStyle { fill: style::FINDING.stroke.light, ..TITLE_STYLE };
     if is_finding {
@@ -252,14 +251,20 @@ fn texts(
         out.centered(if is_finding { accent } else { TITLE_STYLE }, line, baseline);
         y += TITLE_LINE;
     }
+    for name in text.placed.iter().filter(|text| text.role == Role::Name) {
+        placed_text(out, rect, name, if is_finding { accent } else { TITLE_STYLE });
+    }
     if is_finding {
         out.close("g");
     }
+
+    for other in text.placed.iter().filter(|text| text.role != Role::Name) {
+        let size = if other.role == Role::Qualifier { TITLE_SIZE } else { size };
+        placed_text(out, rect, other, TextStyle { size, ..note_style(graph, id, &other.line) });
+    }
     for note in &text.notes {
         let baseline = Point { x: middle(note), y: y + NOTE_LINE * 0.78 };
-        let is_failed = failures::is_failure_line(&note.text, failures);
-        let style = if is_failed { FAILED_STYLE } else { NOTE_STYLE };
-        out.centered(TextStyle { size, ..style }, note, baseline);
+        out.centered(TextStyle { size, ..note_style(graph, id, note) }, note, baseline);
         y += NOTE_LINE;
     }
     if matches!(node.kind, NodeKind::Struct { .. }) {
@@ -275,9 +280,23 @@ fn texts(
     }
 }
 
+fn placed_text(out: &mut Markup, node: &Rect, text: &PlacedText, style: TextStyle) {
+    out.text(style, &text.line, Point { x: node.x + text.at.x, y: node.y + text.at.y });
+}
+
+/// Returns the style of a node's secondary text. The nodes of a chart of spans may be shaded.
+fn note_style(graph: &FlowGraph, id: NodeId, note: &Line) -> TextStyle {
+    match (failures::is_failure_line(&note.text, graph.failures(id)), graph.is_from_spans()) {
+        (true, true) => TextStyle { fill: style::FAILURE_ON_SHADE.light, ..FAILED_STYLE },
+        (true, false) => FAILED_STYLE,
+        (false, true) => TextStyle { fill: style::NOTE_ON_SHADE.light, ..NOTE_STYLE },
+        (false, false) => NOTE_STYLE,
+    }
+}
+
 /// The rows of a record, each under a thin rule.
 fn fields(out: &mut Markup, rect: &Rect, text: &NodeText, font: TextStyle, style: NodeStyle) {
-    let mut y = rect.y + header_height(text);
+    let mut y = rect.bottom() - FIELD_ROW * text.fields.len() as f64;
     for field in &text.fields {
         let rule = format!("M{} {}H{}", number(rect.x), number(y), number(rect.right()));
         out.empty("path", &[("class", "rule"), ("d", &rule), ("stroke", style.stroke.light)]);

@@ -14,6 +14,8 @@ use crate::output::measure::embolden;
 
 /// Size of a laptop window, in points.
 const SCREEN: Size = Size { width: 1440.0, height: 800.0 };
+/// Size of a page, in points: the column of a README or a book, and the height of a printed sheet.
+const PAGE: Size = Size { width: 880.0, height: 1_100.0 };
 /// Maximum enlargement of a small report; its names then have 18 points.
 const MAX_ZOOM: f64 = 1.5;
 
@@ -48,9 +50,15 @@ const HEADING_STYLE: TextStyle =
 const SUBTITLE_STYLE: TextStyle =
     TextStyle { class: "subheading", size: SUBTITLE.0, fill: SECONDARY_TEXT.light };
 
-/// Returns the window that a chart is read in: that of a laptop, or an author's column of text.
+/// Whether a chart is set for a page. A chart of spans is, unless its author asks for a greater width.
+pub(crate) fn is_for_page(graph: &FlowGraph) -> bool {
+    graph.annotations.screen_width.map_or(graph.is_report(), |width| f64::from(width) <= PAGE.width)
+}
+
+/// Returns the area that a chart is read in: a page, or the window of a laptop.
 pub(crate) fn screen(graph: &FlowGraph) -> Size {
-    Size { width: graph.annotations.screen_width.map_or(SCREEN.width, f64::from), ..SCREEN }
+    let area = if is_for_page(graph) { PAGE } else { SCREEN };
+    Size { width: graph.annotations.screen_width.map_or(area.width, f64::from), ..area }
 }
 
 /// Returns the scale at which a report of this size opens in its window.
@@ -59,18 +67,9 @@ pub(crate) fn screen_scale(graph: &FlowGraph, size: Size) -> f64 {
     (screen.width / size.width).min(screen.height / size.height).min(MAX_ZOOM)
 }
 
-/// Returns the room that a window has for the graph of a report: beside its plot, and above it.
-pub(crate) fn viewports(graph: &FlowGraph) -> Vec<Size> {
-    // The title and the legend take about this much height.
-    let (width, height) =
-        (screen(graph).width - 2.0 * MARGIN, SCREEN.height - 2.0 * MARGIN - 3.0 * HEADING);
-    if distribution(graph).is_none() {
-        return vec![Size { width, height }];
-    }
-    vec![
-        Size { width: width - PLOT_GAP - MIN_PLOT.width, height },
-        Size { width, height: height - PLOT_GAP - MIN_PLOT.height },
-    ]
+/// Returns the width of that area without the margins, in points.
+pub(crate) fn inner_width(graph: &FlowGraph) -> f64 {
+    screen(graph).width - 2.0 * MARGIN
 }
 
 /// Returns the distribution that a chart plots.
@@ -107,7 +106,7 @@ impl PageLayout {
             return PageLayout::plain(graph, placed, shading);
         }
         let below = PageLayout::report(graph, placed, shading, false);
-        if below.plot.is_none() {
+        if below.plot.is_none() || is_for_page(graph) {
             return below;
         }
         let beside = PageLayout::report(graph, placed, shading, true);
@@ -205,10 +204,10 @@ impl PageLayout {
         } else {
             // A tall graph leaves a window's width unused.
             let window_width = placed.size.height * SCREEN.width / SCREEN.height;
-            text_width.clamp(MIN_WIDTH, MAX_REPORT_HEADING.max(window_width))
+            let legend_width = Legend::new(graph, shading, f64::MAX).width().ceil();
+            text_width.max(legend_width).clamp(MIN_WIDTH, MAX_REPORT_HEADING.max(window_width))
         };
-        let column = graph.annotations.screen_width.map_or(f64::INFINITY, f64::from) - 2.0 * MARGIN;
-        let mut inner = (placed.size.width + beside_width).max(min_width.min(column));
+        let mut inner = (placed.size.width + beside_width).max(min_width.min(inner_width(graph)));
         if is_beside {
             // The title and the legend take about this much height.
             let height = placed.size.height + 2.0 * MARGIN + 3.0 * HEADING;
@@ -218,12 +217,16 @@ impl PageLayout {
         }
         let bold_factor =
             title.max_width / Line::new(&graph.title, HEADING_SIZE).max_width.max(1.0);
-        let mut heading = wrap(&graph.title, HEADING_SIZE, inner / bold_factor.max(1.0) + 1.0, 3);
+        let mut heading = wrap(&graph.title, HEADING_SIZE, inner / bold_factor.max(1.0) + 1.0, 4);
         heading.iter_mut().for_each(embolden);
-        let subtitle = wrap(subtitle, SUBTITLE.0, inner + 1.0, 2);
+        let subtitle = wrap(subtitle, SUBTITLE.0, inner + 1.0, 4);
         let top = MARGIN + heading_height(&heading) + SUBTITLE.1 * subtitle.len() as f64;
         let legend = Legend::new(graph, shading, inner);
-        let mut graph_at = Point { x: MARGIN + (inner - placed.size.width) / 2.0, y: top };
+
+        // A tree begins at the top left, like the text above it.
+        let is_tree = graph.annotations.is_context_tree;
+        let indent = if is_tree { 0.0 } else { (inner - placed.size.width) / 2.0 };
+        let mut graph_at = Point { x: MARGIN + indent, y: top };
         let mut bottom = top + placed.size.height;
         // The height that a window of this shape has for the graph and the plot.
         let window_height = (inner + 2.0 * MARGIN) * SCREEN.height / SCREEN.width;

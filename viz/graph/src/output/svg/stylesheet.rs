@@ -24,6 +24,9 @@ const EMPHASIS_RULES: [&str; 9] = [
     ".plot .affected{fill:var(--finding)}",
 ];
 
+/// The rules of the text in nodes that may be shaded.
+const SHADE_RULES: &str = ".box .note{fill:var(--note)}\n.box .note.failed{fill:var(--alert)}\n";
+
 fn is_emphasized(graph: &FlowGraph) -> bool {
     graph.is_report() || graph.emphasis.has_main_path()
 }
@@ -60,6 +63,9 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         out.push_str(&rule);
         out.push('\n');
     }
+    if graph.is_from_spans() {
+        out.push_str(SHADE_RULES);
+    }
     out.push_str("}\n </style>\n");
     out
 }
@@ -95,6 +101,10 @@ fn variables(
             all.push((format!("{}-fill", style.class), style.fill));
             all.push((format!("{}-line", style.class), style.stroke));
         }
+    }
+    if graph.is_from_spans() {
+        all.push(("note".to_owned(), style::NOTE_ON_SHADE));
+        all.push(("alert".to_owned(), style::FAILURE_ON_SHADE));
     }
     if is_emphasized(graph) {
         let accent = style::FINDING;

@@ -118,6 +118,8 @@ pub(crate) struct Arrivals {
     pub(crate) hand_offs: u64,
     /// Of those, the number whose task is recorded, and is not that of their caller.
     pub(crate) spawned: u64,
+    /// The number that ran in another process, and ended while their caller waited.
+    pub(crate) answered: u64,
     /// The number that their caller did not wait for.
     pub(crate) detached: u64,
     /// The number that only the times connect to their caller, and of those that stick out of it.
@@ -135,6 +137,7 @@ impl Arrivals {
         self.callers += other.callers;
         self.hand_offs += other.hand_offs;
         self.spawned += other.spawned;
+        self.answered += other.answered;
         self.detached += other.detached;
         self.inferred += other.inferred;
         self.outside += other.outside;

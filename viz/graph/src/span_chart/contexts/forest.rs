@@ -6,7 +6,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, SpanKind, profile};
 
-use super::overlaps::TICK_NS;
+use super::overlaps::{TICK_NS, latest_start_ns};
 use crate::input::from_trace::Scope;
 
 /// A span that was entered for this percentage of its time did not move between threads.
@@ -29,6 +29,8 @@ pub(super) enum Relation {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Callee {
     pub(super) span: usize,
+    /// Its start after allowing for rounding, in nanoseconds since the Unix epoch.
+    pub(super) start_ns: u64,
     pub(super) relation: Relation,
     /// Whether it runs on another task, thread or process.
     pub(super) is_hand_off: bool,
@@ -131,6 +133,24 @@ impl<'a, 'b> Forest<'a, 'b> {
         }
     }
 
+    /// Whether a span has a child, or any span is attached to it.
+    pub(super) fn has_callees(&self, at: usize) -> bool {
+        !self.assembly.children(at).is_empty() || self.attached.contains_key(&at)
+    }
+
+    /// Whether a child is a remote call that its parent can have waited for. The clocks of a client and
+    /// its server may differ, so only their durations count.
+    pub(super) fn is_answer(&self, parent: &Span, child: &Span) -> bool {
+        match parent.kind {
+            SpanKind::Producer => false,
+            SpanKind::Client => {
+                child.duration_ns() <= parent.duration_ns().saturating_add(TICK_NS)
+                    && (child.kind == SpanKind::Server || self.is_remote(parent, child))
+            }
+            _ => child.end_ns <= parent.end_ns && self.is_remote(parent, child),
+        }
+    }
+
     fn is_top(&self, at: usize) -> bool {
         self.parent(at).is_none() && !self.callers.contains_key(&at)
     }
@@ -173,6 +193,7 @@ impl<'a, 'b> Forest<'a, 'b> {
     pub(super) fn tops(&self) -> Vec<Callee> {
         let top = |span: &usize| Callee {
             span: *span,
+            start_ns: latest_start_ns(self.span(*span)),
             relation: Relation::During,
             is_hand_off: false,
             is_spawned: false,
@@ -202,6 +223,7 @@ impl<'a, 'b> Forest<'a, 'b> {
 
             callees.push(Callee {
                 span: *child,
+                start_ns: latest_start_ns(span),
                 is_spawned,
                 relation: if is_inferred { Relation::InferredParent } else { Relation::Parent },
                 is_hand_off: is_spawned
@@ -219,6 +241,7 @@ impl<'a, 'b> Forest<'a, 'b> {
             let is_detached = is_link && self.span(span).end_ns > self.span(at).end_ns;
             callees.push(Callee {
                 span,
+                start_ns: latest_start_ns(self.span(span)),
                 relation,
                 is_hand_off: is_link,
                 is_spawned: false,
@@ -246,7 +269,7 @@ impl<'a, 'b> Forest<'a, 'b> {
                 inner.is_detached |= outer.is_detached;
             }
         }
-        callees.sort_by_key(|callee| self.span(callee.span).start_ns);
+        callees.sort_by_key(|callee| callee.start_ns);
     }
 
     /// Whether a child starts after its parent has ended, by the same clock. A parent without a duration

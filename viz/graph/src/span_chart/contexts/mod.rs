@@ -5,13 +5,17 @@
 //! took. In the tree, every path from a root happened, and the figures of a node do not depend on which
 //! others are drawn. As in that paper, a recursive call returns to the context of its ancestor.
 
+mod drops;
 mod figures;
 mod forest;
 mod operations;
 mod order;
 mod overlaps;
 mod placing;
+mod subject;
 mod walk;
+
+use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 use raftlens_model::assemble::Assembly;
@@ -26,6 +30,7 @@ pub(crate) use operations::Operation;
 use operations::Operations;
 use order::CallOrder;
 use overlaps::Overlaps;
+pub(crate) use subject::{Aside, Subject};
 use walk::Chunk;
 
 /// The index of a context. A context comes after its caller.
@@ -63,6 +68,14 @@ pub(crate) struct Context {
     last_caller: u64,
 }
 
+impl Context {
+    /// Notes that the span of its caller with this number has reached it.
+    fn add_caller(&mut self, number: u64) {
+        self.arrivals.callers +=
+            u64::from(std::mem::replace(&mut self.last_caller, number) != number);
+    }
+}
+
 /// The way from a context back to itself or to an ancestor.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Recursion {
@@ -85,6 +98,7 @@ pub struct ContextTree {
     pub(super) source: Option<SpanSource>,
     /// The number of root spans.
     requests: u64,
+    pub(crate) subject: Subject,
     is_streamed: bool,
     pub(crate) is_comparison: bool,
     /// Whether a root span has a parent, so that it is only a part of a request.
@@ -132,10 +146,24 @@ impl ContextTree {
         ContextTree { hide: hide.to_vec(), ..ContextTree::default() }
     }
 
+    /// Lets it name spans by their attributes, where a new name has `{key}`. That must be set before any
+    /// span is added.
+    pub fn set_names(&mut self, new_names: &BTreeMap<String, String>) {
+        self.operations.templates.clone_from(new_names);
+        self.operations.templates.retain(|_, new| names::placeholders(new).next().is_some());
+    }
+
+    /// Whether any span of this name has got another from its attributes.
+    pub(super) fn is_named_by_attribute(&self, name: &str) -> bool {
+        self.operations.templates.contains_key(name)
+            && self.operations().iter().any(|one| one.renamed_from.as_deref() == Some(name))
+    }
+
     /// Adds the spans in `scope` of a whole input. `assembly` must have the recorded parents.
     pub fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) -> SpanContexts {
         let chunk = Chunk::new(self, assembly, scope);
-        let has_run = chunk.is_one_run();
+        self.subject = chunk.subject();
+        let has_run = self.subject == Subject::Run && chunk.has_several_roots();
         chunk.add_to(self, has_run)
     }
 
@@ -156,10 +184,13 @@ impl ContextTree {
         let [before, after] = [0, 1].map(|run| Chunk::new(self, assemblies[run], scopes[run]));
 
         // Both runs need the same root, or no path would match.
-        let has_run = before.is_one_run() || after.is_one_run();
+        self.subject = before.subject().max(after.subject());
+        let has_run = self.subject == Subject::Run
+            && (before.has_several_roots() || after.has_several_roots());
         before.add_to(self, has_run);
         for context in &mut self.contexts {
             context.before = std::mem::take(&mut context.figures);
+            context.last_caller = 0;
         }
         after.add_to(self, has_run)
     }

@@ -1,7 +1,7 @@
 //! Decides which spans are one operation. Names that differ only in IDs are; functions of one name in
 //! different places are not.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 use raftlens_model::adoption::is_request;
@@ -20,6 +20,7 @@ use crate::input::from_trace::node_map::{
     event_kind, event_text, node_title, span_to_node, split_owner,
 };
 use crate::input::from_trace::sites::site_of;
+use crate::span_chart::names;
 
 /// What the spans, events or waits of one operation have in common.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +30,10 @@ pub(crate) struct Operation {
     pub(crate) service: String,
     /// Its module or type; empty if the spans name none.
     pub(crate) module: String,
+    /// The database system that it calls, such as `redis`.
+    pub(crate) database: Option<String>,
+    /// The name of its spans, if a recipe names it by their attributes instead.
+    pub(crate) renamed_from: Option<String>,
     pub(crate) is_client: bool,
     pub(crate) is_wait: bool,
     /// Whether it is an event that passes a value, and calls nothing.
@@ -85,6 +90,7 @@ struct Place<T> {
     owner: Option<T>,
     module: Option<T>,
     line: Option<i64>,
+    database: Option<T>,
     is_client: bool,
 }
 
@@ -96,6 +102,8 @@ pub(super) struct Operations {
     /// Chosen by the first chunk, so that all chunks group their spans alike.
     discriminators: Option<Discriminators>,
     ignores_line_numbers: bool,
+    /// A new name with placeholders for attributes, by span name.
+    pub(super) templates: BTreeMap<String, String>,
 }
 
 impl Operations {
@@ -108,6 +116,7 @@ impl Operations {
         let mut namer = Namer {
             traces,
             discriminators: discriminators.clone(),
+            templates: self.templates.clone(),
             spans: HashMap::default(),
             events: HashMap::default(),
             lines: HashMap::default(),
@@ -179,6 +188,7 @@ impl Operations {
 struct SpanKey<'a> {
     resource: u32,
     name: ArcStr,
+    renamed_from: Option<&'a str>,
     function: Option<&'a str>,
     discriminator: Option<&'a str>,
     place: Place<&'a str>,
@@ -188,6 +198,7 @@ struct SpanKey<'a> {
 pub(super) struct Namer<'a> {
     traces: &'a TraceSet,
     discriminators: Discriminators,
+    templates: BTreeMap<String, String>,
     spans: HashMap<SpanKey<'a>, usize>,
     events: HashMap<(usize, &'a str), usize>,
     /// The lines of each name in each module, if only their order counts.
@@ -206,11 +217,11 @@ impl<'a> Namer<'a> {
             (None, Some(discriminator)) => format!("{} {discriminator}", key.name),
             (None, None) => key.name.to_string(),
         };
-        let without_ids = shape(&name).filter(|_| key.function.is_none());
+        let without_ids = shape(&name).filter(|_| key.function.or(key.renamed_from).is_none());
         let resource = self.traces.resources.get(span.resource as usize);
         let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
 
-        let Place { owner, module, mut line, is_client } = key.place;
+        let Place { owner, module, mut line, database, is_client } = key.place;
         if let Some(lines) = self.lines.get(&(key.name.clone(), module)) {
             line = line.map(|line| lines.range(..line).count() as i64);
         }
@@ -220,6 +231,7 @@ impl<'a> Namer<'a> {
                 owner: owner.map(str::to_owned),
                 module: module.map(str::to_owned),
                 line,
+                database: database.map(str::to_owned),
                 is_client,
             },
             name: without_ids.clone().unwrap_or_else(|| name.clone()),
@@ -229,6 +241,8 @@ impl<'a> Namer<'a> {
             service: service.to_owned(),
             module: module.unwrap_or("").to_owned(),
             is_client,
+            database: database.map(str::to_owned),
+            renamed_from: key.renamed_from.map(str::to_owned),
             is_slice: profile::is_slice(span),
             may_be_poll: span.may_be_poll(),
             is_async_slice: span.attribute(profile::TASK).is_some(),
@@ -291,6 +305,7 @@ impl<'a> Namer<'a> {
                 "code.module.name" | "code.namespace" => place.module = attribute.value.as_str(),
                 profile::CATEGORY => place.module = profile::module_of(span),
                 LINE | "code.lineno" => place.line = attribute.value.as_int(),
+                "db.system.name" | "db.system" => place.database = attribute.value.as_str(),
                 _ => {}
             }
         }
@@ -307,6 +322,17 @@ impl<'a> Namer<'a> {
             function.filter(|function| place.owner.is_some() || function.ends_with(&*span.name));
         place.line = place.line.filter(|_| place.owner.is_none());
 
+        if let Some(name) = self.templates.get(&*span.name).and_then(|it| names::filled(it, span)) {
+            return SpanKey {
+                resource: span.resource,
+                name: name.into(),
+                renamed_from: Some(&span.name),
+                function: None,
+                discriminator: None,
+                place,
+            };
+        }
+
         // The place already tells two files apart, with a better name.
         let is_file = |value: &str| place.module.is_some() && span.text(FILE) == Some(value);
         let discriminator = self.discriminators.value(span);
@@ -314,6 +340,7 @@ impl<'a> Namer<'a> {
         SpanKey {
             resource: span.resource,
             name: if place.is_client { span.operation() } else { span.name.clone() },
+            renamed_from: None,
             function,
             discriminator: discriminator.filter(|value| function.is_none() && !is_file(value)),
             place,

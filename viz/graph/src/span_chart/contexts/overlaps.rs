@@ -3,6 +3,9 @@
 use std::ops::Range;
 
 use foldhash::HashMap;
+use raftlens_model::Span;
+use raftlens_model::view::polls::nanoseconds;
+use raftlens_model::view::recorded::{BUSY, IDLE};
 
 use super::ContextId;
 
@@ -47,6 +50,25 @@ fn overlap(earlier: &Range<u64>, later: &Range<u64>) -> bool {
     let shorter_ns = earlier.end.saturating_sub(earlier.start).min(later.end - later.start);
 
     // An SDK that rounds its start times lets short successive calls start at once.
-    let is_rounded = earlier.start.is_multiple_of(TICK_NS) && later.start.is_multiple_of(TICK_NS);
+    // A log rounds the ends instead, from which the starts are computed.
+    let is_rounded = [[earlier.start, later.start], [earlier.end, later.end]]
+        .iter()
+        .any(|times| times.iter().all(|ns| ns.is_multiple_of(TICK_NS)));
     shared_ns > (shorter_ns / OVERLAP_DIVISOR).max(if is_rounded { TICK_NS } else { 0 })
+}
+
+/// Returns the latest time at which a span can have started, in nanoseconds since the Unix epoch.
+///
+/// A log of `tracing` has the end of a span, and its busy and idle times to three digits. So `3.14s` puts
+/// its start up to 5 ms too early, which may be before the call that it follows.
+pub(super) fn latest_start_ns(span: &Span) -> u64 {
+    let logged = |key| span.attribute(key).and_then(nanoseconds).and_then(rounding_error_ns);
+    let error_ns = logged(BUSY).and_then(|busy_ns| Some(busy_ns + logged(IDLE)?));
+    span.start_ns + error_ns.unwrap_or(0).min(span.duration_ns())
+}
+
+/// Returns half a unit of the third digit of a duration in nanoseconds, if it has no further digits.
+fn rounding_error_ns(ns: u64) -> Option<u64> {
+    let unit_ns = 10_u64.pow(ns.max(1).ilog10().saturating_sub(2));
+    ns.is_multiple_of(unit_ns).then_some(unit_ns / 2)
 }

@@ -59,13 +59,14 @@ impl ContextTree {
 }
 
 fn rename(operation: &mut Operation, words: &StepWords, has_services: bool) {
-    let Operation { node, module, service, site, .. } = operation;
+    let Operation { node, module, service, site, renamed_from, .. } = operation;
     if let NodeKind::Struct { fields } = &mut node.kind {
         return fields.clone_from(&words.fields);
     }
 
     // An attribute that tells the spans of one site apart is part of their name.
-    let is_fixed = site.function.is_some() || node.identity == site.name;
+    let is_fixed =
+        renamed_from.is_none() && (site.function.is_some() || node.identity == site.name);
     if let Some(function) = words.function.as_ref().filter(|_| is_fixed) {
         function.rsplit("::").next().unwrap_or(function).clone_into(&mut node.title);
         node.identity.clone_from(function);

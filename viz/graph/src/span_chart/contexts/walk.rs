@@ -2,25 +2,19 @@
 
 use std::ops::Range;
 
-use foldhash::HashMap;
-use raftlens_model::adoption::is_request;
 use raftlens_model::assemble::{Assembly, Place};
 use raftlens_model::conventions::{FROM, PORT};
 use raftlens_model::coverage::Coverage;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::view::polls::{LONGEST_POLL, nanoseconds};
 use raftlens_model::view::recorded::BUSY;
-use raftlens_model::{Link, Span, SpanKind, profile};
+use raftlens_model::{Link, Span, SpanKind};
 
 use super::forest::{Callee, Forest, Relation};
 use super::operations::Namer;
-use super::{Call, ContextId, ContextTree, Recursion, SpanContexts};
+use super::{Call, ContextId, ContextTree, Recursion, SpanContexts, Subject, drops};
 use crate::input::from_trace::node_map::event_text;
 use crate::input::from_trace::{Scope, times};
-
-/// Roots are one run if 1/N of their time is in operations that happen once. A linter has its set-up
-/// there, and the rest in steps for each file.
-const ONCE_DIVISOR: u128 = 4;
 
 /// An entry of the depth-first search. Recursion would overflow the stack on deeply nested spans.
 enum Visit {
@@ -56,43 +50,22 @@ impl<'a, 'b> Chunk<'a, 'b> {
         }
 
         tree.place_operations();
-        if !tree.hide.is_empty() {
+        if !tree.hide.is_empty() || tree.operations().iter().any(|one| one.may_be_poll) {
             let is_hidden = tree.hidden_operations();
-            forest.hide(|at| is_hidden[operations[at] as usize]);
+            let is_drop = drops::find(&forest, &operations, tree.operations());
+            forest.hide(|at| is_drop[at] || is_hidden[operations[at] as usize]);
         }
         Chunk { tops: forest.tops(), forest, namer, operations }
     }
 
-    /// Whether its roots are several steps of one run: they are of a profile, or of one process in which
-    /// much of the time is in operations that happen once.
-    pub(super) fn is_one_run(&self) -> bool {
-        let Chunk { forest, operations, tops, .. } = self;
-        let spans = || tops.iter().map(|top| forest.span(top.span));
+    pub(super) fn subject(&self) -> Subject {
+        Subject::choose(&self.forest, &self.tops, &self.operations)
+    }
 
-        // A selection is not the whole run, and an orphan is part of something else.
-        let is_part = forest.spans.len() < forest.assembly.traces().spans.len()
-            || tops.iter().any(|top| forest.assembly.place(top.span) == Place::Orphan);
-        if is_part || spans().any(is_request) {
-            return false;
-        }
-
-        let mut totals: HashMap<u32, (u128, u64)> = HashMap::default();
-        for (top, span) in tops.iter().zip(spans()) {
-            let (time_ns, count) = totals.entry(operations[top.span]).or_default();
-            *time_ns += u128::from(span.duration_ns());
-            *count += 1;
-        }
-
-        let is_one_process = spans().all(|span| !forest.is_remote(forest.span(tops[0].span), span));
-        let longest_is_once = totals.values().max().is_some_and(|(_, count)| *count == 1);
-
-        // One or two short operations that happen once are rather rare kinds of request.
-        let all_ns: u128 = totals.values().map(|(time_ns, _)| time_ns).sum();
-        let once = Vec::from_iter(totals.values().filter(|(_, count)| *count == 1).map(|it| it.0));
-        let has_set_up = once.len() > 2 && once.iter().sum::<u128>() * ONCE_DIVISOR >= all_ns;
-
-        let is_once = longest_is_once || has_set_up;
-        totals.len() > 1 && (spans().all(profile::is_slice) || is_one_process && is_once)
+    /// Whether its root spans are of several operations.
+    pub(super) fn has_several_roots(&self) -> bool {
+        let mut operations = self.tops.iter().map(|top| self.operations[top.span]);
+        operations.next().is_some_and(|first| operations.any(|other| other != first))
     }
 
     /// Counts its spans. With `has_run`, all its roots go below one context.
@@ -289,9 +262,11 @@ impl Walk<'_, '_, '_> {
 
             // A recursive call has no place among the callees, and a skewed clock proves no overlap.
             if inner > id {
-                self.tree.order.add(inner, time_ns.start);
+                self.tree
+                    .order
+                    .add(inner, moved_ns.as_ref().map_or(callee.start_ns, |ns| ns.start));
                 if moved_ns.is_none() {
-                    self.tree.overlaps.add(inner, time_ns);
+                    self.tree.overlaps.add(inner, callee.start_ns..time_ns.end);
                 }
             }
         }
@@ -308,7 +283,7 @@ impl Walk<'_, '_, '_> {
         callee: &Callee,
         mut direct_from: usize,
     ) -> ContextId {
-        let Callee { span: at, relation, is_hand_off, is_spawned, is_detached } = *callee;
+        let Callee { span: at, relation, is_hand_off, is_spawned, is_detached, .. } = *callee;
         let is_link = relation == Relation::Link;
 
         // The times alone make no call, and so no recursion.
@@ -340,11 +315,10 @@ impl Walk<'_, '_, '_> {
         let number = self.tree.contexts[caller].figures.calls;
         let context = &mut self.tree.contexts[id];
         context.follows = context.follows.or(other.map(|from| self.operations[from] as usize));
+        context.add_caller(number);
 
         let arrivals = &mut context.arrivals;
         arrivals.count += 1;
-        arrivals.callers +=
-            u64::from(std::mem::replace(&mut context.last_caller, number) != number);
         arrivals.hand_offs += u64::from(is_hand_off);
         arrivals.spawned += u64::from(is_spawned);
         arrivals.detached += u64::from(is_detached);
@@ -355,6 +329,9 @@ impl Walk<'_, '_, '_> {
         }
 
         let span = self.forest.span(at);
+        if is_hand_off && !is_detached && relation == Relation::Parent {
+            arrivals.answered += u64::from(self.forest.is_answer(caller_span, span));
+        }
         if is_hand_off && let Some(ns) = times::transit_ns(assembly.traces(), caller_span, span) {
             arrivals.transits.record(ns);
         }
@@ -416,7 +393,9 @@ impl Walk<'_, '_, '_> {
         self.count(id, None, direct_from);
         self.tree.order.add(id, event.time_ns);
 
+        let number = self.tree.contexts[caller].figures.calls;
         let context = &mut self.tree.contexts[id];
+        context.add_caller(number);
         if context.figures.calls == 1 {
             context.arrivals.via = event_text(event, PORT).map(str::to_owned);
         }

@@ -14,17 +14,18 @@
 mod chart;
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 
 use raftlens_model::sorting::Order as _;
 
-use super::contexts::{ContextId, ContextTree};
+use super::contexts::{Aside, ContextId, ContextTree};
 use super::edits::{Edits, StepError};
 use super::names;
 use super::source_words::SourceWords;
 use super::steps::{CallId, Steps};
 use crate::change::collapse::ExpandError;
 use crate::graph::span_source::Placement;
+pub(super) use chart::Form;
 pub use chart::TreeChart;
 
 /// A step is a stage from 1/N of all time. The golden file `deep_stage` needs it.
@@ -68,6 +69,8 @@ pub(super) struct Growth<'a> {
     is_pinned: Vec<bool>,
     /// The most important first.
     roots: Vec<CallId>,
+    /// The root contexts that are no part of the subject, and that nobody has asked for.
+    asides: BTreeMap<ContextId, Aside>,
     order: Vec<CallId>,
     is_ordered: Vec<bool>,
     /// The calls that `Limits::expand` adds to any chart.
@@ -108,7 +111,8 @@ impl<'a> Growth<'a> {
         let mut steps = Steps::new(tree, &needs_node, &is_shown, words);
 
         // With room for all of them, each client span is drawn as it was recorded.
-        if limits.max_nodes.is_some_and(|max| max >= steps.full_node_count()) {
+        let has_room_for_all = limits.max_nodes.is_some_and(|max| max >= steps.full_node_count());
+        if has_room_for_all {
             steps = Steps::new(tree, &|_| true, &is_shown, words);
         }
 
@@ -119,6 +123,7 @@ impl<'a> Growth<'a> {
             tiers: Vec::new(),
             is_pinned: vec![false; steps.steps.len()],
             roots: Vec::new(),
+            asides: BTreeMap::new(),
             order: Vec::new(),
             is_ordered: vec![false; steps.calls.len()],
             expanded: Vec::new(),
@@ -130,6 +135,14 @@ impl<'a> Growth<'a> {
 
         let is_expanded = with_callers(tree, expanded(tree, &limits.expand)?);
         growth.expanded = growth.calls_of(&is_expanded).collect();
+
+        if !has_room_for_all && !limits.edits.has_all_roots && limits.edits.show.is_empty() {
+            let is_pinned = (0..tree.node_count()).map(|id| pinned.contains(&id));
+            let is_pinned = with_callers(tree, is_pinned.collect());
+            growth.asides = tree.asides();
+            growth.asides.retain(|root, _| !is_pinned[*root] && !is_expanded[*root]);
+        }
+
         growth.weigh();
         growth.find_roots(&pinned);
         growth.add_required(&pinned);
@@ -140,6 +153,12 @@ impl<'a> Growth<'a> {
     /// Returns the number of calls that can be drawn.
     pub(super) fn len(&self) -> usize {
         self.order.len()
+    }
+
+    /// Returns the numbers of columns that its frames may have, the best first. Services are worth the
+    /// width of a column each, and a page has three.
+    pub(super) fn column_choices(&self) -> &'static [usize] {
+        if self.steps.has_services() { &[3, 2, 1, 0] } else { &[1, 0] }
     }
 
     fn calls_of(&self, is_chosen: &[bool]) -> impl Iterator<Item = CallId> {
@@ -186,8 +205,10 @@ impl<'a> Growth<'a> {
             }
         }
 
-        let all_ns: u128 =
-            (0..weights.len()).filter(|id| tree.is_root(*id)).map(|id| weights[id]).sum();
+        let all_ns: u128 = (0..weights.len())
+            .filter(|id| tree.is_root(*id) && !self.asides.contains_key(id))
+            .map(|id| weights[id])
+            .sum();
         for (tier, weight) in self.tiers.iter_mut().zip(&self.weights) {
             if *weight > 0 && weight * STAGE_DIVISOR >= all_ns {
                 *tier = Tier::Stage;
@@ -203,6 +224,7 @@ impl<'a> Growth<'a> {
         let mut roots = Vec::from_iter(0..calls.len());
         roots.retain(|call| {
             calls[*call].caller.is_none()
+                && !self.asides.contains_key(&calls[*call].context)
                 && (!tree.operation(calls[*call].context).is_rest || pinned_roots.contains(call))
         });
 

@@ -7,7 +7,12 @@ use super::{Builder, total_time};
 use crate::graph::emphasis::ReportSummary;
 use crate::graph::span_source::Placement;
 use crate::graph::units;
+use crate::span_chart::contexts::{Aside, Subject};
+use crate::span_chart::names;
 use crate::span_chart::steps::{Call, CallId};
+
+/// Maximum length of the names in a title, in characters. With its count, it then fits one line of a page.
+const MAX_NAMES: usize = 60;
 
 impl Builder<'_> {
     /// Sets the title, the subtitle and the legend. The first of `roots` is the most important.
@@ -33,81 +38,124 @@ impl Builder<'_> {
             Some(Box::new(ReportSummary { subtitle, distribution: None }));
 
         let operations = || self.nodes.keys().map(|step| self.steps.operation(*step));
-        let has_forks = self.nodes.keys().any(|step| self.calls(*step, true).len() > 1);
         let has_chains = self.nodes.values().collect::<HashSet<_>>().len() < self.nodes.len();
         let entries = [
-            (has_forks, "callees in order of start"),
+            // A diagnosis has a subtitle of its own.
+            (
+                self.tree.total_ns > 0 || self.tree.is_comparison,
+                if self.steps.has_totals { "times: total" } else { "times: median" },
+            ),
             (has_chains, "→: then calls this"),
             (
-                self.nodes.keys().any(|step| self.steps.steps[*step].figures.is_busy()),
+                self.has_times()
+                    && self.nodes.keys().any(|step| self.steps.steps[*step].figures.is_busy()),
                 "busy: mostly holds a thread, and does not await",
             ),
-            (
-                operations().any(|one| one.may_be_poll),
-                "n×: times entered; a future is entered for each poll",
-            ),
+            (operations().any(|one| one.may_be_poll), "n×: a future counts once for each poll"),
             (
                 operations().any(|one| one.is_async_slice && !one.module.is_empty()),
                 "async style: no recorded parents, so calls are read from the nesting",
             ),
         ];
+        let left_out = self.left_out(roots);
         let legend = &mut self.graph.annotations.legend;
         legend.extend(entries.iter().filter(|entry| entry.0).map(|entry| entry.1.to_owned()));
+        legend.extend(left_out);
+    }
+
+    /// Counts the roots that are not drawn, unless an author has chosen the steps.
+    fn left_out(&self, roots: &[CallId]) -> Option<String> {
+        let mut parts = Vec::new();
 
         let has_rest = self.tree.has_further_roots();
         let others = self.growth.roots.len() - roots.len() + usize::from(has_rest);
-        if others > 0 && self.growth.edits.show.is_empty() {
-            legend.push(format!(
-                "not drawn: {}{}",
-                if has_rest { "at least " } else { "" },
-                units::pluralize(others, "other root operation", "other root operations")
-            ));
+        if others > 0 {
+            let count = units::pluralize(others, "other root operation", "other root operations");
+            parts.push(if has_rest { format!("at least {count}") } else { count });
         }
+
+        for (kind, name) in [(Aside::Housekeeping, "housekeeping"), (Aside::SetUp, "set-up")] {
+            let (mut count, mut failures) = (0, 0);
+            for (id, _) in self.growth.asides.iter().filter(|(_, own)| **own == kind) {
+                let context = &self.tree.contexts[*id];
+                count += context.arrivals.count;
+                failures += context.figures.failures + context.before.failures;
+            }
+
+            let calls = counted(count, &format!("{name} call"));
+            match (count, failures) {
+                (0, _) => {}
+                (_, 0) => parts.push(calls),
+                _ => parts.push(format!("{calls} ({} failed)", units::count(failures))),
+            }
+        }
+
+        let is_wanted = !parts.is_empty() && self.growth.edits.show.is_empty();
+        is_wanted.then(|| format!("not drawn: {}", parts.join(", ")))
     }
 
-    /// Names the drawn requests, and counts them.
+    /// Names the program or its drawn requests, and counts them.
     fn chart_title(&self, roots: &[CallId]) -> String {
-        let (tree, calls) = (self.tree, &self.steps.calls);
-        let Some(first) = roots.first().map(|root| &calls[*root]) else { return String::new() };
-        let (operation, name) =
-            (self.steps.operation(first.step), self.roots_name(first, roots.len()));
-
-        let count: u64 =
-            roots.iter().map(|root| tree.contexts[calls[*root].context].arrivals.count).sum();
-        let is_profile = tree.operations().iter().any(|one| one.is_slice);
-        let has_tasks = calls.iter().any(|call| call.arrivals.inferred > 0);
-        let is_run = operation.is_run || is_profile || has_tasks && !operation.is_request;
-
-        let is_request = |root: &CallId| self.steps.operation(calls[*root].step).is_request;
-        let noun = match count {
-            _ if tree.has_inner_roots => "call",
-            1 if is_run => "run",
-            _ if is_profile => "call",
-            2.. if tree.left_out.unknown_parents > 0 => "root span",
-            _ if roots.len() > 1 && !roots.iter().all(is_request) => "root span",
-            _ => "request",
+        let Some(first) = roots.first().map(|root| &self.steps.calls[*root]) else {
+            return String::new();
         };
-        if count == 1 && tree.is_timeless {
-            return name;
-        }
-        if count == 1 {
-            let title = format!("{name}: 1 {noun} of {}", total_time(first.figures.open_ns));
-            return match self.extent_ns(first) {
-                Some(ns) => format!("{title}, with later work until {}", total_time(ns)),
-                None => title,
+        let name = self.subject_name(roots);
+        let prefix = if name.is_empty() { String::new() } else { format!("{name}: ") };
+
+        let drawn = self.count_roots(roots, roots.len());
+        if let [(noun, 1)] = drawn[..] {
+            if !self.has_times() {
+                return if name.is_empty() { format!("1 {noun}") } else { name };
+            }
+
+            let title = format!("{prefix}1 {noun} of {}", total_time(first.figures.open_ns));
+            if let Some(ns) = self.extent_ns(first) {
+                return format!("{title}, with later work until {}", total_time(ns));
+            }
+
+            // A program without a name is known by what it does.
+            let steps = self.steps.steps[first.step].calls.iter().map(|it| &self.steps.calls[*it]);
+            return match steps.rev().max_by_key(|call| call.time_ns) {
+                Some(longest) if name.is_empty() => {
+                    format!("{title}; its longest step is {}", self.title(longest.step))
+                }
+                _ => title,
             };
         }
 
-        let all: u64 = self
-            .growth
-            .roots
-            .iter()
-            .map(|root| tree.contexts[calls[*root].context].arrivals.count)
-            .sum();
-        if all > count && roots.len() > 1 {
-            return format!("{name}: {} of {} {noun}s", units::count(count), units::count(all));
+        let all = self.count_roots(&self.growth.roots, roots.len());
+        let counts = drawn.iter().map(|(noun, count)| match all.iter().find(|it| it.0 == *noun) {
+            Some((_, all)) if all > count && roots.len() > 1 => {
+                format!("{} of {}", units::count(*count), counted(*all, noun))
+            }
+            _ => counted(*count, noun),
+        });
+        format!("{prefix}{}", listed(&Vec::from_iter(counts)))
+    }
+
+    /// Counts the spans of some roots by what they are, in a chart of `drawn` roots.
+    fn count_roots(&self, roots: &[CallId], drawn: usize) -> Vec<(&'static str, u64)> {
+        let tree = self.tree;
+        let mut counts = vec![("run", 0), ("request", 0), ("call", 0), ("root span", 0)];
+
+        for root in roots.iter().map(|root| &self.steps.calls[*root]) {
+            let (operation, count) = (self.steps.operation(root.step), root.arrivals.count);
+            let noun = match count {
+                _ if tree.has_inner_roots => "call",
+                1 if tree.subject == Subject::Run || operation.is_run => "run",
+                _ if operation.is_slice => "call",
+                _ if tree.left_out.unknown_parents > 0 && (count > 1 || drawn > 1) => "root span",
+                _ if operation.is_request || drawn == 1 => "request",
+                _ => "call",
+            };
+            counts.iter_mut().filter(|it| it.0 == noun).for_each(|it| it.1 += count);
         }
-        format!("{name}: {} {noun}s", units::count(count))
+
+        counts.retain(|(_, count)| *count > 0);
+        if let [("request", _), (noun @ "call", _)] = &mut counts[..] {
+            *noun = "other call";
+        }
+        counts
     }
 
     /// Returns the time from the start of a single root span to the last end of a drawn step, in
@@ -121,31 +169,58 @@ impl Builder<'_> {
         (extent_ns > root.figures.open_ns * 2).then_some(extent_ns)
     }
 
-    /// Names `count` root operations by the first.
-    fn roots_name(&self, first: &Call<'_>, count: usize) -> String {
-        let (step, operation) = (&self.steps.steps[first.step], self.steps.operation(first.step));
-
-        // A run has no name, so it gets that of its longest step.
-        let longest = step.calls.iter().rev().max_by_key(|call| self.growth.weights[**call]);
-        if let Some(longest) = longest.filter(|_| operation.is_run) {
-            let others = units::pluralize(step.calls.len() - 1, "other step", "other steps");
-            return format!("{} and {others}", self.title(self.steps.calls[*longest].step));
+    /// Names the drawn roots if they are few, and otherwise their program. A run may have no name.
+    fn subject_name(&self, roots: &[CallId]) -> String {
+        let roots = self.in_reading_order(roots);
+        let roots = Vec::from_iter(roots.iter().map(|root| &self.steps.calls[*root]));
+        if self.steps.operation(roots[0].step).is_run {
+            let steps = self.steps.steps[roots[0].step].calls.iter();
+            return self.program_name(steps.map(|it| &self.steps.calls[*it])).unwrap_or_default();
         }
+
+        // An HTTP method alone names no request.
+        let names = distinct(roots.iter().map(|root| self.root_name(root)));
+        let is_vague = names.iter().any(|name| name.bytes().all(|it| it.is_ascii_uppercase()));
+        let fits = names.len() == 1 || listed(&names).chars().count() <= MAX_NAMES;
+        match self.program_name(roots.into_iter()) {
+            Some(program) if is_vague || !fits => program,
+            _ if fits => listed(&names),
+            _ => first_names(&names),
+        }
+    }
+
+    /// Names the drawn services, or else the crate of the longest of some calls.
+    fn program_name<'a>(&self, calls: impl Iterator<Item = &'a Call<'a>>) -> Option<String> {
+        // An SDK that was given no name reports `unknown_service`, and the executable if it knows that.
+        let services = self.graph.nodes().filter_map(|(id, _)| self.graph.operation_of(id));
+        let services = services
+            .map(|(name, _)| name.trim_start_matches("unknown_service").trim_start_matches(':'));
+        let services = distinct(services.filter(|name| !name.is_empty()).map(str::to_owned));
+
+        if services.is_empty() {
+            let module = &self.steps.operation(calls.max_by_key(|it| it.time_ns)?.step).module;
+            return module.split("::").next().filter(|name| !name.is_empty()).map(str::to_owned);
+        }
+        if services.len() == 1 || listed(&services).chars().count() <= MAX_NAMES {
+            return Some(listed(&services));
+        }
+        Some(match names::common_start(services.iter().map(String::as_str)) {
+            Some(start) => start[..start.len() - 1].to_owned(),
+            None => first_names(&services),
+        })
+    }
+
+    fn root_name(&self, first: &Call<'_>) -> String {
+        let operation = self.steps.operation(first.step);
 
         // The title has no cluster around it that would name the type.
         let (title, identity) = (self.title(first.step), &operation.node.identity);
         let has_type =
             matches!(operation.placement, Placement::Found(_)) && identity.ends_with(title);
-        let title = if has_type { identity } else { title };
-
-        match count - 1 {
-            0 if identity.is_empty() => operation.service.clone(),
-            0 => title.to_owned(),
-            others => format!(
-                "{title} and {}",
-                units::pluralize(others, "other root operation", "other root operations")
-            ),
+        if identity.is_empty() {
+            return operation.service.clone();
         }
+        if has_type { identity.clone() } else { title.to_owned() }
     }
 
     /// Names the operation or the wait with the most critical-path time, if an analysis has given any
@@ -177,4 +252,34 @@ impl Builder<'_> {
         (self.graph.node_count() > 1)
             .then(|| format!("largest share of the time: {}, {percent:.0}%", self.title(step)))
     }
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{} {noun}{}", units::count(count), if count == 1 { "" } else { "s" })
+}
+
+/// Returns each name once, in the order of their first occurrences.
+fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
+    let mut seen = HashSet::new();
+    names.filter(|name| seen.insert(name.clone())).collect()
+}
+
+/// Joins names as in "a, b and c".
+fn listed(names: &[String]) -> String {
+    match names {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => names.concat(),
+    }
+}
+
+/// Lists as many of several names as fit a title, but not all.
+fn first_names(names: &[String]) -> String {
+    let mut text = names[0].clone();
+    for name in &names[1..names.len() - 1] {
+        if text.len() + name.len() >= MAX_NAMES {
+            break;
+        }
+        text += &format!(", {name}");
+    }
+    text + ", …"
 }

@@ -24,7 +24,7 @@ impl Builder<'_> {
             return Chain { steps, is_repeated: std::mem::replace(is_named, true) };
         }
 
-        let next = |step: &StepId| self.pass_through(*step).filter(|_| self.has_chains);
+        let next = |step: &StepId| self.pass_through(*step).filter(|_| self.form.has_chains);
         Chain { steps: std::iter::successors(Some(first), next).collect(), is_repeated: false }
     }
 
@@ -86,7 +86,8 @@ impl Builder<'_> {
         };
         let is_direct = call.arrivals.hand_offs + call.arrivals.inferred == 0
             && !call.is_after_recursion
-            && inner.callers.len() == 1;
+            && inner.callers.len() == 1
+            && self.steps.operation(call.step).database.is_none();
         let has_same_counts = outer.figures.calls == inner.figures.calls
             && outer.figures.failures == inner.figures.failures;
 

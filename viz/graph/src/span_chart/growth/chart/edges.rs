@@ -2,6 +2,7 @@
 
 use super::Builder;
 use super::figures::presence;
+use super::words::ConditionalCall;
 use crate::change::diff::ChangeKind;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
@@ -39,6 +40,18 @@ impl Builder<'_> {
         let edge = self.graph.add_parallel_edge(tail, self.nodes[&call.step], edge);
         self.edges.insert(id, edge);
         self.graph.add_edge_failures(edge, call.figures.failures);
+
+        // A frame around shared code would claim its condition for the other callers too.
+        let (head, parts) = (self.nodes[&call.step], self.condition(caller, id));
+        if !parts.is_empty() && self.steps.steps[call.step].callers.len() == 1 {
+            self.conditions.insert(head, ConditionalCall { edge, parts });
+        }
+        if is_hand_off && !self.has_services && self.owner(call.step) != [&*operation.service] {
+            self.hand_offs.insert(head);
+        }
+        if is_hand_off && call.is_awaited_remote() {
+            self.graph.emphasis.awaited_edges.insert(edge);
+        }
 
         // Another layout numbers the calls that it cannot keep in order.
         let position = edge.index() as u128 * u128::from(count);

@@ -10,16 +10,61 @@ use crate::span_chart::contexts::Figures;
 use crate::span_chart::steps::{Step, StepId};
 
 impl Builder<'_> {
-    /// Returns the line below the name of a step.
-    pub(super) fn measurement(&self, id: StepId) -> Option<String> {
+    /// Returns the figures that a step shows: those of one run, or of both if they differ.
+    fn shown(&self, id: StepId) -> Vec<&Figures> {
         let Step { figures, before, .. } = &self.steps.steps[id];
-        let shown: &[&Figures] = match self.change(id) {
-            Some(ChangeKind::Removed) => &[before],
-            Some(ChangeKind::Slower | ChangeKind::Faster) => &[before, figures],
-            None if self.has_other_count(id) || self.has_other_median(id) => &[before, figures],
-            Some(ChangeKind::Added) | None => &[figures],
+        match self.change(id) {
+            Some(ChangeKind::Removed) => vec![before],
+            Some(ChangeKind::Slower | ChangeKind::Faster) => vec![before, figures],
+            None if self.has_other_count(id) || self.has_other_median(id) => vec![before, figures],
+            Some(ChangeKind::Added) | None => vec![figures],
+        }
+    }
+
+    /// Returns the text beside the name of a step in SVG.
+    pub(super) fn figure(&self, id: StepId) -> String {
+        let times = arrows(self.shown(id).iter().filter_map(|one| self.time(one)));
+        match self.distinct_count(id) {
+            Some(count) if times.is_empty() => count,
+            Some(count) => format!("{count} · {times}"),
+            None => times,
+        }
+    }
+
+    /// Returns the count of a step, unless it runs once for each call of its caller.
+    fn distinct_count(&self, id: StepId) -> Option<String> {
+        let (step, shown) = (&self.steps.steps[id], self.shown(id));
+        let counts = arrows(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
+        let [call] = step.callers[..] else { return Some(counts) };
+        let call = &self.steps.calls[call];
+
+        let Some(outer) = call.caller.map(|caller| &self.steps.steps[caller]) else {
+            let is_once = self.steps.has_totals && shown.iter().all(|one| one.calls == 1);
+            return (!is_once).then_some(counts);
         };
 
+        // "22 of 402" would be false if one call of the caller had several of them.
+        let [own, all] = [step, outer].map(|it| it.figures.calls + it.before.calls);
+        if call.distinct_callers != own {
+            return Some(counts);
+        }
+        if own == all {
+            return None;
+        }
+        if self.tree.is_comparison || call.arrivals.inferred > 0 {
+            return Some(counts);
+        }
+        Some(format!("{} of {}", units::count(own), units::count(all)))
+    }
+
+    /// Whether the nodes and the title have times.
+    pub(super) fn has_times(&self) -> bool {
+        !self.tree.is_timeless && !self.growth.edits.omits_times
+    }
+
+    /// Returns the line below the name of a step in DOT and Mermaid.
+    pub(super) fn measurement(&self, id: StepId) -> Option<String> {
+        let shown = self.shown(id);
         let counts = arrows(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
         let times = arrows(shown.iter().filter_map(|one| self.time(one)));
         let is_once = shown.iter().all(|one| one.calls == 1);
@@ -36,6 +81,10 @@ impl Builder<'_> {
     }
 
     fn time(&self, figures: &Figures) -> Option<String> {
+        if !self.has_times() {
+            return None;
+        }
+
         // Spans that all have no duration are events, or lack their ends.
         let median_ns = figures.median_ns().filter(|_| figures.latency.sum_ns() > 0)?;
         Some(total_time(if self.steps.has_totals { figures.open_ns } else { median_ns.into() }))
@@ -43,12 +92,12 @@ impl Builder<'_> {
 
     /// Says in words what the figures of the chart are.
     pub(super) fn figures_caption(&self) -> &'static str {
-        if self.tree.is_timeless {
-            "A step that runs more than once has its number of calls"
+        if !self.has_times() {
+            "A step without a count runs once per call of its caller"
         } else if self.steps.has_totals {
-            "Each step has its number of calls, and the total time in which any of them runs"
+            "Total time in which each step runs. One without a count runs once per call of its caller"
         } else {
-            "Each step has its number of calls, and their median duration"
+            "Median time per call. A step without a count runs once per call of its caller"
         }
     }
 

@@ -4,6 +4,7 @@ mod caption;
 mod chains;
 mod edges;
 mod figures;
+mod frames;
 mod words;
 
 use std::cmp::Reverse;
@@ -23,6 +24,7 @@ use crate::span_chart::contexts::{ContextId, ContextTree, Figures};
 use crate::span_chart::names;
 use crate::span_chart::steps::{CallId, StepId, Steps};
 use chains::Chain;
+use words::ConditionalCall;
 
 /// Maximum number of undrawn callees that a tooltip names.
 const MAX_LISTED: usize = 10;
@@ -43,6 +45,17 @@ pub struct TreeChart {
     pub full_node_count: usize,
     /// The number of its nodes that are queues, fields or records of a source.
     pub(in crate::span_chart) state_count: usize,
+}
+
+/// How much a chart draws, and how densely.
+#[derive(Clone, Copy)]
+pub(in crate::span_chart) struct Form {
+    /// The number of calls, from the start of the order of growth.
+    pub(in crate::span_chart) count: usize,
+    /// Whether successive pass-throughs share a node.
+    pub(in crate::span_chart) has_chains: bool,
+    /// The most frames of owners that stand side by side. With none, each node names its owner itself.
+    pub(in crate::span_chart) columns: usize,
 }
 
 struct Builder<'a> {
@@ -70,33 +83,36 @@ struct Builder<'a> {
     state_count: usize,
     /// The doc comments that a node has, each after its file and line.
     described: HashSet<(Option<&'a str>, Option<u32>, &'a Option<String>)>,
+    /// The nodes with a condition, and those that run on another thread or task than their type's frame.
+    conditions: HashMap<NodeId, ConditionalCall>,
+    hand_offs: HashSet<NodeId>,
     has_services: bool,
-    has_chains: bool,
+    form: Form,
 }
 
 impl Growth<'_> {
-    /// Builds the chart of the first `count` calls. With `has_chains`, successive pass-throughs share a
-    /// node.
-    pub(in crate::span_chart) fn chart(&self, count: usize, has_chains: bool) -> TreeChart {
-        let Steps { tree, calls, .. } = &self.steps;
-        let mut builder = Builder::new(self, count, has_chains);
+    /// Builds the chart of the first calls.
+    pub(in crate::span_chart) fn chart(&self, form: Form) -> TreeChart {
+        let calls = &self.steps.calls;
+        let mut builder = Builder::new(self, form);
 
         let mut roots = self.roots.clone();
         roots.retain(|root| builder.is_drawn[*root]);
 
-        let mut by_start = roots.clone();
-        by_start.order_by_key(|root| {
-            let is_alone = builder.calls(calls[*root].step, true).is_empty();
-            (is_alone, tree.contexts[calls[*root].context].start_ns)
-        });
-        while !by_start.is_empty() {
+        let mut waiting = builder.in_reading_order(&roots);
+        while !waiting.is_empty() {
             // The entry points of shared code stand together.
-            let next = by_start.iter().position(|root| builder.calls_drawn_step(*root));
-            builder.add_tree(by_start.remove(next.unwrap_or(0)));
+            let next = waiting.iter().position(|root| builder.calls_drawn_step(*root));
+            builder.add_tree(waiting.remove(next.unwrap_or(0)));
         }
-        roots.first().filter(|_| !tree.is_timeless).inspect(|root| builder.mark_main_path(**root));
+        if builder.has_times()
+            && let Some(root) = roots.first()
+        {
+            builder.mark_main_path(*root);
+        }
         builder.describe(&roots);
         builder.apply_edits();
+        builder.add_frames();
 
         let name = |root: &CallId| {
             let operation = self.steps.operation(calls[*root].step);
@@ -111,7 +127,7 @@ impl Growth<'_> {
             nodes: drawn.map(|(id, call)| (id, builder.nodes[&calls[*call].step])).collect(),
             graph: builder.graph,
             roots: roots.iter().map(name).collect(),
-            other_roots: self.roots.len() - roots.len(),
+            other_roots: self.roots.len() + self.asides.len() - roots.len(),
             workers: below_steps.map(|call| call.arrivals.inferred).sum(),
             full_node_count: self.steps.full_node_count(),
             state_count: builder.state_count,
@@ -120,12 +136,12 @@ impl Growth<'_> {
 }
 
 impl<'a> Builder<'a> {
-    fn new(growth: &'a Growth<'a>, count: usize, has_chains: bool) -> Builder<'a> {
+    fn new(growth: &'a Growth<'a>, form: Form) -> Builder<'a> {
         let (steps, tree) = (&growth.steps, growth.steps.tree);
 
         let mut is_drawn = vec![false; steps.calls.len()];
         let mut drawn =
-            Vec::from_iter(growth.order.iter().take(count).chain(&growth.expanded).copied());
+            Vec::from_iter(growth.order.iter().take(form.count).chain(&growth.expanded).copied());
         drawn.retain(|call| !std::mem::replace(&mut is_drawn[*call], true));
 
         let mut node_counts: BTreeMap<usize, usize> = BTreeMap::new();
@@ -139,11 +155,6 @@ impl<'a> Builder<'a> {
         for step in &steps.steps {
             operation_ns[step.operation] += step.figures.own_ns;
         }
-
-        // A service that is hidden altogether has no step.
-        let services = (0..steps.steps.len()).map(|step| &steps.operation(step).service);
-        let mut services = services.filter(|name| !name.is_empty());
-        let first_service = services.next();
 
         let mut graph = FlowGraph::default();
         graph.left_out = tree.left_out;
@@ -168,14 +179,48 @@ impl<'a> Builder<'a> {
             queues: HashMap::new(),
             state_count: 0,
             described: HashSet::new(),
-            has_services: services.any(|name| Some(name) != first_service),
-            has_chains,
+            conditions: HashMap::new(),
+            hand_offs: HashSet::new(),
+            has_services: steps.has_services(),
+            form,
         };
         builder.repeated_chains = builder.find_repeated_chains();
         builder
     }
 
+    /// Sorts roots for a reader: repeated requests with callees first, each kind in the order in which it
+    /// first ran. Those of one service stand together, so that they can share a frame.
+    fn in_reading_order(&self, roots: &[CallId]) -> Vec<CallId> {
+        let mut roots = roots.to_vec();
+        roots.order_by_key(|root| {
+            let call = &self.steps.calls[*root];
+            let is_alone = self.calls(call.step, true).is_empty();
+            let is_once = call.figures.calls.max(call.before.calls) == 1;
+            let is_job = !self.steps.operation(call.step).is_request;
+            (is_alone, is_once, is_job, self.tree.contexts[call.context].start_ns)
+        });
+
+        let service = |root: &CallId| &self.steps.operation(self.steps.calls[*root].step).service;
+        let mut ranks = HashMap::new();
+        for (rank, root) in roots.iter().enumerate() {
+            ranks.entry(service(root)).or_insert(rank);
+        }
+        roots.order_by_key(|root| ranks[service(root)]);
+        roots
+    }
+
+    /// Returns the name that an author gives a step. One for a single caller, `a > b`, comes first.
+    fn authored_title(&self, step: StepId) -> Option<&'a str> {
+        let named = self.growth.edits.names.iter().filter(|(old, _)| {
+            !self.tree.is_named_by_attribute(old) && is_named(self.steps, step, old)
+        });
+        named.min_by_key(|(old, _)| Reverse(old.matches(" > ").count())).map(|(_, new)| &**new)
+    }
+
     fn title(&self, step: StepId) -> &str {
+        if let Some(title) = self.authored_title(step) {
+            return title;
+        }
         let title = self.titles.get(&self.steps.steps[step].operation);
         title.unwrap_or(&self.steps.operation(step).node.title)
     }
@@ -300,8 +345,9 @@ impl<'a> Builder<'a> {
             undrawn.retain(|call| self.growth.is_ordered[*call]);
         }
 
-        let mut measurement = self.measurement(first);
+        let (mut measurement, mut figure) = (self.measurement(first), self.figure(first));
         if !undrawn.is_empty() {
+            figure = format!("{figure} (+{} more)", undrawn.len()).trim().to_owned();
             let figures = measurement.unwrap_or_default();
             measurement = Some(format!("{figures} (+{} more)", undrawn.len()).trim().to_owned());
         }
@@ -318,6 +364,9 @@ impl<'a> Builder<'a> {
             service: operation.service.clone(),
             operation: operation.recorded_name().to_owned(),
             measurement,
+            figure,
+            qualifier: names::qualifier(operation, self.title(first), self.has_services),
+            database: names::database(operation, self.title(first)),
             tooltip: self.tooltip(first, &undrawn),
             self_ns: chain.steps.iter().map(|id| self.steps.steps[*id].figures.self_ns()).sum(),
             in_all_ns: self.operation_ns[step.operation],
@@ -355,7 +404,7 @@ impl<'a> Builder<'a> {
             _ if cancellations == calls => notes.push("cancelled".to_owned()),
             _ => notes.push(format!("{} cancelled", units::count(cancellations))),
         }
-        if step.figures.is_busy() {
+        if step.figures.is_busy() && self.has_times() {
             notes.push(format!("busy; longest poll {}", units::duration(longest_poll_ns)));
         }
         if let Some(other) = step.follows {
@@ -389,6 +438,15 @@ impl<'a> Builder<'a> {
         }
         if !operation.node.identity.ends_with(operation.recorded_name()) {
             lines.push(format!("span: {}", describe::truncate(operation.recorded_name())));
+        }
+
+        lines.extend(
+            operation.database.iter().map(|name| format!("database: {}", describe::truncate(name))),
+        );
+
+        let figures = &self.steps.steps[step].figures;
+        if self.growth.edits.omits_times && self.steps.has_totals && figures.calls > 1 {
+            lines.push(format!("total {}", total_time(figures.open_ns)));
         }
 
         for call in undrawn.iter().take(MAX_LISTED).map(|call| &self.steps.calls[*call]) {
@@ -431,17 +489,25 @@ impl<'a> Builder<'a> {
 
         // Different operations have no median.
         let mut measurement = format!("{}×", units::count(all.calls));
-        if steps.has_totals && all.open_ns > 0 {
+        let mut figure = measurement.clone();
+        if steps.has_totals && all.open_ns > 0 && self.has_times() {
+            figure += &format!(" · {}", total_time(all.open_ns));
             measurement += &format!(" · total {}", total_time(all.open_ns));
         }
-        let details = ContextNode { measurement: Some(measurement), ..ContextNode::default() };
+        let details =
+            ContextNode { measurement: Some(measurement), figure, ..ContextNode::default() };
         self.graph.timings.contexts.insert(id, details);
 
         let is_hand_off = calls().all(|call| call.arrivals.hand_offs > 0);
         let kind = if is_hand_off { EdgeKind::Data } else { EdgeKind::Call };
         let edge = FlowEdge { count: all.calls, ..FlowEdge::new(kind) };
         let edge = self.graph.add_parallel_edge(self.nodes[&caller], id, edge);
-        if calls().any(|call| call.arrivals.inferred > 0) {
+        if is_hand_off && calls().all(|call| call.is_awaited_remote()) {
+            self.graph.emphasis.awaited_edges.insert(edge);
+        }
+
+        // A dotted edge says that no call is recorded, which must hold for every member.
+        if calls().all(|call| call.arrivals.inferred > 0) {
             self.graph.emphasis.inferred_edges.insert(edge);
         }
 
@@ -463,6 +529,19 @@ impl<'a> Builder<'a> {
 
     /// Adds an author's notes, highlights and groups.
     fn apply_edits(&mut self) {
+        for (old, new) in &self.growth.edits.names {
+            let warnings = &mut self.graph.annotations.warnings;
+            if !self.nodes.keys().any(|step| is_named(self.steps, *step, old)) {
+                warnings.push(format!("no drawn step is named {old:?}, so none is renamed"));
+            } else if let Some(key) = names::placeholders(new).next()
+                && !self.tree.is_named_by_attribute(old)
+            {
+                warnings.push(format!(
+                    "no span named {old:?} has the attributes in {new:?}, such as {key:?}, so that name is drawn as written"
+                ));
+            }
+        }
+
         let mut steps = vec![Vec::new(); self.graph.node_count()];
         self.nodes.iter().for_each(|(step, id)| steps[id.index()].push(*step));
 
@@ -481,18 +560,10 @@ fn is_named(steps: &Steps<'_>, step: StepId, name: &str) -> bool {
         || name.contains(" > ") && contexts.any(|id| names::is_context(steps.tree, id, name))
 }
 
-/// Returns the title of each of some operations: the author's, or else a short and distinct one.
+/// Returns a short and distinct title for each of some operations.
 fn titles(growth: &Growth<'_>, indices: Vec<usize>) -> HashMap<usize, String> {
     let operations = Vec::from_iter(indices.iter().map(|at| &growth.steps.tree.operations()[*at]));
-
-    let mut titles = names::titles(&operations);
-    for (title, operation) in titles.iter_mut().zip(operations) {
-        let mut renamed = growth.edits.names.iter();
-        if let Some((_, new)) = renamed.find(|(old, _)| names::is_operation(operation, old)) {
-            title.clone_from(new);
-        }
-    }
-    indices.into_iter().zip(titles).collect()
+    indices.into_iter().zip(names::titles(&operations)).collect()
 }
 
 fn total_time(ns: u128) -> String {

@@ -1,15 +1,17 @@
 //! Adds what a source says to a chart of spans: notes, conditions, queues, fields and records.
 
 use super::{Builder, is_named};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
 use crate::graph::span_source::{CallWords, Placement, QueueEnd, State};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{wrap_at_spaces, wrap_between_names};
 use crate::span_chart::steps::{CallId, StepId};
 
-/// Width of a note and of the label of an edge, in points. Five nodes with notes then fit a laptop.
-const NOTE_WIDTH: f64 = 230.0;
+/// Width of a note, of the label of an edge and of the title of a frame, in points. Three nodes with notes
+/// then fit a page.
+const NOTE_WIDTH: f64 = 290.0;
 const LABEL_WIDTH: f64 = 170.0;
+const TITLE_WIDTH: f64 = 360.0;
 /// Most lines of a note, as for a full one in a map.
 const MAX_NOTE_LINES: usize = 10;
 
@@ -20,6 +22,26 @@ fn note_lines(text: &str) -> impl Iterator<Item = String> + use<> {
 
 fn label_lines(code: &str) -> Vec<String> {
     wrap_at_spaces(code, MEASUREMENT_SIZE, LABEL_WIDTH)
+}
+
+/// The edge into a node, and the parts of its condition, outermost first.
+pub(super) struct ConditionalCall {
+    pub(super) edge: EdgeId,
+    pub(super) parts: Vec<String>,
+}
+
+fn condition_text(parts: &[String]) -> String {
+    parts.join(" and ").replace(" and if ", " and ")
+}
+
+/// Returns a condition as the label of an edge.
+pub(super) fn condition_lines(parts: &[String]) -> Vec<String> {
+    label_lines(&condition_text(parts))
+}
+
+/// Returns a condition as the title of a frame.
+pub(super) fn condition_title(parts: &[String]) -> String {
+    wrap_at_spaces(&condition_text(parts), MEASUREMENT_SIZE, TITLE_WIDTH).join("\n")
 }
 
 impl Builder<'_> {
@@ -83,6 +105,15 @@ impl Builder<'_> {
         self.queues.insert(id, node);
     }
 
+    /// Returns the parts of the condition of a call. One that has always held explains nothing.
+    pub(super) fn condition(&self, caller: StepId, id: CallId) -> Vec<String> {
+        let outer = &self.steps.steps[caller];
+        if self.steps.calls[id].arrivals.callers >= outer.figures.calls + outer.before.calls {
+            return Vec::new();
+        }
+        self.call_words(id).conditions
+    }
+
     /// Labels the edge of a call, and returns its tail: the caller, or the queue in between.
     pub(super) fn add_source_words(
         &self,
@@ -90,13 +121,10 @@ impl Builder<'_> {
         id: CallId,
         edge: &mut FlowEdge,
     ) -> NodeId {
-        let (call, outer) = (&self.steps.calls[id], &self.steps.steps[caller].figures);
-        let CallWords { conditions, via, queue, position } = self.call_words(id);
+        let call = &self.steps.calls[id];
+        let CallWords { via, queue, position, .. } = self.call_words(id);
 
-        // A condition that has always held explains nothing.
-        if call.arrivals.callers < outer.calls + self.steps.steps[caller].before.calls {
-            edge.words.extend(label_lines(&conditions.join(" and ").replace(" and if ", " and ")));
-        }
+        edge.words.extend(condition_lines(&self.condition(caller, id)));
         if !via.is_empty() {
             edge.via = Some(via.join(", "));
         }

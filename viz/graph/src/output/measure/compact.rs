@@ -1,0 +1,141 @@
+//! Measures a node of a tree of calling contexts: its qualifier, name and figure on one line, and its notes
+//! below them.
+//!
+//! SVG pins each text to its measured width, so these nodes reserve no room for a wider fallback font.
+
+use super::{
+    MAX_NOTE_LINES, MAX_TITLE_LINES, MIN_WIDTH, NodeText, SHAPE_PADDING, TITLE_LINE,
+    TREE_TEXT_WIDTH, embolden, field_lines, with_fields,
+};
+use crate::graph::annotations::Mark;
+use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
+use crate::graph::style::{MEASUREMENT_SIZE, TITLE_SIZE};
+use crate::graph::text::{Line, wrap, wrap_between_names};
+use crate::layout::{Point, SizedNode};
+
+/// Padding of the text, the gap before a figure, and the height of a note, in points.
+const PAD_X: f64 = 8.0;
+const PAD_Y: f64 = 3.5;
+const FIGURE_GAP: f64 = 9.0;
+const NOTE_LINE: f64 = 13.0;
+/// The baseline of a text, as a fraction of its line.
+const BASELINE: f64 = 0.78;
+/// Maximum width of a line in points, by the number of frames that share the width of a page.
+const LINE_WIDTHS: [f64; 4] = [480.0, 480.0, 340.0, 230.0];
+/// Maximum width of a note, in points: about 50 characters.
+const NOTE_WIDTH: f64 = 300.0;
+
+/// What a text in a node says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Name,
+    Qualifier,
+    Note,
+}
+
+/// A text, with the start of its baseline relative to the corner of its node.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct PlacedText {
+    pub(crate) role: Role,
+    pub(crate) line: Line,
+    pub(crate) at: Point,
+}
+
+impl PlacedText {
+    fn right(&self) -> f64 {
+        self.at.x + self.line.width
+    }
+}
+
+/// The texts of a node so far.
+struct Header {
+    texts: Vec<PlacedText>,
+    left: f64,
+    bottom: f64,
+}
+
+impl Header {
+    fn add_line(&mut self, role: Role, line: Line) {
+        let height = if role == Role::Note { NOTE_LINE } else { TITLE_LINE };
+        let at = Point { x: self.left, y: self.bottom + height * BASELINE };
+        self.texts.push(PlacedText { role, line, at });
+        self.bottom += height;
+    }
+
+    /// Adds a text after the last one, or on a new line if it would exceed `max_width` there.
+    fn append(&mut self, role: Role, line: Line, gap: f64, max_width: f64) {
+        match self.texts.last() {
+            Some(last) if last.right() + gap + line.width <= self.left + max_width => {
+                let at = Point { x: last.right() + gap, ..last.at };
+                self.texts.push(PlacedText { role, line, at });
+            }
+            _ => self.add_line(role, line),
+        }
+    }
+}
+
+/// Returns the size and the texts of a node.
+pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
+    let (node, context) = (graph.node(id), graph.timings.contexts.get(&id));
+    let max_width = LINE_WIDTHS[graph.annotations.frames.columns.min(LINE_WIDTHS.len() - 1)];
+    let is_wait = graph.annotations.mark(&node.identity) == Some(Mark::Wait);
+    let has_tips = is_wait || node.kind == NodeKind::Case;
+    let left = PAD_X + if has_tips { SHAPE_PADDING } else { 0.0 };
+    let mut header = Header { texts: Vec::new(), left, bottom: PAD_Y };
+
+    // SVG drops a space at the end of a text, so that becomes a gap.
+    let qualifier = context.map_or("", |context| &context.qualifier);
+    let gap = if qualifier.ends_with(' ') { Line::new(" ", TITLE_SIZE).width } else { 0.0 };
+    if !qualifier.is_empty() {
+        header.add_line(
+            Role::Qualifier,
+            Line::truncated(qualifier.trim_end(), TITLE_SIZE, max_width),
+        );
+    }
+    for (row, line) in name_lines(graph, id, max_width).into_iter().enumerate() {
+        match row {
+            0 => header.append(Role::Name, line, gap, max_width),
+            _ => header.add_line(Role::Name, line),
+        }
+    }
+
+    let figures = context.iter().flat_map(|it| it.database.iter().chain([&it.figure]));
+    let figures = Vec::from_iter(figures.map(String::as_str).filter(|text| !text.is_empty()));
+    if !figures.is_empty() {
+        let line = Line::truncated(&figures.join(" · "), MEASUREMENT_SIZE, TREE_TEXT_WIDTH);
+        header.append(Role::Note, line, FIGURE_GAP, max_width);
+    }
+    for note in node.note.iter().flat_map(|note| note.split('\n')) {
+        // A note may be as wide as the name above it.
+        let width = header.texts.iter().map(PlacedText::right).fold(NOTE_WIDTH, f64::max);
+        for line in wrap(note, MEASUREMENT_SIZE, width, MAX_NOTE_LINES + 1) {
+            header.add_line(Role::Note, line);
+        }
+    }
+
+    let fields = field_lines(node, MEASUREMENT_SIZE, NOTE_WIDTH);
+    let ends = header.texts.iter().map(PlacedText::right);
+    let right = ends.chain(fields.iter().map(|line| left + line.width)).fold(0.0, f64::max);
+    let corner = if node.kind == NodeKind::Variable { SHAPE_PADDING } else { 0.0 };
+    let width = (right + left + corner).ceil().max(MIN_WIDTH);
+
+    // Edges attach on the line of the name, unless the shape has a tip in its middle.
+    let mut sized = with_fields(width, header.bottom + PAD_Y, fields.len());
+    sized.anchor = (!has_tips).then_some(PAD_Y + TITLE_LINE / 2.0);
+    (sized, NodeText { placed: header.texts, fields, ..NodeText::default() })
+}
+
+/// Wraps the name of a node. It is short and distinct already, and must not be cut again.
+fn name_lines(graph: &FlowGraph, id: NodeId, max_width: f64) -> Vec<Line> {
+    let name = &graph.node(id).title;
+    let mut lines = wrap_between_names(name, TITLE_SIZE, max_width, MAX_TITLE_LINES);
+    let is_cut = lines.last().is_some_and(|line| line.text.ends_with('…'));
+    if is_cut || Line::new(name, TITLE_SIZE).width <= max_width {
+        lines = wrap(name, TITLE_SIZE, TREE_TEXT_WIDTH, MAX_TITLE_LINES);
+    }
+
+    if graph.emphasis.finding_nodes.contains(&id) {
+        lines.iter_mut().for_each(embolden);
+    }
+    lines
+}

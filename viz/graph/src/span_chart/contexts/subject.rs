@@ -1,0 +1,192 @@
+//! Chooses what a chart is about: the repeated requests of a program, or else its one run.
+//!
+//! Requests have medians, so that a longer recording gives the same chart. A run has totals, and its root
+//! spans are steps below one node. Beside requests, housekeeping and set-up are only counted.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use raftlens_model::adoption::is_request;
+use raftlens_model::assemble::Place;
+use raftlens_model::{SpanKind, profile};
+
+use super::forest::{Callee, Forest};
+use super::{Context, ContextId, ContextTree};
+
+/// Roots are one run if 1/N of their time is in operations that happen once. A linter has its set-up
+/// there, and the rest in steps for each file.
+const ONCE_DIVISOR: u128 = 4;
+/// An operation with callees is a kind of request from this many root spans, even if none is a server's.
+/// It is an order of magnitude more than a step that happens once.
+const MIN_REPEATS: u64 = 10;
+
+/// What a chart is about. Two runs are compared as the later variant of the two.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    /// A single request, or a part of a run.
+    Single,
+    #[default]
+    Requests,
+    /// A whole run of one process.
+    Run,
+}
+
+/// Why a root operation is no part of the subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Aside {
+    /// It is short, and no step of the program is below it.
+    Housekeeping,
+    /// It ran once, before the first request.
+    SetUp,
+}
+
+/// The root spans of one operation.
+#[derive(Default)]
+struct Root {
+    count: u64,
+    total_ns: u128,
+    /// From the first start to the last end, in nanoseconds since the Unix epoch.
+    period_ns: Range<u64>,
+    is_request: bool,
+    has_callees: bool,
+}
+
+impl Root {
+    fn looks_like_requests(&self) -> bool {
+        self.has_callees && self.count >= MIN_REPEATS
+    }
+}
+
+impl Subject {
+    /// Chooses the subject of the spans without a caller, `tops`. `operations` has that of each span.
+    pub(super) fn choose(forest: &Forest<'_, '_>, tops: &[Callee], operations: &[u32]) -> Subject {
+        let roots = roots(forest, tops, operations);
+        let Some(longest) = roots.iter().max_by_key(|root| (root.total_ns, root.count)) else {
+            return Subject::Requests;
+        };
+        let spans = || tops.iter().map(|top| forest.span(top.span));
+
+        // A selection is not the whole run, and an orphan is part of something else.
+        let is_part = forest.spans.len() < forest.assembly.traces().spans.len()
+            || tops.iter().any(|top| forest.assembly.place(top.span) == Place::Orphan);
+        if spans().all(profile::is_slice) {
+            return if is_part { Subject::Single } else { Subject::Run };
+        }
+
+        // A job that runs once beside the requests changes nothing, however long it takes.
+        let is_repeated = roots.iter().any(|root| {
+            let (own_ns, job_ns) = (&root.period_ns, &longest.period_ns);
+            let is_beside_job =
+                longest.count == 1 && own_ns.start < job_ns.end && job_ns.start < own_ns.end;
+            root.is_request && root.count > 1 || root.looks_like_requests() && is_beside_job
+        });
+        if is_repeated {
+            return Subject::Requests;
+        }
+
+        // A single trace that a server answers is a request, also if its client has the root span.
+        let first = forest.span(tops[0].span);
+        let is_served = roots.iter().any(|root| root.is_request)
+            || tops.len() == 1
+                && (first.kind == SpanKind::Client
+                    || forest.spans.iter().any(|at| is_request(forest.span(*at))));
+        let is_one_process = spans().all(|span| !forest.is_remote(first, span));
+        if !is_part && !is_served && is_one_process && are_steps_of_a_run(&roots, longest) {
+            return Subject::Run;
+        }
+
+        if longest.count == 1 { Subject::Single } else { Subject::Requests }
+    }
+}
+
+/// Adds up the root spans, which are sorted by start, by their operations.
+fn roots(forest: &Forest<'_, '_>, tops: &[Callee], operations: &[u32]) -> Vec<Root> {
+    let mut roots: BTreeMap<u32, Root> = BTreeMap::new();
+    for top in tops {
+        let span = forest.span(top.span);
+        let first = Root { period_ns: span.start_ns..span.end_ns, ..Root::default() };
+        let root = roots.entry(operations[top.span]).or_insert(first);
+
+        root.count += 1;
+        root.total_ns += u128::from(span.duration_ns());
+        root.period_ns.end = root.period_ns.end.max(span.end_ns);
+        root.is_request |= is_request(span);
+        root.has_callees |= forest.has_callees(top.span);
+    }
+    roots.into_values().collect()
+}
+
+/// Whether the root operations of one process are the steps of a tool, and not kinds of request.
+fn are_steps_of_a_run(roots: &[Root], longest: &Root) -> bool {
+    if longest.count == 1 {
+        return true;
+    }
+
+    let once = Vec::from_iter(roots.iter().filter(|root| root.count == 1));
+    let once_ns: u128 = once.iter().map(|root| root.total_ns).sum();
+    let all_ns: u128 = roots.iter().map(|root| root.total_ns).sum();
+    if once.len() > 2 && once_ns * ONCE_DIVISOR >= all_ns {
+        return true;
+    }
+
+    // A tool prepares its work, and then does it. Later, a single span is rather a rare kind of request.
+    let prepared =
+        once.iter().filter(|root| root.period_ns.start < longest.period_ns.start).count();
+    let least = if longest.has_callees { 2 } else { 1 };
+    prepared >= least && !roots.iter().any(Root::looks_like_requests)
+}
+
+impl ContextTree {
+    /// Returns the root contexts that are no part of the subject.
+    pub(crate) fn asides(&self) -> BTreeMap<ContextId, Aside> {
+        let mut asides = BTreeMap::new();
+        if self.subject == Subject::Run || self.has_inner_roots {
+            return asides;
+        }
+
+        // Any span but a client's is a step of the program, and so is the caller of a client.
+        let mut has_steps = vec![false; self.contexts.len()];
+        for (id, context) in self.contexts.iter().enumerate().rev() {
+            if let Some(caller) = context.caller {
+                let is_library = self.operation(id).is_client && self.operation(caller).is_client;
+                has_steps[caller] |= has_steps[id] || !is_library;
+            }
+        }
+
+        let roots =
+            (0..self.contexts.len()).filter(|id| self.is_root(*id) && !self.operation(*id).is_rest);
+        let roots = Vec::from_iter(roots);
+        let is_work = |id: &&ContextId| has_steps[**id] || self.operation(**id).is_request;
+        let work = || roots.iter().filter(is_work).map(|id| &self.contexts[*id]);
+        let Some(longest_ns) = work().map(median_ns).max() else { return asides };
+        let first_request_ns = work().filter(|it| count(it) > 1).map(|it| it.start_ns).min();
+        let has_server = roots.iter().any(|id| self.operation(*id).is_request);
+
+        for id in roots.iter().copied().filter(|id| !self.operation(*id).is_request) {
+            let context = &self.contexts[id];
+            let end_ns = context.start_ns.saturating_add(median_ns(context));
+
+            // Without a server span, nothing says that a step without callees is no request.
+            let is_chore = !has_steps[id] && (has_server || self.operation(id).is_client);
+            if is_chore && median_ns(context) < longest_ns {
+                asides.insert(id, Aside::Housekeeping);
+            } else if self.subject == Subject::Requests
+                && count(context) == 1
+                && Some(end_ns) <= first_request_ns
+            {
+                asides.insert(id, Aside::SetUp);
+            }
+        }
+        asides
+    }
+}
+
+/// Returns the number of spans of a context; of two runs, the greater.
+fn count(context: &Context) -> u64 {
+    context.figures.calls.max(context.before.calls)
+}
+
+/// Returns the median duration of a context in nanoseconds; of two runs, the greater.
+fn median_ns(context: &Context) -> u64 {
+    context.figures.median_ns().max(context.before.median_ns()).unwrap_or(0)
+}
