@@ -313,7 +313,7 @@ struct Depot; impl Depot {
     run(&sandbox, "diff t.jsonl t.jsonl --source lib.rs -o c.svg");
     for picture in ["a.svg", "b.svg", "c.svg"] {
         let svg = sandbox.read_text(picture);
-        assert!(svg.contains(">Depot<") && svg.contains(">Fetches the goods.<"), "{picture}");
+        assert!(svg.contains(">Depot::<") && svg.contains(">Fetches the goods.<"), "{picture}");
     }
     assert_eq!(run(&sandbox, "check b.toml").0, 0);
 
@@ -330,4 +330,30 @@ struct Depot; impl Depot {
 
     let (code, message) = run(&sandbox, "draw t.jsonl --source lib.rs --to import");
     assert!(code == 2 && message.contains("--trace"), "{message}");
+}
+
+#[test]
+fn a_picture_of_an_earlier_layout_passes_the_check_although_it_has_fewer_steps() {
+    // Release 0.1.3 drew this log, and had room for only some of its steps.
+    let sandbox = Sandbox::new();
+    sandbox.write_text("mill.log", include_str!("stored_chart/mill.log"));
+    sandbox.write_text("mill.toml", include_str!("stored_chart/mill.toml"));
+    let old = include_str!("stored_chart/mill.svg");
+    sandbox.write_text("mill.svg", old);
+
+    let (code, printed) = run(&sandbox, "check mill.toml");
+    assert_eq!(code, 0, "{printed}");
+
+    let new = run(&sandbox, "draw mill.toml -o -").1;
+    assert!(new.matches("data-identity").count() > old.matches("data-identity").count());
+}
+
+#[test]
+fn a_recipe_keeps_the_options_for_times_and_roots() {
+    let sandbox = with_trace(&ORDER);
+    assert_eq!(run(&sandbox, "draw t.jsonl --no-times --all-roots --save-recipe f.toml").0, 0);
+
+    let [recipe, svg] = ["f.toml", "f.svg"].map(|name| sandbox.read_text(name));
+    assert!(recipe.contains("times = false") && recipe.contains("all-roots = true"), "{recipe}");
+    assert!(svg.contains(">30×</text>") && !svg.contains("ms</text>"), "{svg}");
 }

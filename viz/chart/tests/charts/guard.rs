@@ -81,7 +81,7 @@ fn a_trace_has_no_limit_on_its_spans_or_on_its_open_tasks() {
 
     let dot = outcome.read("flow.dot");
     assert!(dot.contains("parse\\n5,000×") && dot.contains("upload\\n4,000×"), "{dot}");
-    assert!(dot.contains("import: 1 request") && dot.contains("label=\"spawned\""), "{dot}");
+    assert!(dot.contains("import: 1 run") && dot.contains("label=\"spawned\""), "{dot}");
     assert_eq!(outcome.stderr, "");
 }
 

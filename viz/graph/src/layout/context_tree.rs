@@ -3,13 +3,16 @@
 //! The layered engine reorders nodes to reduce crossings, and gives each call a rank. A tree needs no
 //! crossings, its order is meaningful, and it is often too deep for a page. So the layout starts as an
 //! outline, with all callees below their caller, which is its narrowest form. A greedy search then moves
-//! callees beside their caller wherever the width allows, and the tree gets no taller.
+//! callees beside their caller wherever the width allows, and that saves more height than it adds to edges.
 //!
 //! Nodes come in pre-order, and each takes the highest place below all earlier ones: a skyline, as in the
 //! contours of Reingold and Tilford (1981). A frame encloses only its members: any other callee stands to
 //! the right of it or, after its last node, below it. An inner frame holds whole subtrees.
 //!
-//! Shared code stands at its first caller. The edges from the others are routed around the finished tree.
+//! Shared code stands at its first caller. The edge from another joins the first if its way is free, and
+//! is otherwise routed around the finished tree.
+
+mod joins;
 
 use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph};
 use super::{LayoutError, channels, validate};
@@ -27,6 +30,8 @@ const BRANCH: f64 = 17.0;
 const PADDING: f64 = 6.0;
 /// A node gives way to a later sibling that is this much wider, which can then stand next to its callees.
 const ALIGNMENT: f64 = 60.0;
+/// A point of an edge's width costs this many points of height. One row is then worth a quarter of a page.
+const EDGE_COST: f64 = 0.12;
 /// Maximum number of nodes for the search, whose time grows with their cube. A larger tree is an outline.
 const MAX_SEARCHED: usize = 300;
 
@@ -35,7 +40,11 @@ const MAX_SEARCHED: usize = 300;
 pub(crate) fn place_tree(graph: &SizedGraph, width: f64) -> Result<Option<Placed>, LayoutError> {
     validate(graph)?;
     let tree = Tree::new(graph);
-    Ok(channels::add_edges(graph, tree.search(width), &tree.further_edges))
+    let mut placed = tree.search(width);
+
+    let mut missing = tree.further_edges.clone();
+    missing.retain(|edge| !joins::add(&tree, *edge, &mut placed));
+    Ok(channels::add_edges(graph, placed, &missing))
 }
 
 /// Returns the size that [`place_tree`] needs. It routes no further edge, which would take most of the time.
@@ -44,6 +53,13 @@ pub(crate) fn tree_size(graph: &SizedGraph, width: f64) -> Result<Size, LayoutEr
     let tree = Tree::new(graph);
     let Size { width, height } = tree.search(width).size;
     Ok(Size { width: width + tree.track_room(), height: height + tree.track_room() })
+}
+
+/// Returns the height of a layout in points, plus a part of the width of its long edges.
+fn cost(placed: &Placed) -> f64 {
+    let ends = placed.arrows.iter().filter_map(|edge| edge.points.first().zip(edge.points.last()));
+    let excess = ends.map(|(start, end)| (end.x - start.x - STUB - BRANCH - ALIGNMENT).max(0.0));
+    placed.size.height + EDGE_COST * excess.sum::<f64>()
 }
 
 struct Tree<'a> {
@@ -120,24 +136,22 @@ impl<'a> Tree<'a> {
         callers.reverse();
         let from_leaves = self.move_beside(callers, width);
 
-        if from_leaves.size.height < from_roots.size.height { from_leaves } else { from_roots }
+        if cost(&from_leaves) < cost(&from_roots) { from_leaves } else { from_roots }
     }
 
-    /// Moves the callees of each of `callers` beside it, if that fits and adds no height.
+    /// Moves the callees of each of `callers` beside it, if that fits and costs no more.
     fn move_beside(&self, mut callers: Vec<usize>, width: f64) -> Placed {
         let mut is_below = vec![true; self.graph.boxes.len()];
         let mut best = Draft::place(self, &is_below);
         let max_width = best.size.width.max(width - self.track_room());
 
         // Shared code comes first: beside one caller, the edges of the others can reach it.
-        callers.sort_by_key(|node| {
-            self.callees[*node].iter().all(|callee| self.further_callers(*callee).next().is_none())
-        });
+        callers.sort_by_key(|node| !self.calls_shared_code(*node));
 
         for node in callers {
             is_below[node] = false;
             let placed = Draft::place(self, &is_below);
-            if placed.size.width <= max_width && placed.size.height <= best.size.height {
+            if placed.size.width <= max_width && cost(&placed) <= cost(&best) {
                 best = placed;
             } else {
                 is_below[node] = true;
@@ -153,6 +167,10 @@ impl<'a> Tree<'a> {
     fn further_callers(&self, node: usize) -> impl Iterator<Item = usize> {
         let further = self.further_edges.iter().map(|index| &self.graph.arrows[*index]);
         further.filter(move |edge| edge.to == node).map(|edge| edge.from)
+    }
+
+    fn calls_shared_code(&self, node: usize) -> bool {
+        self.callees[node].iter().any(|callee| self.further_callers(*callee).next().is_some())
     }
 
     fn outer_frame(&self, node: usize) -> Option<usize> {
@@ -280,10 +298,11 @@ impl Draft<'_> {
         let Some(caller) = tree.caller(node) else { return 0.0 };
         let mut start = self.trunks[caller];
 
-        // Shared code stands to the right of the entry points that call it.
+        // Shared code stands to the right of all siblings that call it.
         for other in tree.further_callers(node) {
-            if tree.caller(other).is_none() && !self.is_below[caller] {
-                start = start.max(tree.graph.boxes[other].size.width + PADDING + STUB);
+            if tree.caller(other) == tree.caller(caller) && !self.is_below[caller] {
+                let right = self.placed.boxes[caller].x + tree.graph.boxes[other].size.width;
+                start = start.max(right + PADDING + STUB);
             }
         }
 
@@ -341,6 +360,11 @@ impl Draft<'_> {
     fn highest_line(&self, first: usize) -> f64 {
         let Draft { tree, skyline, placed, .. } = self;
         let mut line = f64::NEG_INFINITY;
+
+        // Each tree begins below the previous one, so that their rows do not mix.
+        if tree.caller(first).is_none() && !tree.callees[first].is_empty() {
+            line = skyline.bottom(f64::NEG_INFINITY, f64::INFINITY) + ROW_GAP + tree.ascent(first);
+        }
 
         for node in first.. {
             let rect = placed.boxes[node];

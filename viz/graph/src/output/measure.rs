@@ -131,6 +131,14 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
                 if graph.emphasis.finding_nodes.contains(&id) {
                     text.title.iter_mut().for_each(embolden);
                 }
+
+                // A page has no width to spare for a wider font, and SVG pins the width of each text.
+                if graph.is_report() {
+                    text.title
+                        .iter_mut()
+                        .chain(&mut text.notes)
+                        .for_each(|it| it.max_width = it.width);
+                }
                 let mut sized = sized_node(&text, &node.kind);
                 if graph.annotations.mark(&node.identity) == Some(Mark::Wait) {
                     sized.size.width += 2.0 * SHAPE_PADDING;

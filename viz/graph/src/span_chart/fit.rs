@@ -14,7 +14,8 @@ use crate::input::from_trace::{FromTraceError, Options, Scope};
 use crate::output::legible::is_legible;
 
 /// A chart that cannot have all calls gives up 1/N of those that would fit, if it gets clearer frames.
-const FRAME_COST_DIVISOR: usize = 10;
+/// The title of a frame takes one row, and a frame has about three nodes.
+const FRAME_COST_DIVISOR: usize = 4;
 
 impl FlowGraph {
     /// Builds the call flow of `traces`: the chart of `raftlens draw` for any program but a Raft store. It
@@ -156,7 +157,7 @@ impl ContextTree {
     }
 }
 
-/// Finds how many calls fit without frames, and then the best frames with which nearly as many do.
+/// Finds how many calls fit without frames, and then the best frames with which most of those do.
 fn best_form(growth: &Growth<'_>, limits: &Limits, build: &dyn Fn(Form) -> TreeChart) -> Form {
     let fits = |form: Form| {
         let TreeChart { graph, state_count, .. } = build(form);

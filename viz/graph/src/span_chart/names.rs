@@ -50,14 +50,12 @@ pub(super) fn qualifier(operation: &Operation, title: &str, has_services: bool) 
         return service;
     }
 
-    // Only the name of a function makes a path with it.
-    let is_function = title.chars().all(|it| it.is_alphanumeric() || it == '_');
-    match (is_function, module.contains('.')) {
-        (false, _) if title.contains(inner) => service,
-        (false, _) => format!("{service}{inner}: "),
-        (true, true) => format!("{service}{inner}."),
-        (true, false) => format!("{service}{inner}::"),
+    // Only the name of a function makes a path with it. Any other name speaks for itself.
+    if !title.chars().all(|it| it.is_alphanumeric() || it == '_') {
+        let lacks_type = !node.owner.is_empty() && !title.contains(inner);
+        return if lacks_type { format!("{service}{inner}: ") } else { service };
     }
+    format!("{service}{inner}{}", if module.contains('.') { "." } else { "::" })
 }
 
 /// Returns the database that an operation calls, unless its title or its service is named after that.

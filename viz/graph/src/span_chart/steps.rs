@@ -12,6 +12,7 @@ use super::contexts::{
     Arrivals, Context, ContextId, ContextTree, Merged, Operation, Recursion, Subject,
 };
 use super::source_words::SourceWords;
+use crate::graph::flow_graph::NodeKind;
 
 /// Two calls are concurrent if 1/N of the rarer one overlap the other. Less would be an exception.
 const CONCURRENT_DIVISOR: u64 = 4;
@@ -196,7 +197,7 @@ impl<'a> Steps<'a> {
             let has_client = context.caller.is_some_and(|caller| is_edge[caller]);
             if !has_client {
                 call.distinct_callers += context.arrivals.callers;
-                call.detached += context.arrivals.detached;
+                call.detached += context.arrivals.detached.max(context.arrivals.outlasting);
                 call.time_ns += context.figures.open_ns.max(context.before.open_ns);
                 call.is_after_recursion &= is_after_recursion;
             }
@@ -286,6 +287,16 @@ fn is_answered(tree: &ContextTree, id: ContextId, callees: &[ContextId]) -> bool
         && client.figures.failures <= server.figures.failures
 }
 
+/// Returns the context that decides, if a context is the outcome of one of its branches. Equal outcomes
+/// converge in one node.
+fn decision_of(tree: &ContextTree, id: ContextId) -> Option<ContextId> {
+    let branch = tree.contexts[id].caller?;
+    if [id, branch].iter().any(|at| tree.operation(*at).node.kind != NodeKind::Case) {
+        return None;
+    }
+    tree.contexts[branch].caller
+}
+
 /// Numbers the contexts so that those of the same shared code are equal. Any other gets `None`.
 fn shared_code(tree: &ContextTree, callees: &[Vec<ContextId>]) -> Vec<Option<usize>> {
     /// What a context calls: several operations, or one piece of shared code.
@@ -293,6 +304,8 @@ fn shared_code(tree: &ContextTree, callees: &[Vec<ContextId>]) -> Vec<Option<usi
     enum Callees {
         Operations(Vec<usize>),
         Code(usize),
+        /// Nothing: it is an outcome of the decision in this context.
+        Outcome(ContextId),
     }
 
     let contexts = &tree.contexts;
@@ -307,6 +320,7 @@ fn shared_code(tree: &ContextTree, callees: &[Vec<ContextId>]) -> Vec<Option<usi
         let called = match callees[id][..] {
             _ if operations.len() > 1 => Some(Callees::Operations(operations)),
             [only] => codes[only].map(Callees::Code),
+            [] => decision_of(tree, id).map(Callees::Outcome),
             _ => None,
         };
 

@@ -10,7 +10,6 @@ use foldhash::{HashMap, HashMapExt as _};
 use hashbrown::HashTable;
 use raftlens_model::conventions;
 use raftlens_model::operation_names::is_name_of;
-use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::view::store_facts::StoreFact;
 use raftlens_model::{Span, SpanId, SpanKind, TraceId, TraceSet};
@@ -166,7 +165,7 @@ fn sort_by_start(traces: &TraceSet, spans: &mut [usize]) {
     // Sort with the start times inline, to avoid dereferencing a span per comparison.
     let mut starts: Vec<(u64, usize)> =
         spans.iter().map(|index| (traces.spans[*index].start_ns, *index)).collect();
-    starts.order_by(|a, b| a.0.cmp(&b.0).then_with(|| ids(a.1).cmp(&ids(b.1))));
+    starts.sort_by(|a, b| a.0.cmp(&b.0).then_with(|| ids(a.1).cmp(&ids(b.1))));
     for (slot, (_, index)) in spans.iter_mut().zip(starts) {
         *slot = index;
     }

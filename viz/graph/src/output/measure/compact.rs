@@ -62,6 +62,20 @@ impl Header {
         self.bottom += height;
     }
 
+    /// Adds a figure after the name. A wrapped name may have more room on its first line.
+    fn add_figure(&mut self, line: Line, max_width: f64) {
+        if let [first, second] = &self.texts[..]
+            && first.at.y < second.at.y
+            && first.right() < second.right()
+            && first.right() + FIGURE_GAP + line.width <= self.left + max_width
+        {
+            let x = (first.right() + FIGURE_GAP).max(second.right() - line.width);
+            let at = Point { x, ..first.at };
+            return self.texts.push(PlacedText { role: Role::Note, line, at });
+        }
+        self.append(Role::Note, line, FIGURE_GAP, max_width);
+    }
+
     /// Adds a text after the last one, or on a new line if it would exceed `max_width` there.
     fn append(&mut self, role: Role, line: Line, gap: f64, max_width: f64) {
         match self.texts.last() {
@@ -103,12 +117,12 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
     let figures = Vec::from_iter(figures.map(String::as_str).filter(|text| !text.is_empty()));
     if !figures.is_empty() {
         let line = Line::truncated(&figures.join(" · "), MEASUREMENT_SIZE, TREE_TEXT_WIDTH);
-        header.append(Role::Note, line, FIGURE_GAP, max_width);
+        header.add_figure(line, max_width);
     }
     for note in node.note.iter().flat_map(|note| note.split('\n')) {
         // A note may be as wide as the name above it.
         let width = header.texts.iter().map(PlacedText::right).fold(NOTE_WIDTH, f64::max);
-        for line in wrap(note, MEASUREMENT_SIZE, width, MAX_NOTE_LINES + 1) {
+        for line in wrap_between_names(note, MEASUREMENT_SIZE, width, MAX_NOTE_LINES + 1) {
             header.add_line(Role::Note, line);
         }
     }

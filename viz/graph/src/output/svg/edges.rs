@@ -46,10 +46,10 @@ pub(super) fn write(
     let shares = style::time_shares(graph);
     let (repeats, is_main) = (graph.repeated_calls(), graph.main_path());
 
-    // The edges of a tree share their first part. There, the main path lies on top.
+    // The edges of a tree share their first part. There, calls and then the main path lie on top.
     let mut edges: Vec<_> = graph.edges().collect();
     if graph.annotations.is_context_tree {
-        edges.order_by_key(|(id, ..)| is_main[id.index()]);
+        edges.order_by_key(|(id, .., edge)| (is_main[id.index()], edge.kind == EdgeKind::Call));
     }
 
     for (id, from, to, edge) in edges {

@@ -40,6 +40,8 @@ const SUBTITLE: (f64, f64) = (12.5, 17.0);
 const MAX_REPORT_HEADING: f64 = SCREEN.width / MAX_ZOOM - 2.0 * MARGIN;
 /// Minimum size of a plot with its labels, in points.
 const MIN_PLOT: Size = Size { width: 400.0, height: 190.0 };
+/// Minimum height of a plot on a full page, in points: its captions, and three labelled grid lines.
+const MIN_PAGE_PLOT_HEIGHT: f64 = 130.0;
 /// Maximum size of a plot, in points; a larger one would outweigh the graph.
 const MAX_PLOT: Size = Size { width: 1_400.0, height: 380.0 };
 /// Gap between the graph and the plot, in points.
@@ -244,7 +246,13 @@ impl PageLayout {
             false => {
                 let left = free_height - placed.size.height - PLOT_GAP;
                 let width = inner.min(MAX_PLOT.width);
-                let height = left.clamp(MIN_PLOT.height, MAX_PLOT.height);
+                let mut height = left.clamp(MIN_PLOT.height, MAX_PLOT.height);
+
+                // A tree leaves out steps to make room for its plot, which the stages of reads cannot.
+                if is_for_page(graph) && !graph.annotations.is_context_tree {
+                    let rest = PAGE.height - bottom - PLOT_GAP - legend.height() - MARGIN;
+                    height = height.min(rest.floor().max(MIN_PAGE_PLOT_HEIGHT));
+                }
                 Rect { x: MARGIN + (inner - width) / 2.0, y: bottom + PLOT_GAP, width, height }
             }
         });

@@ -120,6 +120,8 @@ pub(crate) struct Arrivals {
     pub(crate) spawned: u64,
     /// The number that ran in another process, and ended while their caller waited.
     pub(crate) answered: u64,
+    /// The number of client spans that ended after their caller, which so cannot have had the answer.
+    pub(crate) outlasting: u64,
     /// The number that their caller did not wait for.
     pub(crate) detached: u64,
     /// The number that only the times connect to their caller, and of those that stick out of it.
@@ -138,6 +140,7 @@ impl Arrivals {
         self.hand_offs += other.hand_offs;
         self.spawned += other.spawned;
         self.answered += other.answered;
+        self.outlasting += other.outlasting;
         self.detached += other.detached;
         self.inferred += other.inferred;
         self.outside += other.outside;

@@ -2,6 +2,7 @@
 //! different places are not.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{Hash, Hasher};
 
 use foldhash::HashMap;
 use raftlens_model::adoption::is_request;
@@ -184,7 +185,7 @@ impl Operations {
 }
 
 /// All that decides the operation of a span, borrowed from it.
-#[derive(PartialEq, Eq, Hash)]
+#[derive(PartialEq, Eq)]
 struct SpanKey<'a> {
     resource: u32,
     name: ArcStr,
@@ -192,6 +193,18 @@ struct SpanKey<'a> {
     function: Option<&'a str>,
     discriminator: Option<&'a str>,
     place: Place<&'a str>,
+}
+
+impl Hash for SpanKey<'_> {
+    /// Skips the fields that a span lacks, which are most. This runs for every span.
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let Place { owner, module, line, database, .. } = self.place;
+        state.write_i64(line.unwrap_or(0) << 32 | i64::from(self.resource));
+        state.write(self.name.as_bytes());
+        for text in [self.function, self.discriminator, owner, module, database].iter().flatten() {
+            state.write(text.as_bytes());
+        }
+    }
 }
 
 /// Looks up the operations of one chunk. It has a million spans but few names, so each is examined once.

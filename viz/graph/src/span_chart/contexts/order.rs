@@ -8,7 +8,6 @@
 use std::collections::BTreeSet;
 
 use foldhash::HashMap;
-use raftlens_model::sorting::Order as _;
 
 use super::{Context, ContextId};
 
@@ -48,7 +47,7 @@ impl CallOrder {
     /// Ends a request, and counts its votes.
     pub(super) fn end_request(&mut self, contexts: &[Context]) {
         let CallOrder { votes, positions, current } = self;
-        current.order_by_key(|id| (contexts[*id].caller, positions[*id].start_ns));
+        current.sort_by_cached_key(|id| (contexts[*id].caller, positions[*id].start_ns));
 
         for callees in
             current.chunk_by(|one, other| contexts[*one].caller == contexts[*other].caller)

@@ -12,6 +12,7 @@ use raftlens_model::{Link, Span, SpanKind};
 
 use super::forest::{Callee, Forest, Relation};
 use super::operations::Namer;
+use super::overlaps::TICK_NS;
 use super::{Call, ContextId, ContextTree, Recursion, SpanContexts, Subject, drops};
 use crate::input::from_trace::node_map::event_text;
 use crate::input::from_trace::{Scope, times};
@@ -329,6 +330,10 @@ impl Walk<'_, '_, '_> {
         }
 
         let span = self.forest.span(at);
+        if span.kind == SpanKind::Client && !self.forest.is_remote(caller_span, span) {
+            arrivals.outlasting +=
+                u64::from(span.end_ns > caller_span.end_ns.saturating_add(TICK_NS));
+        }
         if is_hand_off && !is_detached && relation == Relation::Parent {
             arrivals.answered += u64::from(self.forest.is_answer(caller_span, span));
         }

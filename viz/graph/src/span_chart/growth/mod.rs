@@ -285,7 +285,7 @@ impl<'a> Growth<'a> {
         }
 
         let mut is_open = vec![false; self.steps.steps.len()];
-        while let Some((tier, _, Reverse(call), factor)) = open.pop() {
+        while let Some((tier, priority, Reverse(call), factor)) = open.pop() {
             if !is_allowed[call] {
                 continue;
             }
@@ -300,6 +300,19 @@ impl<'a> Growth<'a> {
                 let factor =
                     f64::from_bits(factor) / if calls.len() > 1 { FORK_DIVISOR } else { 1.0 };
                 open.extend(calls.iter().map(|call| entry(self, *call, factor)));
+
+                // One of several roots says little alone, so its longest callee comes with it.
+                if self.roots.len() > 1
+                    && self.steps.calls[call].caller.is_none()
+                    && let Some(longest) = calls.iter().rev().max_by_key(|it| self.weights[**it])
+                {
+                    open.push((
+                        self.tiers[*longest],
+                        priority,
+                        Reverse(*longest),
+                        factor.to_bits(),
+                    ));
+                }
             }
         }
     }

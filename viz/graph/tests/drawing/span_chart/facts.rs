@@ -6,19 +6,19 @@ use raftlens_model::{Attribute, Span, SpanKind, TraceSet, Value};
 use super::golden::traces;
 use super::programs::check_layout;
 
-fn chart(traces: &TraceSet) -> FlowGraph {
+pub(super) fn chart(traces: &TraceSet) -> FlowGraph {
     FlowGraph::call_flow(traces, &Options::default()).unwrap()
 }
 
-fn text(traces: &TraceSet, format: Format) -> String {
+pub(super) fn text(traces: &TraceSet, format: Format) -> String {
     draw(&chart(traces), &DrawOptions { format, ..DrawOptions::default() }).unwrap()
 }
 
-fn titles(graph: &FlowGraph) -> Vec<&str> {
+pub(super) fn titles(graph: &FlowGraph) -> Vec<&str> {
     graph.nodes().map(|(_, node)| node.title.as_str()).collect()
 }
 
-fn set(span: &mut Span, key: &str, value: Value) {
+pub(super) fn set(span: &mut Span, key: &str, value: Value) {
     span.attributes.push(Attribute { key: key.into(), value });
 }
 
@@ -205,4 +205,59 @@ fn layers_of_one_name_are_told_apart_by_their_modules_and_not_their_files() {
         span.scope_name = module.into();
     }
     assert_eq!(titles(&chart(&spans)), ["sessions::call", "login::call"]);
+}
+
+#[test]
+fn durations_of_three_digits_neither_overlap_nor_reorder_successive_calls() {
+    // `bake` starts at 14 ms and takes 3,136 ms, which a log writes as 3.14s.
+    let logged = |tree: &str| {
+        let mut spans = traces(tree);
+        for span in &mut spans.spans {
+            set(span, "busy_ns", Value::Int(span.duration_ns() as i64));
+            set(span, "idle_ns", Value::Int(0));
+        }
+        spans
+    };
+    let successive = logged("order 0 3200\n  weigh 11 14\n  bake 10 3150");
+    assert_eq!(titles(&chart(&successive)), ["order", "weigh", "bake"]);
+    assert!(!text(&successive, Format::Dot).contains("concurrent"));
+
+    let overlapping = logged("order 0 3200\n  weigh 1 90\n  bake 10 3150");
+    assert!(text(&overlapping, Format::Dot).contains("concurrent"));
+}
+
+#[test]
+fn the_drop_of_a_future_is_no_call_but_a_second_call_is() {
+    for (second, calls) in [("50 50", 1), ("50 60", 2), ("70 70", 2)] {
+        let mut spans = traces(&format!("main 0 100 1\n  flush 0 50 1\n  flush {second} 1"));
+        for span in &mut spans.spans {
+            span.kind = SpanKind::Unspecified;
+            set(span, "chrome.category", Value::Str("mill::io".into()));
+        }
+
+        let graph = chart(&spans);
+        assert_eq!(graph.node(graph.find_identity("flush").unwrap()).calls, calls, "{second}");
+    }
+}
+
+#[test]
+fn only_an_awaited_remote_call_has_a_solid_edge() {
+    let cases = [
+        (SpanKind::Client, SpanKind::Server, 50, true),
+        (SpanKind::Client, SpanKind::Server, 900, false),
+        (SpanKind::Producer, SpanKind::Consumer, 50, false),
+    ];
+    for (sender, receiver, end, is_awaited) in cases {
+        let mut spans = traces(&format!(
+            "order 0 100\n  send 90 {}\n    ship 91 {}",
+            90 + end / 10,
+            89 + end / 10
+        ));
+        (spans.spans[1].kind, spans.spans[2].kind) = (sender, receiver);
+
+        let dot = text(&spans, Format::Dot);
+        let edge = dot.lines().find(|line| line.contains("-> \"ship\"")).unwrap();
+        assert_eq!(edge.contains("solid"), is_awaited, "{edge}");
+        assert_eq!(text(&spans, Format::Svg).contains("awaited remote call"), is_awaited);
+    }
 }

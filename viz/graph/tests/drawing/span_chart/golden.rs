@@ -2,6 +2,7 @@
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --test drawing span_chart::` rewrites the files. Review the diff.
 
+use raftlens_graph::internal::Edits;
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Options, draw};
 use raftlens_model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
 
@@ -42,8 +43,19 @@ pub(super) fn traces(tree: &str) -> TraceSet {
 }
 
 fn check(name: &str, tree: &str) {
-    let graph = FlowGraph::call_flow(&traces(tree), &Options::default()).unwrap();
-    let dot = draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() });
+    check_graph(name, &FlowGraph::call_flow(&traces(tree), &Options::default()).unwrap());
+}
+
+/// Checks a tree on a screen, which has too few rows for it, so that the order of growth shows.
+fn check_on_screen(name: &str, tree: &str) {
+    let graph =
+        super::page::edited(&traces(tree), Edits { width: Some(1_440), ..Edits::default() });
+    assert!(graph.node_count() < tree.lines().count());
+    check_graph(name, &graph);
+}
+
+fn check_graph(name: &str, graph: &FlowGraph) {
+    let dot = draw(graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() });
     crate::golden::check(&format!("span_chart/{name}.dot"), &dot.unwrap());
 }
 
@@ -118,7 +130,7 @@ fn small_steps_give_way_in_a_large_tree() {
             tree += &format!("    {stage}_step_{step} {start} {}\n", start + 1 + step);
         }
     }
-    check("small_steps", &tree);
+    check_on_screen("small_steps", &tree);
 }
 
 #[test]
@@ -128,7 +140,7 @@ fn one_slow_step_leaves_room_for_the_other_stages() {
         tree += &format!("      pass_{} {} {}\n", letters(pass), pass * 100, pass * 100 + 100);
     }
     tree += "  link 59000 59060\n  report 59060 59110\n";
-    check("slow_step", &tree);
+    check_on_screen("slow_step", &tree);
 }
 
 #[test]
@@ -141,7 +153,7 @@ fn a_stage_is_drawn_below_any_number_of_forks() {
         let indent = "  ".repeat(depth as usize);
         tree += &format!("{indent}log 3000 3001\n{indent}level_{} 3001 9000\n", letters(depth));
     }
-    check("deep_stage", &tree);
+    check_on_screen("deep_stage", &tree);
 }
 
 #[test]

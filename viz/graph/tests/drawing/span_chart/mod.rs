@@ -2,7 +2,9 @@
 
 mod facts;
 mod golden;
+mod page;
 mod programs;
+mod subject;
 
 use programs::{Program, check, check_layout, check_node_limits};
 use raftlens_graph::internal::{ContextTree, Limits, Scope};

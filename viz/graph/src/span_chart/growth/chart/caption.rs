@@ -174,23 +174,29 @@ impl Builder<'_> {
         let roots = self.in_reading_order(roots);
         let roots = Vec::from_iter(roots.iter().map(|root| &self.steps.calls[*root]));
         if self.steps.operation(roots[0].step).is_run {
-            let steps = self.steps.steps[roots[0].step].calls.iter();
-            return self.program_name(steps.map(|it| &self.steps.calls[*it])).unwrap_or_default();
+            return self.program_name().unwrap_or_default();
         }
 
         // An HTTP method alone names no request.
         let names = distinct(roots.iter().map(|root| self.root_name(root)));
         let is_vague = names.iter().any(|name| name.bytes().all(|it| it.is_ascii_uppercase()));
+        let is_run = self.tree.subject == Subject::Run && !self.tree.is_timeless;
         let fits = names.len() == 1 || listed(&names).chars().count() <= MAX_NAMES;
-        match self.program_name(roots.into_iter()) {
+        match self.program_name() {
+            // The entry of a run, such as `main`, does not say which program it is.
+            Some(program)
+                if is_run && !program.to_lowercase().contains(&names[0].to_lowercase()) =>
+            {
+                format!("{program} · {}", names[0])
+            }
             Some(program) if is_vague || !fits => program,
             _ if fits => listed(&names),
             _ => first_names(&names),
         }
     }
 
-    /// Names the drawn services, or else the crate of the longest of some calls.
-    fn program_name<'a>(&self, calls: impl Iterator<Item = &'a Call<'a>>) -> Option<String> {
+    /// Names the drawn services, or else the crate of the first step that has one.
+    fn program_name(&self) -> Option<String> {
         // An SDK that was given no name reports `unknown_service`, and the executable if it knows that.
         let services = self.graph.nodes().filter_map(|(id, _)| self.graph.operation_of(id));
         let services = services
@@ -198,8 +204,11 @@ impl Builder<'_> {
         let services = distinct(services.filter(|name| !name.is_empty()).map(str::to_owned));
 
         if services.is_empty() {
-            let module = &self.steps.operation(calls.max_by_key(|it| it.time_ns)?.step).module;
-            return module.split("::").next().filter(|name| !name.is_empty()).map(str::to_owned);
+            // The calls are in the order of growth, so the first ones matter most.
+            let steps = self.drawn.iter().map(|call| self.steps.calls[*call].step);
+            let mut crates =
+                steps.filter_map(|it| self.steps.operation(it).module.split("::").next());
+            return crates.find(|name| !name.is_empty()).map(str::to_owned);
         }
         if services.len() == 1 || listed(&services).chars().count() <= MAX_NAMES {
             return Some(listed(&services));

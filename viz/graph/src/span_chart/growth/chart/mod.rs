@@ -200,12 +200,17 @@ impl<'a> Builder<'a> {
             (is_alone, is_once, is_job, self.tree.contexts[call.context].start_ns)
         });
 
-        let service = |root: &CallId| &self.steps.operation(self.steps.calls[*root].step).service;
+        // Within a service, so do those that call the same other one.
+        let service = |call: &CallId| &self.steps.operation(self.steps.calls[*call].step).service;
+        let mut services = HashMap::new();
+        let mut pairs = HashMap::new();
         let mut ranks = HashMap::new();
         for (rank, root) in roots.iter().enumerate() {
-            ranks.entry(service(root)).or_insert(rank);
+            let callee = self.calls(self.steps.calls[*root].step, true).first().map(service);
+            let outer = *services.entry(service(root)).or_insert(rank);
+            ranks.insert(*root, (outer, *pairs.entry((outer, callee)).or_insert(rank)));
         }
-        roots.order_by_key(|root| ranks[service(root)]);
+        roots.order_by_key(|root| ranks[root]);
         roots
     }
 
@@ -509,6 +514,8 @@ impl<'a> Builder<'a> {
         // A dotted edge says that no call is recorded, which must hold for every member.
         if calls().all(|call| call.arrivals.inferred > 0) {
             self.graph.emphasis.inferred_edges.insert(edge);
+        } else if calls().any(|call| call.arrivals.inferred > 0) {
+            self.graph.edge_mut(edge).words.push("some only during".to_owned());
         }
 
         let members = calls().map(|call| GroupMember {

@@ -318,3 +318,37 @@ fn a_loop_of_hand_offs_is_no_recursion() {
     let edges = edges(&FlowGraph::call_flow(&run.traces, &Options::default()).unwrap());
     assert_eq!(edges.last().unwrap(), "receive > reply: on a later pass");
 }
+
+#[test]
+fn calls_under_one_condition_share_a_frame_and_a_single_one_has_a_label() {
+    let source = "
+#[instrument] // dock
+fn dock(is_late: bool, is_dark: bool) { if is_late { honk(); if is_dark { flash() } } moor() }
+#[instrument] // honk
+fn honk() {}
+#[instrument] // flash
+fn flash() {}
+#[instrument] // moor
+fn moor() {}
+";
+    let mut run = Run::new(source);
+    for (start, steps) in [(0, &["honk", "flash", "moor"][..]), (100, &["moor"])] {
+        let root = run.span(None, "dock", "// dock", start..start + 40);
+        for (at, step) in (start..).zip(steps) {
+            run.span(root, step, &format!("// {step}"), at..at + 1);
+        }
+    }
+
+    let graph = run.chart(source);
+    let (frames, of_node) = graph.clusters();
+    let frame = frames.iter().position(|it| it.path.last().unwrap() == "if is_late").unwrap();
+    assert_eq!(
+        Vec::from_iter(of_node.iter().map(|it| *it == Some(frame))),
+        [false, true, true, false]
+    );
+
+    let svg = crate::draw(&graph, &Default::default()).unwrap();
+    for text in [">if is_late</text>", ">if is_dark</text>"] {
+        assert_eq!(svg.matches(text).count(), 1, "{text}");
+    }
+}

@@ -1,0 +1,86 @@
+//! What a chart of spans is about, and what it leaves out.
+
+use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
+use raftlens_graph::{Format, Options};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::{SpanKind, TraceSet, Value};
+
+use super::facts::{chart, set, text, titles};
+use super::golden::traces;
+use super::page::edited;
+
+/// Returns `count` requests of 50 ms from the first second on, and other spans. A name in capitals is a client's.
+fn server(count: u64, others: &str) -> TraceSet {
+    let mut tree = others.to_owned();
+    for start in (0..count).map(|at| 1_000 + at * 100) {
+        tree += &format!("\n/rent {start} {}\n  price {start} {}", start + 50, start + 20);
+    }
+
+    let mut spans = traces(&tree);
+    for span in &mut spans.spans {
+        if span.name.starts_with('/') {
+            span.kind = SpanKind::Server;
+        } else if span.name.starts_with(char::is_uppercase) {
+            span.kind = SpanKind::Client;
+        }
+    }
+    spans
+}
+
+#[test]
+fn housekeeping_and_set_up_are_counted_and_an_option_draws_them() {
+    let spans = server(3, "PING 0 1 failed\nPING 1070 1071\nmigrate 10 900\n  alter 20 800");
+    let graph = chart(&spans);
+    assert_eq!((&*graph.title, titles(&graph)), ("/rent: 3 requests", vec!["/rent", "price"]));
+    assert!(text(&spans, Format::Svg).contains("2 housekeeping calls (1 failed), 1 set-up call"));
+
+    let all = edited(&spans, Edits { has_all_roots: true, ..Edits::default() });
+    assert_eq!(titles(&all), ["/rent", "price", "migrate", "alter", "PING"]);
+}
+
+#[test]
+fn a_server_span_a_job_and_a_long_query_are_no_housekeeping() {
+    let spans = server(3, "/up 0 1\nsweep 1060 1062\n  DELETE 1060 1061\nVACUUM 2000 9000");
+    assert_eq!(titles(&chart(&spans)), ["/rent", "price", "sweep", "DELETE", "/up", "VACUUM"]);
+}
+
+#[test]
+fn the_steps_of_a_tool_are_one_run() {
+    let spans = traces("configure 0 5\nlint 10 12\nlint 20 400\nlint 400 403");
+    assert_eq!(titles(&chart(&spans)), ["whole run", "configure", "lint"]);
+    assert!(text(&spans, Format::Dot).contains("3× · total 385 ms"));
+
+    assert_eq!(chart(&traces("lint 0 20\n  parse 0 5")).title, "lint: 1 run of 20.0 ms");
+    assert_eq!(chart(&server(1, "")).title, "/rent: 1 request of 50.0 ms");
+}
+
+#[test]
+fn a_span_that_was_never_entered_adopts_no_step() {
+    for (busy_ns, caller) in [(0, "whole run"), (1_234, "watch")] {
+        let mut spans = traces("watch 0 100\nscan 10 50");
+        set(&mut spans.spans[0], "busy_ns", Value::Int(busy_ns));
+
+        let graph = chart(&spans);
+        let (_, from, ..) = graph.edges().find(|it| graph.node(it.2).title == "scan").unwrap();
+        assert_eq!(graph.node(from).title, caller);
+    }
+}
+
+#[test]
+fn more_of_the_same_requests_beside_a_long_job_are_not_slower() {
+    for kind in [SpanKind::Server, SpanKind::Internal] {
+        let runs = [20, 40].map(|count| {
+            let mut spans = server(count, "reindex 0 2200");
+            spans.spans.iter_mut().filter(|it| it.name == "/rent").for_each(|it| it.kind = kind);
+            spans
+        });
+        let assemblies = runs.each_ref().map(Assembly::new);
+        let scopes =
+            runs.each_ref().map(|it| Scope::new(it, &Options::default(), |_| true).unwrap());
+
+        let mut tree = ContextTree::default();
+        tree.add_comparison(assemblies.each_ref(), scopes.each_ref());
+        let graph = tree.chart(&Limits::default(), &|_| ()).unwrap().graph;
+        assert_eq!(graph.node(graph.find_identity("/rent").unwrap()).note, None, "{kind:?}");
+    }
+}
