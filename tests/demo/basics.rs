@@ -50,6 +50,7 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     expected.sort();
     assert_eq!(names, expected);
     let index = fs::read_to_string(out.join("index.html")).unwrap();
+    assert!(index.contains("<svg") && !index.contains("<script") && !index.contains("<object"));
     for name in names.iter().filter(|name| *name != "index.html") {
         assert!(index.contains(&format!("=\"{name}\"")), "the start page lacks {name}");
     }

@@ -191,7 +191,7 @@ fn the_largest_step_of_one_request_is_no_finding() {
     assert!(!analysis.report().findings.is_empty());
 
     let graph = CallFlow::from_analysis(&analysis, &CallFlowOptions::default()).unwrap().graph;
-    assert_eq!(graph.title, "order: 1 request of 90.0 ms");
+    assert_eq!(graph.title, "shop · order: 1 run of 90.0 ms");
     assert_eq!(texts(&svg(&graph), "finding"), [""; 0]);
 }
 
@@ -241,7 +241,7 @@ fn a_job_that_schedules_itself_has_the_time_of_all_its_runs() {
 }
 
 #[test]
-fn a_small_chart_has_its_short_roots_and_the_name_of_the_largest() {
+fn a_small_chart_has_its_short_roots_and_the_name_of_its_program() {
     let spans = vec![
         span(0, (1, 0), "scan", (0, 5_000)),
         span(0, (2, 1), "stat", (10, 900)),
@@ -251,7 +251,7 @@ fn a_small_chart_has_its_short_roots_and_the_name_of_the_largest() {
     let graph = flow(&TraceSet { resources: vec![service("hook")], spans }, None);
 
     assert_eq!(titles(&graph), ["whole run", "scan", "stat", "filter", "run"]);
-    assert_eq!(graph.title, "run and 2 other steps: 1 run of 550 ms");
+    assert_eq!(graph.title, "hook: 1 run of 550 ms");
 }
 
 #[test]

@@ -52,7 +52,9 @@ pub(crate) fn tree_size(graph: &SizedGraph, width: f64) -> Result<Size, LayoutEr
     validate(graph)?;
     let tree = Tree::new(graph);
     let Size { width, height } = tree.search(width).size;
-    Ok(Size { width: width + tree.track_room(), height: height + tree.track_room() })
+
+    // Such an edge may also need call numbers, and so another row of the legend.
+    Ok(Size { width: width + tree.track_room(), height: height + 3.0 * tree.track_room() })
 }
 
 /// Returns the height of a layout in points, plus a part of the width of its long edges.

@@ -2,7 +2,7 @@
 
 use raftlens_model::sorting::Order as _;
 
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind};
 use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
 use crate::layout::{Direction, Placed};
@@ -19,7 +19,9 @@ pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> O
     }
     let mut calls: Vec<Vec<(u128, EdgeId, NodeId)>> = vec![Vec::new(); graph.node_count()];
     for (id, from, to, edge) in graph.edges() {
+        // The edges of a branch are alternatives, and have no order.
         let is_single_call = edge.kind == EdgeKind::Call
+            && graph.node(from).kind != NodeKind::Case
             && !graph.timings.untimed_edges.contains(&id)
             && from != to
             && graph.collapsed_group(to).is_none();

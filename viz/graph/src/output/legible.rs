@@ -12,6 +12,7 @@ use crate::layout::{
 use crate::output::column::place_in_column;
 use crate::output::measure::measure;
 use crate::output::svg;
+use crate::output::tighten::tighten;
 
 /// Minimum legible font size, in points.
 const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
@@ -19,8 +20,6 @@ const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
 const MIN_REPORT_FONT_SIZE: f64 = 10.4;
 /// A report's graph leaves the plain left-to-right layout only to be displayed this much larger.
 const MIN_GAIN: f64 = 1.06;
-/// The least gap between two ranks, in points: twice the length of an arrowhead.
-const TIGHT_RANK_GAP: f64 = 16.0;
 /// Percentages of the node limit to try in turn while names are too small.
 const NODE_LIMIT_PERCENTS: [usize; 7] = [90, 75, 62, 50, 40, 30, 22];
 
@@ -122,37 +121,6 @@ pub(super) fn place_on_screen(
         }
     }
     Ok(best)
-}
-
-/// Changes the hints of a top-down chart until it fits its page, or no change helps.
-fn tighten(graph: &FlowGraph, sized: &mut SizedGraph) -> Result<(), LayoutError> {
-    let page = svg::screen(graph);
-    let overflow = |sized: &SizedGraph| {
-        let size = svg::size(graph, &Embedded.place(sized)?);
-        Ok::<_, LayoutError>(
-            (size.width - page.width).max(0.0) + (size.height - page.height).max(0.0),
-        )
-    };
-    if graph.node_count() > DEFAULT_MAX_NODES || overflow(sized)? <= 0.0 {
-        return Ok(());
-    }
-    sized.hints.rank_gap = Some(TIGHT_RANK_GAP);
-
-    // An edge within a rank saves height and takes width. Each is tried the other way once.
-    let mut least = overflow(sized)?;
-    for index in (0..sized.arrows.len()).rev() {
-        if least <= 0.0 {
-            break;
-        }
-
-        let min_len = sized.arrows[index].hints.min_len;
-        sized.arrows[index].hints.min_len = u32::from(min_len == 0);
-        match overflow(sized)? {
-            less if less < least => least = less,
-            _ => sized.arrows[index].hints.min_len = min_len,
-        }
-    }
-    Ok(())
 }
 
 impl FlowGraph {

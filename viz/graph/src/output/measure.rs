@@ -158,12 +158,18 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     let label_size = style::edge_label_size(graph);
     for (id, from, to, edge) in graph.edges() {
         let mut label = describe::distinct_edge_label(graph, id, to);
+        if graph.is_report() && !is_compact && graph.node(from).kind == NodeKind::Case {
+            label = with_paired_reasons(label);
+        }
         if is_compact && let Some(framed) = graph.annotations.frames.labels.get(&id) {
             label.retain(|line| !framed.whole.contains(line));
             label.extend_from_slice(&framed.rest);
         }
-        let lines =
-            label.iter().map(|line| Line::truncated(line, label_size, label_width)).collect();
+        let mut lines =
+            Vec::from_iter(label.iter().map(|line| Line::truncated(line, label_size, label_width)));
+        if graph.is_report() {
+            lines.iter_mut().for_each(|line| line.max_width = line.width);
+        }
         let (ends, lines) = end_labels::split(graph, (from, to), edge, lines);
         widen_ranks(&mut scene.sized.hints, &ends);
         scene.end_labels.push(ends);
@@ -174,6 +180,16 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.edges.push(lines);
     }
     scene
+}
+
+/// Puts two of the reasons for a branch on each line, if it has many. Its figures, which follow, keep theirs.
+fn with_paired_reasons(mut label: Vec<String>) -> Vec<String> {
+    let count = label.iter().take_while(|line| line.starts_with(char::is_alphabetic)).count();
+    if count > 2 {
+        let pairs = Vec::from_iter(label[..count].chunks(2).map(|pair| pair.join(", ")));
+        label.splice(..count, pairs);
+    }
+    label
 }
 
 /// Puts the subtree of each node of a call tree into that node's cluster.
@@ -223,7 +239,7 @@ fn widen_ranks(hints: &mut Hints, ends: &[Vec<Line>; 2]) {
 }
 
 /// Returns the height of a node's header, above its fields.
-fn header_height(text: &NodeText) -> f64 {
+pub(crate) fn header_height(text: &NodeText) -> f64 {
     2.0 * PAD_Y + TITLE_LINE * text.title.len() as f64 + NOTE_LINE * text.notes.len() as f64
 }
 

@@ -11,3 +11,4 @@ pub(crate) mod mermaid;
 #[cfg(feature = "png")]
 pub(crate) mod picture;
 pub(crate) mod svg;
+mod tighten;

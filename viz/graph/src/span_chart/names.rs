@@ -39,6 +39,9 @@ pub(super) fn qualifier(operation: &Operation, title: &str, has_services: bool) 
     let Operation { node, module, service, .. } = operation;
     let service =
         if has_services && !service.is_empty() { format!("{service}: ") } else { String::new() };
+
+    // A source names the root module of a crate by its file, which is no part of a path.
+    let module = if module.ends_with(".rs") { "" } else { module };
     let inner = match node.owner.last() {
         Some(owner) => owner,
         None if has_services => "",

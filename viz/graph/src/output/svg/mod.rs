@@ -50,7 +50,7 @@ impl Shading {
 
 /// Returns the size of the chart for `graph` laid out as `placed`, including title and legend.
 pub(crate) fn size(graph: &FlowGraph, placed: &Placed) -> Size {
-    let heat = if graph.annotations.is_context_tree { Heat::Share } else { Heat::None };
+    let heat = if graph.is_report() { Heat::Share } else { Heat::None };
     PageLayout::new(graph, placed, &Shading::new(graph, heat)).size
 }
 

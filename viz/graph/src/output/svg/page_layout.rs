@@ -40,8 +40,8 @@ const SUBTITLE: (f64, f64) = (12.5, 17.0);
 const MAX_REPORT_HEADING: f64 = SCREEN.width / MAX_ZOOM - 2.0 * MARGIN;
 /// Minimum size of a plot with its labels, in points.
 const MIN_PLOT: Size = Size { width: 400.0, height: 190.0 };
-/// Minimum height of a plot on a full page, in points: its captions, and three labelled grid lines.
-const MIN_PAGE_PLOT_HEIGHT: f64 = 130.0;
+/// Minimum height of a plot on a full page, in points: in a lower one, the labels of the axis thin out.
+const MIN_PAGE_PLOT_HEIGHT: f64 = 165.0;
 /// Maximum size of a plot, in points; a larger one would outweigh the graph.
 const MAX_PLOT: Size = Size { width: 1_400.0, height: 380.0 };
 /// Gap between the graph and the plot, in points.
@@ -221,6 +221,9 @@ impl PageLayout {
             title.max_width / Line::new(&graph.title, HEADING_SIZE).max_width.max(1.0);
         let mut heading = wrap(&graph.title, HEADING_SIZE, inner / bold_factor.max(1.0) + 1.0, 4);
         heading.iter_mut().for_each(embolden);
+        if title.width <= inner {
+            heading = vec![title];
+        }
         let subtitle = wrap(subtitle, SUBTITLE.0, inner + 1.0, 4);
         let top = MARGIN + heading_height(&heading) + SUBTITLE.1 * subtitle.len() as f64;
         let legend = Legend::new(graph, shading, inner);

@@ -381,7 +381,7 @@ impl Recipe {
             // Strings, numbers and Booleans of JSON are also TOML.
             let value = match value {
                 Value::Null => continue,
-                Value::Bool(false) if key != "guards" => continue,
+                Value::Bool(false) if !matches!(&*key, "guards" | "times") => continue,
                 Value::Array(items) if items.is_empty() => continue,
                 Value::Array(items) if items.len() == 1 && matches!(&*key, "source" | "root") => {
                     items[0].to_string()

@@ -71,11 +71,12 @@ impl Builder<'_> {
         let kind = if self.steps.has_totals { "total" } else { "median" };
 
         // An event has no time. Among repeated requests, a single call is an exception.
+        let is_implied = self.distinct_count(id).is_none();
         match (is_once, times.is_empty()) {
-            (true, true) => None,
-            (true, false) if self.steps.has_totals => Some(times),
+            (true, true) if is_implied => None,
+            (true, false) if is_implied && self.steps.has_totals => Some(times),
             (true, false) => Some(format!("{counts} · {times}")),
-            (false, true) => Some(counts),
+            (_, true) => Some(counts),
             (false, false) => Some(format!("{counts} · {kind} {times}")),
         }
     }

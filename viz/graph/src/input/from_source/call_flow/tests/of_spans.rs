@@ -347,7 +347,7 @@ fn moor() {}
         [false, true, true, false]
     );
 
-    let svg = crate::draw(&graph, &Default::default()).unwrap();
+    let svg = draw(&graph, &Default::default()).unwrap();
     for text in [">if is_late</text>", ">if is_dark</text>"] {
         assert_eq!(svg.matches(text).count(), 1, "{text}");
     }
