@@ -39,9 +39,6 @@ pub(super) fn qualifier(operation: &Operation, title: &str, has_services: bool) 
     let Operation { node, module, service, .. } = operation;
     let service =
         if has_services && !service.is_empty() { format!("{service}: ") } else { String::new() };
-
-    // A source names the root module of a crate by its file, which is no part of a path.
-    let module = if module.ends_with(".rs") { "" } else { module };
     let inner = match node.owner.last() {
         Some(owner) => owner,
         None if has_services => "",
@@ -58,7 +55,10 @@ pub(super) fn qualifier(operation: &Operation, title: &str, has_services: bool) 
         let lacks_type = !node.owner.is_empty() && !title.contains(inner);
         return if lacks_type { format!("{service}{inner}: ") } else { service };
     }
-    format!("{service}{inner}{}", if module.contains('.') { "." } else { "::" })
+
+    // A source is Rust, even if the directory that names its crate has a dot.
+    let is_dotted = module.contains('.') && !matches!(operation.placement, Placement::Found(_));
+    format!("{service}{inner}{}", if is_dotted { "." } else { "::" })
 }
 
 /// Returns the database that an operation calls, unless its title or its service is named after that.

@@ -208,9 +208,7 @@ impl Builder<'_> {
             let steps = self.drawn.iter().map(|call| self.steps.calls[*call].step);
             let mut crates =
                 steps.filter_map(|it| self.steps.operation(it).module.split("::").next());
-            return crates
-                .find(|name| !name.is_empty() && !name.ends_with(".rs"))
-                .map(str::to_owned);
+            return crates.find(|name| !name.is_empty()).map(str::to_owned);
         }
         if services.len() == 1 || listed(&services).chars().count() <= MAX_NAMES {
             return Some(listed(&services));
