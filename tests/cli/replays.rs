@@ -29,14 +29,14 @@ fn report(directory: &Path, run: &str) -> Value {
         .unwrap()
 }
 
-/// Returns the cause of the first finding, and the digits of the stores at fault.
+/// Returns the label of the first finding, and the digits of the stores at fault.
 pub(crate) fn first_finding(directory: &Path, run: &str) -> String {
     let finding = &report(directory, run)["findings"][0];
     let places = finding["at_fault"].as_array().unwrap().iter();
     let names = String::from_iter(places.map(|place| place["name"].as_str().unwrap()));
     format!(
         "{} {}",
-        finding["cause"].as_str().unwrap(),
+        finding["label"].as_str().unwrap(),
         names.replace(|it: char| !it.is_ascii_digit(), "")
     )
 }

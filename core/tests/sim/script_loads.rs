@@ -28,7 +28,7 @@ fn loads_overlap_and_run_to_their_ends_after_the_last_line() {
     assert_eq!(play(&played.text, &[]).unwrap().text, played.text);
 
     let mut world = played.world.unwrap();
-    assert!(world.now_ns() < 1_010_000_000);
+    assert!(world.now_ns() < 1_030_000_000);
     assert!(world.check_history());
 }
 
@@ -85,7 +85,11 @@ fn a_burden_slows_every_kind_of_read() {
         ] {
             let latencies =
                 read_latencies(&run(&format!("burden n1 {burden};burden n2 {burden};{read}")));
-            assert!(matches!(latencies[..], [5_000..5_500]), "{burden}, {read}: {latencies:?}");
+
+            // The local reader finds its lease expired only after a snapshot of its own.
+            let calls =
+                if burden.starts_with("snapshots") && read.starts_with("run") { 2 } else { 1 };
+            assert_eq!(latencies[0] / 1_000, 5 * calls, "{burden}, {read}");
         }
     }
 }

@@ -9,6 +9,7 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 
+use super::names::STALL_NS;
 use super::{Audience, resolution};
 use crate::show::viewer::enclosed::{SCOPE, enclose, parts};
 
@@ -197,6 +198,16 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
     /// same in a slow request as in a fast one.
     pub(super) fn min_queueing_ns(&self) -> u64 {
         if self.is_for_viewer() { MIN_QUEUEING_NS } else { self.min_part_ns }
+    }
+
+    /// Returns the shortest work of a Raft thread that is drawn below a wait, in nanoseconds. Jaeger matches
+    /// no span that has children with one that has none, so there it must explain a slow request.
+    pub(super) fn min_thread_work_ns(&self) -> u64 {
+        if !self.is_for_viewer() {
+            return self.min_part_ns;
+        }
+        let request_ns = self.services.traces.spans[self.first].duration_ns();
+        (request_ns / MAJOR_DETAIL_DIVISOR).max(STALL_NS)
     }
 
     /// Ends the request.

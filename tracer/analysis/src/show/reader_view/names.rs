@@ -30,7 +30,7 @@ pub fn cause_label(cause: Cause) -> String {
 }
 
 /// A wakeup runs no code, so one that lasts at least this long is labelled as off-CPU time.
-const STALL_NS: u64 = 500_000;
+pub(super) const STALL_NS: u64 = 500_000;
 
 /// Names an interval of a read after its wait state. `stay` is the matching mailbox wait.
 pub(super) fn share_name(

@@ -396,7 +396,8 @@ fn parts(
     known: &[(&str, u64)],
     (from, to): (u64, u64),
 ) {
-    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= builder.min_queueing_ns()).collect();
+    let matter: Vec<_> =
+        known.iter().filter(|(_, ns)| *ns >= builder.min_thread_work_ns()).collect();
     let mut now = from;
     for (at, (name, ns)) in matter.iter().enumerate() {
         let end = now.saturating_add(*ns).min(to);

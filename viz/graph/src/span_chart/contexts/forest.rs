@@ -141,11 +141,12 @@ impl<'a, 'b> Forest<'a, 'b> {
     /// Whether a child is a remote call that its parent can have waited for. The clocks of a client and
     /// its server may differ, so only their durations count.
     pub(super) fn is_answer(&self, parent: &Span, child: &Span) -> bool {
-        match parent.kind {
-            SpanKind::Producer => false,
-            SpanKind::Client => {
+        match (parent.kind, child.kind) {
+            (SpanKind::Producer, _) => false,
+            // A span without a duration only marks an event, and would fit into any client span.
+            _ if child.duration_ns() == 0 => false,
+            (SpanKind::Client, SpanKind::Server) => {
                 child.duration_ns() <= parent.duration_ns().saturating_add(TICK_NS)
-                    && (child.kind == SpanKind::Server || self.is_remote(parent, child))
             }
             _ => child.end_ns <= parent.end_ns && self.is_remote(parent, child),
         }

@@ -60,6 +60,8 @@ pub(crate) struct Context {
     pub(crate) follows: Option<usize>,
     /// The least depth from which a span came here without recursion.
     pub(crate) direct_from: usize,
+    /// Whether any of its spans has a parent that is not in the input.
+    has_orphans: bool,
     /// The last end of its spans above the current one, in nanoseconds since the Unix epoch; else zero.
     open_until_ns: u64,
     /// The last request that had such a span.

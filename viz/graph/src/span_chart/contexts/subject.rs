@@ -163,7 +163,11 @@ impl ContextTree {
         let has_server = roots.iter().any(|id| self.operation(*id).is_request);
 
         for id in roots.iter().copied().filter(|id| !self.operation(*id).is_request) {
+            // An orphan was called by something, which may well be a request.
             let context = &self.contexts[id];
+            if context.has_orphans {
+                continue;
+            }
             let end_ns = context.start_ns.saturating_add(median_ns(context));
 
             // Without a server span, nothing says that a step without callees is no request.

@@ -117,6 +117,7 @@ impl Walk<'_, '_, '_> {
 
         let id = self.tree.callee(Call::new(None, self.operations[root] as usize), false);
         self.tree.contexts[id].arrivals.count += 1;
+        self.tree.contexts[id].has_orphans |= place == Place::Orphan;
         self.contexts.0[root] = id as u32;
         self.stack.push(Visit::Enter { span: root, direct_from: 0 });
         self.finish_request();

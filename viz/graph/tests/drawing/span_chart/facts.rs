@@ -180,7 +180,10 @@ fn a_child_that_starts_after_its_parent_is_a_hand_off() {
 
     let graph = chart(&spans);
     assert_eq!(graph.edges().next().unwrap().3.kind, EdgeKind::Data);
-    assert_eq!(graph.title, "redirect: 1 request of 10.0 ms, with later work until 600 ms");
+    assert_eq!(
+        graph.title,
+        "redirect: 1 request of 10.0 ms, with later work until at least 600 ms"
+    );
 }
 
 #[test]
@@ -245,6 +248,8 @@ fn only_an_awaited_remote_call_has_a_solid_edge() {
     let cases = [
         (SpanKind::Client, SpanKind::Server, 50, true),
         (SpanKind::Client, SpanKind::Server, 900, false),
+        // The server span has no duration.
+        (SpanKind::Client, SpanKind::Server, 20, false),
         (SpanKind::Producer, SpanKind::Consumer, 50, false),
     ];
     for (sender, receiver, end, is_awaited) in cases {

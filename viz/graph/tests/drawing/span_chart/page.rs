@@ -178,3 +178,13 @@ fn a_group_with_a_recorded_call_has_no_dotted_edge() {
     assert_eq!(titles(&graph), ["main", "load", "3 more"]);
     assert!(!visible(&graph).concat().contains("no call is recorded"));
 }
+
+#[test]
+fn the_only_service_has_no_frame_around_a_part_of_its_steps() {
+    let mut spans = in_services("a_get 0 90\n  a_find 1 80\n    a_select 2 9\n    a_commit 10 20");
+    let module = Attribute { key: "code.namespace".into(), value: Value::Str("Repository".into()) };
+    spans.spans[1].attributes.push(module);
+
+    let frames = chart(&spans).clusters().0;
+    assert!(frames.iter().all(|frame| frame.path != ["a"]), "{frames:?}");
+}

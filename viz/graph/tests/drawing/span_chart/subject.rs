@@ -84,3 +84,10 @@ fn more_of_the_same_requests_beside_a_long_job_are_not_slower() {
         assert_eq!(graph.node(graph.find_identity("/rent").unwrap()).note, None, "{kind:?}");
     }
 }
+
+#[test]
+fn a_call_whose_parent_is_missing_is_no_housekeeping() {
+    let mut spans = server(3, "TRANSFER 1010 1020");
+    spans.spans[0].parent_span_id = Some(raftlens_model::SpanId(9_999));
+    assert!(titles(&chart(&spans)).contains(&"TRANSFER"));
+}

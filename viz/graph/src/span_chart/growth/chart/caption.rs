@@ -110,7 +110,7 @@ impl Builder<'_> {
 
             let title = format!("{prefix}1 {noun} of {}", total_time(first.figures.open_ns));
             if let Some(ns) = self.extent_ns(first) {
-                return format!("{title}, with later work until {}", total_time(ns));
+                return format!("{title}, with later work until at least {}", total_time(ns));
             }
 
             // A program without a name is known by what it does.

@@ -197,10 +197,20 @@ impl Builder<'_> {
         !is_closed && between.all(|other| regions[*other].level < level + columns)
     }
 
+    /// Whether a region has only some steps of the only service. Outside its frame, the others would seem to
+    /// be of another service.
+    fn is_part_of_only_service(&self, region: &Region) -> bool {
+        let mut services = self.nodes.keys().map(|step| &self.steps.operation(*step).service);
+        !self.has_services
+            && region.nodes.len() < self.graph.node_count()
+            && services.any(|service| region.owner == [service.as_str()])
+    }
+
     fn has_frame(&self, region: &Region) -> bool {
         match self.form.columns {
             _ if region.owner.is_empty() => false,
             _ if self.is_group(&region.owner) => true,
+            _ if self.is_part_of_only_service(region) => false,
             0 => false,
             1 => region.nodes.len() > 1 && !region.is_continuation,
             _ => true,
