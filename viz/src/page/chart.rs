@@ -18,8 +18,6 @@ const EXPAND_NONE: &str = "-";
 
 /// Node limit when everything is expanded; layout takes superlinear time.
 const MAX_NODES: usize = 250;
-/// The width that the chart is set for, in pixels: the window of a laptop.
-const WIDTH: u32 = 1_440;
 /// Maximum title length in a tooltip, in characters.
 const MAX_TITLE: usize = 200;
 
@@ -62,7 +60,6 @@ fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
     batches().skip(1).for_each(|batch| traces.to_mut().append(batch.traces.clone()));
 
     let mut options = CallFlowOptions::default();
-    options.edits.width = Some(WIDTH);
     let part = if page.indexed_requests.is_some() { "a sample of " } else { "" };
     options.spans.title = format!("{part}{}", page.title);
     match expand {
