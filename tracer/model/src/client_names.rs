@@ -85,7 +85,8 @@ fn contains_ignore_case(words: &[&str], word: &str) -> bool {
 }
 
 /// Returns the HTTP method if `name` consists of nothing else.
-fn http_method(name: &str) -> Option<&'static str> {
+#[doc(hidden)]
+pub fn http_method(name: &str) -> Option<&'static str> {
     let name = name.strip_prefix("HTTP ").or(name.strip_prefix("http.")).unwrap_or(name);
     METHODS.iter().find(|method| method.eq_ignore_ascii_case(name)).copied()
 }

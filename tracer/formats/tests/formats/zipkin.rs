@@ -173,3 +173,10 @@ fn thrift_of_version_1_may_be_printed_as_json() {
     let text = names.iter().fold(VERSION_1.to_owned(), |text, (old, new)| text.replace(old, new));
     assert_eq!(read(text.as_bytes()).unwrap().traces, read(VERSION_1.as_bytes()).unwrap().traces);
 }
+
+#[test]
+fn the_flush_of_an_abandoned_span_is_not_its_end() {
+    let text = r#"[{"traceId":"1","id":"1","name":"get","timestamp":100,
+        "annotations":[{"timestamp":90000000,"value":"brave.flush"}]}]"#;
+    assert_eq!(read(text.as_bytes()).unwrap().traces.spans[0].duration_ns(), 0);
+}

@@ -67,8 +67,11 @@ pub(super) fn into_span(raw: RawSpan<'_>, interner: &mut Interner) -> Option<OfS
 
 /// Sets the span's times, deriving missing ones from its events.
 fn set_times(span: &mut Span, start_us: Option<u64>, duration_us: Option<u64>) {
-    let noted = || span.events.iter().map(|event| event.time_ns).filter(|time_ns| *time_ns != 0);
+    // Brave notes when it gave up on a span that was never finished, which may be minutes later.
+    let own = || span.events.iter().filter(|event| event.name != "brave.flush");
+    let noted = || own().map(|event| event.time_ns).filter(|time_ns| *time_ns != 0);
     let start_ns = start_us.map(|us| us.saturating_mul(1000)).or_else(|| noted().min());
+    let start_ns = start_ns.or_else(|| Some(span.events.first()?.time_ns));
     let start_ns = start_ns.unwrap_or(0);
     let end_ns = match duration_us {
         Some(us) => start_ns.saturating_add(us.saturating_mul(1000)),

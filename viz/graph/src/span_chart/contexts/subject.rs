@@ -19,6 +19,8 @@ const ONCE_DIVISOR: u128 = 4;
 /// An operation with callees is a kind of request from this many root spans, even if none is a server's.
 /// It is an order of magnitude more than a step that happens once.
 const MIN_REPEATS: u64 = 10;
+/// A tool works for at least 1/N of its run. A process that is idle for longer waits for requests.
+const BUSY_DIVISOR: u128 = 100;
 
 /// What a chart is about. Two runs are compared as the later variant of the two.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,7 +82,7 @@ impl Subject {
                 longest.count == 1 && own_ns.start < job_ns.end && job_ns.start < own_ns.end;
             root.is_request && root.count > 1 || root.looks_like_requests() && is_beside_job
         });
-        if is_repeated {
+        if is_repeated || is_mostly_idle(&roots) {
             return Subject::Requests;
         }
 
@@ -114,6 +116,16 @@ fn roots(forest: &Forest<'_, '_>, tops: &[Callee], operations: &[u32]) -> Vec<Ro
         root.has_callees |= forest.has_callees(top.span);
     }
     roots.into_values().collect()
+}
+
+/// Whether root operations repeat in a process that is idle for nearly all of its recording.
+fn is_mostly_idle(roots: &[Root]) -> bool {
+    let start_ns = roots.iter().map(|root| root.period_ns.start).min().unwrap_or(0);
+    let end_ns = roots.iter().map(|root| root.period_ns.end).max().unwrap_or(0);
+    let busy_ns: u128 = roots.iter().map(|root| root.total_ns).sum();
+
+    roots.iter().any(|root| root.count > 1)
+        && busy_ns * BUSY_DIVISOR < end_ns.saturating_sub(start_ns).into()
 }
 
 /// Whether the root operations of one process are the steps of a tool, and not kinds of request.

@@ -91,3 +91,16 @@ fn a_call_whose_parent_is_missing_is_no_housekeeping() {
     spans.spans[0].parent_span_id = Some(raftlens_model::SpanId(9_999));
     assert!(titles(&chart(&spans)).contains(&"TRANSFER"));
 }
+
+#[test]
+fn rare_calls_of_an_idle_process_are_no_run() {
+    let spans = traces("embed 0 5\nembed 40000 40005\ngenerate 90000 90200");
+    assert_eq!(titles(&chart(&spans)), ["embed", "generate"]);
+}
+
+#[test]
+fn nested_http_requests_are_no_recursion() {
+    let spans = traces("POST 0 90\n  POST 10 80\n    POST 20 70\n      POST 30 60");
+    let dot = text(&spans, Format::Dot);
+    assert!(dot.contains("leads to POST again") && !dot.contains("recursive"), "{dot}");
+}

@@ -10,6 +10,7 @@ mod words;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use raftlens_model::client_names::http_method;
 use raftlens_model::sorting::Order as _;
 
 use super::Growth;
@@ -397,8 +398,11 @@ impl<'a> Builder<'a> {
         }
 
         if let Some(recursion) = step.recursion.filter(|_| !self.steps.operation(first).is_rest) {
+            // Clients and servers of any route share the name of their HTTP method.
+            let name = self.steps.operation(first).recorded_name();
+            let is_function = http_method(name) != Some(name);
             notes.push(match (self.steps.step_of(recursion.to), recursion.is_call) {
-                (to, true) if to == first => "recursive".to_owned(),
+                (to, true) if to == first && is_function => "recursive".to_owned(),
                 (to, false) if to == first => "one call leads to the next".to_owned(),
                 (to, _) => format!("leads to {} again", self.title(to)),
             });
