@@ -8,9 +8,11 @@
 //! | span | `owner` | enclosing clusters, outermost first, joined by `/`: `LocalReader/leader lease`; only beside `code.function.name` |
 //! | span | `code.function.name` | node id: `Peer::inspect` |
 //! | span | `code.file.path`, `code.line.number` | source location of the function |
+//! | span or link | `raftlens.queue` | the queue that the span's work came through: `Peer.pending_reads` |
 //! | event `case` | `title`, `owner`, `from`, `flow` | a branch taken: `LeaseState::Suspect` |
 //! | event `variable` | the same | a value read or produced: `Lease::bound` |
 //! | event `struct` | the same, `fields`, `port` | a record: `fields` are its field names joined by `|`, `port` the field that the edge attaches to |
+//! | event `data` | `from` or `to` | the id of a node that the span takes a value from, or gives one to |
 //! | link | `link.kind` | the handoff: `mailbox`, `callback`, `batch`, `read_index_round`, `apply`, `message` |
 //!
 //! An event's edge starts at the function of its span, or at the node whose id is `from`.
@@ -32,6 +34,12 @@ pub const EVENT_CASE: &str = "case";
 pub const EVENT_VARIABLE: &str = "variable";
 /// Event: a record that was read or produced.
 pub const EVENT_STRUCT: &str = "struct";
+/// Event: a value passes between the span and another node. It has no node of its own.
+pub const EVENT_DATA: &str = "data";
+/// Attribute of [`EVENT_DATA`]: id of the node that receives the value.
+pub const TO: &str = "to";
+/// Span or link attribute: the queue through which the span's parent, or the linked span, handed it its work.
+pub const QUEUE: &str = "raftlens.queue";
 /// Event attribute: id and title of the node.
 pub const TITLE: &str = "title";
 /// Event attribute: id of the edge's source node, if it is not the span's function.

@@ -58,8 +58,8 @@ pub(crate) struct SpanSite {
     pub(crate) file: Option<String>,
     /// The line, from 1.
     pub(crate) line: Option<u32>,
-    /// Whether it is an event that names a record. That has no line.
-    pub(crate) is_record: bool,
+    /// Whether it is an event, whose title may name an item of the source. It has no line.
+    pub(crate) is_event: bool,
 }
 
 /// The place of a site in a source.
@@ -108,6 +108,9 @@ pub struct StepWords {
     /// The file, as it was found.
     #[cfg_attr(feature = "stored-words", serde(skip))]
     pub file: Option<String>,
+    /// The line that makes the span, from 1.
+    #[cfg_attr(feature = "stored-words", serde(skip))]
+    pub line: Option<u32>,
 }
 
 /// The words of an edge.

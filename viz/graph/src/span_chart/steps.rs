@@ -9,7 +9,7 @@
 use foldhash::HashMap;
 
 use super::contexts::{
-    Arrivals, Context, ContextId, ContextTree, Merged, Operation, Recursion, Subject,
+    Arrivals, Context, ContextId, ContextTree, DataEdge, Merged, Operation, Recursion, Subject,
 };
 use super::source_words::SourceWords;
 use crate::graph::flow_graph::NodeKind;
@@ -34,6 +34,7 @@ pub(super) struct Step<'a> {
     pub(super) recursion: Option<Recursion>,
     /// The operation that its spans link to, besides their caller.
     pub(super) follows: Option<usize>,
+    pub(super) data_edges: Vec<&'a DataEdge>,
 }
 
 /// An edge of the chart, or the way into a root.
@@ -60,6 +61,8 @@ pub(super) struct Call<'a> {
     pub(super) is_after_recursion: bool,
     /// The calls of the same caller that it overlaps, which may include itself.
     pub(super) concurrent: Vec<CallId>,
+    /// Whether an author's choice of steps, if there is one, includes it.
+    pub(super) is_shown: bool,
 }
 
 impl Call<'_> {
@@ -117,6 +120,9 @@ impl<'a> Steps<'a> {
 
         steps.add_contexts(&is_edge, &codes);
         steps.add_figures(&is_edge);
+        for (call, is_shown) in steps.call_of.iter().zip(is_shown) {
+            steps.calls[*call].is_shown |= is_shown;
+        }
         steps.order_calls(&is_edge, &|id| {
             if is_shown[id] { words.call(id).position } else { Vec::new() }
         });
@@ -159,7 +165,7 @@ impl<'a> Steps<'a> {
             let outer = &contexts[client.unwrap_or(id)];
             let caller = outer.caller.map(|caller| self.step_of(caller));
 
-            let key = (caller, context.operation, outer.is_link);
+            let key = (caller, context.operation, outer.is_link, context.queue);
             let call = *known_calls.entry(key).or_insert(self.calls.len());
             self.call_of[id] = call;
             client.inspect(|client| self.call_of[*client] = call);
@@ -217,6 +223,7 @@ impl<'a> Steps<'a> {
             step.before.merge(&context.before);
             step.recursion = step.recursion.or(context.recursion);
             step.follows = step.follows.or(context.follows);
+            step.data_edges.extend(&context.data_edges);
         }
 
         if self.has_totals {
@@ -287,14 +294,15 @@ fn is_answered(tree: &ContextTree, id: ContextId, callees: &[ContextId]) -> bool
         && client.figures.failures <= server.figures.failures
 }
 
-/// Returns the context that decides, if a context is the outcome of one of its branches. Equal outcomes
-/// converge in one node.
+/// Returns the context that decides, if a context is one of its outcomes. Equal outcomes converge in one node.
 fn decision_of(tree: &ContextTree, id: ContextId) -> Option<ContextId> {
-    let branch = tree.contexts[id].caller?;
-    if [id, branch].iter().any(|at| tree.operation(*at).node.kind != NodeKind::Case) {
+    let outcome = tree.operation(id);
+    if outcome.node.kind != NodeKind::Case {
         return None;
     }
-    tree.contexts[branch].caller
+
+    let mut above = std::iter::successors(Some(id), |id| tree.contexts[*id].caller);
+    above.find(|id| Some(tree.contexts[*id].operation) == outcome.outer)
 }
 
 /// Numbers the contexts so that those of the same shared code are equal. Any other gets `None`.

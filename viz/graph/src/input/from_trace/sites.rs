@@ -24,7 +24,7 @@ pub(crate) fn site_of(span: &Span) -> SpanSite {
         module: module.unwrap_or(&span.scope_name).to_owned(),
         file: text([FILE, "code.filepath"]).map(str::to_owned),
         line: line.and_then(|line| u32::try_from(line).ok()),
-        is_record: false,
+        is_event: false,
     }
 }
 

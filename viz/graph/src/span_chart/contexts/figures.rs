@@ -107,6 +107,14 @@ fn union_ns(periods: &mut [Range<u64>]) -> u64 {
     covered_ns(0..u64::MAX, periods.iter().cloned())
 }
 
+/// The bounds of the time in a queue. Spans do not say when, within its span, the sender queued the work.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct WaitBounds {
+    /// The times to the start of the receiver: from the end of the sender, and from its start.
+    pub(crate) least: Latency,
+    pub(crate) most: Latency,
+}
+
 /// How the spans of a context were reached from their caller.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Arrivals {
@@ -129,6 +137,8 @@ pub(crate) struct Arrivals {
     pub(crate) outside: u64,
     /// The time that its calls spent between two processes.
     pub(crate) transits: Latency,
+    /// How long its work can have been in a queue.
+    pub(crate) waits: WaitBounds,
     /// The kind of the link that leads here, or the record field that an event names.
     pub(crate) via: Option<String>,
 }
@@ -145,6 +155,8 @@ impl Arrivals {
         self.inferred += other.inferred;
         self.outside += other.outside;
         self.transits.merge(&other.transits);
+        self.waits.least.merge(&other.waits.least);
+        self.waits.most.merge(&other.waits.most);
         if self.via.is_none() {
             self.via.clone_from(&other.via);
         }

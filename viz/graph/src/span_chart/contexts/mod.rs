@@ -5,6 +5,7 @@
 //! took. In the tree, every path from a root happened, and the figures of a node do not depend on which
 //! others are drawn. As in that paper, a recursive call returns to the context of its ancestor.
 
+mod data;
 mod drops;
 mod figures;
 mod forest;
@@ -25,6 +26,7 @@ use super::names;
 use crate::graph::flow_graph::Omitted;
 use crate::graph::span_source::SpanSource;
 use crate::input::from_trace::Scope;
+pub(crate) use data::{DataEdge, QueueId};
 pub(crate) use figures::{Arrivals, Figures, Merged};
 pub(crate) use operations::Operation;
 use operations::Operations;
@@ -49,6 +51,10 @@ pub(crate) struct Context {
     pub(crate) depth: usize,
     /// Whether a link leads to its spans, in place of a parent.
     pub(crate) is_link: bool,
+    /// The queue that its spans name.
+    pub(crate) queue: Option<QueueId>,
+    /// The values that its spans exchange with other nodes.
+    pub(crate) data_edges: Vec<DataEdge>,
     pub(crate) figures: Figures,
     /// In a comparison, the figures of the earlier run.
     pub(crate) before: Figures,
@@ -93,6 +99,8 @@ pub struct ContextTree {
     operations: Operations,
     /// The context that each call leads to.
     callees: HashMap<Call, ContextId>,
+    /// The names of the queues.
+    queues: Vec<String>,
     pub(super) order: CallOrder,
     pub(super) overlaps: Overlaps,
     /// The names of the operations, modules and services whose spans are skipped.
@@ -120,13 +128,14 @@ struct Call {
     caller: Option<ContextId>,
     operation: usize,
     is_link: bool,
+    queue: Option<QueueId>,
     /// Whether it must not return to an ancestor, although the same call by a parent does.
     is_apart: bool,
 }
 
 impl Call {
     fn new(caller: Option<ContextId>, operation: usize) -> Call {
-        Call { caller, operation, is_link: false, is_apart: false }
+        Call { caller, operation, is_link: false, queue: None, is_apart: false }
     }
 }
 
@@ -203,6 +212,7 @@ impl ContextTree {
         for context in &mut self.contexts {
             context.figures.forget_times();
             context.arrivals.transits = Default::default();
+            context.arrivals.waits = Default::default();
         }
     }
 
@@ -280,7 +290,7 @@ impl ContextTree {
             return rest;
         }
         if depth >= MAX_DEPTH || self.contexts.len() >= MAX_CONTEXTS {
-            call.operation = self.operations.rest();
+            (call.operation, call.queue) = (self.operations.rest(), None);
             if let Some(known) = self.callees.get(&call) {
                 return *known;
             }
@@ -288,11 +298,12 @@ impl ContextTree {
 
         let ancestor = if may_recur { self.ancestor(call) } else { None };
         let id = ancestor.unwrap_or_else(|| {
-            let Call { caller, operation, is_link, .. } = call;
+            let Call { caller, operation, is_link, queue, .. } = call;
             self.contexts.push(Context {
                 caller,
                 operation,
                 is_link,
+                queue,
                 depth,
                 direct_from: depth,
                 start_ns: u64::MAX,

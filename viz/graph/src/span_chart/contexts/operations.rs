@@ -12,7 +12,7 @@ use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, profile};
 
-use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
+use crate::graph::flow_graph::{EdgeKind, FlowNode};
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_trace::Scope;
 use crate::input::from_trace::discriminators::Discriminators;
@@ -170,8 +170,8 @@ impl Operations {
                 node.owner = outer.owner;
             }
             (node.file, node.line) = (outer.file, outer.line);
-            let is_record = matches!(node.kind, NodeKind::Struct { .. });
-            let site = SpanSite { name: node.identity.clone(), is_record, ..SpanSite::default() };
+            let site =
+                SpanSite { name: node.identity.clone(), is_event: true, ..SpanSite::default() };
             Operation { node, service, module, site, outer: Some(of), ..Operation::default() }
         })
     }

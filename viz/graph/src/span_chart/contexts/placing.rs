@@ -78,6 +78,6 @@ fn rename(operation: &mut Operation, words: &StepWords, has_services: bool) {
         module.clone_from(&words.module);
     }
     if words.file.is_some() {
-        (node.file, node.line) = (words.file.clone(), site.line);
+        (node.file, node.line) = (words.file.clone(), words.line);
     }
 }

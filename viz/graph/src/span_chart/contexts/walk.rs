@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use raftlens_model::assemble::{Assembly, Place};
-use raftlens_model::conventions::{FROM, PORT};
+use raftlens_model::conventions::{EVENT_DATA, FROM, PORT};
 use raftlens_model::coverage::Coverage;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::view::polls::{LONGEST_POLL, nanoseconds};
@@ -287,10 +287,16 @@ impl Walk<'_, '_, '_> {
     ) -> ContextId {
         let Callee { span: at, relation, is_hand_off, is_spawned, is_detached, .. } = *callee;
         let is_link = relation == Relation::Link;
+        let is_recorded = matches!(relation, Relation::Parent | Relation::Link);
+
+        // A queue leads from a recorded sender only.
+        let span = self.forest.span(at);
+        let queue = if is_recorded { self.tree.queue_between(caller_span, span) } else { None };
+        let is_hand_off = is_hand_off || queue.is_some();
 
         // The times alone make no call, and so no recursion.
-        let call = Call { is_link, ..Call::new(Some(caller), self.operations[at] as usize) };
-        let id = self.tree.callee(call, matches!(relation, Relation::Parent | Relation::Link));
+        let call = Call { is_link, queue, ..Call::new(Some(caller), self.operations[at] as usize) };
+        let id = self.tree.callee(call, is_recorded);
         self.contexts.0[at] = id as u32;
 
         if id <= caller {
@@ -330,7 +336,11 @@ impl Walk<'_, '_, '_> {
             arrivals.via = source.and_then(|(_, kind)| kind).map(str::to_owned);
         }
 
-        let span = self.forest.span(at);
+        // A source may find a queue on any call.
+        if queue.is_some() || self.tree.source.is_some() {
+            arrivals.waits.least.record(span.start_ns.saturating_sub(caller_span.end_ns));
+            arrivals.waits.most.record(span.start_ns.saturating_sub(caller_span.start_ns));
+        }
         if span.kind == SpanKind::Client && !self.forest.is_remote(caller_span, span) {
             arrivals.outlasting +=
                 u64::from(span.end_ns > caller_span.end_ns.saturating_add(TICK_NS));
@@ -377,6 +387,10 @@ impl Walk<'_, '_, '_> {
     fn add_event(&mut self, at: usize, position: usize, direct_from: usize) {
         let (function, event) =
             (self.contexts.0[at] as ContextId, &self.forest.span(at).events[position]);
+        if event.name == EVENT_DATA {
+            return self.tree.contexts[function].add_data_edges(event);
+        }
+
         let own = self.tree.contexts[function].operation;
         let Some(operation) = self.namer.of_event(&mut self.tree.operations, own, event) else {
             return;
@@ -389,8 +403,8 @@ impl Walk<'_, '_, '_> {
                 && callers.any(|caller| caller == function)
         };
         let mut visited = self.visited.iter().rev().map(|(id, _)| *id);
-        let caller =
-            event_text(event, FROM).and_then(|_| visited.find(is_source)).unwrap_or(function);
+        let source = event_text(event, FROM).and_then(|_| visited.find(is_source));
+        let caller = source.unwrap_or(function);
 
         let id = self.tree.callee(Call::new(Some(caller), operation), false);
         if id <= caller {
@@ -404,6 +418,11 @@ impl Walk<'_, '_, '_> {
         context.add_caller(number);
         if context.figures.calls == 1 {
             context.arrivals.via = event_text(event, PORT).map(str::to_owned);
+        }
+
+        // Its source lies outside its span, so the tree has no edge from there.
+        if source.is_none() {
+            context.add_data_edges(event);
         }
     }
 }

@@ -89,6 +89,7 @@ impl Source {
             note: declared.and_then(|own| self.note(&own.file, own.line, &own.name)),
             fields: Vec::new(),
             file: Some(host.file.to_string()),
+            line: Some(place.line),
         }
     }
 }
@@ -99,7 +100,7 @@ impl Words for Source {
 
         let words = |(site, place): (&&SpanSite, Result<Place, Placement>)| match place {
             Ok(place) => Placement::Found(self.step_words(site, place).into()),
-            Err(reason) if site.is_record => self.record_words(&site.name).unwrap_or(reason),
+            Err(reason) if site.is_event => self.record_words(&site.name).unwrap_or(reason),
             Err(reason) => reason,
         };
         sites.iter().zip(places).map(words).collect()
