@@ -103,6 +103,8 @@ pub(super) struct Operations {
     /// Chosen by the first chunk, so that all chunks group their spans alike.
     discriminators: Option<Discriminators>,
     ignores_line_numbers: bool,
+    /// Whether spans that name one function differ by their lines, as their words from a source do.
+    pub(super) has_source: bool,
     /// A new name with placeholders for attributes, by span name.
     pub(super) templates: BTreeMap<String, String>,
 }
@@ -118,6 +120,7 @@ impl Operations {
             traces,
             discriminators: discriminators.clone(),
             templates: self.templates.clone(),
+            has_source: self.has_source,
             spans: HashMap::default(),
             events: HashMap::default(),
             lines: HashMap::default(),
@@ -212,6 +215,7 @@ pub(super) struct Namer<'a> {
     traces: &'a TraceSet,
     discriminators: Discriminators,
     templates: BTreeMap<String, String>,
+    has_source: bool,
     spans: HashMap<SpanKey<'a>, usize>,
     events: HashMap<(usize, &'a str), usize>,
     /// The lines of each name in each module, if only their order counts.
@@ -333,7 +337,7 @@ impl<'a> Namer<'a> {
         // A span such as `GET /orders` may also name its handler, but reports use its own name.
         let function =
             function.filter(|function| place.owner.is_some() || function.ends_with(&*span.name));
-        place.line = place.line.filter(|_| place.owner.is_none());
+        place.line = place.line.filter(|_| place.owner.is_none() || self.has_source);
 
         if let Some(name) = self.templates.get(&*span.name).and_then(|it| names::filled(it, span)) {
             return SpanKey {

@@ -8,6 +8,7 @@ use crate::input::from_trace::sites::unplaced;
 impl ContextTree {
     /// Lets it take its words from a source. That must be set before any span is added.
     pub fn set_source(&mut self, source: Option<SpanSource>) {
+        self.operations.has_source = source.is_some();
         self.source = source;
     }
 
