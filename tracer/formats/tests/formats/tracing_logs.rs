@@ -249,3 +249,20 @@ fn a_missing_key_names_the_option_that_removed_it() {
     let error = read(without_span.as_bytes()).unwrap_err().to_string();
     assert!(error.contains("with_current_span"), "{error}");
 }
+
+#[test]
+fn every_writer_of_tracing_keeps_the_file_and_the_line() {
+    let inputs = [
+        &*close(1, 2, "job", "")
+            .replace(r#""target""#, r#""filename":"src/job.rs","line_number":7,"target""#),
+        "INFO job{id=1}: mill: src/job.rs:7: close time.busy=1ms time.idle=0ns\n",
+        "  INFO mill: close, time.busy: 1ms, time.idle: 0ns\n    at src/job.rs:7 on main\n    in mill::job\n",
+        r#"[{"ph":"B","pid":1,"tid":0,"ts":0,"name":"job","args":{"[file]":"src/job.rs","[line]":7}},
+            {"ph":"E","pid":1,"tid":0,"ts":9,"name":"job"}]"#,
+    ];
+    for input in inputs {
+        let span = &read(input.as_bytes()).unwrap().traces.spans[0];
+        let line = span.attribute("code.line.number").and_then(|line| line.as_int());
+        assert_eq!((span.text("code.file.path"), line), (Some("src/job.rs"), Some(7)), "{input}");
+    }
+}

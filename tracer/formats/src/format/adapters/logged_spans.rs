@@ -2,6 +2,7 @@
 //! readers alike.
 
 use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::conventions::{FILE, LINE};
 use raftlens_model::{Attribute, SpanKind, Value};
 
 use super::span_events::{Event, SpanEvents};
@@ -14,6 +15,28 @@ use crate::format::parse::ids::foreign_span_id;
 
 const DAY_NS: u64 = 86_400_000_000_000;
 
+/// The code that creates a span. A subscriber may log either part alone.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Location<'a> {
+    pub(super) file: Option<&'a str>,
+    pub(super) line: Option<i64>,
+}
+
+impl<'a> Location<'a> {
+    /// Parses `src/db.rs:7`, `src/db.rs` or `7`. Any other word has neither part.
+    pub(super) fn parse(word: &'a str) -> Location<'a> {
+        if word.ends_with(".rs") {
+            return Location { file: Some(word), line: None };
+        }
+        match word.rsplit_once(':') {
+            Some((file, line)) if file.ends_with(".rs") => {
+                Location { file: Some(file), line: line.parse().ok() }
+            }
+            _ => Location { file: None, line: word.parse().ok() },
+        }
+    }
+}
+
 /// What a close event says about its span.
 pub(super) struct ClosedSpan<'a> {
     /// The service and the instance that logged it; both empty if unknown.
@@ -22,6 +45,7 @@ pub(super) struct ClosedSpan<'a> {
     pub(super) kind: SpanKind,
     /// Its target, by default its module; empty if that is not logged.
     pub(super) target: &'a str,
+    pub(super) location: Location<'a>,
     pub(super) attributes: Vec<Attribute>,
     pub(super) end_ns: Option<u64>,
     pub(super) busy_ns: u64,
@@ -83,6 +107,15 @@ impl LoggedSpans {
         for (key, ns) in [("busy_ns", closed.busy_ns), ("idle_ns", closed.idle_ns)] {
             let value = Value::Int(i64::try_from(ns).unwrap_or(i64::MAX));
             span.attributes.push(Attribute { key: builder.interner.text(key), value });
+        }
+
+        if let Some(file) = closed.location.file {
+            let value = Value::Str(builder.interner.text(file));
+            span.attributes.push(Attribute { key: arcstr::literal!(FILE), value });
+        }
+        if let Some(line) = closed.location.line {
+            span.attributes
+                .push(Attribute { key: arcstr::literal!(LINE), value: Value::Int(line) });
         }
 
         builder.traces.spans.push(span);

@@ -6,7 +6,7 @@
 
 use raftlens_model::{Attribute, SpanKind, Value, find};
 
-use super::logged_spans::{ClosedSpan, LoggedSpans};
+use super::logged_spans::{ClosedSpan, Location, LoggedSpans};
 use super::span_ancestors::{Ancestors, Context, Interval, Label};
 use super::span_events::{Event, Message};
 use super::span_scope::Path;
@@ -201,6 +201,10 @@ impl SpanLog {
             name: text("otel.name").unwrap_or(&label.name),
             kind: span_kind(text("otel.kind").unwrap_or_default()),
             target: find_last(line, "target").and_then(Value::as_str).unwrap_or_default(),
+            location: Location {
+                file: find_last(line, "filename").and_then(Value::as_str),
+                line: find_last(line, "line_number").and_then(Value::as_int),
+            },
             attributes: attributes(&label.fields),
             end_ns,
             busy_ns,

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use raftlens_model::{Attribute, SpanKind, Value};
 
-use super::logged_spans::{ClosedSpan, LoggedSpans};
+use super::logged_spans::{ClosedSpan, Location, LoggedSpans};
 use super::span_events::{Event, Message};
 use super::span_scope::{Fields, Path, Scope};
 use super::tracing_line::{Line, Time, plain, split_process};
@@ -83,6 +83,14 @@ fn target(head: &str) -> &str {
         .trim_end_matches(':')
 }
 
+/// Returns the location in the same text.
+fn location(head: &str) -> Location<'_> {
+    let Some((_, last)) = head.trim_end_matches(':').rsplit_once(": ") else {
+        return Location::default();
+    };
+    Location::parse(last)
+}
+
 /// A close event.
 struct Close<'a> {
     /// The service and the instance that logged it.
@@ -94,6 +102,7 @@ struct Close<'a> {
     name: &'a str,
     /// Its target, by default its module; empty if that is not logged.
     target: &'a str,
+    location: Location<'a>,
     busy_ns: u64,
     idle_ns: u64,
 }
@@ -117,6 +126,7 @@ impl<'a> Close<'a> {
             time: line.time,
             name: scope.last()?.0,
             target: target(head),
+            location: location(head),
             scope,
             busy_ns: 0,
             idle_ns: 0,
@@ -138,6 +148,8 @@ fn without_thread(mut text: &str) -> &str {
 struct PrettyClose {
     time: Option<Time>,
     target: String,
+    /// What follows `at`.
+    location: String,
     /// The path and the fields of each span, from the one that closes to the root.
     spans: Vec<(String, String)>,
     busy_ns: u64,
@@ -152,6 +164,7 @@ impl PrettyClose {
         Some(PrettyClose {
             time: line.time,
             target: format!("{}::", line.after_level().trim_end_matches(':')),
+            location: String::new(),
             spans: Vec::new(),
             busy_ns: duration_ns(busy)?,
             idle_ns: duration_ns(idle)?,
@@ -166,6 +179,9 @@ impl PrettyClose {
         if let Some(span) = text.strip_prefix("in ") {
             let (path, fields) = span.split_once(" with ").unwrap_or((span, ""));
             self.spans.push((path.to_owned(), with_equals_signs(fields)));
+        }
+        if let Some(place) = text.strip_prefix("at ") {
+            place.split(" on ").next().unwrap_or(place).clone_into(&mut self.location);
         }
         ["in ", "at ", "on "].iter().any(|word| text.starts_with(word))
     }
@@ -183,6 +199,7 @@ impl PrettyClose {
             scope: scope.collect(),
             name,
             target: self.target.trim_end_matches(':'),
+            location: Location::parse(&self.location),
             busy_ns,
             idle_ns,
         })
@@ -414,6 +431,7 @@ impl SpanTextLog {
             name: close.name,
             kind: SpanKind::Internal,
             target: close.target,
+            location: close.location,
             attributes: attributes(own_fields, builder),
             end_ns: close.time.map(|time| self.time_ns(time)),
             busy_ns: close.busy_ns,

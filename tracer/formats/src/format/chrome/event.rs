@@ -131,6 +131,16 @@ impl Event {
                         Some(_) => more_entries(cursor, values)?,
                         None => args(cursor, values)?,
                     };
+
+                    // Up to version 0.6, tracing-chrome writes the location among the arguments.
+                    let is_location =
+                        |arg: &mut Attribute| matches!(&*arg.key, "[file]" | "[line]");
+                    for Attribute { value, .. } in event.args.extract_if(.., is_location) {
+                        match value {
+                            Value::Str(path) => file = Some(path),
+                            number => line = number.as_int(),
+                        }
+                    }
                 }
                 _ => cursor.skip()?,
             }
