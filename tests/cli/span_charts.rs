@@ -357,3 +357,22 @@ fn a_recipe_keeps_the_options_for_times_and_roots() {
     assert!(recipe.contains("times = false") && recipe.contains("all-roots = true"), "{recipe}");
     assert!(svg.contains(">30×</text>") && !svg.contains("ms</text>"), "{svg}");
 }
+
+#[test]
+fn spans_of_other_files_are_reported_before_the_source_is_read() {
+    let mut traces = requests(&ORDER, 1);
+    let file =
+        Attribute { key: "code.file.path".into(), value: Value::Str("shop/order.py".into()) };
+    traces.spans.iter_mut().for_each(|span| span.attributes.push(file.clone()));
+
+    let sandbox = Sandbox::new();
+    sandbox.write("spans.json", &traces, Format::OtlpJson);
+    sandbox.write_text("lib.rs", "fn order() {}");
+
+    let (code, said) = sandbox.stderr(&["draw", "spans.json", "--source", ".", "-o", "a.svg"]);
+    assert_eq!(code, Some(0));
+    assert!(
+        said.lines().next().unwrap().contains("none of their files, such as \"shop/order.py\""),
+        "{said}"
+    );
+}

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
+use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{CallFlowError, Collapsed};
 use raftlens_viz::{FlowGraph, SpanSource};
@@ -12,6 +13,7 @@ use raftlens_viz::{FlowGraph, SpanSource};
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
 pub(super) use crate::cmd::source_charts::parts::PartArg;
+use crate::cmd::source_charts::source_fit;
 use crate::cmd::source_charts::{Loader, choice_name};
 use crate::input::input_options::InputOptions;
 use crate::output::picture::LayoutArg;
@@ -98,8 +100,17 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
 /// Reads the source that gives the chart of the inputs its words, if there is one.
 pub(super) fn span_source(
     args: &DrawArgs,
+    traces: Option<&TraceSet>,
     input_options: &InputOptions,
 ) -> Result<Option<SpanSource>> {
+    if let Some(reason) = traces.and_then(|traces| source_fit::mismatch(traces, &args.source)) {
+        note!("warning: no span can be placed in the source: {reason}");
+    }
+    Loader::new(input_options, args.verbose).span_source(&recipe(args))
+}
+
+/// Fails on an option that applies only to the calls in a source.
+pub(super) fn reject_code_options(args: &DrawArgs) -> Result<()> {
     let code_only_options = [
         ("--to", args.to.is_some()),
         ("--by", args.by.is_some()),
@@ -112,7 +123,7 @@ pub(super) fn span_source(
             "{option} draws the calls in the source, and not those of a trace; to add its times, pass it with --trace"
         )));
     }
-    Loader::new(input_options, args.verbose).span_source(&recipe(args))
+    Ok(())
 }
 
 /// Saves the command for a chart of spans as a recipe, and draws that.

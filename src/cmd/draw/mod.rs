@@ -267,19 +267,21 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if let Some(path) = &args.save_recipe {
         return from_source::save_recipe_of_spans(args, input_options, path);
     }
-    draw_spans(args, &charts, from_source::span_source(args, input_options)?, input_options)
+    from_source::reject_code_options(args)?;
+    draw_spans(args, &charts, input_options)
 }
 
 /// Draws the spans of the inputs, or those of the nodes of `charts`.
-fn draw_spans(
-    args: &DrawArgs,
-    charts: &[Chart],
-    source: Option<SpanSource>,
-    input_options: &InputOptions,
-) -> Result<ExitCode> {
+fn draw_spans(args: &DrawArgs, charts: &[Chart], input_options: &InputOptions) -> Result<ExitCode> {
     let is_selection = args.trace_id.is_some() || !args.root.is_empty() || args.picture.is_dir();
     let analysis_options =
         input_options.analysis(if is_selection { Retain::Requests } else { Retain::Chart });
+
+    // A stream needs the source from its first span on. Other spans are read first: they may not fit it.
+    let mut source = None;
+    if !args.source.is_empty() && large_input::is_large(args.inputs(), &analysis_options)? {
+        source = from_source::span_source(args, None, input_options)?;
+    }
     if charts.is_empty()
         && let Some(code) = draw_large(args, &analysis_options, source.clone(), input_options)?
     {
@@ -302,6 +304,10 @@ fn draw_spans(
     if !charts.is_empty() && !args.picture.is_dir() {
         return draw_documented(args, charts, &traces, spans);
     }
+    if source.is_none() {
+        source = from_source::span_source(args, Some(&traces), input_options)?;
+    }
+
     let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
     let options = args.call_flow_options(Options { boxes, ..spans }, source);
     draw_call_flow(args, &ChartSpans::new(traces, &analysis_options), &options)

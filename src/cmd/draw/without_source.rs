@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_tracer::model::TraceSet;
 use raftlens_viz::SpanSource;
 
 use super::DrawArgs;
@@ -17,8 +18,16 @@ pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
     Err(crate::args::without::missing("source"))
 }
 
-pub(super) fn span_source(args: &DrawArgs, options: &InputOptions) -> Result<Option<SpanSource>> {
-    if args.source.is_empty() { Ok(None) } else { draw(args, options).map(|_| None) }
+pub(super) fn span_source(
+    _: &DrawArgs,
+    _: Option<&TraceSet>,
+    _: &InputOptions,
+) -> Result<Option<SpanSource>> {
+    Ok(None)
+}
+
+pub(super) fn reject_code_options(args: &DrawArgs) -> Result<()> {
+    if args.source.is_empty() { Ok(()) } else { Err(crate::args::without::missing("source")) }
 }
 
 pub(super) fn save_recipe_of_spans(

@@ -5,6 +5,7 @@ pub(crate) mod page;
 pub(crate) mod parts;
 pub(crate) mod paths;
 pub(crate) mod published;
+pub(crate) mod source_fit;
 
 use std::collections::HashMap;
 use std::path::PathBuf;

@@ -236,7 +236,8 @@ fn find_roots(
     let own = crate_roots(dir);
     if !own.is_empty() {
         roots.extend(own);
-        return find_binaries(disk, &dir.join("bin"), roots);
+        find_binaries(disk, &dir.join("bin"), roots)?;
+        return find_packages(disk, dir, depth, roots);
     }
     let source = dir.join("src");
     let package = crate_roots(&source);
@@ -244,6 +245,7 @@ fn find_roots(
     if is_package {
         roots.extend(package);
         find_binaries(disk, &source.join("bin"), roots)?;
+        find_packages(disk, &source, depth, roots)?;
     }
     for (name, kind) in disk.entries(dir)? {
         let (path, name) = (dir.join(&name), name.to_string_lossy());
@@ -253,6 +255,28 @@ fn find_roots(
             find_roots(disk, &path, depth + 1, roots)?;
         } else if kind == Kind::File && name != "build.rs" {
             roots.push(path);
+        }
+    }
+    Ok(())
+}
+
+/// Finds the crate roots of the packages that lie among the modules of another.
+fn find_packages(
+    disk: &Disk,
+    dir: &Path,
+    depth: usize,
+    roots: &mut Vec<PathBuf>,
+) -> std::io::Result<()> {
+    for (name, kind) in disk.entries(dir)? {
+        if kind != Kind::Directory || is_ignored(&name.to_string_lossy()) || depth >= MAX_DEPTH {
+            continue;
+        }
+
+        let path = dir.join(name);
+        if disk.is_file(&path.join("Cargo.toml")) {
+            find_roots(disk, &path, depth + 1, roots)?;
+        } else {
+            find_packages(disk, &path, depth + 1, roots)?;
         }
     }
     Ok(())

@@ -59,6 +59,12 @@ pub struct Outline {
     pub steps: Vec<Step>,
     /// Each `return`, `break` and `continue`, in source order.
     pub jumps: Vec<Jump>,
+    /// All that may leave a block early, those jumps included, in source order.
+    pub early_exits: Vec<EarlyExit>,
+    /// The macros that it invokes itself, in source order.
+    pub macro_calls: Vec<MacroCall>,
+    /// The `for` loops over a channel.
+    pub channel_loops: Vec<ChannelLoop>,
     /// The values that its steps take, in the order of those steps.
     pub flows: Vec<Flow>,
     /// The literal Booleans that its calls pass.
@@ -131,6 +137,8 @@ pub struct Block {
     pub line: u32,
     /// The variants that its pattern matches.
     pub variants: Vec<NameId>,
+    /// Whether it is a branch or a loop in the body of a macro, and so inline for want of a text.
+    pub has_hidden_condition: bool,
     /// Whether it runs only after a failure: an `Err` pattern, or the closure of `map_err`.
     pub is_error_path: bool,
     /// Whether it is an arm that only takes a value out of `Ok`. It ranks like the code after `?`.
@@ -177,6 +185,46 @@ pub struct Jump {
     pub next_step: usize,
     /// The innermost `cfg` condition that it depends on and its function does not.
     pub condition: Option<ConditionId>,
+}
+
+/// Code that may skip the rest of a block.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct EarlyExit {
+    pub kind: ExitKind,
+    /// As for a [`Jump`].
+    pub block: usize,
+    pub target: usize,
+    pub next_step: usize,
+}
+
+/// What decides whether an [`EarlyExit`] is taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ExitKind {
+    /// The blocks around it alone.
+    Jump,
+    /// The operand of `?`.
+    QuestionMark,
+    /// Something that the outline lacks, such as the body of `ensure!`.
+    Hidden,
+}
+
+/// The invocation of a macro, which may make a span without being a step.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct MacroCall {
+    pub line: u32,
+    pub block: usize,
+    /// The indices of the first step and of the first early exit after its name.
+    pub next_step: usize,
+    pub next_exit: usize,
+}
+
+/// A `for` loop that receives from a channel.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ChannelLoop {
+    /// The block around it.
+    pub block: usize,
+    /// The type of the items.
+    pub item: String,
 }
 
 /// The keyword of a [`Jump`].

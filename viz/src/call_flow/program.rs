@@ -14,6 +14,7 @@ use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::analysis::spans::{assemble, is_read};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::operation_names::is_name_of;
 
 use super::read_stages::is_stage;
@@ -57,7 +58,9 @@ impl CallFlow {
 
         let mut flow = ProgramFlow::new(options);
         let contexts = flow.tree.add(&Assembly::new(traces), &scope);
-        if !reads.is_empty() {
+
+        // Below a later stage, the read itself is not selected.
+        if !reads.is_empty() || options.source.is_some() && traces.spans.iter().any(is_read) {
             flow.add_stages(traces, &scope, &|at| contexts.get(at));
         }
 
@@ -107,7 +110,10 @@ impl ProgramFlow {
         };
 
         self.selection = Ok(());
-        self.tree.add_chunk(assembly, &scope);
+        let contexts = self.tree.add_chunk(assembly, &scope);
+        if options.source.is_some() && traces.spans.iter().any(is_read) {
+            self.add_stages(traces, &scope, &|at| contexts.get(at));
+        }
         self.operations.add(traces);
     }
 
@@ -129,7 +135,13 @@ impl ProgramFlow {
     ) {
         for at in scope.spans.iter().copied().filter(|at| is_stage(&traces.spans[*at])) {
             let Some(id) = context_of(at) else { continue };
-            let counts = self.stages.entry(traces.spans[at].name.to_string()).or_default();
+
+            // The lease has a function of this name too, which is no stage.
+            let span = &traces.spans[at];
+            if span.text(FUNCTION) == Some("Lease::inspect") {
+                continue;
+            }
+            let counts = self.stages.entry(span.name.to_string()).or_default();
             *counts.entry(id).or_default() += 1;
         }
     }
@@ -137,7 +149,7 @@ impl ProgramFlow {
     /// Returns the limits of its chart, which has the `pinned` contexts and the most frequent of each stage.
     pub(super) fn limits(&self, options: &CallFlowOptions, mut pinned: Vec<ContextId>) -> Limits {
         for counts in self.stages.values().filter(|_| options.edits.show.is_empty()) {
-            pinned.extend(counts.iter().max_by_key(|(_, count)| **count).map(|(id, _)| *id));
+            pinned.extend(counts.iter().rev().max_by_key(|(_, count)| **count).map(|(id, _)| *id));
         }
         Limits {
             max_nodes: options.max_nodes,

@@ -227,7 +227,7 @@ pub(super) fn for_edge(
         ("style", quoted(style)),
         ("color", quoted(color)),
         ("penwidth", quoted(&format!("{:.1}", style::effective_edge_width(edge, share)))),
-        ("tooltip", quoted_lines(&describe::edge_tooltip(edge, ends))),
+        ("tooltip", quoted_lines(&describe::edge_tooltip(graph, id, ends))),
     ];
     if is_inferred {
         set(&mut attributes, "color", style::SECONDARY_TEXT.light);

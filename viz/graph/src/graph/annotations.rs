@@ -69,6 +69,9 @@ pub(crate) struct DrawnCalls {
     /// What the source says about each drawn call and its callee.
     #[cfg_attr(feature = "source", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]
     pub(crate) words: BTreeSet<(NamedCall, String)>,
+    /// The same, as a picture of version 0.1.3 may have it.
+    #[cfg_attr(feature = "source", serde(skip))]
+    pub(crate) earlier_words: BTreeSet<(NamedCall, String)>,
 }
 
 /// A tree in which siblings keep their order. A node's first edge from an earlier node comes from its

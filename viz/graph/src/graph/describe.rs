@@ -1,7 +1,7 @@
 //! Label and tooltip text for nodes and edges, shared by all output formats.
 
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::provenance::{Presence, Provenance};
 use crate::graph::text::{has_right_to_left, printable};
 use crate::graph::units;
@@ -136,7 +136,13 @@ pub(crate) fn group_tooltip(group: &CollapsedGroup) -> Vec<String> {
 }
 
 /// Returns the tooltip of an edge between these endpoints.
-pub(crate) fn edge_tooltip(edge: &FlowEdge, ends: (&FlowNode, &FlowNode)) -> Vec<String> {
+pub(crate) fn edge_tooltip(
+    graph: &FlowGraph,
+    id: EdgeId,
+    ends: (&FlowNode, &FlowNode),
+) -> Vec<String> {
+    let edge = graph.edge(id);
+
     // The field follows its record, as in `RaftCommand . term`.
     let field = |port: &Option<String>| {
         port.as_ref().map(|port| format!(" . {}", isolate_bidi(port))).unwrap_or_default()
@@ -150,7 +156,8 @@ pub(crate) fn edge_tooltip(edge: &FlowEdge, ends: (&FlowNode, &FlowNode)) -> Vec
     let via =
         edge.via.as_ref().map(|via| format!(" via {}", isolate_bidi(via))).unwrap_or_default();
     let mut lines = vec![format!("{tail} → {head}"), format!("{verb}{via}")];
-    lines.extend(edge.words.iter().map(|line| isolate_bidi(line)));
+    let details = graph.timings.edge_tooltips.get(&id).into_iter().flatten();
+    lines.extend(edge.words.iter().chain(details).map(|line| isolate_bidi(line)));
     lines.extend(provenance_line(edge.provenance, edge.seen));
     if edge.count > 0 {
         lines.push(latency_line(edge.count, "traversed", &edge.latency));

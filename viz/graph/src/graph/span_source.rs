@@ -31,7 +31,7 @@ pub(crate) trait Words: Send + Sync + RefUnwindSafe {
 /// Answers questions about the sites of one chart.
 pub(crate) trait Reader {
     /// Returns what lies between a span and its child.
-    fn call(&self, caller: usize, callee: usize, is_hand_off: bool) -> CallWords;
+    fn call(&self, caller: usize, callee: usize, passage: Passage<'_>) -> CallWords;
 
     /// Returns the field or the record that an author's name means.
     fn state(&self, name: &str) -> Option<State>;
@@ -43,6 +43,17 @@ pub(crate) trait Reader {
     fn unused_labels(&self) -> Vec<String> {
         Vec::new()
     }
+}
+
+/// What the spans say about the way from a span to its child.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Passage<'a> {
+    /// Nothing: the child lies within its parent, as a call does.
+    Nested,
+    /// It leads to another task, thread or time.
+    HandOff,
+    /// It leads through the queue with this name.
+    Queue(&'a str),
 }
 
 /// What the spans of one operation say about the code that creates them.
@@ -71,9 +82,11 @@ pub(crate) enum Placement {
         expect(dead_code, reason = "only a source has places")
     )]
     Found(Box<StepWords>),
-    /// Its spans have no file or no line.
+    /// Its spans have no file or no line, and no code makes a span of their name.
     #[default]
     NoLocation,
+    /// Its spans have no file or no line, and several places make a span of their name.
+    Ambiguous,
     /// The source lacks its file.
     OtherFile,
     /// Its line makes a span whose name is not written there, or lies in no function.
@@ -118,9 +131,10 @@ pub struct StepWords {
 #[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize), serde(default))]
 #[non_exhaustive]
 pub struct CallWords {
-    /// What must hold for any such call, outermost first.
-    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Vec::is_empty"))]
-    pub conditions: Vec<String>,
+    /// All that decides on such a call, in the order in which it is tested. It is `None` if the source has no
+    /// way from the caller to the callee.
+    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Option::is_none"))]
+    pub(crate) condition: Option<Vec<Term>>,
     /// The place of the call in the order of the source: its rank in each function on the way.
     #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Vec::is_empty"))]
     pub position: Vec<usize>,
@@ -130,6 +144,40 @@ pub struct CallWords {
     /// The queue or channel of a hand-off.
     #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Option::is_none"))]
     pub queue: Option<Queue>,
+}
+
+/// One test on the way from a span to its child.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize), serde(default))]
+pub(crate) struct Term {
+    pub(crate) kind: TermKind,
+    /// Identifies the test among all below the caller. Terms of one test are its alternatives.
+    pub(crate) test: String,
+    pub(crate) alternative: usize,
+    /// Its words, such as `unless is_full()`, if it has any that a reader can use.
+    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Option::is_none"))]
+    pub(crate) label: Option<String>,
+    /// The same without any abbreviation, and with the function that has it.
+    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "String::is_empty"))]
+    pub(crate) full_text: String,
+}
+
+/// What kind of code a term is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(not(feature = "stored-words"), allow(dead_code, reason = "only a source has terms"))]
+pub(crate) enum TermKind {
+    /// A branch of `if` or `match`, or the right side of `&&` or `||`.
+    Branch,
+    /// An earlier `return`, `break` or `continue` that is not taken.
+    EarlyExit,
+    /// An earlier `?` that does not return.
+    QuestionMark,
+    /// A loop. It has no label if the call is reached whatever its header says.
+    Loop,
+    /// Code that may run the call any number of times: a closure, a trait object, or one of several ways.
+    #[default]
+    Unknown,
 }
 
 /// A queue or a channel between two steps.
@@ -150,9 +198,9 @@ pub struct Queue {
 #[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub struct QueueEnd {
-    /// The name of the method.
+    /// The name of the method; empty unless only one fits.
     pub method: String,
-    /// The function that calls it, with its type.
+    /// The function that calls it, with its type; likewise.
     pub function: String,
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::span_source::{
-    CallWords, DrawnWords, Placement, Reader, SpanSite, SpanSource, State, Words,
+    CallWords, DrawnWords, Passage, Placement, Reader, SpanSite, SpanSource, State, Words,
 };
 
 impl SpanSource {
@@ -37,7 +37,7 @@ struct StoredReader<'a> {
 }
 
 impl Reader for StoredReader<'_> {
-    fn call(&self, caller: usize, callee: usize, _: bool) -> CallWords {
+    fn call(&self, caller: usize, callee: usize, _: Passage<'_>) -> CallWords {
         let calls = self.words.calls.get(self.steps[caller]);
         calls.and_then(|calls| calls.get(self.steps[callee])).cloned().unwrap_or_default()
     }

@@ -42,6 +42,8 @@ pub struct Timings {
     /// Time on the critical paths of the drawn requests, in nanoseconds.
     pub path_ns: HashMap<NodeId, u128>,
     pub(crate) contexts: HashMap<NodeId, ContextNode>,
+    /// Further lines for the tooltip of an edge between contexts.
+    pub(crate) edge_tooltips: HashMap<EdgeId, Vec<String>>,
     /// The sum of an edge's positions among the calls of its tail.
     /// Unlike start times, positions do not depend on which requests were slow.
     pub call_positions: HashMap<EdgeId, u128>,

@@ -133,6 +133,10 @@ impl<'a> Tree<'a> {
         let mut callers = Vec::from_iter(0..count);
         callers.retain(|node| count <= MAX_SEARCHED && !self.callees[*node].is_empty());
 
+        // A value arrives on the right of its node.
+        let values = self.further_edges.iter().filter(|edge| self.is_far_ahead(**edge));
+        callers.retain(|node| !values.clone().any(|edge| self.graph.arrows[*edge].to == *node));
+
         // The width goes to the nodes that are tried first: those near the roots, or near the leaves.
         let from_roots = self.move_beside(callers.clone(), width);
         callers.reverse();
@@ -153,7 +157,8 @@ impl<'a> Tree<'a> {
         for node in callers {
             is_below[node] = false;
             let placed = Draft::place(self, &is_below);
-            if placed.size.width <= max_width && cost(&placed) <= cost(&best) {
+            let is_better = cost(&placed) <= cost(&best) || self.leads_to_outcome(node);
+            if placed.size.width <= max_width && is_better {
                 best = placed;
             } else {
                 is_below[node] = true;
@@ -173,6 +178,19 @@ impl<'a> Tree<'a> {
 
     fn calls_shared_code(&self, node: usize) -> bool {
         self.callees[node].iter().any(|callee| self.further_callers(*callee).next().is_some())
+    }
+
+    /// Whether a node has only a leaf below it, which earlier nodes lead to as well.
+    fn leads_to_outcome(&self, node: usize) -> bool {
+        let [leaf] = self.callees[node][..] else { return false };
+        self.callees[leaf].is_empty() && self.further_callers(leaf).any(|other| other < node)
+    }
+
+    /// Whether an edge leads from a leaf to a later node, past others. Only a value does: shared code
+    /// stands at its first caller.
+    fn is_far_ahead(&self, edge: usize) -> bool {
+        let edge = &self.graph.arrows[edge];
+        edge.from + 1 < edge.to && self.callees[edge.from].is_empty()
     }
 
     fn outer_frame(&self, node: usize) -> Option<usize> {
@@ -306,6 +324,15 @@ impl Draft<'_> {
                 let right = self.placed.boxes[caller].x + tree.graph.boxes[other].size.width;
                 start = start.max(right + PADDING + STUB);
             }
+        }
+
+        // An outcome stands to the right of all since its first branch, so that their edges can join.
+        if let Some(first) = tree.further_callers(node).min()
+            && tree.leads_to_outcome(caller)
+            && !self.is_below[caller]
+        {
+            let between = self.placed.boxes[first..node].iter().map(Rect::right);
+            start = start.max(between.fold(0.0, f64::max) + PADDING + STUB);
         }
 
         // A callee leaves the frame of its caller on the right, unless that has ended above it.

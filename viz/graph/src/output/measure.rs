@@ -95,8 +95,11 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         end_labels: Vec::with_capacity(graph.edge_count()),
     };
     let is_tree = graph.call_tree().is_some();
-    let [title_width, label_width] =
-        if is_tree { [TREE_TEXT_WIDTH; 2] } else { [CLUSTER_TITLE_WIDTH, NODE_TEXT_WIDTH] };
+    let [title_width, label_width] = if is_tree || graph.annotations.is_context_tree {
+        [TREE_TEXT_WIDTH; 2]
+    } else {
+        [CLUSTER_TITLE_WIDTH, NODE_TEXT_WIDTH]
+    };
     for cluster in &clusters {
         let lines = graph.cluster_title_lines(cluster);
         let title: Vec<Line> =

@@ -12,7 +12,10 @@ use super::growth::TreeChart;
 use super::names;
 use super::source_words::SourceWords;
 use crate::graph::annotations::{DrawnCalls, NamedCall};
-use crate::graph::span_source::{CallWords, Placement};
+use crate::graph::span_source::{Placement, Term, TermKind};
+
+/// Ends a whole condition, so that it differs from any that version 0.1.3 stored.
+const WHOLE: &str = "and nothing else";
 
 impl ContextTree {
     pub(super) fn drawn_calls(&self, chart: &TreeChart, words: &SourceWords<'_>) -> DrawnCalls {
@@ -33,7 +36,16 @@ impl ContextTree {
 
             if chart.nodes.contains_key(&id) {
                 calls.drawn.insert(call.clone());
-                calls.words.extend(self.words_text(id, words).map(|text| (call.clone(), text)));
+                let terms = words.call(id).condition.unwrap_or_default();
+                let entry = |condition: Vec<String>| {
+                    Some((call.clone(), self.words_text(id, words, &condition)?))
+                };
+
+                let whole = terms.iter().filter_map(|term| term.label.clone());
+                calls.words.extend(entry(whole.chain([WHOLE.to_owned()]).collect()));
+                calls
+                    .earlier_words
+                    .extend(earlier_conditions(&terms).into_iter().filter_map(entry));
             }
             calls.recorded.insert(call);
         }
@@ -41,9 +53,14 @@ impl ContextTree {
     }
 
     /// Returns all that the source says about a context, if it has a place there.
-    fn words_text(&self, id: ContextId, words: &SourceWords<'_>) -> Option<String> {
+    fn words_text(
+        &self,
+        id: ContextId,
+        words: &SourceWords<'_>,
+        condition: &[String],
+    ) -> Option<String> {
         let Placement::Found(step) = &self.operation(id).placement else { return None };
-        let CallWords { conditions, queue, .. } = words.call(id);
+        let queue = words.call(id).queue;
         let usages = words.usages(self.contexts[id].operation);
 
         let states = usages.iter().filter_map(|(name, _)| words.state(name));
@@ -62,12 +79,23 @@ impl ContextTree {
             .iter()
             .filter(|_| !has_note)
             .chain(&step.fields)
-            .chain(&conditions)
+            .chain(condition)
             .chain(states);
         let texts = texts.chain(ends.flat_map(|end| [&end.method, &end.function]));
         let texts = texts.chain(usages.iter().map(|(_, usage)| usage));
         Some(Vec::from_iter(texts.map(String::as_str)).join("\n"))
     }
+}
+
+/// Returns the forms in which version 0.1.3 stored a condition: its branches, or its only early exit.
+fn earlier_conditions(terms: &[Term]) -> Vec<Vec<String>> {
+    let [mut branches, exits] = [TermKind::Branch, TermKind::EarlyExit].map(|kind| {
+        let own = terms.iter().filter(|term| term.kind == kind);
+        Vec::from_iter(own.filter_map(|term| term.label.clone()))
+    });
+    branches.dedup();
+
+    if branches.is_empty() && exits.len() == 1 { vec![branches, exits] } else { vec![branches] }
 }
 
 /// Names operations without their lines and IDs, which change between runs. Of several functions with one

@@ -34,6 +34,8 @@ pub struct Edits {
     pub width: Option<u32>,
     /// Whether to leave out times, shading and the bold path.
     pub omits_times: bool,
+    /// Whether queues keep their waits nevertheless.
+    pub has_wait_times: bool,
     /// Whether to draw housekeeping and set-up too.
     pub has_all_roots: bool,
 }
@@ -80,7 +82,18 @@ impl crate::input::from_source::recipe::Recipe {
     pub fn edits(&self) -> Edits {
         let Self { hide, show, highlight, notes, names, groups, width, .. } = self.clone();
         let (omits_times, has_all_roots) = (self.times == Some(false), self.all_roots);
-        Edits { hide, show, highlight, notes, names, groups, width, omits_times, has_all_roots }
+        Edits {
+            hide,
+            show,
+            highlight,
+            notes,
+            names,
+            groups,
+            width,
+            omits_times,
+            has_wait_times: self.wait_times,
+            has_all_roots,
+        }
     }
 }
 

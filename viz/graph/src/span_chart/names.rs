@@ -7,7 +7,7 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, Value};
 
 use super::contexts::{ContextId, ContextTree, Operation};
-use crate::graph::flow_graph::FlowNode;
+use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::span_source::Placement;
 use crate::input::from_trace::similar_names;
 
@@ -170,8 +170,13 @@ pub(super) fn is_context(tree: &ContextTree, id: ContextId, name: &str) -> bool 
     }
 
     let Some((outer, own)) = name.rsplit_once(" > ") else { return false };
+    let Some(caller) = tree.contexts[id].caller else { return false };
+
+    // A branch is no caller, so a name may leave it out.
+    let is_branch = tree.operation(caller).node.kind == NodeKind::Case;
+    let above_branch = if is_branch { tree.contexts[caller].caller } else { None };
     is_operation(tree.operation(id), own)
-        && tree.contexts[id].caller.is_some_and(|caller| is_context(tree, caller, outer))
+        && [caller].into_iter().chain(above_branch).any(|caller| is_context(tree, caller, outer))
 }
 
 /// Returns the names of operations, modules and services that are most like `name`.

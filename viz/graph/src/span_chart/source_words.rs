@@ -3,13 +3,14 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
-use super::contexts::{ContextId, ContextTree};
+use super::contexts::{ContextId, ContextTree, QueueId};
 use super::edits::Edits;
 use super::names;
-use crate::graph::span_source::{CallWords, DrawnWords, Placement, Reader, State};
+use crate::graph::flow_graph::NodeKind;
+use crate::graph::span_source::{CallWords, DrawnWords, Passage, Placement, Queue, Reader, State};
 
-/// A caller and its callee, as operations, and whether the call is a hand-off.
-type CallKey = (usize, usize, bool);
+/// A caller and its callee, as operations, with the recorded queue and whether the call is a hand-off.
+type CallKey = (usize, usize, Option<QueueId>, bool);
 
 /// The words for the charts of one tree. Without a source, there are none.
 pub(super) struct SourceWords<'a> {
@@ -36,7 +37,14 @@ impl<'a> SourceWords<'a> {
         let is_step =
             |name: &str| tree.operations().iter().any(|one| names::is_operation(one, name));
         let named = edits.named_steps().filter(|name| !is_step(name));
-        let states = named.filter_map(|name| Some((name.as_str(), reader.as_ref()?.state(name)?)));
+        let recorded_queue = |name: &str| {
+            let is_recorded = (0..tree.node_count()).any(|id| tree.queue_name(id) == Some(name));
+            is_recorded.then(|| State { name: name.to_owned(), ..State::default() })
+        };
+        let states = named.filter_map(|name| {
+            let declared = reader.as_ref().and_then(|reader| reader.state(name));
+            Some((name.as_str(), declared.or_else(|| recorded_queue(name))?))
+        });
 
         SourceWords {
             tree,
@@ -56,8 +64,18 @@ impl<'a> SourceWords<'a> {
         self.states.get(name)
     }
 
-    /// Returns the words of the edge into a context. One that only the times suggest has none.
+    /// Returns the words of the edge into a context. A recorded queue needs no source.
     pub(super) fn call(&self, id: ContextId) -> CallWords {
+        let mut words = self.call_in_source(id);
+        if let Some(name) = self.tree.queue_name(id) {
+            let state = State { name: name.to_owned(), ..State::default() };
+            words.queue.get_or_insert(Queue { state, ..Queue::default() });
+        }
+        words
+    }
+
+    /// Returns what the source says about that edge. One that only the times suggest has no words.
+    fn call_in_source(&self, id: ContextId) -> CallWords {
         let context = &self.tree.contexts[id];
         let (Some(reader), Some(caller), 0) =
             (&self.reader, context.caller, context.arrivals.inferred)
@@ -65,12 +83,26 @@ impl<'a> SourceWords<'a> {
             return CallWords::default();
         };
 
-        let is_hand_off = context.arrivals.are_most(context.arrivals.hand_offs);
-        let key = (self.tree.contexts[caller].operation, context.operation, is_hand_off);
+        // The node of a branch is its own condition.
+        if self.tree.operation(id).node.kind == NodeKind::Case {
+            return CallWords::default();
+        }
+
+        let passage = match self.tree.queue_name(id) {
+            Some(name) => Passage::Queue(name),
+            None if context.arrivals.are_most(context.arrivals.hand_offs) => Passage::HandOff,
+            None => Passage::Nested,
+        };
+        let key = (
+            self.tree.contexts[caller].operation,
+            context.operation,
+            context.queue,
+            passage != Passage::Nested,
+        );
         self.calls
             .borrow_mut()
             .entry(key)
-            .or_insert_with(|| reader.call(key.0, key.1, key.2))
+            .or_insert_with(|| reader.call(key.0, key.1, passage))
             .clone()
     }
 

@@ -400,3 +400,13 @@ fn pins_adapters_and_thread_locals_add_no_false_call() {
     );
     assert_eq!(found, ["pinned -> Tub::drain Method", "local -> Sink::plug Closure"]);
 }
+
+#[test]
+fn a_package_below_the_source_of_another_is_read() {
+    let graph = read(&[
+        ("src/lib.rs", "fn outer() {}"),
+        ("src/tools/app/Cargo.toml", "[package]\nname = 'app'"),
+        ("src/tools/app/src/lib.rs", "fn inner() {}"),
+    ]);
+    assert!(graph.functions.iter().any(|function| function.module == "app"));
+}

@@ -10,7 +10,7 @@ use crate::CallKind;
 use crate::cfg;
 use crate::collect::ident_text;
 use crate::data_flow::{Access, Input, Origin};
-use crate::outline::{BlockKind, Exit};
+use crate::outline::{BlockKind, Exit, ExitKind};
 use crate::std_types;
 use crate::ty::{Signature, Substitutions, Ty, unify};
 
@@ -132,6 +132,7 @@ impl Walker<'_, '_> {
             }
             Expr::Try(expr) => {
                 let base = self.expr(&expr.expr);
+                self.possible_return(ExitKind::QuestionMark);
                 match base {
                     Ty::Foreign(name, args) if matches!(&*name, "Option" | "Result") => {
                         args.first().cloned().unwrap_or(Ty::Unknown)

@@ -2,6 +2,7 @@
 
 use super::{CallInfo, Walker};
 use crate::lookup::MethodResolution;
+use crate::outline::ChannelLoop;
 use crate::ty::Ty;
 use crate::{CallKind, std_types};
 
@@ -59,6 +60,11 @@ impl Walker<'_, '_> {
     /// Records that a value of type `iterable` is iterated over, and returns its iterator.
     pub(super) fn iterated(&mut self, iterable: &Ty, line: u32) -> Ty {
         self.receive_from(iterable);
+        if let Some(item) = self.channel_item(iterable) {
+            let block = self.recorder.block;
+            self.recorder.outline.channel_loops.push(ChannelLoop { block, item });
+        }
+
         self.implicit_call(iterable, "IntoIterator", "into_iter", line).unwrap_or(iterable.clone())
     }
 

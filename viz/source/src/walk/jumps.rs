@@ -1,7 +1,7 @@
 //! Records `return`, `break` and `continue`, each with the block that it leaves.
 
 use super::Walker;
-use crate::outline::{Block, Exit, Jump};
+use crate::outline::{Block, EarlyExit, Exit, ExitKind, Jump};
 use crate::ty::Ty;
 
 /// A block that a jump can leave.
@@ -50,11 +50,28 @@ impl Walker<'_, '_> {
     /// because they would seem to end the open block.
     pub(super) fn without_own_jumps(&mut self, inner: impl FnOnce(&mut Self)) {
         let first = self.recorder.outline.jumps.len();
+        let first_exit = self.recorder.outline.early_exits.len();
         inner(self);
 
         let block = self.recorder.block;
         let added = self.recorder.outline.jumps.split_off(first);
         self.recorder.outline.jumps.extend(added.into_iter().filter(|jump| jump.block != block));
+
+        for exit in &mut self.recorder.outline.early_exits[first_exit..] {
+            if exit.kind == ExitKind::Jump {
+                exit.kind = ExitKind::Hidden;
+            }
+        }
+    }
+
+    /// Records that the function or the closure may return after the steps so far.
+    pub(super) fn possible_return(&mut self, kind: ExitKind) {
+        let recorder = &mut self.recorder;
+        let closure = recorder.jump_scopes.iter().rfind(|scope| scope.kind == ScopeKind::Closure);
+        let target = closure.map_or(0, |scope| scope.block);
+
+        let (block, next_step) = (recorder.block, recorder.outline.steps.len());
+        recorder.outline.early_exits.push(EarlyExit { kind, block, target, next_step });
     }
 
     /// Records a jump after the steps so far.
@@ -71,5 +88,9 @@ impl Walker<'_, '_> {
         let next_step = recorder.outline.steps.len();
         let (block, condition) = (recorder.block, recorder.context.condition);
         recorder.outline.jumps.push(Jump { exit, label, block, target, next_step, condition });
+
+        // The build decides on a jump under `cfg`.
+        let kind = if condition.is_some() { ExitKind::Hidden } else { ExitKind::Jump };
+        recorder.outline.early_exits.push(EarlyExit { kind, block, target, next_step });
     }
 }

@@ -10,7 +10,7 @@ use syn::{Expr, Macro, Pat, Token};
 
 use super::{CallInfo, Walker, path_line};
 use crate::lower::segments;
-use crate::outline::Exit;
+use crate::outline::{Exit, ExitKind, MacroCall};
 use crate::tables::{Def, Namespace};
 use crate::ty::Ty;
 use crate::{CallKind, UnresolvedReason, naming};
@@ -35,6 +35,12 @@ impl Walker<'_, '_> {
             return Ty::opaque();
         }
 
+        if !call.path.segments.iter().any(|segment| self.is_expanded(segment.ident.span())) {
+            let (block, outline) = (self.recorder.block, &mut self.recorder.outline);
+            let (next_step, next_exit) = (outline.steps.len(), outline.early_exits.len());
+            outline.macro_calls.push(MacroCall { line: at, block, next_step, next_exit });
+        }
+
         let was_logging = self.recorder.context.is_logging;
         self.recorder.context.is_logging |= naming::is_diagnostic_macro(name);
         let expanded = match self.tables.resolve(self.module, &names, Namespace::Macro) {
@@ -49,6 +55,8 @@ impl Walker<'_, '_> {
         // In anyhow, eyre and failure, this macro is a `return`.
         if name == "bail" {
             self.jump(Exit::Return, None);
+        } else if name.split('_').any(|word| matches!(word, "ensure" | "ready" | "try" | "bail")) {
+            self.possible_return(ExitKind::Hidden);
         }
         ty
     }

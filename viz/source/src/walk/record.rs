@@ -218,7 +218,8 @@ impl Walker<'_, '_> {
             }
             kind => kind,
         };
-        recorder.outline.blocks.push(Block { parent, kind, ..block });
+        let has_hidden_condition = kind != block.kind;
+        recorder.outline.blocks.push(Block { parent, kind, has_hidden_condition, ..block });
         recorder.block = index;
         let decides = std::mem::take(&mut recorder.context.decides);
         let result = inner(self);
@@ -309,12 +310,7 @@ impl Walker<'_, '_> {
         {
             self.receive_from(receiver);
         }
-        let channel = match self.unwrap_wrappers(receiver) {
-            Ty::Foreign(name, items) if naming::is_channel(&name) => {
-                items.first().and_then(|item| self.tables.type_text(item))
-            }
-            _ => None,
-        };
+        let channel = self.channel_item(receiver);
         let mut site =
             CallSite { role, channel, receiver: Some(String::new()), ..CallSite::default() };
         let (mut origin, mut is_named) = (&*call.receiver, true);
@@ -353,6 +349,16 @@ impl Walker<'_, '_> {
     pub(super) fn mark_metric_update(&mut self, name: &str) {
         self.recorder.next_call.context.is_metric |=
             matches!(name, "inc" | "inc_by" | "observe" | "with_label_values");
+    }
+
+    /// Returns the type of the items, if `ty` is one end of a channel.
+    pub(super) fn channel_item(&self, ty: &Ty) -> Option<String> {
+        match self.unwrap_wrappers(ty) {
+            Ty::Foreign(name, items) if naming::is_channel(&name) => {
+                self.tables.type_text(items.first()?)
+            }
+            _ => None,
+        }
     }
 
     /// Records that the body receives from a value of type `channel`, if that is a channel.

@@ -11,6 +11,10 @@ use crate::graph::units;
 /// Most sites that a warning names for one reason.
 const MAX_EXAMPLES: usize = 3;
 
+const LINE_ADVICE: &str = "pass the Rust crate that makes these spans, and record their lines: \
+    with_file(true).with_line_number(true) in a log, include_locations(true) in tracing-chrome, \
+    with_location(true) in tracing-opentelemetry";
+
 /// Returns the site of a span. The second names of the attributes are those of earlier semantic conventions.
 pub(crate) fn site_of(span: &Span) -> SpanSite {
     let text = |keys: [&str; 2]| keys.into_iter().find_map(|key| span.text(key));
@@ -44,7 +48,14 @@ pub(crate) fn unplaced<'a>(
             "in files that were not read (pass a dependency or an example as a further source)",
         ),
         (Placement::Unconfirmed, "with a name that their line does not have"),
-        (Placement::NoLocation, "without a file and a line"),
+        (
+            Placement::NoLocation,
+            "without a file and a line, and with a name that no span in the source has",
+        ),
+        (
+            Placement::Ambiguous,
+            "without a file and a line, and with a name that several spans in the source have",
+        ),
     ];
     let mut parts = Vec::new();
     for (reason, words) in &reasons {
@@ -75,6 +86,14 @@ pub(crate) fn unplaced<'a>(
         let advice =
             "the source has changed since these spans; use the version that ran, or record again";
         warnings.push(advice.to_owned());
+    }
+
+    let is_all = sites.iter().map(|(_, count)| count).sum::<u64>() == all;
+    let needs_line = |place: &Placement| {
+        *place == Placement::Ambiguous || is_all && *place == Placement::NoLocation
+    };
+    if sites.iter().any(|((_, place), _)| needs_line(place)) {
+        warnings.push(LINE_ADVICE.to_owned());
     }
     warnings
 }

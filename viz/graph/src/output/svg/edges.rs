@@ -11,7 +11,7 @@ use super::nodes::classes;
 use crate::graph::authored::AuthoredEdge;
 use crate::graph::describe;
 use crate::graph::failures;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId, Tone};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, Tone};
 use crate::graph::source_link::{sanitize_link, source_link};
 use crate::graph::style::{self, EDGE_LABEL_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
@@ -100,7 +100,7 @@ pub(super) fn write(
         if let Some(link) = &link {
             out.open("a", &[("href", link), ("tabindex", "-1")]);
         }
-        out.element("title", &[], &tooltip(graph, edge, (from, to)));
+        out.element("title", &[], &tooltip(graph, id, (from, to)));
         let color = match heat {
             _ if is_finding => style::FINDING.stroke.light,
             Some(step) => shading.heat_map.scale[step].1.light,
@@ -294,7 +294,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
             }
         };
         out.open("g", &[("class", &class)]);
-        out.element("title", &[], &tooltip(graph, edge, (from, to)));
+        out.element("title", &[], &tooltip(graph, id, (from, to)));
         out.rect("behind", rect, 3.0, &[("fill", background), ("fill-opacity", "0.95")]);
         for (row, line) in scene.edges[id.index()].iter().enumerate() {
             // In a call tree, a label starts where its node does.
@@ -356,6 +356,6 @@ pub(super) fn class(kind: EdgeKind) -> &'static str {
 }
 
 /// Returns the tooltip shared by the line and its label, since either may be hovered.
-fn tooltip(graph: &FlowGraph, edge: &FlowEdge, (from, to): (NodeId, NodeId)) -> String {
-    describe::edge_tooltip(edge, (graph.node(from), graph.node(to))).join("\n")
+fn tooltip(graph: &FlowGraph, id: EdgeId, (from, to): (NodeId, NodeId)) -> String {
+    describe::edge_tooltip(graph, id, (graph.node(from), graph.node(to))).join("\n")
 }

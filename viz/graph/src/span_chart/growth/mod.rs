@@ -12,9 +12,10 @@
 //! and hides the other stages of the program. `chart` turns the first calls of the order into a graph.
 
 mod chart;
+mod conditions;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BinaryHeap, HashMap};
 
 use raftlens_model::sorting::Order as _;
 
@@ -62,6 +63,8 @@ pub(super) struct Growth<'a> {
     steps: Steps<'a>,
     edits: &'a Edits,
     words: &'a SourceWords<'a>,
+    /// The parts of the condition of each call that shows one.
+    conditions: HashMap<CallId, Vec<String>>,
     /// By call: the most time of it or of any call below it, in nanoseconds, and their highest tier.
     weights: Vec<u128>,
     tiers: Vec<Tier>,
@@ -119,6 +122,7 @@ impl<'a> Growth<'a> {
         let mut growth = Growth {
             edits: &limits.edits,
             words,
+            conditions: conditions::labels(&steps, words),
             weights: Vec::new(),
             tiers: Vec::new(),
             is_pinned: vec![false; steps.steps.len()],
@@ -274,7 +278,11 @@ impl<'a> Growth<'a> {
         // Each entry has the tier, the priority, the call, and the factor for the time of its callees.
         // The bits of non-negative floats are ordered like their values.
         let entry = |growth: &Growth<'_>, call: CallId, factor: f64| {
-            let priority = growth.weights[call] as f64 * factor;
+            let priority = match growth.weights[call] {
+                // Simulated code and events take no time. They come last, the frequent ones first.
+                0 => growth.steps.calls[call].figures.calls as f64 * f64::EPSILON * factor,
+                weight => weight as f64 * factor,
+            };
             (growth.tiers[call], priority.to_bits(), Reverse(call), factor.to_bits())
         };
 

@@ -18,6 +18,8 @@ pub(super) struct Comment {
     /// The line on which the comment ends, from 1.
     pub(super) line: usize,
     pub(super) text: String,
+    /// The byte offset at which a Markdown list begins in that text.
+    pub(super) list_start: Option<usize>,
 }
 
 impl<'a> SourceText<'a> {
@@ -82,14 +84,14 @@ impl<'a> SourceText<'a> {
     }
 
     /// Returns the first paragraph of the doc comment of the item whose name is on `line`.
-    pub(super) fn doc_comment(&self, line: u32) -> Option<String> {
+    pub(super) fn doc_comment(&self, line: u32) -> Option<Comment> {
         // A plain comment may stand between it and the item, or head a whole group of items.
         let mut last = line as usize;
         loop {
             last = last.checked_sub(1).filter(|last| *last > 0)?;
             let text = self.line(last);
             if text.starts_with("///") || text.ends_with("*/") {
-                return self.comment_ending_on(last).map(|comment| comment.text);
+                return self.comment_ending_on(last);
             }
             if without_comment(text).trim_end().ends_with(']') {
                 let earlier = last.saturating_sub(MAX_STATEMENT_LINES)..=last;
@@ -114,6 +116,16 @@ impl<'a> SourceText<'a> {
             }
         }
         code
+    }
+
+    /// Returns the first line of each attribute of the item whose name is on `line`.
+    pub(super) fn attribute_lines(&self, line: u32) -> Vec<u32> {
+        let ends_other_code = |at: &u32| {
+            let text = without_comment(self.line(*at as usize)).trim_end();
+            *at < line && text.ends_with([';', '{', '}'])
+        };
+        let own = (1..=line).rev().take_while(|at| !ends_other_code(at));
+        own.filter(|at| self.line(*at as usize).starts_with("#[")).collect()
     }
 
     /// Whether no item ends between an attribute on `line` and the item on `item_line`.
@@ -147,25 +159,50 @@ impl<'a> SourceText<'a> {
         let lines = (first..=last).map(|at| {
             self.line(at).trim_end_matches("*/").trim_start_matches(['/', '*', '!']).trim()
         });
-        let mut text = String::new();
-        for line in lines.skip_while(|line| line.is_empty()).take_while(|line| !line.is_empty()) {
-            // Chinese and Japanese put no space between lines.
-            let is_wide =
-                |character: char| unicode_width::UnicodeWidthChar::width(character) == Some(2);
-            let is_joined = text.ends_with(is_wide) && line.starts_with(is_wide);
-            if !text.is_empty() && !is_joined {
-                text.push(' ');
-            }
-            text.push_str(line);
-        }
-        // Markdown: links to items, code and emphasis. A lone bracket is part of a range.
-        if text.matches("[`").count() == text.matches("`]").count() {
-            text = text.replace("[`", "").replace("`]", "");
-        }
-        let text = text.replace('`', "").replace("**", "");
+        let lines = Vec::from_iter(
+            lines.skip_while(|line| line.is_empty()).take_while(|line| !line.is_empty()),
+        );
+
+        let text = plain_text(&lines);
+        let list_start = lines
+            .iter()
+            .position(|line| is_list_item(line))
+            .map(|at| plain_text(&lines[..at]).len());
         let is_task = ["TODO", "FIXME", "XXX"].iter().any(|marker| text.starts_with(marker));
-        (text.contains(char::is_alphabetic) && !is_task).then_some(Comment { line: last, text })
+        (text.contains(char::is_alphabetic) && !is_task).then_some(Comment {
+            line: last,
+            text,
+            list_start,
+        })
     }
+}
+
+fn is_list_item(line: &str) -> bool {
+    let Some((marker, _)) = line.split_once(' ') else { return false };
+    let is_number =
+        marker.strip_suffix(['.', ')']).is_some_and(|digits| digits.parse::<u8>().is_ok());
+    is_number || matches!(marker, "-" | "*" | "+")
+}
+
+/// Joins the lines of a comment, without their Markdown.
+fn plain_text(lines: &[&str]) -> String {
+    let mut text = String::new();
+    for line in lines {
+        // Chinese and Japanese put no space between lines.
+        let is_wide =
+            |character: char| unicode_width::UnicodeWidthChar::width(character) == Some(2);
+        let is_joined = text.ends_with(is_wide) && line.starts_with(is_wide);
+        if !text.is_empty() && !is_joined {
+            text.push(' ');
+        }
+        text.push_str(line);
+    }
+
+    // Links to items, code and emphasis. A lone bracket is part of a range.
+    if text.matches("[`").count() == text.matches("`]").count() {
+        text = text.replace("[`", "").replace("`]", "");
+    }
+    text.replace('`', "").replace("**", "")
 }
 
 /// Returns `line` up to a `//` that is not inside a string.
@@ -212,13 +249,19 @@ pub(super) fn without_self(code: &str) -> String {
     short
 }
 
+/// Whether a `!` before some code applies to all of it. Unformatted code has no spaces around its operators.
+pub(super) fn is_one_term(code: &str) -> bool {
+    let has_comparison = code.contains(['<', '>']) && !code.contains("::<");
+    !(code.contains([' ', '=']) || code.contains("||") || code.contains("&&") || has_comparison)
+}
+
 /// Returns the opposite of a condition.
 pub(super) fn negation(condition: &str) -> String {
     if let Some(positive) = negated_group(condition) {
         return positive.to_owned();
     }
 
-    let is_one_term = !condition.contains(' ');
+    let is_one_term = is_one_term(condition);
     match (condition.strip_prefix("let "), condition.strip_prefix('!')) {
         (Some(binding), _) => format!("no match: {binding}"),
         (None, Some(positive)) if is_one_term => positive.to_owned(),

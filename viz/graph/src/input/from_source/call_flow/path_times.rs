@@ -88,8 +88,8 @@ impl Sites {
 
         // Released recipes have traces without lines. A name that no other function has is enough for them.
         for (place, site) in places.iter_mut().zip(&self.all) {
-            if *place == Err(Placement::NoLocation) {
-                *place = all.only_function(site).ok_or(Placement::NoLocation);
+            if let Err(reason @ (Placement::NoLocation | Placement::Ambiguous)) = place {
+                *place = all.only_function(site).ok_or(reason.clone());
             }
         }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use raftlens_source::outline::{BlockKind, Exit, Jump, ShortCircuit, TextRange};
 
-use super::comments::{negated_group, negation};
+use super::comments::{is_one_term, negated_group, negation};
 use super::hand_offs::Site;
 use super::patterns::{is_catch_all, may_overlap};
 use super::program::Program;
@@ -56,7 +56,7 @@ impl<'a, 'm> Wording<'a, 'm> {
     }
 
     /// Returns the code of a block's condition, or its label.
-    fn code(&self, site: Site) -> String {
+    pub(super) fn code(&self, site: Site) -> String {
         let code = self.program.code(site).unwrap_or_default();
         self.labels.get(&code).cloned().unwrap_or(code)
     }
@@ -199,8 +199,10 @@ impl<'a, 'm> Wording<'a, 'm> {
         let subject = block.subject.map(|range| self.code_in(site.0, range));
         let is_self =
             subject.as_ref().is_some_and(|it| it.trim_start_matches(['*', '&']) == "self");
-        if subject.is_some() && pattern.contains("::") || is_self && !is_catch_all(&pattern) {
-            return format!("case {}", without_arguments(&pattern));
+        let is_clear =
+            subject.is_some() && pattern.contains("::") || is_self && !is_catch_all(&pattern);
+        if is_clear && self.excluded_patterns(site, &BTreeSet::new()).is_empty() {
+            return format!("case {pattern}");
         }
 
         let mut terms = self.terms(site);
@@ -210,13 +212,8 @@ impl<'a, 'm> Wording<'a, 'm> {
         edge_label(&terms, false)
     }
 
-    /// Returns the same for the steps after a jump, which lies in `blocks`; none if that is a loop.
+    /// Returns the same for the steps after a jump, which lies in `blocks`.
     pub(super) fn guard_label(&self, function: usize, blocks: &[usize]) -> Option<String> {
-        let all = &self.program.outline(function).blocks;
-        if blocks.iter().any(|block| matches!(all[*block].kind, BlockKind::Loop(_))) {
-            return None;
-        }
-
         let terms = Vec::from_iter(blocks.iter().flat_map(|block| self.terms((function, *block))));
         (!terms.is_empty()).then(|| edge_label(&terms, true))
     }
@@ -335,7 +332,13 @@ fn edge_label(terms: &[String], is_negated: bool) -> String {
 
     let terms = Vec::from_iter(terms.iter().map(|term| as_statement(term)));
     let keyword = if is_negated { "unless" } else { "if" };
-    format!("{keyword} {}", shortened(&without_arguments(&conjunction(&terms)), MAX_GUARD_CHARS))
+    format!("{keyword} {}", conjunction(&terms))
+}
+
+/// Returns the label of an edge without the long arguments in it.
+pub(super) fn abridged(label: &str) -> String {
+    let (keyword, code) = label.split_once(' ').unwrap_or((label, ""));
+    format!("{keyword} {}", shortened(&without_arguments(code), MAX_GUARD_CHARS))
 }
 
 /// Replaces the long arguments of calls and patterns by an ellipsis, if the code is long too.
@@ -372,7 +375,7 @@ fn positive_form(term: &str) -> Option<String> {
     if let Some(binding) = term.strip_prefix("no match: ") {
         return Some(format!("let {binding}"));
     }
-    let one_term = || term.strip_prefix('!').filter(|rest| !rest.contains(' '));
+    let one_term = || term.strip_prefix('!').filter(|rest| is_one_term(rest));
     negated_group(term).or_else(one_term).map(str::to_owned)
 }
 
@@ -398,10 +401,11 @@ fn conjunction(terms: &[String]) -> String {
         return only.clone();
     }
 
-    let enclosed = terms.iter().map(|term| match term.contains("||") && !term.starts_with("!(") {
-        true => format!("({term})"),
-        false => term.clone(),
-    });
+    let enclosed =
+        terms.iter().map(|term| match term.contains("||") && negated_group(term).is_none() {
+            true => format!("({term})"),
+            false => term.clone(),
+        });
     enclosed.collect::<Vec<_>>().join(" && ")
 }
 

@@ -75,6 +75,7 @@ pub struct Recipe {
     pub title: Option<String>,
     pub width: Option<u32>,
     pub times: Option<bool>,
+    pub wait_times: bool,
     pub all_roots: bool,
     pub trace: Option<String>,
     pub source_url: Option<String>,
@@ -211,7 +212,11 @@ impl Recipe {
     /// Returns a key that does not apply to what it draws, a source or spans, and why.
     fn fault_of_input(&self) -> Option<(&'static str, String)> {
         if !self.is_of_spans() {
-            let of_spans = [("times", self.times.is_some()), ("all-roots", self.all_roots)];
+            let of_spans = [
+                ("times", self.times.is_some()),
+                ("wait-times", self.wait_times),
+                ("all-roots", self.all_roots),
+            ];
             if let Some((key, _)) = of_spans.into_iter().find(|(_, is_set)| *is_set) {
                 return Some((key, "applies only to a chart of spans".to_owned()));
             }

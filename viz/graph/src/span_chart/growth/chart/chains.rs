@@ -71,6 +71,10 @@ impl Builder<'_> {
     /// Returns the only drawn callee of a step, if a node of its own would say nothing but its time.
     fn only_callee(&self, step: StepId) -> Option<StepId> {
         let [call] = self.calls(step, true)[..] else { return None };
+        if self.call_words(call).queue.is_some() {
+            return None;
+        }
+
         let call = &self.steps.calls[call];
         let (outer, inner) = (&self.steps.steps[step], &self.steps.steps[call.step]);
 

@@ -40,9 +40,10 @@ impl Builder<'_> {
         let edge = self.graph.add_parallel_edge(tail, self.nodes[&call.step], edge);
         self.edges.insert(id, edge);
         self.graph.add_edge_failures(edge, call.figures.failures);
+        self.graph.timings.edge_tooltips.insert(edge, self.full_condition(id));
 
         // A frame around shared code would claim its condition for the other callers too.
-        let (head, parts) = (self.nodes[&call.step], self.condition(caller, id));
+        let (head, parts) = (self.nodes[&call.step], self.condition(id));
         if !parts.is_empty() && self.steps.steps[call.step].callers.len() == 1 {
             self.conditions.insert(head, ConditionalCall { edge, parts });
         }

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use super::Builder;
-use super::words::{condition_lines, condition_title};
+use super::condition_text::{condition_lines, condition_title};
 use crate::graph::cluster::{Cluster, FramedLabel, Frames};
 use crate::graph::flow_graph::NodeId;
 
@@ -139,6 +139,12 @@ impl Builder<'_> {
 
     /// Whether one condition may enclose two nodes. It must not take one out of its group or service.
     fn may_share_condition(&self, one: usize, other: usize) -> bool {
+        // Shared code also runs for its other callers.
+        let mut steps = self.nodes.iter().filter(|(_, node)| node.index() == other);
+        if steps.any(|(step, _)| self.steps.steps[*step].callers.len() > 1) {
+            return false;
+        }
+
         let [one, other] = [one, other].map(|node| self.owner_of(node));
         one == other || !(self.has_services || self.is_group(one) || self.is_group(other))
     }

@@ -2,9 +2,11 @@
 
 mod caption;
 mod chains;
+mod condition_text;
 mod edges;
 mod figures;
 mod frames;
+mod queues;
 mod words;
 
 use std::cmp::Reverse;
@@ -16,7 +18,7 @@ use raftlens_model::sorting::Order as _;
 use super::Growth;
 use crate::graph::annotations::Mark;
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::graph::latency::Latency;
 use crate::graph::timings::ContextNode;
@@ -66,6 +68,8 @@ struct Builder<'a> {
     graph: FlowGraph,
     nodes: HashMap<StepId, NodeId>,
     edges: HashMap<CallId, EdgeId>,
+    /// The branches so far to each outcome that has no node yet.
+    postponed: HashMap<StepId, Vec<CallId>>,
     /// The drawn calls, as a list and by call.
     drawn: Vec<CallId>,
     is_drawn: Vec<bool>,
@@ -111,6 +115,7 @@ impl Growth<'_> {
         {
             builder.mark_main_path(*root);
         }
+        builder.add_data_edges();
         builder.describe(&roots);
         builder.apply_edits();
         builder.add_frames();
@@ -169,6 +174,7 @@ impl<'a> Builder<'a> {
             graph,
             nodes: HashMap::new(),
             edges: HashMap::new(),
+            postponed: HashMap::new(),
             drawn,
             is_drawn,
             titles: titles(growth, node_counts.keys().copied().collect()),
@@ -285,23 +291,45 @@ impl<'a> Builder<'a> {
                 }
             };
 
-            // A shared step stands below its first caller.
+            // An outcome stands after the last branch that leads to it.
             let call = &self.steps.calls[id];
+            let mut arrived = self.postponed.remove(&call.step).unwrap_or_default();
+            arrived.push(id);
+            if arrived.len() < self.branches_to(call.step) {
+                self.postponed.insert(call.step, arrived);
+                continue;
+            }
+
+            self.add_queue(id);
+
+            // Any other shared step stands below its first caller.
             if !self.nodes.contains_key(&call.step) {
                 let chain = self.chain(call.step);
                 let last = chain.steps[chain.steps.len() - 1];
                 let group = self.grouped_calls(last, root);
-                self.add_queue(id);
                 self.add_node(id, &chain, group.len());
 
                 open.push(Next::States(chain.steps));
                 open.extend((!group.is_empty()).then_some(Next::Group(last, group)));
                 open.extend(self.calls(last, true).into_iter().rev().map(Next::Call));
             }
-            if let Some(caller) = call.caller {
-                self.add_edge(caller, id);
+            for id in arrived.into_iter().rev() {
+                if let Some(caller) = self.steps.calls[id].caller {
+                    self.add_edge(caller, id);
+                }
             }
         }
+    }
+
+    /// Returns the number of drawn branches that converge in a step, if it is an outcome.
+    fn branches_to(&self, step: StepId) -> usize {
+        if self.steps.operation(step).node.kind != NodeKind::Case
+            || !self.steps.steps[step].calls.is_empty()
+        {
+            return 0;
+        }
+
+        self.steps.steps[step].callers.iter().filter(|call| self.is_drawn[**call]).count()
     }
 
     /// Returns the undrawn calls of a step, if together they have enough of the time for a node.
@@ -417,7 +445,9 @@ impl<'a> Builder<'a> {
             notes.push(format!("busy; longest poll {}", units::duration(longest_poll_ns)));
         }
         if let Some(other) = step.follows {
-            notes.push(format!("follows {}", self.tree.operations()[other].node.title));
+            // The first span of an operation cannot follow another of it.
+            let verb = if other == step.operation { "some follow another" } else { "follows" };
+            notes.push(format!("{verb} {}", self.tree.operations()[other].node.title));
         }
 
         // Its figures would otherwise seem to exceed those of its caller.

@@ -1,17 +1,17 @@
-//! Adds what a source says to a chart of spans: notes, conditions, queues, fields and records.
+//! Adds what a source says to a chart of spans: notes, conditions, fields and records.
 
+use super::condition_text::condition_lines;
+use super::queues::end_label;
 use super::{Builder, is_named};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
-use crate::graph::span_source::{CallWords, Placement, QueueEnd, State};
+use crate::graph::span_source::{CallWords, Placement, State};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{wrap_at_spaces, wrap_between_names};
 use crate::span_chart::steps::{CallId, StepId};
 
-/// Width of a note, of the label of an edge and of the title of a frame, in points. Three nodes with notes
-/// then fit a page.
+/// Width of a note and of the label of an edge, in points. Three nodes with notes then fit a page.
 const NOTE_WIDTH: f64 = 290.0;
 const LABEL_WIDTH: f64 = 170.0;
-const TITLE_WIDTH: f64 = 360.0;
 /// Most lines of a note, as for a full one in a map.
 const MAX_NOTE_LINES: usize = 10;
 
@@ -28,20 +28,6 @@ fn label_lines(code: &str) -> Vec<String> {
 pub(super) struct ConditionalCall {
     pub(super) edge: EdgeId,
     pub(super) parts: Vec<String>,
-}
-
-fn condition_text(parts: &[String]) -> String {
-    parts.join(" and ").replace(" and if ", " and ")
-}
-
-/// Returns a condition as the label of an edge.
-pub(super) fn condition_lines(parts: &[String]) -> Vec<String> {
-    label_lines(&condition_text(parts))
-}
-
-/// Returns a condition as the title of a frame.
-pub(super) fn condition_title(parts: &[String]) -> String {
-    wrap_at_spaces(&condition_text(parts), MEASUREMENT_SIZE, TITLE_WIDTH).join("\n")
 }
 
 impl Builder<'_> {
@@ -81,37 +67,18 @@ impl Builder<'_> {
         }
     }
 
-    /// Adds the queue before the step of a call, with the edge into it.
-    pub(super) fn add_queue(&mut self, id: CallId) {
-        let Some((caller, queue)) = self.steps.calls[id].caller.zip(self.call_words(id).queue)
-        else {
-            return;
-        };
-
-        // If the last node is the very function that puts the value in, the edge starts there.
-        let last = NodeId::new(self.graph.node_count() - 1);
-        let is_putter =
-            last > self.nodes[&caller] && self.graph.node(last).identity == queue.put.function;
-        let tail = if is_putter { last } else { self.nodes[&caller] };
-
-        let step = if is_putter {
-            &queue.put.function
-        } else {
-            &self.steps.operation(caller).node.identity
-        };
-        let label = end_label(&queue.put, step);
-        let node = self.add_state(&queue.state, tail);
-        self.add_usage(tail, node, &label);
-        self.queues.insert(id, node);
+    /// Returns the parts of the condition that a call shows.
+    pub(super) fn condition(&self, id: CallId) -> Vec<String> {
+        self.growth.conditions.get(&id).cloned().unwrap_or_default()
     }
 
-    /// Returns the parts of the condition of a call. One that has always held explains nothing.
-    pub(super) fn condition(&self, caller: StepId, id: CallId) -> Vec<String> {
-        let outer = &self.steps.steps[caller];
-        if self.steps.calls[id].arrivals.callers >= outer.figures.calls + outer.before.calls {
+    /// Returns the lines of a tooltip with every test before a call, if that shows its condition.
+    pub(super) fn full_condition(&self, id: CallId) -> Vec<String> {
+        if !self.growth.conditions.contains_key(&id) {
             return Vec::new();
         }
-        self.call_words(id).conditions
+        let terms = self.call_words(id).condition.into_iter().flatten();
+        terms.map(|term| term.full_text).filter(|text| !text.is_empty()).collect()
     }
 
     /// Labels the edge of a call, and returns its tail: the caller, or the queue in between.
@@ -124,7 +91,7 @@ impl Builder<'_> {
         let call = &self.steps.calls[id];
         let CallWords { via, queue, position, .. } = self.call_words(id);
 
-        edge.words.extend(condition_lines(&self.condition(caller, id)));
+        edge.words.extend(condition_lines(&self.condition(id)));
         if !via.is_empty() {
             edge.via = Some(via.join(", "));
         }
@@ -137,17 +104,13 @@ impl Builder<'_> {
                 .for_each(|word| *word = word.replace("spawned", "on another task"));
         }
 
-        // A shared step has its node already, and so the queue can have none before it.
-        let node = self.queues.get(&id).copied();
         if let Some(queue) = queue {
-            let label = match node {
-                Some(_) => end_label(&queue.take, &self.steps.operation(call.step).node.identity),
-                None => format!("through {}", queue.state.name),
-            };
+            let label = end_label(&queue.take, &self.steps.operation(call.step).node.identity);
             edge.words.retain(|word| !word.ends_with("on another task"));
             edge.words.extend(label_lines(&label));
+            edge.kind = EdgeKind::Data;
         }
-        node.unwrap_or(self.nodes[&caller])
+        self.queues.get(&id).copied().unwrap_or(self.nodes[&caller])
     }
 
     /// Adds the edges from a step to the fields and records to show, and the nodes of those that have none.
@@ -174,10 +137,14 @@ impl Builder<'_> {
     }
 
     /// Adds the node of a state. It joins the cluster of its user if that is the type which has it.
-    fn add_state(&mut self, state: &State, user: NodeId) -> NodeId {
-        let kind = match state.type_name {
-            Some(_) => NodeKind::Variable,
-            None => NodeKind::Struct { fields: state.fields.clone() },
+    pub(super) fn add_state(&mut self, state: &State, user: NodeId) -> NodeId {
+        // A queue that only the spans name has no declaration.
+        let is_record =
+            state.type_name.is_none() && (state.location.is_some() || !state.fields.is_empty());
+        let kind = if is_record {
+            NodeKind::Struct { fields: state.fields.clone() }
+        } else {
+            NodeKind::Variable
         };
         let (file, line) = state.location.clone().unzip();
         let mut owner = self.graph.node(user).owner.clone();
@@ -199,17 +166,8 @@ impl Builder<'_> {
         id
     }
 
-    fn add_usage(&mut self, user: NodeId, state: NodeId, label: &str) {
+    pub(super) fn add_usage(&mut self, user: NodeId, state: NodeId, label: &str) {
         let edge = FlowEdge { words: label_lines(label), ..FlowEdge::new(EdgeKind::Data) };
         self.graph.add_parallel_edge(user, state, edge);
-    }
-}
-
-/// Names the method of one end of a queue, and its function if that is not the `step` beside it.
-fn end_label(end: &QueueEnd, step: &str) -> String {
-    if end.function == step {
-        end.method.clone()
-    } else {
-        format!("{} in {}", end.method, end.function)
     }
 }

@@ -3,10 +3,14 @@
 //! | question | where |
 //! |---|---|
 //! | which function makes this span? | `places.rs` |
-//! | what lies between a span and its child, and under which condition? | `routes.rs` |
+//! | which one can have made it, if it has no line? | `callsites.rs` |
+//! | what lies between a span and its child? | `routes.rs` |
+//! | under which condition is a place in a function reached? | `conditions.rs` |
 //! | through which queue does a hand-off go? | `queues.rs` |
 //! | which step uses this field or record? | `states.rs` |
 
+mod callsites;
+mod conditions;
 pub(super) mod places;
 mod queues;
 mod routes;
@@ -22,7 +26,7 @@ use super::comments::{SourceText, first_sentence, repeats_name};
 use super::program::Program;
 use super::{CallFlowOptions, Notes, SourceModel};
 use crate::graph::span_source::{
-    CallWords, Placement, Reader, SpanSite, SpanSource, State, StepWords, Words,
+    CallWords, Passage, Placement, Reader, SpanSite, SpanSource, State, StepWords, Words,
 };
 use places::{Place, Places};
 
@@ -62,9 +66,11 @@ impl Source {
         let note = match self.options.notes {
             Notes::Off => return None,
             Notes::Short => {
-                Some(first_sentence(&comment)).filter(|it| it.chars().count() <= MAX_NOTE_CHARS)?
+                // The first item of a list would read as the only one.
+                let prose = comment.text.get(..comment.list_start.unwrap_or(comment.text.len()))?;
+                Some(first_sentence(prose)).filter(|it| it.chars().count() <= MAX_NOTE_CHARS)?
             }
-            Notes::Full => &comment,
+            Notes::Full => &comment.text,
         };
         (!repeats_name(note, name)).then(|| note.to_owned())
     }
@@ -79,6 +85,14 @@ impl Source {
         // A span within a function belongs to the type of that.
         let owner = function.unwrap_or(&host.name).rsplit("::").nth(1);
         let declared = place.function.map(|function| &self.model.graph.functions[function]);
+
+        // A function that begins with the span of a foreign one is its wrapper.
+        let first_macro = self.model.outlines.functions[place.host].macro_calls.first();
+        let is_wrapper = function.is_some()
+            && first_macro
+                .is_some_and(|it| (it.line, it.block, it.next_step) == (place.line, 0, 0));
+        let declared = declared.or(is_wrapper.then_some(host));
+
         let input =
             self.model.outlines.functions[place.host].first_input.filter(|_| place.is_whole);
         StepWords {
@@ -99,8 +113,8 @@ impl Words for Source {
         let places = Places::new(&self.model).find_all(sites);
 
         let words = |(site, place): (&&SpanSite, Result<Place, Placement>)| match place {
+            _ if site.is_event => self.event_words(&site.name).unwrap_or_default(),
             Ok(place) => Placement::Found(self.step_words(site, place).into()),
-            Err(reason) if site.is_event => self.record_words(&site.name).unwrap_or(reason),
             Err(reason) => reason,
         };
         sites.iter().zip(places).map(words).collect()
@@ -111,13 +125,23 @@ impl Words for Source {
         let sites = Vec::from_iter(sites.iter().map(|site| site.unwrap_or(&hidden)));
         let places = Places::new(&self.model).find_all(&sites);
 
-        let places = Vec::from_iter(places.into_iter().map(Result::ok));
+        // A helper that makes the span of its only caller is no step on the way there.
+        let callers = callers(&self.model);
+        let places = Vec::from_iter(places.into_iter().map(|place| match place.ok()? {
+            place @ Place { function: Some(host), .. } if callers[place.host] == [host] => {
+                Some(Place { host, is_whole: true, ..place })
+            }
+            place => Some(place),
+        }));
+
         let whole = places.iter().flatten().filter(|place| place.is_whole);
+        let program = Program::new(&self.model, &self.options);
         Box::new(Chart {
             source: self,
-            program: Program::new(&self.model, &self.options),
+            switches: conditions::switches(&program),
+            program,
             with_spans: whole.map(|place| place.host).collect(),
-            callers: callers(&self.model),
+            callers,
             places,
             used_labels: RefCell::default(),
         })
@@ -134,6 +158,8 @@ struct Chart<'a> {
     with_spans: HashSet<usize>,
     /// By function.
     callers: Vec<Vec<usize>>,
+    /// The names of the functions that only a build for tests or simulations varies.
+    switches: HashSet<&'a str>,
     used_labels: RefCell<BTreeSet<String>>,
 }
 
@@ -153,6 +179,17 @@ fn callers(model: &SourceModel) -> Vec<Vec<usize>> {
 }
 
 impl Chart<'_> {
+    /// Whether the code of a span awaits or receives anything, and calls no function value that could
+    /// be its child.
+    fn may_wait(&self, place: Place) -> bool {
+        let functions = self.reach(place.host, usize::MAX, |it| !self.with_spans.contains(&it));
+        let outlines = || functions.keys().map(|function| self.program.outline(*function));
+
+        let mut steps = outlines().flat_map(|outline| &outline.steps);
+        outlines().any(|outline| outline.awaits || outline.has_receiver)
+            && !steps.any(|step| matches!(step.kind, StepKind::Invoke | StepKind::InvokeParameter))
+    }
+
     /// Returns `start` and the functions within `depth` calls of it that `may_enter` accepts, each with its
     /// distance.
     fn reach(
@@ -165,6 +202,9 @@ impl Chart<'_> {
         let mut level = vec![start];
 
         for distance in 1..=depth {
+            if level.is_empty() {
+                break;
+            }
             let outlines =
                 std::mem::take(&mut level).into_iter().map(|it| self.program.outline(it));
             for step in outlines.flat_map(|outline| &outline.steps) {
@@ -180,20 +220,31 @@ impl Chart<'_> {
 }
 
 impl Reader for Chart<'_> {
-    fn call(&self, caller: usize, callee: usize, is_hand_off: bool) -> CallWords {
+    fn call(&self, caller: usize, callee: usize, passage: Passage<'_>) -> CallWords {
+        if let Passage::Queue(name) = passage {
+            return CallWords { queue: self.recorded_queue(name), ..CallWords::default() };
+        }
         let (Some(from), Some(to)) = (self.places[caller], self.places[callee]) else {
             return CallWords::default();
         };
 
         // A plain call does not lead to another task, so that took another way.
         let distances = self.distances_to(to);
-        match self.route(from, to, &distances) {
-            Some(route) if route.is_deferred || !is_hand_off => self.route_words(from, &route),
-            _ if is_hand_off => {
-                CallWords { queue: self.queue(from, to, &distances), ..CallWords::default() }
-            }
-            _ => CallWords::default(),
+        if let Some(route) = self.route(from, to, &distances)
+            && (route.is_deferred || passage == Passage::Nested)
+        {
+            return self.route_words(from, to, &route);
         }
+
+        // A sender that waits for the reply encloses its child, although it has no call that leads there.
+        if passage == Passage::HandOff || !distances.contains_key(&from.host) && self.may_wait(from)
+        {
+            return CallWords {
+                queue: self.only_queue(from, to, &distances),
+                ..CallWords::default()
+            };
+        }
+        CallWords::default()
     }
 
     fn state(&self, name: &str) -> Option<State> {

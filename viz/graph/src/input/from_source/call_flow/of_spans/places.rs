@@ -3,9 +3,11 @@
 //! `tracing` records the line of `#[instrument]`, or that of the outermost macro call. So that line must
 //! have the name of the span as a string, or belong to a function of that name.
 
+use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
+use super::callsites::{Callsites, given_name, instrument_arguments, literal};
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_source::aliases::ends_with;
 use crate::input::from_source::call_flow::SourceModel;
@@ -39,11 +41,11 @@ pub(in crate::input::from_source::call_flow) struct Places<'a> {
     files: HashMap<&'a str, Vec<File<'a>>>,
 }
 
-fn parts(path: &str) -> impl DoubleEndedIterator<Item = &str> {
+pub(super) fn parts(path: &str) -> impl DoubleEndedIterator<Item = &str> {
     path.split(['/', '\\']).filter(|part| !matches!(*part, "" | "."))
 }
 
-fn crate_of(module: &str) -> &str {
+pub(super) fn crate_of(module: &str) -> &str {
     module.split("::").next().unwrap_or(module)
 }
 
@@ -81,23 +83,42 @@ impl<'a> Places<'a> {
         let mut texts = HashMap::new();
 
         let mut places = Vec::new();
-        let mut changed = HashSet::new();
         for (site, file) in sites.iter().zip(&files) {
             let place = file.clone().and_then(|(file, line)| {
                 let text = self.model.outlines.texts.get(file.name).map_or("", String::as_str);
                 let text = texts.entry(file.name).or_insert_with(|| SourceText::new(text));
 
                 // The file of another crate may have the same path.
-                let place = match self.find(site, file, text, line) {
+                match self.find(site, file, text, line) {
                     Err(_) if !site.module.is_empty() && !self.is_in_crate(file, site) => {
                         Err(Placement::OtherFile)
                     }
                     place => place,
-                };
-                changed.extend((place == Err(Placement::Changed)).then_some(file.name));
-                place
+                }
             });
             places.push(place);
+        }
+
+        // A macro may copy an attribute to its wrapper. The span of the function itself proves that line.
+        let lines = Vec::from_iter(
+            files.iter().map(|it| it.as_ref().ok().map(|(file, line)| (file.name, *line))),
+        );
+        let confirmed: HashSet<_> =
+            lines.iter().zip(&places).filter(|(_, it)| it.is_ok()).map(|(line, _)| line).collect();
+
+        let mut changed = HashSet::new();
+        let callsites = LazyCell::new(|| Callsites::new(self.model, sites));
+        for ((place, line), site) in places.iter_mut().zip(&lines).zip(sites) {
+            match place {
+                Err(Placement::Changed) if confirmed.contains(line) => {
+                    *place = Err(Placement::Unconfirmed)
+                }
+                Err(Placement::Changed) => changed.extend(line.map(|(file, _)| file)),
+                Err(Placement::NoLocation) if !site.name.is_empty() => {
+                    *place = callsites.only_place(site)
+                }
+                _ => {}
+            }
         }
 
         // In a file whose lines have moved, a span may lie on its namesake.
@@ -156,7 +177,7 @@ impl<'a> Places<'a> {
         let (function, stated) = (&self.model.graph.functions[host], stated_function(site));
         let has_own_name = match stated {
             Some(stated) => stated == function.name,
-            None => ends_with(&function.name, &site.name),
+            None => ends_with(&function.name, site.name.trim_start_matches("r#")),
         };
 
         // tracing-opentelemetry lets a field replace the name.
@@ -229,19 +250,12 @@ fn mismatch(may_make_span: bool) -> Placement {
     if may_make_span { Placement::Unconfirmed } else { Placement::Changed }
 }
 
-/// Returns what follows `name =` among the arguments of an attribute, before those of `fields`.
-fn name_argument(attribute: &str) -> Option<&str> {
-    let (_, arguments) = attribute.split("fields(").next()?.split_once('(')?;
-    let mut arguments = arguments.split([',', '(']).map(str::trim);
-    arguments.find_map(|it| Some(it.strip_prefix("name")?.trim_start().strip_prefix('=')?.trim()))
-}
-
 fn has_other_name(attribute: &str) -> bool {
-    name_argument(attribute).is_some_and(|name| name.starts_with('"'))
+    instrument_arguments(attribute).and_then(|arguments| literal(given_name(&arguments)?)).is_some()
 }
 
 /// Whether an attribute may give a name that is not written in it: a constant, or one of another macro.
 fn has_computed_name(attribute: &str) -> bool {
-    !attribute.contains("instrument")
-        || name_argument(attribute).is_some_and(|it| !it.starts_with('"'))
+    let Some(arguments) = instrument_arguments(attribute) else { return true };
+    given_name(&arguments).is_some_and(|name| literal(name).is_none())
 }

@@ -1,34 +1,21 @@
-//! Finds the calls between a span and its child, and the conditions that all of them stand under.
+//! Finds the calls between a span and its child, and collects the conditions on that way.
 //!
-//! A condition counts only if every route through the source has it, as a dominator of the call graph
-//! would. So a label names what must hold for the call, though other things may have to hold too.
+//! Of several ways, it keeps the tests that they begin with, and notes that something else decides too.
 
 use std::collections::{HashMap, VecDeque};
 
-use raftlens_source::outline::{BlockKind, StepKind, TextRange};
+use raftlens_source::outline::{BlockKind, MacroCall, StepKind};
 
 use super::Chart;
+use super::conditions::{self, Condition, Test};
 use super::places::Place;
 use crate::graph::span_source::CallWords;
-use crate::input::from_source::call_flow::branches::{blocks_around, guards};
-use crate::input::from_source::call_flow::wording::Wording;
 
 /// Most functions between two spans that are followed. A condition further down is hard to relate to either.
 const MAX_BETWEEN: usize = 6;
 
 /// The number of calls from each function to a span, through functions that have none.
 pub(super) type Distances = HashMap<usize, usize>;
-
-/// What may keep a call from running.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Condition {
-    /// A block of a function.
-    Branch(usize, usize),
-    /// A step to the right of `&&` or `||`.
-    Operand(usize, usize),
-    /// A jump of a function, with the blocks that lie around it and not around the call.
-    Guard(usize, usize, Vec<usize>),
-}
 
 /// What all ways from a function to a span have in common.
 #[derive(Clone, Default)]
@@ -38,29 +25,23 @@ pub(super) struct Route {
     via: Vec<usize>,
     /// The rank of the last way's call in each function.
     position: Vec<usize>,
-    /// Whether something else may keep the call from running: a `?`, or the conditions of only some ways.
-    has_other_reason: bool,
     /// Whether any way leads through a closure or a future that may run elsewhere.
     pub(super) is_deferred: bool,
 }
 
 impl Route {
-    /// Appends the route from the callee on.
-    fn followed_by(mut self, inner: Route) -> Route {
-        self.conditions.extend(inner.conditions);
-        self.position.extend(inner.position);
-        self.has_other_reason |= inner.has_other_reason;
-        self.is_deferred |= inner.is_deferred;
-        Route { via: inner.via, ..self }
+    /// Returns a route that the search does not follow.
+    fn unknown(function: usize) -> Route {
+        Route { conditions: vec![Condition::new(function, Test::Unknown)], ..Route::default() }
     }
 
-    /// Keeps what it has in common with another way to the same span.
-    fn merge(&mut self, other: Route) {
-        self.has_other_reason |= other.has_other_reason || other.conditions != self.conditions;
-        self.is_deferred |= other.is_deferred;
-        self.position = other.position;
-        self.conditions.retain(|condition| other.conditions.contains(condition));
-        self.via.retain(|function| other.via.contains(function));
+    /// Appends the route from the callee of `step` on.
+    fn followed_by(mut self, step: usize, mut inner: Route) -> Route {
+        inner.conditions.iter_mut().for_each(|condition| condition.calls.push(step));
+        self.conditions.extend(inner.conditions);
+        self.position.extend(inner.position);
+        self.is_deferred |= inner.is_deferred;
+        Route { via: inner.via, ..self }
     }
 }
 
@@ -69,7 +50,7 @@ struct Search<'a, 'm> {
     chart: &'a Chart<'m>,
     to: Place,
     distances: &'a Distances,
-    /// By function; `None` while it is being searched.
+    /// By function.
     known: HashMap<usize, Option<Route>>,
 }
 
@@ -111,58 +92,26 @@ impl Chart<'_> {
         let mut route = search.from(from.host, 0)?;
 
         // What comes before a span within a function decides on that span, and not on its children.
-        let outline = self.program.outline(from.host);
-        let first_line = if from.is_whole { 0 } else { from.line };
-        route.conditions.retain(|condition| match condition {
-            Condition::Branch(function, block) if *function == from.host => {
-                outline.blocks[*block].line > first_line
-            }
-            Condition::Guard(function, jump, _) if *function == from.host => {
-                outline.blocks[outline.jumps[*jump].block].line > first_line
-            }
-            _ => true,
-        });
+        if let Some(call) = self.macro_call(from) {
+            let decided = conditions::before_macro(self.program.outline(from.host), call);
+            route.conditions.retain(|it| !(it.calls.is_empty() && decided.contains(&it.test)));
+        }
         Some(route)
     }
 
-    pub(super) fn route_words(&self, from: Place, route: &Route) -> CallWords {
-        // An early exit would seem to be the reason, so it is named only if there can be no other.
-        let is_guard =
-            matches!(route.conditions[..], [Condition::Guard(..)]) && !route.has_other_reason;
-        let mut shown = route.conditions.clone();
-        shown.retain(|condition| is_guard || !matches!(condition, Condition::Guard(..)));
-
+    pub(super) fn route_words(&self, from: Place, to: Place, route: &Route) -> CallWords {
         let functions = &self.program.model.graph.functions;
-        let mut conditions = Vec::from_iter(shown.iter().filter_map(|it| self.label(from, it)));
-        conditions.dedup();
         CallWords {
             position: route.position.clone(),
-            conditions,
+            condition: Some(route.conditions.iter().map(|it| self.term(from, to, it)).collect()),
             via: route.via.iter().map(|function| functions[*function].name.clone()).collect(),
             queue: None,
         }
     }
 
-    fn label(&self, from: Place, condition: &Condition) -> Option<String> {
-        let (Condition::Branch(function, _)
-        | Condition::Operand(function, _)
-        | Condition::Guard(function, ..)) = *condition;
-
-        let (labels, mut used) = (&self.source.options.conditions, self.used_labels.borrow_mut());
-        let wording = Wording::of_function(&self.program, function, labels, &mut used);
-
-        let label = match condition {
-            Condition::Branch(_, block) => wording.branch_label((function, *block)),
-            Condition::Operand(_, step) => wording.operand_label(function, *step),
-            Condition::Guard(_, _, blocks) => wording.guard_label(function, blocks)?,
-        };
-
-        // A reader would take `self` for that of the drawn caller.
-        let [own, drawn] = [function, from.host].map(|it| self.program.outline(it).self_type);
-        if own == drawn || !label.contains("self.") {
-            return Some(label);
-        }
-        Some(format!("{label} (in {})", self.program.model.graph.functions[function].name))
+    /// Returns the macro that makes a span, unless an attribute does.
+    fn macro_call(&self, place: Place) -> Option<&MacroCall> {
+        self.program.outline(place.host).macro_calls.iter().find(|call| call.line == place.line)
     }
 }
 
@@ -172,51 +121,80 @@ impl Search<'_, '_> {
         if let Some(known) = self.known.get(&function) {
             return known.clone();
         }
-
-        // Too far down, any route is taken to have no further condition.
         if depth > MAX_BETWEEN {
-            return Some(Route { has_other_reason: true, ..Route::default() });
+            return Some(Route::unknown(function));
         }
-        self.known.insert(function, None);
 
-        let mut all: Option<Route> = None;
+        // A recursive call is one more way, whose condition is not known yet.
+        self.known.insert(function, Some(Route::unknown(function)));
+
+        let mut ways = Vec::new();
+        if function == self.to.host && !self.to.is_whole {
+            ways.push(self.to_macro(function));
+        }
         for step in 0..self.chart.program.outline(function).steps.len() {
             let Some(inner) = self.through(function, step, depth) else { continue };
-            let route = self.within(function, step).followed_by(inner);
-            match &mut all {
-                Some(all) => all.merge(route),
-                None => all = Some(route),
-            }
+            ways.push(self.to_step(function, step).followed_by(step, inner));
         }
 
-        // The macro of a span is no step, unless a method is called on it.
-        if function == self.to.host && !self.to.is_whole {
-            all.get_or_insert(Route { has_other_reason: true, ..Route::default() });
-        }
+        let all = ways.into_iter().reduce(|one, other| self.merged(function, one, other));
         self.known.insert(function, all.clone());
         all
+    }
+
+    /// Returns what two ways from a function have in common.
+    fn merged(&self, function: usize, mut one: Route, other: Route) -> Route {
+        let pairs = one.conditions.iter().zip(&other.conditions);
+        let common = pairs.take_while(|(own, other)| own == other).count();
+
+        let is_whole = match (&one.conditions[common..], &other.conditions[common..]) {
+            ([], _) | (_, []) => true,
+            ([first], [second]) => self.are_if_and_else(first, second),
+            _ => false,
+        };
+        one.conditions.truncate(common);
+        if !is_whole {
+            one.conditions.push(Condition::new(function, Test::Unknown));
+        }
+
+        one.is_deferred |= other.is_deferred;
+        one.via.retain(|function| other.via.contains(function));
+        Route { position: other.position, ..one }
+    }
+
+    fn are_if_and_else(&self, first: &Condition, second: &Condition) -> bool {
+        let (Test::Branch(then), Test::Branch(otherwise)) = (&first.test, &second.test) else {
+            return false;
+        };
+        let block = &self.chart.program.outline(second.function).blocks[*otherwise];
+
+        first.calls == second.calls
+            && matches!(block.kind, BlockKind::Else(_))
+            && [block.choice, block.previous] == [Some(*then); 2]
     }
 
     /// Returns the routes from the callee of a step on, if that leads to the span.
     fn through(&mut self, function: usize, step: usize, depth: usize) -> Option<Route> {
         let (program, to) = (&self.chart.program, self.to);
-        let step = &program.outline(function).steps[step];
-        if function == to.host && !to.is_whole {
-            return (step.line == to.line).then(Route::default);
-        }
+        let name = |function: usize| program.model.graph.functions[function].short_name();
+        let is_between = |function: &usize| !self.chart.with_spans.contains(function);
 
-        let callee = match &step.kind {
+        let callee = match &program.outline(function).steps[step].kind {
             StepKind::Call { to, .. } => *to,
+            StepKind::Boundary(call) if call.is_unresolved && call.name == name(to.host) => to.host,
+
+            // It may also be to a function on the way.
             StepKind::Boundary(call) if call.is_unresolved => {
-                let name = program.model.graph.functions[to.host].short_name();
-                (call.name == name).then_some(to.host)?
+                let may_lead_on =
+                    self.distances.keys().any(|it| name(*it) == call.name && is_between(it));
+                return may_lead_on.then(|| Route::unknown(function));
             }
             _ => return None,
         };
         if callee == to.host && to.is_whole {
             return Some(Route::default());
         }
-        if !self.distances.contains_key(&callee) || self.chart.with_spans.contains(&callee) {
+        if !self.distances.contains_key(&callee) || !is_between(&callee) {
             return None;
         }
 
@@ -226,42 +204,31 @@ impl Search<'_, '_> {
     }
 
     /// Returns the way from the start of a function to one of its steps.
-    fn within(&self, function: usize, step: usize) -> Route {
+    fn to_step(&self, function: usize, step: usize) -> Route {
         let outline = self.chart.program.outline(function);
-        let blocks = blocks_around(outline, 0, outline.steps[step].block);
+        let tests = conditions::before_step(outline, step);
 
-        let guards = guards(outline, 0, step, &blocks).into_iter();
-        let mut conditions =
-            Vec::from_iter(guards.map(|it| Condition::Guard(function, it.index, it.blocks)));
+        let mut route = self.to_place(function, outline.steps[step].block, step, tests);
+        route.is_deferred |= outline.is_deferred(0, step);
+        route
+    }
 
-        // The future in the head of a `select!` arm runs whichever arm wins.
-        let is_branch = |block: &usize| match outline.blocks[*block].kind {
-            BlockKind::If(_) | BlockKind::ElseIf(_) | BlockKind::Else(_) => true,
-            BlockKind::ElseIfTest(_) => true,
-            BlockKind::Arm(_) => outline.blocks[*block].subject.is_some(),
-            _ => false,
-        };
-        let branches = blocks.iter().copied().filter(is_branch);
-        conditions.extend(branches.map(|block| Condition::Branch(function, block)));
+    /// Returns the same for the macro that makes the span.
+    fn to_macro(&self, function: usize) -> Route {
+        let Some(call) = self.chart.macro_call(self.to) else { return Route::unknown(function) };
+        let tests = conditions::before_macro(self.chart.program.outline(function), call);
+        self.to_place(function, call.block, call.next_step, tests)
+    }
 
-        let is_operand = outline.short_circuits.iter().any(|own| own.steps.contains(&step));
-        conditions.extend(is_operand.then_some(Condition::Operand(function, step)));
-
-        let is_spawned = blocks.iter().any(|block| outline.blocks[*block].kind == BlockKind::Spawn);
-        let program = &self.chart.program;
-        let before = TextRange { start: outline.body.start, end: (outline.steps[step].line, 0) };
+    fn to_place(&self, function: usize, block: usize, step: usize, tests: Vec<Test>) -> Route {
+        let (outline, ranks) =
+            (self.chart.program.outline(function), self.chart.program.ranks(function));
+        let mut blocks = outline.ancestors(block).map(|block| &outline.blocks[block]);
         Route {
-            conditions,
+            conditions: tests.into_iter().map(|test| Condition::new(function, test)).collect(),
             via: Vec::new(),
-            position: vec![program.ranks(function)[step]],
-            has_other_reason: has_question_mark(&program.code_in(function, before)),
-            is_deferred: is_spawned || outline.is_deferred(0, step),
+            position: vec![ranks.get(step).copied().unwrap_or(step)],
+            is_deferred: blocks.any(|block| block.kind == BlockKind::Spawn || block.is_deferred),
         }
     }
-}
-
-/// Whether code has the operator `?`, which follows an expression. In `{:?}` and `info!(?id)` it does not.
-fn has_question_mark(code: &str) -> bool {
-    let ends_expression = |last: char| last.is_alphanumeric() || ")]}".contains(last);
-    code.match_indices('?').any(|(at, _)| code[..at].ends_with(ends_expression))
 }

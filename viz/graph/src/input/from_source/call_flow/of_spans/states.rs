@@ -58,10 +58,21 @@ impl Source {
         state
     }
 
-    /// Returns the words for an event that names a record.
-    pub(super) fn record_words(&self, name: &str) -> Option<Placement> {
-        let [only] = self.find_states(name)[..] else { return None };
-        let State { fields, note, .. } = self.state(only);
+    /// Returns the words for an event whose title names a record, a variant, a field or a function.
+    pub(super) fn event_words(&self, title: &str) -> Option<Placement> {
+        let mut states = self.find_states(title);
+        states.extend(find_fields(&self.model, &title.replace("::", ".")));
+        states.dedup();
+        let functions =
+            Vec::from_iter(self.model.graph.functions.iter().filter(|it| it.name == title));
+
+        let State { fields, note, .. } = match (&states[..], &functions[..]) {
+            ([only], _) => self.state(*only),
+            ([], [only]) => {
+                State { note: self.note(&only.file, only.line, title), ..State::default() }
+            }
+            _ => return None,
+        };
         Some(Placement::Found(StepWords { fields, note, ..StepWords::default() }.into()))
     }
 }

@@ -14,7 +14,10 @@ impl Snapshot {
     pub fn of_spans(graph: &mut FlowGraph, recipe: &str) -> Snapshot {
         let mut calls =
             graph.annotations.calls.take().map_or_else(|| stages(graph), |calls| *calls);
-        calls.words = calls.words.into_iter().map(|(call, text)| (call, hash(&text))).collect();
+        for words in [&mut calls.words, &mut calls.earlier_words] {
+            *words =
+                std::mem::take(words).into_iter().map(|(call, text)| (call, hash(&text))).collect();
+        }
 
         // Neither the layout of a recipe nor the paths of its inputs change the chart.
         let mut keys: BTreeMap<String, serde_json::Value> =
@@ -52,8 +55,10 @@ impl Snapshot {
         let added = new.drawn.iter().filter(is_new).map(|call| change(ChangeKind::New, call));
 
         // A span that has lost its place has lost its words too.
-        let reworded =
-            old.words.difference(&new.words).filter(|(call, _)| new.drawn.contains(call));
+        let reworded = old
+            .words
+            .difference(&new.words)
+            .filter(|entry| new.drawn.contains(&entry.0) && !new.earlier_words.contains(entry));
         let reworded = reworded.map(|(NamedCall(_, callee), _)| Change {
             kind: ChangeKind::Outdated,
             text: format!(
@@ -75,7 +80,7 @@ fn stages(graph: &FlowGraph) -> DrawnCalls {
     let stages = names.filter(|name| graph.annotations.mark(name) != Some(Mark::Wait));
 
     let drawn: BTreeSet<_> = stages.map(|name| NamedCall(String::new(), name.clone())).collect();
-    DrawnCalls { recorded: drawn.clone(), drawn, words: BTreeSet::new() }
+    DrawnCalls { recorded: drawn.clone(), drawn, ..DrawnCalls::default() }
 }
 
 fn change(kind: ChangeKind, NamedCall(caller, callee): &NamedCall) -> Change {

@@ -9,6 +9,7 @@ mod guesses;
 mod maps;
 mod of_spans;
 mod omissions;
+mod span_runs;
 mod wording;
 
 use super::*;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use raftlens_model::conventions::{FILE, LINE};
+use raftlens_model::conventions::{FILE, LINE, QUEUE};
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 
 use super::*;
@@ -11,19 +11,19 @@ use crate::internal::{ContextTree, Limits, Scope};
 use crate::{Options, SpanSource};
 
 /// The spans that `tracing` would record of a source.
-struct Run<'a> {
+pub(super) struct Run<'a> {
     source: &'a str,
-    traces: TraceSet,
+    pub(super) traces: TraceSet,
 }
 
 impl<'a> Run<'a> {
-    fn new(source: &'a str) -> Run<'a> {
+    pub(super) fn new(source: &'a str) -> Run<'a> {
         let traces = TraceSet { resources: vec![Default::default()], spans: Vec::new() };
         Run { source, traces }
     }
 
     /// Adds a span on the first line that has `code`, and returns its index. Times are in milliseconds.
-    fn span(
+    pub(super) fn span(
         &mut self,
         parent: Option<usize>,
         name: &str,
@@ -51,7 +51,7 @@ impl<'a> Run<'a> {
         Some(self.traces.spans.len() - 1)
     }
 
-    fn chart(&self, source: &str) -> FlowGraph {
+    pub(super) fn chart(&self, source: &str) -> FlowGraph {
         let source = model(source).into();
         FlowGraph::call_flow_with_source(&self.traces, &source, &Options::default()).unwrap()
     }
@@ -213,7 +213,7 @@ fn a_recipe_names_steps_as_the_chart_does_and_shows_fields() {
 }
 
 #[test]
-fn a_label_holds_for_every_way_to_its_call() {
+fn a_label_is_the_whole_condition_of_its_call_or_absent() {
     // (the body of the caller, the label)
     let cases = [
         ("if a { if b { leaf() } }", "if a and b"),
@@ -226,8 +226,22 @@ fn a_label_holds_for_every_way_to_its_call() {
         ("if let Some(n) = find() { leaf() }", "if find() is Some(n)"),
         ("let _ = a || leaf();", "if !a"),
         ("if a == b { return } leaf()", "unless a == b"),
-        ("if a { return } if b { return } leaf()", ""),
-        ("if a { return } find()?;\n leaf()", ""),
+        ("if a { return } if b { return } leaf()", "unless a or b"),
+        ("if a { return } find()?;\n leaf()", "unless a or an earlier ? returns"),
+        ("if a || b { if c { leaf() } }", "if (a || b) and c"),
+        ("if a==b {} else { leaf() }", "unless a==b"),
+        ("if !a { return } if b { leaf() }", "if a and b"),
+        (
+            "match k { Kind::One if a => {} Kind::One => leaf() }",
+            "if k is Kind::One, but not Kind::One if a",
+        ),
+        ("if a { for n in all { leaf() } }", "if a, for n in all"),
+        ("if a { all.for_each(|_| leaf()) }", ""),
+        ("if a { ensure!(b); leaf() }", ""),
+        ("if a { for n in all { if b { return } } leaf() }", ""),
+        ("if a && is_on() { leaf() }", ""),
+        ("let skip = fail_point!(x); if !skip { leaf() }", ""),
+        ("find()?; leaf()", ""),
         ("for _ in 0..n { leaf() }", ""),
     ];
     for (body, label) in cases {
@@ -237,6 +251,7 @@ fn a_label_holds_for_every_way_to_its_call() {
             #[instrument] fn leaf() {{}}
             struct A; impl A {{ fn leaf(&self) {{}} fn relay(&self) {{ if self.is_up {{ leaf() }} }} }}
             struct B; impl B {{ fn leaf(&self) {{}} }}
+            #[cfg(not(feature = \"sim\"))] fn is_on() -> bool {{ true }}
             fn unknown<T>() -> T {{}}"
         );
         let mut run = Run::new(&source);
@@ -288,7 +303,8 @@ fn a_map_has_the_times_of_its_own_functions_below_its_root() {
     // Without lines, nothing tells the two functions `open` apart.
     run.traces.spans.iter_mut().for_each(|span| span.attributes.clear());
     let mut graph = model.call_flow(&Recipe::parse(recipe).unwrap().options()).unwrap().graph;
-    assert_eq!(model.add_times(&mut graph, &run.traces), Ok(0));
+    model.add_times(&mut graph, &run.traces).unwrap();
+    assert_eq!(names.map(|name| node(&graph, name).calls), [4, 0, 0, 0]);
 }
 
 #[test]
@@ -351,4 +367,129 @@ fn moor() {}
     for text in [">if is_late</text>", ">if is_dark</text>"] {
         assert_eq!(svg.matches(text).count(), 1, "{text}");
     }
+}
+
+/// Returns the edges of ten calls of `root`, of which the first few reach `one` and `two`.
+fn edges_with_counts(body: &str, counts: [u64; 2]) -> Vec<String> {
+    let source = format!(
+        "#[instrument] fn root() {{ {body} }}\n#[instrument] fn one() {{}}\n#[instrument] fn two() {{}}"
+    );
+    let mut run = Run::new(&source);
+    for call in 0..10 {
+        let root = run.span(None, "root", "fn root", call * 10..call * 10 + 9);
+        for ((name, count), start) in ["one", "two"].into_iter().zip(counts).zip(call * 10..) {
+            if call < count {
+                run.span(root, name, &format!("fn {name}"), start..start + 1);
+            }
+        }
+    }
+    edges(&run.chart(&source))
+}
+
+#[test]
+fn counts_refute_a_condition_or_show_that_an_exit_was_never_taken() {
+    assert_eq!(
+        edges_with_counts("if a { one(); two() }", [6, 3]),
+        ["root > one: ", "root > two: "]
+    );
+
+    let body = "if a { return } one(); if b { two() }";
+    assert_eq!(edges_with_counts(body, [10, 3])[1], "root > two: if b");
+    assert_eq!(edges_with_counts(body, [9, 3])[1], "root > two: unless a, and if b");
+}
+
+#[test]
+fn a_long_condition_has_two_lines_and_the_tooltip_has_all() {
+    let guards =
+        String::from_iter((0..9).map(|n| format!("if is_rejected_by_rule_{n} {{ return }} ")));
+    let source =
+        format!("#[instrument] fn root() {{ {guards} leaf() }}\n#[instrument] fn leaf() {{}}");
+    let mut run = Run::new(&source);
+    let root = run.span(None, "root", "fn root", 0..10);
+    run.span(root, "leaf", "fn leaf", 1..9);
+    run.span(None, "root", "fn root", 20..30);
+
+    let graph = run.chart(&source);
+    let lines = &graph.edges().next().unwrap().3.words;
+    assert!(
+        lines.len() == 2 && lines[0].starts_with('…') && lines[1].ends_with("rule_8"),
+        "{lines:?}"
+    );
+    assert!(
+        draw(&graph, &Default::default())
+            .unwrap()
+            .contains("unless is_rejected_by_rule_0 (in root)")
+    );
+}
+
+#[test]
+fn a_recorded_queue_has_its_count_and_its_wait_also_without_a_source() {
+    let mut run = Run::new(FERRY);
+    for (start, queue) in [(0, "Quay.lane"), (1_000, "Quay.lane"), (2_000, "priority")] {
+        let wait = run.span(None, "wait", "// wait", start..start + 1);
+        let board = run.span(wait, "board", "&car.span", start + 51..start + 60).unwrap();
+        run.traces.spans[board]
+            .attributes
+            .push(Attribute { key: QUEUE.into(), value: Value::Str(queue.into()) });
+    }
+
+    for graph in [run.chart(FERRY), FlowGraph::call_flow(&run.traces, &Options::default()).unwrap()]
+    {
+        assert_eq!(
+            edges(&graph),
+            [
+                "wait > Quay.lane: ",
+                "Quay.lane > board: ",
+                "wait > priority: ",
+                "priority > board: "
+            ]
+        );
+        assert!(draw(&graph, &Default::default()).unwrap().contains("2× · median wait 50.0 ms"));
+    }
+}
+
+#[test]
+fn a_channel_is_found_if_its_sender_awaits_the_reply_and_a_loop_drains_it() {
+    let source = "pub struct Job(Span); pub struct Mail(Span);
+        #[instrument] async fn submit(jobs: &Sender<Job>, mails: &Sender<Mail>) { jobs.send(Job); mails.send(Mail); reply.await }
+        fn work(jobs: Receiver<Job>) { for job in jobs { perform(job) } }
+        fn post(mails: Receiver<Mail>) { mails.recv(); }
+        fn main() { spawn(|| work(jobs)); spawn(|| post(mails)); submit() }
+        #[instrument] fn perform(job: Job) {}";
+    let mut run = Run::new(source);
+    let root = run.span(None, "submit", "fn submit", 0..10);
+    run.span(root, "perform", "fn perform", 2..8);
+    assert_eq!(
+        edges(&run.chart(source)),
+        ["submit > channel: send", "channel > perform: for loop in work"]
+    );
+}
+
+#[test]
+fn a_span_without_a_line_is_placed_if_only_one_site_can_have_made_it() {
+    let mut run = arrivals();
+    run.span(Some(0), "load", "fn load", 31..39);
+    run.traces.spans.iter_mut().for_each(|span| span.attributes.clear());
+
+    // Two functions are called `open`, and `load` has no span.
+    let graph = run.chart(FERRY);
+    assert!(node(&graph, "Quay::arrive").note.as_ref().unwrap().ends_with("Receives a car."));
+    assert_eq!(
+        ["count", "open", "load"].map(|name| node(&graph, name).owner == ["Quay"]),
+        [true, false, false]
+    );
+    assert!(graph.warnings()[0].starts_with("8 of 18 spans"), "{:?}", graph.warnings());
+    assert!(graph.warnings()[1].contains("with_line_number(true)"));
+}
+
+#[test]
+fn a_wrapper_and_a_raw_identifier_are_no_change_and_a_list_is_no_note() {
+    let source = "/// Goes by:\n/// - sea.\n/// - air.\n#[export]\n#[instrument]\nfn r#move() {}";
+    let mut run = Run::new(source);
+    let wrapper = run.span(None, "move_callback", "#[instrument]", 0..10);
+    run.span(wrapper, "r#move", "#[instrument]", 1..9);
+
+    let graph = run.chart(source);
+    assert_eq!(node(&graph, "move").note.as_deref(), Some("Goes by:"));
+    assert!(!graph.warnings().concat().contains("has changed"), "{:?}", graph.warnings());
 }
