@@ -54,7 +54,8 @@ impl ReadIdGen {
         ReadIdGen { prefix, count: 0 }
     }
 
-    /// The next ID, with the version and variant bits of a v4 UUID so that tools display it as one.
+    /// The UUID that raft-rs returns with the read index. It is a counter, with the version and
+    /// variant bits of a v4 UUID so that tools display it as one.
     pub fn new_v4(&mut self) -> Uuid {
         self.count += 1;
         let (high, low) = (self.prefix.to_be_bytes(), self.count.to_be_bytes());

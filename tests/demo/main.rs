@@ -6,6 +6,7 @@ mod basics;
 mod examples;
 mod injected_real;
 mod never_taken;
+mod read_path_words;
 mod reader_view;
 mod readme;
 mod shared_run;

@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
@@ -17,23 +17,31 @@ use crate::shared_run::demo;
 
 const EMBEDDED: &str = "src/cmd/demo/stage_charts.json";
 
-/// Returns the name, the recipe and the chart of each stage, for the spans of the demo.
-fn from_source() -> Vec<(String, Recipe, FlowGraph)> {
-    let spans = fs::read(demo().folder.path().join("out/traces.otlp.jsonl")).unwrap();
-    let traces: TraceSet = raftlens_tracer::format::read(&spans[..]).unwrap().traces;
-    let model = Arc::new(SourceModel::read(&["core/src".into()]).unwrap());
+pub(crate) static CORE: LazyLock<Arc<SourceModel>> =
+    LazyLock::new(|| Arc::new(SourceModel::read(&["core/src".into()]).unwrap()));
 
+pub(crate) static DEMO_SPANS: LazyLock<TraceSet> = LazyLock::new(|| {
+    let spans = fs::read(demo().folder.path().join("out/traces.otlp.jsonl")).unwrap();
+    raftlens_tracer::format::read(&spans[..]).unwrap().traces
+});
+
+/// Returns the name, the recipe and the chart of each stage, for the spans of the demo.
+pub(crate) fn from_source() -> Vec<(String, Recipe, FlowGraph)> {
     let mut charts = Vec::new();
     for block in recipe::blocks(&fs::read_to_string("docs/read-path.md").unwrap()) {
         let recipe = Recipe::parse(&block.text).unwrap();
         let mut options = CallFlowOptions::default();
         (options.title, options.spans.root) = (recipe.title.clone(), recipe.root.clone());
         options.edits = recipe.edits();
-        options.source = Some(SpanSource::new(Arc::clone(&model), &recipe.options()));
+        options.source = Some(SpanSource::new(Arc::clone(&CORE), &recipe.options()));
 
         let image = block.image.unwrap().path;
         let name = Path::new(&image).file_stem().unwrap().to_string_lossy().into_owned();
-        charts.push((name, recipe, CallFlow::of_program(&traces, None, &options).unwrap().graph));
+        charts.push((
+            name,
+            recipe,
+            CallFlow::of_program(&DEMO_SPANS, None, &options).unwrap().graph,
+        ));
     }
     charts
 }

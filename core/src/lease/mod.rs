@@ -49,7 +49,8 @@ enum Bound {
 /// ```
 #[derive(Debug)]
 pub struct Lease {
-    /// The expiry time; `None` if expired. A renewal must exceed a suspect bound to clear it.
+    /// The time at which the lease ends. It is `None` once expired. A renewal must exceed a suspect
+    /// bound to clear it.
     bound: Option<Bound>,
     max_lease: Duration,
     /// The remote lease is refreshed only when the bound has moved by more than this. Despite its

@@ -3,7 +3,7 @@
 /// The state of a lease at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseState {
-    /// A leader transfer or merge is in progress: leadership may end before the lease expires.
+    /// Leadership may end early, as in a transfer or a merge.
     Suspect,
     /// No other leader can exist: a local read is safe.
     Valid,

@@ -30,8 +30,8 @@ impl RequestInspector for Inspector<'_> {
 }
 
 impl<E: Engine> LocalReader<E> {
-    /// Looks up the delegate and validates the request, in TiKV's order: store, delegate, peer,
-    /// term, epoch, witness, data, flashback, policy.
+    /// The validation, which stops at the first failure. It has TiKV's order: store, delegate,
+    /// peer, term, epoch, witness, data, flashback, policy.
     pub(super) fn pre_propose_raft_command(
         &self,
         request: &RaftCmdRequest,
@@ -42,10 +42,7 @@ impl<E: Engine> LocalReader<E> {
             "LocalReader::pre_propose_raft_command"
         );
         let header = &request.header;
-        if header.store_id != self.store_id {
-            let error = Error::StoreNotMatch { expected: header.store_id, found: self.store_id };
-            return Err(NotHere::refuse(RejectReason::StoreIdMismatch, error));
-        }
+        self.check_store_id(request)?;
         let delegate =
             self.get_delegate(header.region_id).ok_or(NotHere::Redirect(RejectReason::NoRegion))?;
         Self::check_peer_id(request, &delegate)?;
@@ -69,8 +66,9 @@ impl<E: Engine> LocalReader<E> {
         }
     }
 
-    /// Chooses the request policy. The span is created after the decision, which takes only a few
-    /// comparisons, so that the policy needs no separate `record` call.
+    /// Passes only a plain read, on a leader that has a lease and has applied its term. The span is
+    /// created after the decision, which takes only a few comparisons, so that the policy needs no
+    /// separate `record` call.
     fn inspect(
         &self,
         request: &RaftCmdRequest,
@@ -85,6 +83,15 @@ impl<E: Engine> LocalReader<E> {
             later:
         );
         (policy, why)
+    }
+
+    fn check_store_id(&self, request: &RaftCmdRequest) -> Result<(), NotHere> {
+        let expected = request.header.store_id;
+        if expected == self.store_id {
+            return Ok(());
+        }
+        let error = Error::StoreNotMatch { expected, found: self.store_id };
+        Err(NotHere::refuse(RejectReason::StoreIdMismatch, error))
     }
 
     fn check_peer_id(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), NotHere> {
@@ -104,8 +111,8 @@ impl<E: Engine> LocalReader<E> {
             .map_err(|error| NotHere::refuse(RejectReason::TermMismatch, error))
     }
 
-    /// A mismatch is redirected: the Raft thread may have a newer epoch than this delegate (rule
-    /// M5).
+    /// Checks the region epoch. A mismatch is redirected: the Raft thread may have a newer epoch
+    /// than this delegate (rule M5).
     fn check_region_epoch(
         request: &RaftCmdRequest,
         delegate: &ReadDelegate,

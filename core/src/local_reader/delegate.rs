@@ -170,7 +170,8 @@ impl ReadDelegate {
         self.track_ver.bump();
     }
 
-    /// Checks that the leader lease covers a snapshot taken before `snapshot_at`.
+    /// The lease check: is the lease still valid after the snapshot? That was taken before
+    /// `snapshot_at`.
     #[inline]
     pub(crate) fn is_in_leader_lease(&self, snapshot_at: Instant) -> Result<(), RejectReason> {
         let _span = self.enter_is_in_leader_lease(snapshot_at);

@@ -189,8 +189,8 @@ impl<E: Engine> LocalReader<E> {
         checked: Checked,
         mut read: LocalRead<'_, E::Snapshot>,
     ) -> Option<LocalRejection> {
-        let Checked { found, lease_was_valid } = checked;
-        let delegate = match found {
+        let Checked { found: validation, lease_was_valid } = checked;
+        let delegate = match validation {
             Ok(delegate) => delegate,
             Err(rejection) => return self.reject_or_redirect(read, rejection),
         };
@@ -234,17 +234,20 @@ impl<E: Engine> LocalReader<E> {
         let strict = self.config.consistency == Consistency::Strict && self.rules.holds(Rule::X1);
         // Rule X1. Checked before the snapshot, which then contains every write that any node has
         // returned so far.
-        if strict && !delegate.progress.has_applied_all() {
+        let must_wait_for_apply = strict && !delegate.progress.has_applied_all();
+        if must_wait_for_apply {
             return Err(NotHere::Redirect(RejectReason::ApplyLag));
         }
         // Rule S1: snapshot, then clock, then lease. A lease that is valid after the snapshot was
         // valid when the snapshot was taken.
         let SnapshotInLease { snapshot, mode, taken_at, took } =
             self.take_snapshot(read.read_id, delegate);
-        if !lease_was_valid {
-            let in_lease = delegate.is_in_leader_lease(taken_at);
-            in_lease.map_err(|reason| NotHere::NotInLease(reason, took))?;
+        let lease_check = delegate.is_in_leader_lease(taken_at);
+        let lease_check = if lease_was_valid { Ok(()) } else { lease_check };
+        if let Err(reason) = lease_check {
+            return Err(NotHere::NotInLease(reason, took));
         }
+
         let reads_engine = matches!(read.request.read(), Some(ReadCommand::Get { .. }));
         let executes_at = reads_engine.then(|| self.clock.monotonic_raw_now());
         let mut response = delegate.execute(read.request, snapshot, mode);
@@ -297,7 +300,8 @@ impl<E: Engine> LocalReader<E> {
         }
     }
 
-    /// Sends the read to the Raft thread. If the mailbox is full or missing, fails the read and
+    /// Sends a read that was neither served nor refused to the Raft thread.
+    /// If the mailbox is full or missing, fails the read and
     /// returns that reason.
     fn redirect(&self, read: LocalRead<'_, E::Snapshot>) -> Option<RejectReason> {
         let _span = enter_function!("redirect", "LocalReader", "LocalReader::redirect");

@@ -140,8 +140,8 @@ impl<E: Engine> PollContext<E> {
         self.rules.holds(Rule::L15) && self.monotonic_raw_now() < self.votes_from
     }
 
-    /// Executes a read on the current state of the engine and adds the engine time to `waits`. A
-    /// `ReadIndex` command returns `read_index`.
+    /// Reads the current state of the engine. It adds the engine time to `waits`. A `ReadIndex`
+    /// command returns `read_index`.
     pub(crate) fn execute(
         &self,
         request: &RaftCmdRequest,
@@ -167,6 +167,7 @@ impl<E: Engine> PollContext<E> {
         }
     }
 
+    /// Reads one key.
     fn get_value(
         &self,
         key: &[u8],
@@ -184,6 +185,7 @@ impl<E: Engine> PollContext<E> {
         Ok(ReadValue::Value(found?))
     }
 
+    /// Takes a snapshot of the region.
     fn get_snapshot(&self, region: &Arc<Region>, waits: &mut ReadWaits) -> ReadValue<E::Snapshot> {
         let _span = enter_function!("get_snapshot", "PollContext", "PollContext::get_snapshot");
         let before = self.monotonic_raw_now();

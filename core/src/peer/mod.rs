@@ -215,10 +215,11 @@ pub(crate) struct Peer<E: Engine> {
     pub(crate) meta: PeerMeta,
     pub(crate) raft_group: RawNode<PeerStorage<E>>,
     pub(crate) leader_lease: Lease,
+    /// Reads wait here until their read index is confirmed, and the peer can serve it.
     pub(crate) pending_reads: ReadIndexQueue<E::Snapshot>,
     /// Pending proposals, in log order.
     pub(crate) proposals: VecDeque<Proposal<E::Snapshot>>,
-    /// Lease reads waiting for apply, in index order.
+    /// Lease reads wait here until the commit index is applied. They are in index order.
     pub(crate) lagging_reads: VecDeque<LaggingRead<E::Snapshot>>,
     /// The confirmed read at the head of the queue that was last found blocked.
     pub(crate) head_of_line: Option<HeadOfLine>,

@@ -47,7 +47,7 @@ impl<E: Engine> Peer<E> {
     pub(super) fn count_ack_for_newest_read(&mut self, message: &mut Message) {
         if message.get_msg_type() == MessageType::MsgHeartbeatResponse
             && message.context.is_empty()
-            && let Some(newest) = self.pending_reads.back_mut(self.rules)
+            && let Some(newest) = self.pending_reads.back_mut()
         {
             message.context = newest.id.as_bytes().to_vec().into();
         }

@@ -7,6 +7,7 @@ use crate::peer::context::PollContext;
 use crate::peer::fsm::Dequeued;
 use crate::request::callback::RaftCommand;
 use crate::request::policy::RequestPolicy;
+use crate::router::mailbox::MAILBOX;
 use crate::trace::context::HandOver;
 use crate::trace::spans::stage_span;
 
@@ -25,6 +26,7 @@ impl<E: Engine> Peer<E> {
         } else {
             stage_span!(
                 root: "propose", "Peer", "Peer::propose",
+                raftlens.queue = MAILBOX,
                 raft.store_id = ctx.store_id.0 as i64,
                 raft.region_id = self.region().id as i64,
                 raft.peer_id = self.meta.id as i64,

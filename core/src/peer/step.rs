@@ -89,6 +89,7 @@ impl<E: Engine> Peer<E> {
                 let dequeued_at = ctx.monotonic_raw_now();
                 let span = tracing::info_span!(
                     parent: None, "step", owner = "Peer", code.function.name = "Peer::step",
+                    raftlens.queue = "network and mailbox",
                     raft.store_id = ctx.store_id.0 as i64,
                     raft.region_id = self.region().id as i64,
                     raft.role = self.role_name(),

@@ -85,6 +85,7 @@ impl<E: Engine> Peer<E> {
         for write in entries.iter().filter_map(|entry| self.traced_write(entry)) {
             let span = stage_span!(
                 root: "on_persisted", "Peer", "Peer::on_persisted",
+                raftlens.queue = "unpersisted Raft log",
                 raft.store_id = ctx.store_id.0 as i64,
                 raft.region_id = self.region().id as i64,
                 wait.disk_ns = Empty,
@@ -119,6 +120,7 @@ impl<E: Engine> Peer<E> {
         let committed_at = write.committed_at?;
         let span = stage_span!(
             root: "answer_write", "Peer", "Peer::answer_write",
+            raftlens.queue = "Peer.proposals",
             raft.store_id = ctx.store_id.0 as i64,
             raft.region_id = self.region().id as i64,
             read.index = index as i64,

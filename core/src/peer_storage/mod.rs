@@ -138,7 +138,7 @@ impl<E: Engine> PeerStorage<E> {
         load::load(engine, region, peer)
     }
 
-    /// The highest commit index that another node can have seen from this peer (rule T3).
+    /// The highest commit index that another node can have seen. See rule T3.
     ///
     /// raft-rs may already know a higher one. This one advances only through
     /// [`set_hard_state`](PeerStorage::set_hard_state) and

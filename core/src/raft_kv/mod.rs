@@ -25,7 +25,7 @@ use crate::request::callback::{
 use crate::request::region_snapshot::{KeyValue, RegionSnapshot, ScanRange};
 use crate::request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
 use crate::trace::context::Tracer;
-use crate::trace::spans::{enter_function, lean_stage_span, stage_span};
+use crate::trace::spans::{data, enter_function, lean_stage_span, stage_span};
 
 /// Target region, peer and options of a request.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -348,7 +348,8 @@ impl<E: Engine> RaftKv<E> {
         Callback::local_read(region, Self::store_callback)
     }
 
-    /// Leaves the response in the caller's slot, or wakes the waiting future.
+    /// Hands the response to the caller. It stays in the caller's slot, or wakes the waiting
+    /// future.
     fn callback(reply_to: ReplyTo<E::Snapshot>, slot: &mut ResponseSlot<E::Snapshot>) {
         let _span = enter_function!("callback", "RaftKV", "RaftKv::callback");
         reply_to.take(slot);
@@ -368,16 +369,17 @@ impl<E: Engine> RaftKv<E> {
         self.router.read(LocalRead { request, read_id, slot, callback, deadline })
     }
 
-    /// The read callback; runs on the thread that produces the response.
+    /// The callback that `box_new_cb` created. It runs on the thread that produces the response.
     fn store_callback(reply_to: ReplyTo<E::Snapshot>, slot: &mut ResponseSlot<E::Snapshot>) {
         let _span = enter_function!("Callback::Read", "RaftKV", "Callback::Read");
+        data!(from = "RaftKv::box_new_cb");
         if let ResponseSlot::Ready(response) = slot {
             Self::on_read_result(response);
         }
         Self::callback(reply_to, slot);
     }
 
-    /// Binds the snapshot in a response to the term that served it (rule T8).
+    /// Binds a snapshot to its term. That is the term that served it (rule T8).
     fn on_read_result(response: &mut ReadResponse<E::Snapshot>) {
         let _span = enter_function!("on_read_result", "RaftKV", "RaftKv::on_read_result");
         let term = response.term;

@@ -197,7 +197,7 @@ impl<S> Callback<S> {
         }
     }
 
-    /// Delivers the read response in `slot`. It is not an error if the caller has stopped waiting.
+    /// Delivers a response or an error. That is in `slot`, and the caller may have stopped waiting.
     pub(crate) fn invoke_read(mut self, slot: &mut ResponseSlot<S>) {
         let _span = enter_function!("invoke_read", "Callback", "Callback::invoke_read");
         match std::mem::replace(&mut self.receiver, Receiver::None) {

@@ -41,11 +41,11 @@ impl RequestPolicy {
 /// Why a read needs ReadIndex instead of a lease read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotLocal {
-    /// The request sets `replica_read`.
+    /// The read may go to a follower: it sets `replica_read`.
     ReplicaRead,
-    /// The request sets `read_quorum`.
+    /// The caller asks for a quorum: it sets `read_quorum`.
     ReadQuorum,
-    /// No entry of the current term is applied yet (rule T1).
+    /// No entry of the current term is applied yet. See rule T1.
     AppliedTerm,
     /// The lease is expired, or there is none.
     LeaseExpired,
@@ -105,9 +105,18 @@ pub(crate) fn trace_policy(policy: RequestPolicy, why: Option<NotLocal>) {
             case!(policy.title(), "Peer", from = LeaseState::Suspect.title());
         }
         Some(NotLocal::AppliedTerm) => {
-            case!(policy.title(), "Peer", from = "Peer::has_applied_to_current_term");
+            case!("NotLocal::AppliedTerm", "Peer", from = "Peer::has_applied_to_current_term");
+            case!(policy.title(), "Peer", from = "NotLocal::AppliedTerm");
         }
-        None | Some(NotLocal::ReplicaRead | NotLocal::ReadQuorum) => case!(policy.title(), "Peer"),
+        Some(NotLocal::ReplicaRead) => {
+            case!("NotLocal::ReplicaRead", "Peer");
+            case!(policy.title(), "Peer", from = "NotLocal::ReplicaRead");
+        }
+        Some(NotLocal::ReadQuorum) => {
+            case!("NotLocal::ReadQuorum", "Peer");
+            case!(policy.title(), "Peer", from = "NotLocal::ReadQuorum");
+        }
+        None => case!(policy.title(), "Peer"),
     }
 }
 

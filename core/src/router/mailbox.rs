@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use crate::error::Error;
 use crate::ids::RegionId;
 use crate::router::message::PeerMsg;
-use crate::trace::spans::enter_function;
+use crate::trace::spans::{data, enter_function};
 
 /// An item in a poller's run queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +26,9 @@ pub(crate) enum Scheduled {
 /// exempt, because they are never resent and writes wait for them.
 const MESSAGES_MAX: usize = 65_536;
 
+/// The name of a mailbox in spans: the field that holds its messages.
+pub(crate) const MAILBOX: &str = "Queue.messages";
+
 /// Why a message was not enqueued. Contains the message.
 #[derive(Debug)]
 pub(crate) enum TrySendError<T> {
@@ -36,6 +39,7 @@ pub(crate) enum TrySendError<T> {
 }
 
 struct Queue<S> {
+    /// The region's mailbox, which a Raft thread empties in each poll round.
     messages: VecDeque<PeerMsg<S>>,
     commands: usize,
     /// The region is in its poller's queue, or being polled.
@@ -69,7 +73,7 @@ impl<S> Mailbox<S> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Enqueues `message` and wakes a poller, or returns the message.
+    /// Enqueues the message and wakes a Raft thread. Returns it if there is no room.
     pub(crate) fn try_send(&self, message: PeerMsg<S>) -> Result<(), TrySendError<PeerMsg<S>>> {
         let _span = matches!(message, PeerMsg::RaftCommand(_))
             .then(|| enter_function!("try_send", "RaftRouter/Router", "Mailbox::try_send"));
@@ -82,6 +86,8 @@ impl<S> Mailbox<S> {
                 return Err(TrySendError::Full(message));
             }
             queue.commands += 1;
+            data!(from = "PeerMsg::RaftCommand");
+            data!(to = MAILBOX);
         } else if queue.messages.len() - queue.commands >= MESSAGES_MAX
             && !matches!(message, PeerMsg::ApplyRes(_))
         {

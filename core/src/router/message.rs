@@ -311,7 +311,7 @@ pub(crate) struct CatchUp {
 pub(crate) enum PeerMsg<S> {
     /// From another peer.
     RaftMessage(Box<RaftMessage>),
-    /// From a client.
+    /// A client's request, with its callback.
     RaftCommand(Box<RaftCommand<S>>),
     /// From the apply worker.
     ApplyRes(ApplyRes),

@@ -15,7 +15,7 @@ use crate::request::callback::RaftCommand;
 use crate::router::mailbox::{Mailbox, Scheduled, TrySendError};
 use crate::router::message::{PeerMsg, RaftMessage};
 use crate::trace::context::Tracer;
-use crate::trace::spans::{enter_function, record, stage_span, variable};
+use crate::trace::spans::{data, enter_function, record, stage_span, variable};
 
 /// Maps regions to mailboxes.
 pub(crate) struct Router<S> {
@@ -103,7 +103,8 @@ impl<S> Router<S> {
         self.normals.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
     }
 
-    /// Sends a command, with the spans that the charts show. Other messages use [`Router::post`].
+    /// One router serves all regions of the store. This sends a command, with the spans that the
+    /// charts show; other messages use [`Router::post`].
     fn send(&self, region: RegionId, message: PeerMsg<S>) -> Result<(), TrySendError<PeerMsg<S>>> {
         let _span = enter_function!("send", "RaftRouter/Router", "Router::send");
         self.try_send(region, message)
@@ -121,8 +122,10 @@ impl<S> Router<S> {
         }
     }
 
+    /// Finds the region's mailbox in `Router.normals`.
     fn check_do(&self, region: RegionId) -> Option<Arc<Mailbox<S>>> {
         let _span = enter_function!("check_do", "RaftRouter/Router", "Router::check_do");
+        data!(from = "RaftCmdRequest::get_region_id");
         self.mailbox(region)
     }
 

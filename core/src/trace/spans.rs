@@ -8,7 +8,7 @@
 //! | wait: `raft.apply_wait`; retries: `raft.retry`, `raft.attempt` | INFO | if a read has one |
 //! | fact of the store: see `facts.rs` | INFO | if it is rare or slow |
 //! | function: every other function in the charts | TRACE | when enabled |
-//! | event `case`, `variable`, `struct`: the other chart nodes | TRACE | when enabled |
+//! | event `case`, `variable`, `struct`: the other chart nodes; `data`: an edge | TRACE | when enabled |
 //!
 //! Every stage and function carries `owner` (the clusters of its chart node, outermost first, joined by `/`) and
 //! `code.function.name` (the node, `Type::function`). Further attributes:
@@ -17,6 +17,7 @@
 //! |---|---|---|
 //! | `raft.store_id`, `raft.region_id`, `raft.peer_id` | | store, region and peer |
 //! | `raft.term`, `raft.role`, `raft.commit_index`, `raft.applied_index` | | the peer's state at that time |
+//! | `raftlens.queue` | | the queue that a stage or a message came through |
 //! | `read.id` | | the `Uuid` of a ReadIndex request |
 //! | `read.mode` | | the path that served the read, see `ReadMode` |
 //! | `read.policy` | | `ReadLocal`, `ReadIndex`, `StaleRead`, `Propose...` |
@@ -228,7 +229,14 @@ macro_rules! record {
     };
 }
 
+/// Emits an event for a value that passes between this function and another node: `data!(from = "Ready")`.
+macro_rules! data {
+    ($direction:ident = $node:expr) => {
+        tracing::trace!($direction = $node, "data")
+    };
+}
+
 pub(crate) use {
-    case, enter_function, function_span, lean_stage_span, record, record_fields, round_span,
+    case, data, enter_function, function_span, lean_stage_span, record, record_fields, round_span,
     stage_span, variable,
 };

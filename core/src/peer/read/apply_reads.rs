@@ -18,9 +18,11 @@ pub(crate) fn apply_reads_span<E: Engine>(
     peer: &Peer<E>,
     ctx: &PollContext<E>,
     read_index: u64,
+    queue: &'static str,
 ) -> tracing::Span {
     stage_span!(
         root: "apply_reads", "Peer", "Peer::apply_reads",
+        raftlens.queue = queue,
         raft.store_id = ctx.store_id.0 as i64,
         raft.region_id = peer.region().id as i64,
         raft.peer_id = peer.meta.id as i64,
@@ -77,8 +79,8 @@ pub(crate) fn record_apply<E: Engine>(
 }
 
 impl<E: Engine> Peer<E> {
-    /// Handles the read states of a Ready, then fails the remaining reads if the role changed. The
-    /// order matters because one Ready can carry both (rule T10).
+    /// Responds to the confirmed reads that can be served. Then it fails the remaining ones if the
+    /// role changed. The order matters because one Ready can carry both (rule T10).
     pub(crate) fn apply_reads(
         &mut self,
         ctx: &PollContext<E>,
@@ -157,19 +159,13 @@ impl<E: Engine> Peer<E> {
 
     /// Responds to the leader's confirmed reads, in order, until one has to wait.
     pub(crate) fn respond_leader_reads(&mut self, ctx: &PollContext<E>) {
-        while let Some(read) = self.next_leader_read(ctx) {
+        while let Some(read) = self.pending_reads.pop_front() {
+            if !self.ready_to_handle_read(&read) {
+                self.record_head_of_line(ctx, &read);
+                return self.pending_reads.push_front(read);
+            }
             self.response_read(ctx, read, false);
         }
-    }
-
-    fn next_leader_read(&mut self, ctx: &PollContext<E>) -> Option<ReadIndexRequest<E::Snapshot>> {
-        let read = self.pending_reads.pop_front()?;
-        if self.ready_to_handle_read(&read) {
-            return Some(read);
-        }
-        self.record_head_of_line(ctx, &read);
-        self.pending_reads.push_front(read);
-        None
     }
 
     /// Records a confirmed read that has to wait and blocks the reads behind it.
@@ -194,7 +190,7 @@ impl<E: Engine> Peer<E> {
         front.trace.filter(|_| was_ready && was_behind)
     }
 
-    /// Whether the leader may serve a confirmed read.
+    /// Whether the leader has applied enough, with no split or merge in progress.
     ///
     /// An entry of its term must be applied, so that the data contains every write acknowledged by
     /// earlier leaders (rule T4), and no split or merge may be in progress. The leader acknowledges
@@ -220,7 +216,9 @@ impl<E: Engine> Peer<E> {
         );
         while let Some(read) = self.pending_reads.pop_front() {
             // A caller that wants only the index does its own waiting (rule P8).
-            if read.wants_index_only() || self.ready_to_handle_unsafe_replica_read(&read) {
+            let is_ready =
+                read.wants_index_only() || self.ready_to_handle_unsafe_replica_read(&read);
+            if is_ready {
                 self.response_read(ctx, read, true);
             } else if self.exceeds_max_apply_lag(ctx, read.required_index()) {
                 self.refuse_lagging_read(read);
@@ -231,8 +229,8 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether this peer has applied the read index (rule T6), is not being merged away (rule P2)
-    /// and is not applying a snapshot (rule P3).
+    /// Whether this follower has applied the read index, with no merge or snapshot in progress. See
+    /// rules T6, P2 and P3.
     fn ready_to_handle_unsafe_replica_read(&self, read: &ReadIndexRequest<E::Snapshot>) -> bool {
         let _span = enter_function!(
             "ready_to_handle_unsafe_replica_read",

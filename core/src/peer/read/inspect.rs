@@ -93,13 +93,14 @@ impl<E: Engine> Peer<E> {
         state
     }
 
+    /// Whether this peer leads, with `check_quorum` on.
     fn in_lease(&self) -> bool {
         let _span = enter_function!("in_lease", "raft-rs", "Raft::in_lease");
         self.raft_group.raft.in_lease()
     }
 }
 
-/// Whether a read may join `pending`, the newest in-flight ReadIndex request.
+/// A read may join a request that is younger than one lease, unless the lease is suspect.
 ///
 /// Joining relies on the lease argument: acknowledgements of `pending` prove that no other leader
 /// exists until one election timeout after it was proposed. So it must be younger than one lease
@@ -112,6 +113,7 @@ pub(crate) fn can_amend_read<S>(
     now: Instant,
     rules: Rules,
 ) -> bool {
+    let _span = enter_function!("can_amend_read", "Peer/if is_leader", "can_amend_read");
     let is_trusted = lease != LeaseState::Suspect || !rules.holds(Rule::B2);
     let is_recent = lease_end_of(pending.propose_time) > now || !rules.holds(Rule::B1);
     is_trusted && is_recent

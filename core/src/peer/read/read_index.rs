@@ -25,7 +25,7 @@ use crate::request::callback::RaftCommand;
 use crate::router::message::Payload;
 use crate::rules::{Rule, fail_point};
 use crate::trace::context::HandOver;
-use crate::trace::spans::{case, enter_function, function_span, variable};
+use crate::trace::spans::{case, data, enter_function, function_span, variable};
 
 impl<E: Engine> Peer<E> {
     /// Proposes a ReadIndex request, or adds the read to one that is in flight.
@@ -58,25 +58,39 @@ impl<E: Engine> Peer<E> {
             let _span = enter_function!("is_leader", "Peer/if is_leader", "Peer::is_leader");
             self.is_leader()
         };
-        let read = if is_leader {
-            match self.join_pending_read(ctx, read) {
-                Some(read) => read,
-                None => return,
-            }
-        } else if self.raft_group.raft.leader_id == raft::INVALID_ID {
-            return self.read_without_leader(ctx, read);
-        } else if let Err(error) = ctx.disk_space.check() {
-            // With a full disk, this peer may never apply the read index (rule P11).
-            return read.command.callback.fail(error, self.term());
+        let not_joined_or_failed = if is_leader {
+            self.join_pending_read(ctx, read)
         } else {
-            read
+            self.admit_follower_read(ctx, read)
         };
-        // Use the start of the poll round, which precedes the call into raft-rs (rule L1).
-        self.propose_read_index(ctx, read, ctx.now, &span);
+        if let Some(read) = not_joined_or_failed {
+            // Use the start of the poll round, which precedes the call into raft-rs (rule L1).
+            self.propose_read_index(ctx, read, ctx.now, &span);
+        }
     }
 
-    /// Rejects ReadIndex during a split or merge: another region may already serve the range (rules
-    /// M2, M3).
+    /// Fails a read that this follower cannot serve; otherwise returns it.
+    fn admit_follower_read(
+        &mut self,
+        ctx: &mut PollContext<E>,
+        read: WaitingRead<E::Snapshot>,
+    ) -> Option<WaitingRead<E::Snapshot>> {
+        let knows_leader = self.raft_group.raft.leader_id != raft::INVALID_ID;
+        if !knows_leader {
+            self.read_without_leader(ctx, read);
+            return None;
+        }
+
+        // With a full disk, this peer may never apply the read index (rule P11).
+        if let Err(error) = ctx.disk_space.check() {
+            read.command.callback.fail(error, self.term());
+            return None;
+        }
+        Some(read)
+    }
+
+    /// Refuses reads during a split or merge. Another region may already serve the range (rules M2,
+    /// M3).
     fn pre_read_index(&self) -> Result<(), Error> {
         let _span = enter_function!("pre_read_index", "Peer", "Peer::pre_read_index");
         let region = self.region_id();
@@ -108,17 +122,18 @@ impl<E: Engine> Peer<E> {
         let now = ctx.monotonic_raw_now();
         let lease_clock = &self.leader_lease;
         let end_of = |sent_at: Instant| lease_clock.next_expired_time(sent_at);
-        let Some(pending) = self.pending_reads.back_mut(self.rules) else { return Some(read) };
+        let Some(pending) = self.pending_reads.back_mut() else { return Some(read) };
         variable!(
             "Peer::pending_reads",
             "Peer/pending_reads",
             from = "ReadIndexQueue::back_mut",
             flow = "data"
         );
-        if !can_amend_read(pending, lease, end_of, now, self.rules) {
+        let can_amend_read = can_amend_read(pending, lease, end_of, now, self.rules);
+        if !can_amend_read {
             return Some(read);
         }
-        case!("can_amend_read", "Peer/if is_leader", from = "Peer::read_index");
+
         let span = tracing::Span::current();
         match (pending.trace, read.trace) {
             // An internal request, such as a lease renewal, has no trace. The rest of its heartbeat
@@ -150,7 +165,8 @@ impl<E: Engine> Peer<E> {
         let before = (self.pending_read_count(), self.ready_read_count());
         self.raft_read_index(id);
         let after = (self.pending_read_count(), self.ready_read_count());
-        if before == after && self.is_leader() && self.rules.holds(Rule::T12) {
+        let dropped_by_raft = before == after && self.is_leader() && self.rules.holds(Rule::T12);
+        if dropped_by_raft {
             // raft-rs silently drops the request if no entry of the term is committed yet. Only the
             // unchanged counts reveal that (rules T2, T12).
             self.message_traces.remove(id.as_bytes());
@@ -178,8 +194,10 @@ impl<E: Engine> Peer<E> {
         self.raft_group.raft.ready_read_count()
     }
 
+    /// A leader asks a quorum by heartbeats, and a follower asks the leader.
     fn raft_read_index(&mut self, id: Uuid) {
         let _span = enter_function!("read_index", "raft-rs", "RawNode::read_index");
+        data!(from = "ReadIdGen::new_v4");
         self.raft_group.read_index(id.as_bytes().to_vec());
     }
 
@@ -214,6 +232,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
+    /// Asks PD for the leader.
     fn query_region_leader(&self, ctx: &mut PollContext<E>) {
         let _span = enter_function!(
             "query_region_leader",

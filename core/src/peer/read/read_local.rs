@@ -13,7 +13,7 @@ use crate::request::callback::{RaftCommand, ReadMode, ReadResponse, ReadValue, R
 use crate::request::checks::check_region_epoch;
 use crate::rules::Rule;
 use crate::trace::context::HandOver;
-use crate::trace::spans::enter_function;
+use crate::trace::spans::{enter_function, function_span};
 
 impl<E: Engine> Peer<E> {
     /// Serves a read under the lease. Under strict consistency the read first waits until every
@@ -21,17 +21,20 @@ impl<E: Engine> Peer<E> {
     pub(crate) fn read_local(
         &mut self,
         ctx: &PollContext<E>,
-        command: RaftCommand<E::Snapshot>,
+        mut command: RaftCommand<E::Snapshot>,
         dequeued: Dequeued,
     ) {
-        let _span = enter_function!("read_local", "Peer", "Peer::read_local");
+        let span = function_span!("read_local", "Peer", "Peer::read_local");
+        let _entered = span.enter();
         let index = {
             let _span = enter_function!("commit_index", "PeerStorage", "PeerStorage::commit_index");
             // The highest index that another node can have seen is the storage's commit index, not
             // the one in raft-rs (rule T3).
             self.storage().commit_index()
         };
-        if self.strict && self.storage().applied_index() < index {
+        let must_wait_for_apply = self.strict && self.storage().applied_index() < index;
+        if must_wait_for_apply {
+            command.trace = ctx.tracer.context_of(&span).or(command.trace);
             let (since, mailbox_wait) = (dequeued.at, dequeued.mailbox_wait);
             return self.lagging_reads.push_back(LaggingRead {
                 index,
@@ -57,7 +60,7 @@ impl<E: Engine> Peer<E> {
         while self.lagging_reads.front().is_some_and(|read| read.index <= applied) {
             let Some(read) = self.lagging_reads.pop_front() else { return };
             drop(read.apply_wait);
-            let span = apply_reads_span(self, ctx, read.index);
+            let span = apply_reads_span(self, ctx, read.index, "Peer.lagging_reads");
             ctx.tracer.follow(&span, read.command.trace, HandOver::Apply);
             let _entered = span.enter();
             let apply = ctx.monotonic_raw_now().saturating_since(read.since);
@@ -72,7 +75,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Executes a read on the current state of the engine.
+    /// Builds the response to a read.
     pub(crate) fn handle_read(
         &self,
         ctx: &PollContext<E>,

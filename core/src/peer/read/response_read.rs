@@ -5,7 +5,7 @@ use crate::error::{Error, reason};
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::peer::read::apply_reads::{apply_reads_span, record_apply};
-use crate::peer::read::queue::{ReadIndexRequest, WaitingRead};
+use crate::peer::read::queue::{PENDING_READS, ReadIndexRequest, WaitingRead};
 use crate::peer::read::read_index::split_wait;
 use crate::request::ReadCommand;
 use crate::request::callback::{RaftCommand, ReadMode};
@@ -26,7 +26,7 @@ struct Confirmed {
 }
 
 impl<E: Engine> Peer<E> {
-    /// Responds to all commands of a confirmed request. `replica_read` is true if this peer is not
+    /// Responds to each read of a confirmed request. `replica_read` is true if this peer is not
     /// the leader now; commands that only the leader may serve then fail as stale (rule T11).
     pub(crate) fn response_read(
         &mut self,
@@ -65,7 +65,7 @@ impl<E: Engine> Peer<E> {
         let span = if read.command.callback.is_none() {
             tracing::Span::none()
         } else {
-            apply_reads_span(self, ctx, confirmed.index)
+            apply_reads_span(self, ctx, confirmed.index, PENDING_READS)
         };
         // If it was confirmed in an earlier poll round, it has been waiting for apply since then.
         let waited_for_apply = confirmed.at.is_some_and(|at| at < ctx.now);

@@ -79,7 +79,7 @@ impl Merging {
 
 /// The source side of a merge.
 impl<E: Engine> Peer<E> {
-    /// Whether reads are blocked because this region is being merged away (rule M3).
+    /// Whether this region is being merged away. That blocks reads (rule M3).
     pub(crate) fn is_merging(&self) -> bool {
         let _span = enter_function!("is_merging", "Peer", "Peer::is_merging");
         let has_inherited = self.merging.inherited_index > self.storage().applied_index();

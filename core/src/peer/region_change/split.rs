@@ -19,7 +19,7 @@ use crate::rules::Rule;
 use crate::trace::spans::enter_function;
 
 impl<E: Engine> Peer<E> {
-    /// Whether a split is committed but not yet applied here (rule M2).
+    /// Whether a committed split is not yet applied. See rule M2.
     pub(crate) fn is_splitting(&self) -> bool {
         let _span = enter_function!("is_splitting", "Peer", "Peer::is_splitting");
         self.last_committed_split_index > self.storage().applied_index()

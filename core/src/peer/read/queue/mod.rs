@@ -16,7 +16,10 @@ use crate::request::ReadCommand;
 use crate::request::callback::RaftCommand;
 use crate::rules::{Rule, RuleId, Rules};
 use crate::trace::context::TraceContext;
-use crate::trace::spans::{enter_function, record};
+use crate::trace::spans::{data, enter_function, record};
+
+/// The name of this queue in spans.
+pub(crate) const PENDING_READS: &str = "Peer.pending_reads";
 
 /// A command that waits for a read index.
 #[derive(Debug)]
@@ -75,11 +78,12 @@ impl<S> ReadIndexRequest<S> {
         self.reads.iter().all(|read| read.command.request.read() == Some(&ReadCommand::ReadIndex))
     }
 
-    /// Adds a read to the batch.
+    /// Lets the read join that request.
     pub(crate) fn push_command(&mut self, read: WaitingRead<S>) {
         let _span =
             enter_function!("push_command", "ReadIndexRequest", "ReadIndexRequest::push_command");
         self.joined_index = self.joined_index.max(read.joined_at_index);
+        data!(to = PENDING_READS);
         self.reads.push(read);
     }
 
@@ -146,9 +150,11 @@ impl<S> ReadIndexQueue<S> {
             self.retry_countdown = retry_ticks;
         }
         self.context_insert(read.id);
+        data!(to = PENDING_READS);
         self.reads.push_back(read);
     }
 
+    /// Files the request under its UUID.
     fn context_insert(&mut self, id: Uuid) {
         let _span =
             enter_function!("context_insert", "ReadIndexQueue", "ReadIndexQueue::context_insert");
@@ -158,13 +164,14 @@ impl<S> ReadIndexQueue<S> {
             fields = "reads|ready_cnt|handled_cnt|contexts|retry_countdown",
             port = "contexts"
         );
+        data!(from = "ReadIdGen::new_v4");
         self.contexts.insert(id, self.handled_cnt + self.reads.len());
     }
 
-    /// The newest request if it is unconfirmed. Only this one can be joined (rule B6).
-    pub(crate) fn back_mut(&mut self, rules: Rules) -> Option<&mut ReadIndexRequest<S>> {
+    /// The newest request, if it is still in flight. Only this one can be joined (rule B6).
+    pub(crate) fn back_mut(&mut self) -> Option<&mut ReadIndexRequest<S>> {
         let _span = enter_function!("back_mut", "Peer/if is_leader", "ReadIndexQueue::back_mut");
-        let is_confirmed = self.ready_cnt == self.reads.len() && rules.holds(RuleId::B6);
+        let is_confirmed = self.ready_cnt == self.reads.len() && self.rules.holds(RuleId::B6);
         if is_confirmed { None } else { self.reads.back_mut() }
     }
 
@@ -203,7 +210,7 @@ impl<S> ReadIndexQueue<S> {
         self.reads.get(position)?.trace
     }
 
-    /// Confirms a leader's requests. Confirming one also confirms all earlier ones.
+    /// Gives confirmed requests their read index. Confirming one also confirms all earlier ones.
     pub(crate) fn advance_leader_reads(
         &mut self,
         confirmations: impl IntoIterator<Item = Confirmation>,
@@ -219,7 +226,7 @@ impl<S> ReadIndexQueue<S> {
         }
     }
 
-    /// Confirms a follower's requests. A request whose response was lost inherits the index of a
+    /// Gives requests the read index from the leader. A request whose response was lost inherits the index of a
     /// later one; its index is never lowered or left unset (rule P5).
     pub(crate) fn advance_replica_reads(
         &mut self,
@@ -259,13 +266,15 @@ impl<S> ReadIndexQueue<S> {
         self.ready_cnt = self.ready_cnt.max(position + 1);
     }
 
+    /// Finds the request by its UUID.
     fn contexts_remove(&mut self, id: Uuid) -> Option<usize> {
         let _span = enter_function!("contexts_remove", "Peer", "ReadIndexQueue::contexts_remove");
+        data!(from = "ReadState");
         let position = self.contexts.remove(&id)?.checked_sub(self.handled_cnt)?;
         (position >= self.ready_cnt && position < self.reads.len()).then_some(position)
     }
 
-    /// Pops the oldest request if it is confirmed.
+    /// Takes the oldest request from `pending_reads`, if it is confirmed.
     pub(crate) fn pop_front(&mut self) -> Option<ReadIndexRequest<S>> {
         let _span = enter_function!("pop_front", "Peer/pending_reads", "ReadIndexQueue::pop_front");
         self.ready_cnt = self.ready_cnt.checked_sub(1)?;
@@ -273,7 +282,7 @@ impl<S> ReadIndexQueue<S> {
         self.reads.pop_front()
     }
 
-    /// Puts back a confirmed request that cannot be served yet.
+    /// Puts the request back, to wait for apply.
     pub(crate) fn push_front(&mut self, read: ReadIndexRequest<S>) {
         let _span =
             enter_function!("push_front", "Peer/pending_reads", "ReadIndexQueue::push_front");

@@ -114,16 +114,16 @@ fn push_front_restores_the_head() {
 #[test]
 fn only_the_newest_unconfirmed_read_may_be_joined() {
     let (mut queue, _answers) = queue_of(&[1, 2]);
-    assert_eq!(queue.back_mut(Rules::ALL_ON).unwrap().id, id(2));
+    assert_eq!(queue.back_mut().unwrap().id, id(2));
     queue.advance_leader_reads([confirmed(2, 8)], at(5));
-    assert!(queue.back_mut(Rules::ALL_ON).is_none(), "its round is over");
+    assert!(queue.back_mut().is_none(), "its round is over");
 }
 
 #[test]
 fn a_role_change_clears_what_is_not_confirmed() {
     let (mut queue, mut answers) = queue_of(&[1, 2, 3]);
     let (joined, mut joined_answer) = waiting(None);
-    queue.back_mut(Rules::ALL_ON).unwrap().push_command(joined);
+    queue.back_mut().unwrap().push_command(joined);
     queue.advance_leader_reads([confirmed(1, 7)], at(5));
     queue.clear_uncommitted_on_role_change(REGION, 6);
     assert!(answers[0].try_recv().is_err(), "a confirmed read stays");

@@ -1,0 +1,158 @@
+//! The queues, conditions and data edges of the read path, by name. They are read off `core/src`, and not off a chart.
+
+use std::process::Command;
+use std::sync::Arc;
+
+use raftlens_tracer::model::TraceSet;
+use raftlens_viz::from_source::recipe::{Recipe, blocks};
+use raftlens_viz::{CallFlow, CallFlowOptions, FlowGraph, SpanSource};
+
+use crate::stage_charts::{CORE, DEMO_SPANS, from_source};
+
+/// Each queue, with the only step that takes work from it.
+const QUEUES: [(&str, &str); 4] = [
+    ("Queue.messages", "propose"),
+    ("Peer.pending_reads", "apply_reads"),
+    ("Peer.lagging_reads", "apply_reads"),
+    ("Peer.proposals", "answer_write"),
+];
+
+fn script_spans() -> TraceSet {
+    let folder = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.args(["sim", "--script", "examples/read_modes.sim", "-o"]).arg(folder.path());
+    assert!(command.output().unwrap().status.success());
+
+    let spans = std::fs::read(folder.path().join("script.otlp.jsonl")).unwrap();
+    raftlens_tracer::format::read(&spans[..]).unwrap().traces
+}
+
+/// Draws spans from a root, with further keys of a recipe.
+fn chart(traces: &TraceSet, root: &str, keys: &str) -> FlowGraph {
+    let recipe =
+        Recipe::parse(&format!("trace = 't'\nsource = '.'\nstyle = 'spans'\n{keys}")).unwrap();
+    let mut options = CallFlowOptions::default();
+    (options.spans.root, options.edits, options.max_nodes) =
+        (Some(root.to_owned()), recipe.edits(), recipe.max_nodes);
+    options.source = Some(SpanSource::new(Arc::clone(&CORE), &recipe.options()));
+    CallFlow::of_program(traces, None, &options).unwrap().graph
+}
+
+fn heads<'a>(graph: &'a FlowGraph, tail: &str) -> Vec<&'a str> {
+    let own = graph.edges().filter(|(_, from, ..)| graph.node(*from).title == tail);
+    own.map(|(_, _, to, _)| graph.node(to).title.as_str()).collect()
+}
+
+#[track_caller]
+fn label(graph: &FlowGraph, tail: &str, head: &str) -> String {
+    let mut edges = graph.edges();
+    let found = edges
+        .find(|(_, from, to, _)| graph.node(*from).title == tail && graph.node(*to).title == head);
+    found.unwrap_or_else(|| panic!("no edge from {tail} to {head}")).3.words.join(" ")
+}
+
+#[track_caller]
+fn assert_nothing_false(graph: &FlowGraph) {
+    for (queue, step) in QUEUES {
+        assert!(
+            heads(graph, queue).iter().all(|head| *head == step),
+            "{queue}: {:?}",
+            heads(graph, queue)
+        );
+    }
+    for (.., edge) in graph.edges() {
+        let text = edge.words.join(" ");
+        let switches = ["rules", "Rule", "lease_was_valid", "fail_point", "spans_enabled"];
+        assert!(!switches.iter().any(|word| text.contains(word)), "{text}");
+    }
+}
+
+#[track_caller]
+fn assert_joining(graph: &FlowGraph) {
+    assert!(label(graph, "read_index", "back_mut").ends_with("if is_leader"));
+    assert!(label(graph, "read_index", "push_command").ends_with("and can_amend_read"));
+    assert_eq!(heads(graph, "push_command"), ["Peer.pending_reads"]);
+    assert_eq!(heads(graph, "Peer.pending_reads"), ["apply_reads"]);
+}
+
+#[test]
+fn without_a_recipe_each_stage_has_the_later_ones_and_their_queues() {
+    for traces in [&*DEMO_SPANS, &script_spans()] {
+        let below: [(&str, &[&str]); 5] = [
+            ("async_snapshot", &["send", "Queue.messages", "propose", "inspect", "apply_reads"]),
+            (
+                "route",
+                &["Queue.messages", "propose", "inspect", "Peer.pending_reads", "apply_reads"],
+            ),
+            ("propose", &["inspect", "Peer.pending_reads", "apply_reads"]),
+            ("inspect", &["RequestPolicy::ReadIndex"]),
+            ("apply_reads", &["response_read"]),
+        ];
+        for (root, titles) in below {
+            let graph = chart(traces, root, "");
+            assert_nothing_false(&graph);
+            for title in titles {
+                assert!(
+                    graph.nodes().any(|(_, node)| node.title == *title),
+                    "{root} lacks {title}"
+                );
+            }
+        }
+
+        let whole = chart(traces, "propose", "max-nodes = 400");
+        assert_nothing_false(&whole);
+        assert_joining(&whole);
+        assert_eq!(label(&whole, "propose", "read_index"), "case RequestPolicy::ReadIndex");
+    }
+}
+
+#[test]
+fn a_recipe_that_names_a_withdrawn_queue_or_condition_gets_a_warning() {
+    let keys = "show = ['get_store_commit_index', 'back_mut', 'push_command', 'apply_reads']
+        highlight = 'Peer.proposals'
+        conditions = { '!lease_was_valid' = 'ReadLocal' }";
+    let graph = chart(&script_spans(), "propose", keys);
+    assert_joining(&graph);
+
+    let warnings = graph.warnings().concat();
+    assert!(
+        warnings.contains("Peer.proposals") && warnings.contains("lease_was_valid"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn the_six_charts_have_their_conditions_and_their_data() {
+    let charts = from_source();
+    let graph = |name: &str| &charts.iter().find(|chart| chart.0 == name).unwrap().2;
+    let recipes = blocks(include_str!("../../docs/read-path.md"));
+    assert!(recipes.iter().all(|recipe| !recipe.text.contains("conditions")));
+    for (.., graph) in &charts {
+        assert_nothing_false(graph);
+    }
+
+    assert_eq!(heads(graph("async_snapshot"), "box_new_cb"), ["Callback::Read"]);
+    assert!(
+        label(graph("async_snapshot"), "propose_raft_command", "execute")
+            .ends_with("lease_check is Err(reason)")
+    );
+    assert_eq!(heads(graph("router_send"), "Queue.messages"), ["propose"]);
+
+    let outcomes =
+        graph("inspect").nodes().filter(|(_, node)| node.title.starts_with("RequestPolicy"));
+    assert_eq!(outcomes.count(), 2);
+    assert_eq!(heads(graph("inspect"), "LeaseState::Valid"), ["RequestPolicy::ReadLocal"]);
+
+    assert_eq!(
+        label(graph("read_local"), "read_local", "handle_read"),
+        "unless must_wait_for_apply"
+    );
+    assert_joining(graph("read_index"));
+    assert_eq!(heads(graph("read_index"), "ReadIdGen::new_v4"), ["read_index", "context_insert"]);
+
+    assert_eq!(heads(graph("apply_reads"), "Ready"), ["ReadState"]);
+    assert_eq!(
+        label(graph("apply_reads"), "apply_reads", "advance_replica_reads"),
+        "if !is_leader()"
+    );
+}
