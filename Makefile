@@ -140,9 +140,9 @@ manual-charts:
 	$(CARGO) run $(RELEASE) -- demo
 	$(CARGO) run $(RELEASE) -- draw docs/
 
-## Regenerate the SVG files of the reference charts.
+## Regenerate the SVG files of the reference charts, and those that the docs draw by a command.
 pictures: setup
-	export UPDATE_GOLDENFILES=1; $(TEST) --test cli chart_pictures::
+	export UPDATE_GOLDENFILES=1; $(TEST) --test cli -- chart_pictures:: doc_pictures::
 
 ## Regenerate the pictures of dot/QUESTIONS.md from simulated runs.
 questions: test-cli

@@ -1,5 +1,4 @@
-//! Checks that the SVG next to each chart in `dot/`, and the README's call flow, match what
-//! `raftlens` draws now.
+//! Checks that the SVG next to each chart in `dot/` matches what `raftlens` draws now.
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --test cli chart_pictures::` (`make pictures`) regenerates
 //! them. Review the diff.
@@ -38,7 +37,7 @@ fn assert_is_current(picture: &Path, drawn: &str) {
 
 /// The simulator repeats this run exactly.
 #[test]
-fn the_call_flow_of_the_readme_is_up_to_date() {
+fn only_the_call_flow_of_slow_has_the_diagnosis() {
     let directory = tempfile::tempdir().unwrap();
     let raftlens = |line: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
@@ -56,8 +55,6 @@ fn the_call_flow_of_the_readme_is_up_to_date() {
     // Only `slow` has the diagnosis.
     assert!(!drawn.contains(has_finding) && !drawn.contains("quorum_network"), "{drawn}");
     assert!(drawn.contains(">async_snapshot: 1,008 reads<") && drawn.contains("% of the time"));
-    let picture = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/read-path.svg");
-    assert_is_current(&picture, &raftlens("draw run/seed-1.otlp.jsonl --no-script"));
 }
 
 #[test]

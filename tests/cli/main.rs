@@ -8,6 +8,8 @@ mod chart_pictures;
 mod check;
 mod convert;
 mod diff;
+#[cfg(unix)]
+mod doc_pictures;
 mod docs;
 mod dot;
 mod draw;

@@ -304,16 +304,12 @@ fn a_logged_request_has_a_lifeline_for_each_node() {
 }
 
 #[test]
-fn the_readme_picture_is_current() {
+fn explain_and_draw_give_the_same_sequence() {
     let directory = tempfile::tempdir().unwrap();
     let run = |command: &str| stdout(directory.path(), command);
     run("sim --inject disk_sync --seeds 7 -o .");
     assert!(run("explain seed-7.otlp.jsonl -o why.svg").contains("cause[disk_sync]"));
     let drawn = fs::read_to_string(directory.path().join("why.svg")).unwrap();
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write("docs/slow-read.svg", &drawn).unwrap();
-    }
-    assert!(fs::read_to_string("docs/slow-read.svg").unwrap() == drawn, "UPDATE_GOLDENFILES=1");
     assert!(run("draw seed-7.otlp.jsonl --sequence") == drawn);
     for (name, start) in [("why.png", "\u{fffd}PNG"), ("why.pdf", "%PDF"), ("why.mmd", "sequenceD")]
     {

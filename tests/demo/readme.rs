@@ -29,8 +29,10 @@ fn readme_commands_work() {
     let scripts = scripts(include_str!("../../README.md"));
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(&folder.path().join("out"));
-    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("core");
-    std::os::unix::fs::symlink(core, folder.path().join("core")).unwrap();
+    for name in ["core", "examples"] {
+        let original = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
+        std::os::unix::fs::symlink(original, folder.path().join(name)).unwrap();
+    }
 
     for script in scripts {
         run(script, folder.path());
