@@ -495,3 +495,16 @@ fn the_root_module_of_tracing_chrome_joins_its_tree_without_locations() {
     assert_eq!(span("main").text("chrome.category"), Some("mailer"));
     assert_eq!(span("paint").parent_span_id, None);
 }
+
+#[test]
+fn an_async_slice_without_an_end_is_no_recorded_parent() {
+    let report = events(
+        r#"{"ph":"b","cat":"node.fs.async","id":"0x1","name":"open","pid":1,"tid":1,"ts":0},
+        {"ph":"b","cat":"node.fs.async","id":"0x1","name":"read","pid":1,"tid":1,"ts":20},
+        {"ph":"b","cat":"node.fs.async","id":"0x1","name":"copy","pid":1,"tid":1,"ts":21},
+        {"ph":"e","cat":"node.fs.async","id":"0x1","name":"copy","pid":1,"tid":1,"ts":22},
+        {"ph":"e","cat":"node.fs.async","id":"0x1","name":"read","pid":1,"tid":1,"ts":30}"#,
+    );
+    let is_inferred = |name| raftlens_model::profile::is_inferred(named(&report, name));
+    assert_eq!(["read", "copy"].map(is_inferred), [true, false]);
+}

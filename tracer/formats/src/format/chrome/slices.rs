@@ -173,12 +173,21 @@ impl SliceSet {
             }
         }
         pairs.each_parent(|index, parent| {
+            // Node reuses an ID once its operation is over, even if that has no end event. In
+            // tracing-chrome, an ID is in use for as long as any of its spans is open.
+            let outer = parent.map(|parent| &self.slices[parent]);
+            self.slices[index].is_parent_inferred = outer.is_some_and(|outer| {
+                outer.end_ns.is_none() && outer.begin.own.is_none() && !outer.begin.has_module()
+            });
             self.slices[index].parent = parent;
+        });
+        self.pairs = pairs;
+
+        for index in first..self.slices.len() {
             if self.slices[index].end_ns.is_none() {
                 self.slices[index].end_ns = self.missing_end();
             }
-        });
-        self.pairs = pairs;
+        }
 
         futures::separate(&mut self.slices[first..], first);
     }
