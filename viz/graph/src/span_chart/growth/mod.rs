@@ -68,6 +68,8 @@ pub(super) struct Growth<'a> {
     /// By call: the most time of it or of any call below it, in nanoseconds, and their highest tier.
     weights: Vec<u128>,
     tiers: Vec<Tier>,
+    /// By call: whether it or any call below it has failed.
+    has_failures: Vec<bool>,
     /// By step.
     is_pinned: Vec<bool>,
     /// The most important first.
@@ -125,6 +127,7 @@ impl<'a> Growth<'a> {
             conditions: conditions::labels(&steps, words),
             weights: Vec::new(),
             tiers: Vec::new(),
+            has_failures: vec![false; steps.calls.len()],
             is_pinned: vec![false; steps.steps.len()],
             roots: Vec::new(),
             asides: BTreeMap::new(),
@@ -145,6 +148,12 @@ impl<'a> Growth<'a> {
             let is_pinned = with_callers(tree, is_pinned.collect());
             growth.asides = tree.asides();
             growth.asides.retain(|root, _| !is_pinned[*root] && !is_expanded[*root]);
+        }
+
+        let has_failed = tree.contexts.iter().map(|context| context.figures.failures > 0);
+        let has_failures = with_callers(tree, has_failed.collect());
+        for call in Vec::from_iter(growth.calls_of(&has_failures)) {
+            growth.has_failures[call] = true;
         }
 
         growth.weigh();

@@ -188,3 +188,18 @@ fn the_only_service_has_no_frame_around_a_part_of_its_steps() {
     let frames = chart(&spans).clusters().0;
     assert!(frames.iter().all(|frame| frame.path != ["a"]), "{frames:?}");
 }
+
+#[test]
+fn a_failure_that_is_not_drawn_leaves_a_note_on_the_step_above_it() {
+    let spans = traces(
+        "order 0 90\n  pay 0 80\n    card 0 70\n      lookup 0 5 failed\n  mail 80 90\n    send 81 85",
+    );
+    let mut tree = ContextTree::default();
+    tree.add(&Assembly::new(&spans), &Scope::new(&spans, &Options::default(), |_| true).unwrap());
+    let graph =
+        tree.chart(&Limits { max_depth: Some(1), ..Limits::default() }, &|_| ()).unwrap().graph;
+
+    let noted =
+        graph.nodes().filter(|(_, node)| node.note.iter().any(|note| note.contains("failures")));
+    assert_eq!(Vec::from_iter(noted.map(|(_, node)| node.title.as_str())), ["pay"]);
+}

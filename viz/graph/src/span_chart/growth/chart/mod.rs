@@ -379,6 +379,12 @@ impl<'a> Builder<'a> {
             undrawn.retain(|call| self.growth.is_ordered[*call]);
         }
 
+        // A step that has failed itself has its mark already.
+        if step.figures.failures == 0 && undrawn.iter().any(|call| self.growth.has_failures[*call])
+        {
+            node.add_note("failures in steps that are not drawn".to_owned());
+        }
+
         let (mut measurement, mut figure) = (self.measurement(first), self.figure(first));
         if !undrawn.is_empty() {
             figure = format!("{figure} (+{} more)", undrawn.len()).trim().to_owned();
