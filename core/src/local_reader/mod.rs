@@ -300,9 +300,8 @@ impl<E: Engine> LocalReader<E> {
         }
     }
 
-    /// Sends a read that was neither served nor refused to the Raft thread.
-    /// If the mailbox is full or missing, fails the read and
-    /// returns that reason.
+    /// Sends a read that was neither served nor refused to the Raft thread. If the mailbox is full
+    /// or missing, fails the read and returns that reason.
     fn redirect(&self, read: LocalRead<'_, E::Snapshot>) -> Option<RejectReason> {
         let _span = enter_function!("redirect", "LocalReader", "LocalReader::redirect");
         let region = read.request.header.region_id;

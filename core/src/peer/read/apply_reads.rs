@@ -190,13 +190,13 @@ impl<E: Engine> Peer<E> {
         front.trace.filter(|_| was_ready && was_behind)
     }
 
-    /// Whether the leader has applied enough, with no split or merge in progress.
+    /// Whether the leader has applied an entry of its term, and any index that it must await, with
+    /// no split or merge in progress.
     ///
-    /// An entry of its term must be applied, so that the data contains every write acknowledged by
-    /// earlier leaders (rule T4), and no split or merge may be in progress. The leader acknowledges
-    /// its own writes only after applying them (rule T5), so it need not wait for the read index.
-    /// Under strict consistency it does wait, because a follower may have returned a write that is
-    /// not acknowledged yet (rule X1).
+    /// That entry ensures that the data contains every write acknowledged by earlier leaders (rule
+    /// T4). The leader acknowledges its own writes only after applying them (rule T5), so it need
+    /// not wait for the read index. Under strict consistency it does wait, because a follower may
+    /// have returned a write that is not acknowledged yet (rule X1).
     fn ready_to_handle_read(&self, read: &ReadIndexRequest<E::Snapshot>) -> bool {
         let _span =
             enter_function!("ready_to_handle_read", "Peer/leader", "Peer::ready_to_handle_read");

@@ -72,8 +72,9 @@ pub(crate) async fn suspect(driver: &Driver) -> Result<()> {
             (answer.reject == Some(RejectReason::Suspect)).then_some(())
         })
         .await?;
-    for _ in 0..20 {
-        driver.read(ReadFrom::Leader).await?;
+    // The second read of a pair finds the request of the first in flight, and may not join it.
+    for _ in 0..10 {
+        tokio::try_join!(driver.read(ReadFrom::Leader), driver.read(ReadFrom::Leader))?;
     }
     driver.cluster.network().remove_filter(dropped);
     // The transfer is aborted after one election timeout. A read then proposes its own entry, which

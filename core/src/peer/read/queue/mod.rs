@@ -226,8 +226,8 @@ impl<S> ReadIndexQueue<S> {
         }
     }
 
-    /// Gives requests the read index from the leader. A request whose response was lost inherits the index of a
-    /// later one; its index is never lowered or left unset (rule P5).
+    /// Gives requests the read index from the leader. A request whose response was lost inherits
+    /// the index of a later one; its index is never lowered or left unset (rule P5).
     pub(crate) fn advance_replica_reads(
         &mut self,
         confirmations: impl IntoIterator<Item = Confirmation>,

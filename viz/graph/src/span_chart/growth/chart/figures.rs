@@ -5,6 +5,7 @@
 
 use super::{Builder, total_time};
 use crate::change::diff::{ChangeKind, FAMILY_WISE_ERROR_RATE, MIN_RELATIVE_CHANGE, classify};
+use crate::graph::flow_graph::NodeKind;
 use crate::graph::units;
 use crate::span_chart::contexts::Figures;
 use crate::span_chart::steps::{Step, StepId};
@@ -49,7 +50,10 @@ impl Builder<'_> {
             return Some(counts);
         }
         if own == all {
-            return None;
+            // An outcome is compared with the other outcomes, and not with the branch above it.
+            let is_outcome =
+                self.steps.operation(id).node.kind == NodeKind::Case && step.calls.is_empty();
+            return is_outcome.then_some(counts);
         }
         if self.tree.is_comparison || call.arrivals.inferred > 0 {
             return Some(counts);
