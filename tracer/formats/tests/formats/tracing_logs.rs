@@ -266,3 +266,17 @@ fn every_writer_of_tracing_keeps_the_file_and_the_line() {
         assert_eq!((span.text("code.file.path"), line), (Some("src/job.rs"), Some(7)), "{input}");
     }
 }
+
+#[test]
+fn a_field_of_several_lines_is_part_of_its_event() {
+    let scope = "solve:check{rows=\n+ (a, B { x }) +\n| valid |\n}";
+    let log = format!(
+        "INFO {scope}:check{{rows=[\n]}}: mill: close time.busy=1ms time.idle=0ns\n\
+         INFO {scope}: mill: close time.busy=2ms time.idle=0ns\n\
+         INFO broken{{text=(: mill: an event\n\
+         INFO solve: mill: close time.busy=3ms time.idle=0ns\n"
+    );
+    let names = Vec::from_iter(spans(&log).into_iter().map(|span| span.name.to_string()));
+    assert_eq!(names, ["check", "check", "solve"]);
+    assert_eq!(parents(&log), [Some(1), Some(2), None]);
+}

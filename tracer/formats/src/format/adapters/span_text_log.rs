@@ -32,6 +32,9 @@ const CLOSE: &str = " close time.busy=";
 const PRETTY_CLOSE: &str = " close, time.busy: ";
 /// Common thread names, which may precede the span names.
 const THREAD_NAMES: [&str; 3] = ["main", "tokio-runtime-worker", "tokio-rt-worker"];
+/// Maximum length of an event whose span fields have several lines, in bytes. It is a hundred screen lines
+/// for each of ten spans, and bounds what an unbalanced brace can hold back.
+const MAX_JOINED_BYTES: usize = 128 << 10;
 
 /// Returns whether the input has a close event in text form.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
@@ -241,6 +244,18 @@ fn find_outside(text: &str, is_end: impl Fn(usize, u8) -> bool) -> Option<usize>
     })
 }
 
+fn has_level(line: &str) -> bool {
+    let line = Line::parse(line);
+    line.after_level().len() < line.rest.trim_start().len()
+}
+
+/// Whether an event ends before the list of its spans does, as `INFO solve{matrix=` does.
+fn ends_within_fields(event: &str) -> bool {
+    let text = without_thread(Line::parse(event).after_level());
+    let is_cut = find_outside(text, |_, byte| byte == b' ').is_none() && !text.ends_with(':');
+    is_cut && text.contains('{') && has_level(event)
+}
+
 /// Parses `outer{a=1}:inner:`, up to the space before the target.
 fn scope(mut text: &str) -> Option<Vec<(&str, &str)>> {
     let mut spans = Vec::new();
@@ -293,6 +308,8 @@ pub(crate) struct SpanTextLog {
     pretty: BTreeMap<String, (String, PrettyClose)>,
     /// The heads of the events `new` of open spans.
     unclosed: Unclosed<String>,
+    /// The lines so far of an event that is still within the fields of a span.
+    unfinished: Option<String>,
     /// The latest timestamp of any line, in nanoseconds.
     latest_ns: u64,
 }
@@ -318,6 +335,7 @@ impl Reader for SpanTextLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
+        self.end_event(builder);
         while let Some(instance) = self.pretty.keys().next().cloned() {
             self.end_pretty(&instance, builder);
         }
@@ -337,7 +355,7 @@ impl Reader for SpanTextLog {
 
     /// A span's parent closes after it.
     fn may_pause(&self) -> bool {
-        self.spans.count() == 0
+        self.spans.count() == 0 && self.unfinished.is_none()
     }
 }
 
@@ -345,24 +363,51 @@ impl SpanTextLog {
     /// Reads the text between two line feeds, in which a bare CR ends a line too.
     fn line(&mut self, text: &[u8], builder: &mut Builder) {
         for line in text.trim_ascii_end().split(|byte| *byte == b'\r') {
-            self.add_line(line, builder);
+            self.join_line(plain(line), builder);
         }
     }
 
-    fn add_line(&mut self, line: &[u8], builder: &mut Builder) {
-        let line = plain(line);
-        let ((service, instance), text) = split_process(&line);
+    /// Joins the lines of an event. The `Debug` text of a span's field may have line breaks.
+    fn join_line(&mut self, line: String, builder: &mut Builder) {
+        if !has_level(&line)
+            && let Some(event) = self.unfinished.as_mut().filter(|it| it.len() < MAX_JOINED_BYTES)
+        {
+            event.extend([" ", split_process(&line).1.trim_start()]);
+
+            // Only a closing brace can end the fields.
+            if line.contains("}:") && !ends_within_fields(event) {
+                self.end_event(builder);
+            }
+            return;
+        }
+
+        self.end_event(builder);
+        if line.contains('{') && ends_within_fields(&line) {
+            self.unfinished = Some(line);
+        } else {
+            self.add_line(&line, builder);
+        }
+    }
+
+    fn end_event(&mut self, builder: &mut Builder) {
+        if let Some(event) = self.unfinished.take() {
+            self.add_line(&event, builder);
+        }
+    }
+
+    fn add_line(&mut self, line: &str, builder: &mut Builder) {
+        let ((service, instance), text) = split_process(line);
         if let Some(pretty) = self.pretty.get_mut(instance) {
             if pretty.1.extend(text.trim_start()) {
                 return;
             }
             self.end_pretty(instance, builder);
         }
-        if let Some(close) = Close::parse(&line) {
-            self.add(&close, &line, builder);
-        } else if let Some(pretty) = PrettyClose::parse(&line) {
+        if let Some(close) = Close::parse(line) {
+            self.add(&close, line, builder);
+        } else if let Some(pretty) = PrettyClose::parse(line) {
             self.pretty.insert(instance.to_owned(), (service.to_owned(), pretty));
-        } else if self.add_new(&line).or_else(|| self.add_event(&line, builder)).is_none() {
+        } else if self.add_new(line).or_else(|| self.add_event(line, builder)).is_none() {
             builder.notices.no_spans += usize::from(!text.trim().is_empty());
         }
     }
