@@ -51,7 +51,9 @@ pub(super) fn qualifier(operation: &Operation, title: &str, has_services: bool) 
     }
 
     // Only the name of a function makes a path with it. Any other name speaks for itself.
-    if !title.chars().all(|it| it.is_alphanumeric() || it == '_') {
+    let is_inner_span =
+        matches!(&operation.placement, Placement::Found(words) if words.function.is_none());
+    if is_inner_span || !title.chars().all(|it| it.is_alphanumeric() || it == '_') {
         let lacks_type = !node.owner.is_empty() && !title.contains(inner);
         return if lacks_type { format!("{service}{inner}: ") } else { service };
     }

@@ -8,10 +8,11 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use raftlens_model::conventions::FUNCTION;
+use raftlens_model::conventions::{FUNCTION, LINE};
 use raftlens_model::operation_names::shape;
 use raftlens_model::profile::is_slice;
 use raftlens_model::view::Key;
+use raftlens_model::view::recorded::BUSY;
 use raftlens_model::{Span, SpanKind, TraceSet, Value};
 
 use super::scope::Scope;
@@ -138,6 +139,11 @@ fn best_attribute<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
             ) else {
                 continue;
             };
+
+            // `#[instrument]` records the arguments of a recursive function in the form of `Debug`.
+            if is_of_callsite(callee) && !is_plain_name(&own) {
+                continue;
+            }
             candidates.entry(&attribute.key).or_default().add(other, own);
         }
     }
@@ -145,6 +151,16 @@ fn best_attribute<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
         .iter()
         .filter_map(|(key, candidate)| Some((candidate.cardinality(calls.len())?, *key)));
     discriminating.min().map(|(_, key)| key)
+}
+
+/// Whether a span comes from one place in the code, as those of `tracing` do.
+fn is_of_callsite(span: &Span) -> bool {
+    span.attribute(LINE).is_some() || span.attribute(BUSY).is_some()
+}
+
+/// Whether a text is a name or a path, and no formatted value.
+fn is_plain_name(text: &str) -> bool {
+    text.chars().all(|letter| letter.is_alphanumeric() || "_-.:/* ".contains(letter))
 }
 
 /// A text that may be a discriminator.

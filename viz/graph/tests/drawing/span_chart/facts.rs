@@ -266,3 +266,13 @@ fn only_an_awaited_remote_call_has_a_solid_edge() {
         assert_eq!(text(&spans, Format::Svg).contains("awaited remote call"), is_awaited);
     }
 }
+
+#[test]
+fn the_formatted_argument_of_a_recursive_function_is_no_part_of_its_name() {
+    let mut spans = traces("unify 0 90\n  unify 10 80\n    unify 20 70");
+    for (span, argument) in spans.spans.iter_mut().zip(["Vec<[?0]>", "[?0]", "?0"]) {
+        set(span, "code.line.number", Value::Int(7));
+        set(span, "ty", Value::Str(argument.into()));
+    }
+    assert!(titles(&chart(&spans)).iter().all(|title| *title == "unify"));
+}

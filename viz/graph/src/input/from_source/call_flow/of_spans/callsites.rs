@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::places::{Place, crate_of, parts};
+use super::places::{Place, crate_of, is_in_loop, parts};
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_source::call_flow::SourceModel;
 use crate::input::from_source::call_flow::comments::SourceText;
@@ -68,7 +68,9 @@ impl<'a> Callsites<'a> {
             return;
         };
 
-        let is_whole = !is_event && self.model.graph.functions[host].short_name() == name;
+        let is_whole = !is_event
+            && self.model.graph.functions[host].short_name() == name
+            && !is_in_loop(self.model, host, line);
         let place = Place {
             host,
             line,
@@ -97,11 +99,16 @@ impl<'a> Callsites<'a> {
         let namesakes = self.by_name.get(site.name.trim_start_matches("r#")).into_iter().flatten();
         let mut possible = namesakes.filter(|callsite| self.can_make(callsite, site));
 
-        match (possible.next(), possible.next()) {
-            (Some(only), None) => Ok(only.place),
-            (Some(_), Some(_)) => Err(Placement::Ambiguous),
-            (None, _) => Err(Placement::NoLocation),
+        let mut place = possible.next().ok_or(Placement::NoLocation)?.place;
+        for other in possible {
+            if (Place { line: place.line, ..other.place }) != place {
+                return Err(Placement::Ambiguous);
+            }
+
+            // Alternatives in one function, as under `cfg`, share all but their line and its condition.
+            place.line = self.model.graph.functions[place.host].line;
         }
+        Ok(place)
     }
 
     /// Whether a callsite agrees with all that a site records.

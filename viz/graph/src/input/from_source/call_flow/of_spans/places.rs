@@ -7,6 +7,8 @@ use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
+use raftlens_source::outline::BlockKind;
+
 use super::callsites::{Callsites, given_name, instrument_arguments, literal};
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_source::aliases::ends_with;
@@ -195,7 +197,7 @@ impl<'a> Places<'a> {
             }));
         }
 
-        let is_whole = is_attribute || has_own_name;
+        let is_whole = is_attribute || has_own_name && !is_in_loop(self.model, host, line);
         let function =
             if is_whole { Some(host) } else { stated.and_then(|it| self.only_named(it)) };
         Ok(Place { host, line, is_whole, has_variable_name, function })
@@ -243,6 +245,17 @@ impl<'a> Places<'a> {
         let mut named = all.filter(|(_, function)| function.name == name).map(|(index, _)| index);
         named.next().filter(|_| named.next().is_none())
     }
+}
+
+/// Whether the macro on a line stands in a loop. Its spans then count iterations, and not calls.
+pub(super) fn is_in_loop(model: &SourceModel, function: usize, line: u32) -> bool {
+    let outline = &model.outlines.functions[function];
+    let Some(call) = outline.macro_calls.iter().find(|call| call.line == line) else {
+        return false;
+    };
+    outline
+        .ancestors(call.block)
+        .any(|block| matches!(outline.blocks[block].kind, BlockKind::Loop(_)))
 }
 
 /// Returns why a line does not confirm a span. If it `may_make_span` of any name, the source need not be newer.

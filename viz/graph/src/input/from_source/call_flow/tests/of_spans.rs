@@ -493,3 +493,22 @@ fn a_wrapper_and_a_raw_identifier_are_no_change_and_a_list_is_no_note() {
     assert_eq!(node(&graph, "move").note.as_deref(), Some("Goes by:"));
     assert!(!graph.warnings().concat().contains("has changed"), "{:?}", graph.warnings());
 }
+
+#[test]
+fn a_span_within_a_function_is_not_drawn_as_a_function() {
+    let source = "struct Mill; impl Mill {
+        fn grind(&self) { for sack in sacks {
+            let _span = info_span!(\"grind\"); } }
+        fn start(&self) {
+            #[cfg(unix)] let _span = info_span!(\"job\");
+            #[cfg(not(unix))] let _span = info_span!(\"job\", a = 1); } }";
+    let mut run = Run::new(source);
+    run.span(None, "grind", "info_span!(\"grind", 0..10);
+    let job = run.span(None, "job", "cfg(unix)", 20..30).unwrap();
+    run.traces.spans[job].attributes.clear();
+
+    let graph = run.chart(source);
+    assert!(graph.warnings().is_empty(), "{:?}", graph.warnings());
+    assert_eq!(["grind", "job"].map(|name| node(&graph, name).owner == ["Mill"]), [true; 2]);
+    assert!(!draw(&graph, &Default::default()).unwrap().contains("Mill::"));
+}
