@@ -190,12 +190,18 @@ impl Threads {
         taken.ok().map(|_| Permit(self.clone()))
     }
 
-    /// Joins a thread, and lends the caller's share of the budget while it is blocked.
-    fn wait<T>(&self, join: impl FnOnce() -> thread::Result<T>) -> T {
+    /// Runs a call that blocks, and lends the caller's share of the budget meanwhile.
+    #[doc(hidden)]
+    pub fn while_blocked<T>(&self, block: impl FnOnce() -> T) -> T {
         self.idle.fetch_add(1, Relaxed);
-        let joined = join();
+        let result = block();
         self.idle.fetch_sub(1, Relaxed);
-        joined.unwrap_or_else(|panic| resume_unwind(panic))
+        result
+    }
+
+    /// Joins a thread, and passes its panic on.
+    fn wait<T>(&self, join: impl FnOnce() -> thread::Result<T>) -> T {
+        self.while_blocked(join).unwrap_or_else(|panic| resume_unwind(panic))
     }
 }
 

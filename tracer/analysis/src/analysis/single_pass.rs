@@ -4,8 +4,11 @@
 //! distance, and learns whether that was enough.
 
 use std::ops::ControlFlow;
+use std::sync::Mutex;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use raftlens_model::TraceSet;
+use raftlens_model::threads::lock;
 
 use crate::analysis::Options;
 use crate::analysis::replay::LATE_DIVISOR;
@@ -13,6 +16,10 @@ use crate::prepare::inputs::batches::Inputs;
 use crate::prepare::inputs::{Input, InputError};
 use crate::prepare::window::chunks::Chunks;
 use crate::prepare::window::evicted_traces::EvictedTraces;
+
+/// Maximum number of parsed chunks that wait for the consumer. The parser delivers a few at once, and each
+/// has about 2 MB.
+const QUEUED_CHUNKS: usize = 6;
 
 /// How a pass ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,36 +45,97 @@ pub fn read_in_chunks(
     consume: &mut (dyn FnMut(TraceSet) -> ControlFlow<()> + Send),
 ) -> Result<PassEnd, InputError> {
     let mut inputs = options.open(inputs)?;
+    let (sender, receiver) = sync_channel(QUEUED_CHUNKS);
+    let order = Order { max_trace_spans: max_distance.saturating_mul(2), ..Order::default() };
+    let consumer = Mutex::new(Consumer { consume, order, receiver: Some(receiver), end: None });
+
+    let (mut sender, mut parsed) = (Some(sender), Ok(PassEnd::Complete));
+    let mut parse = || {
+        // The consumer ends when this sender is dropped.
+        if let Some(sender) = sender.take() {
+            parsed = send_chunks(&mut inputs, max_distance, &sender, &consumer);
+        }
+    };
+    let mut add_up = || {
+        let mut consumer = lock(&consumer);
+        let Some(receiver) = consumer.receiver.take() else { return };
+        while consumer.end.is_none()
+            && let Ok(chunk) = options.threads.while_blocked(|| receiver.recv())
+        {
+            consumer.add(chunk);
+        }
+    };
+    options.threads.side_by_side(&mut [&mut parse, &mut add_up]);
+
+    if let Some(end) = lock(&consumer).end {
+        return Ok(end);
+    }
+    if parsed? == PassEnd::Scattered {
+        return Ok(PassEnd::Scattered);
+    }
+
+    inputs.finish(None);
+    Ok(if inputs.repairs.truncated_ids.is_empty() { PassEnd::Complete } else { PassEnd::Scattered })
+}
+
+/// The receiving end of a pass.
+struct Consumer<'a> {
+    consume: &'a mut (dyn FnMut(TraceSet) -> ControlFlow<()> + Send),
+    order: Order,
+    /// The queue of chunks, until a thread takes it. That thread keeps the lock until the pass ends.
+    receiver: Option<Receiver<TraceSet>>,
+    /// Why it takes no further chunk.
+    end: Option<PassEnd>,
+}
+
+impl Consumer<'_> {
+    fn add(&mut self, chunk: TraceSet) {
+        if !self.order.admits(&chunk) {
+            self.end = Some(PassEnd::Scattered);
+        } else if !chunk.spans.is_empty() && (self.consume)(chunk).is_break() {
+            self.end = Some(PassEnd::Stopped);
+        }
+    }
+
+    /// Consumes the queued chunks on the parser's thread.
+    fn add_queued(&mut self) {
+        while self.end.is_none()
+            && let Some(chunk) = self.receiver.as_ref().and_then(|queue| queue.try_recv().ok())
+        {
+            self.add(chunk);
+        }
+        if self.end.is_some() {
+            self.receiver = None;
+        }
+    }
+}
+
+/// Parses the inputs into the queue, until they end or the consumer stops.
+fn send_chunks(
+    inputs: &mut Inputs,
+    max_distance: u64,
+    sender: &SyncSender<TraceSet>,
+    consumer: &Mutex<Consumer<'_>>,
+) -> Result<PassEnd, InputError> {
     let mut chunks = Some(Chunks::new(max_distance));
-    let mut order = Order { max_trace_spans: max_distance.saturating_mul(2), ..Order::default() };
+    while chunks.is_some() {
+        for chunk in next_chunks(inputs, &mut chunks)? {
+            if sender.send(chunk).is_err() {
+                return Ok(PassEnd::Stopped);
+            }
 
-    let mut ready = next_chunks(&mut inputs, &mut chunks)?;
-    while !ready.is_empty() {
-        let (mut next, mut end) = (Ok(Vec::new()), None);
-        let mut take = |chunk: TraceSet| match order.admits(&chunk) {
-            true if chunk.spans.is_empty() => None,
-            true => consume(chunk).is_break().then_some(PassEnd::Stopped),
-            false => Some(PassEnd::Scattered),
-        };
-        options
-            .threads
-            .side_by_side(&mut [&mut || next = next_chunks(&mut inputs, &mut chunks), &mut || {
-                end = ready.drain(..).find_map(&mut take)
-            }]);
-
-        if let Some(end) = end {
-            return Ok(end);
+            // Without a second thread, nobody else would make room in the queue.
+            if let Ok(mut consumer) = consumer.try_lock() {
+                consumer.add_queued();
+            }
         }
 
         // A trace that never ends would fill the memory.
         if chunks.as_ref().is_some_and(Chunks::is_overfull) {
             return Ok(PassEnd::Scattered);
         }
-        ready = next?;
     }
-
-    inputs.finish(None);
-    Ok(if inputs.repairs.truncated_ids.is_empty() { PassEnd::Complete } else { PassEnd::Scattered })
+    Ok(PassEnd::Complete)
 }
 
 /// Reads until there is a chunk, which may be empty. Returns none after the end, at which `chunks` becomes `None`.

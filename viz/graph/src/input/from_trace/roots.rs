@@ -51,15 +51,20 @@ pub struct RootOperationSum {
 impl RootOperationSum {
     /// Adds complete traces.
     pub fn add(&mut self, traces: &TraceSet) {
+        let key = |span: &Span| (span.parent_span_id.is_some(), span.start_ns, span.span_id);
         let mut roots: HashMap<TraceId, (&Span, usize)> = HashMap::new();
-        for span in &traces.spans {
-            let key = |span: &Span| (span.parent_span_id.is_some(), span.start_ns, span.span_id);
-            let (known, count) = roots.entry(span.trace_id).or_insert((span, 0));
-            *count += 1;
-            if key(span) < key(known) {
-                *known = span;
+
+        // The spans of a trace mostly stand together, and then need one lookup.
+        for spans in traces.spans.chunk_by(|one, next| one.trace_id == next.trace_id) {
+            let (known, count) = roots.entry(spans[0].trace_id).or_insert((&spans[0], 0));
+            *count += spans.len();
+            for span in spans {
+                if key(span) < key(known) {
+                    *known = span;
+                }
             }
         }
+
         let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
         roots.order_by_key(|(span, _)| (span.start_ns, span.trace_id));
 
