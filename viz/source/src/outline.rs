@@ -189,6 +189,7 @@ pub struct Jump {
 
 /// Code that may skip the rest of a block.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct EarlyExit {
     pub kind: ExitKind,
     /// As for a [`Jump`].
@@ -199,6 +200,7 @@ pub struct EarlyExit {
 
 /// What decides whether an [`EarlyExit`] is taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum ExitKind {
     /// The blocks around it alone.
     Jump,
@@ -210,6 +212,7 @@ pub enum ExitKind {
 
 /// The invocation of a macro, which may make a span without being a step.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct MacroCall {
     pub line: u32,
     pub block: usize,
@@ -220,6 +223,7 @@ pub struct MacroCall {
 
 /// A `for` loop that receives from a channel.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct ChannelLoop {
     /// The block around it.
     pub block: usize,

@@ -71,6 +71,11 @@ impl Call<'_> {
         self.arrivals.are_most(self.arrivals.answered) && !self.arrivals.are_most(self.detached)
     }
 
+    /// Whether spans record some of its calls, while others only run during the caller.
+    pub(super) fn is_partly_recorded(&self) -> bool {
+        (1..self.arrivals.count).contains(&self.arrivals.inferred)
+    }
+
     /// Returns its number of spans; in a comparison, those of both runs.
     fn count(&self) -> u64 {
         self.figures.calls + self.before.calls

@@ -75,9 +75,13 @@ impl Evidence {
             let has_always_held =
                 !may_repeat(before) && self.at_most(before) == self.at_least(with_it);
 
+            // The last test is the one that a reader looks for, even if it has never failed.
+            let is_last = has_decision && index + 1 == terms.len();
+
             match (term.kind, &term.label) {
                 (TermKind::Loop, header) => parts.extend(header.clone()),
-                (TermKind::EarlyExit, _) | (_, None) if has_always_held => {}
+                (TermKind::EarlyExit, _) if has_always_held && !is_last => {}
+                (_, None) if has_always_held => {}
                 (TermKind::QuestionMark, _) => has_question_mark = true,
                 (_, None) => return None,
                 (_, Some(label)) => {

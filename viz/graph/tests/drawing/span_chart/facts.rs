@@ -276,3 +276,9 @@ fn the_formatted_argument_of_a_recursive_function_is_no_part_of_its_name() {
     }
     assert!(titles(&chart(&spans)).iter().all(|title| *title == "unify"));
 }
+
+#[test]
+fn an_edge_with_recorded_calls_does_not_say_that_none_is() {
+    let graph = chart(&traces("serve 0 100\n  react 10 20\nreact 30 40"));
+    assert_eq!(graph.edges().next().unwrap().3.words, ["some only during"]);
+}

@@ -216,7 +216,7 @@ fn without_comment(line: &str) -> &str {
 pub(super) fn first_sentence(text: &str) -> &str {
     let ends_sentence = |&(at, punctuation): &(usize, &str)| {
         let is_abbreviation =
-            ["e.g", "i.e", "etc", " vs"].iter().any(|word| text[..at].ends_with(word));
+            ["e.g", "i.e", "etc", " vs", ".."].iter().any(|word| text[..at].ends_with(word));
         !punctuation.is_ascii() || (text[at + 1..].starts_with(' ') && !is_abbreviation)
     };
     let end = text.match_indices(['.', '!', '?', '。', '！', '？']).find(ends_sentence);

@@ -62,7 +62,7 @@ impl Builder<'_> {
         if arrivals.transits.count() > 0 && is_from_client {
             self.graph.timings.transits.insert(edge, arrivals.transits.clone());
         }
-        if arrivals.inferred > 0 {
+        if arrivals.inferred > 0 && !call.is_partly_recorded() {
             self.graph.emphasis.inferred_edges.insert(edge);
         }
         if self.concurrent(id).iter().any(|other| self.is_drawn[*other]) {
@@ -75,7 +75,9 @@ impl Builder<'_> {
         let mut words = Vec::new();
 
         // Everything runs during the whole run.
-        if call.arrivals.inferred > 0 && !self.steps.operation(caller).is_run {
+        if call.is_partly_recorded() {
+            words.push("some only during".to_owned());
+        } else if call.arrivals.inferred > 0 && !self.steps.operation(caller).is_run {
             words.push(
                 if call.arrivals.outside > 0 { "mostly during" } else { "during" }.to_owned(),
             );

@@ -194,5 +194,6 @@ fn value_of<'c>(arguments: &[&'c str], key: &str) -> Option<&'c str> {
 
 /// Returns the text of a string literal.
 pub(super) fn literal(code: &str) -> Option<&str> {
-    code.strip_prefix('"')?.strip_suffix('"')
+    // `instrument` needs no comma between its arguments.
+    Some(code.strip_prefix('"')?.split_once('"')?.0)
 }

@@ -177,9 +177,7 @@ impl Chart<'_> {
             Test::Repetition(block) => (TermKind::Loop, format!("header {block}"), 0),
             Test::Exit { index, .. } => match outline.early_exits[*index].kind {
                 ExitKind::QuestionMark => (TermKind::QuestionMark, format!("exit {index}"), 0),
-                ExitKind::Jump | ExitKind::Hidden => {
-                    (TermKind::EarlyExit, format!("exit {index}"), 0)
-                }
+                _ => (TermKind::EarlyExit, format!("exit {index}"), 0),
             },
             Test::Opaque(block) => (TermKind::Unknown, format!("block {block}"), 0),
             Test::Unknown => (TermKind::Unknown, format!("way to {}:{}", to.host, to.line), 0),

@@ -512,3 +512,13 @@ fn a_span_within_a_function_is_not_drawn_as_a_function() {
     assert_eq!(["grind", "job"].map(|name| node(&graph, name).owner == ["Mill"]), [true; 2]);
     assert!(!draw(&graph, &Default::default()).unwrap().contains("Mill::"));
 }
+
+#[test]
+fn an_attribute_needs_no_comma_and_an_ellipsis_ends_no_note() {
+    let source =
+        "/// Joins `a & ... & z`. More.\n#[instrument(name = \"all\" skip(a))]\nfn and(a: u8) {}";
+    let mut run = Run::new(source);
+    run.span(None, "all", "#[instrument", 0..10);
+    run.traces.spans[0].attributes.clear();
+    assert!(node(&run.chart(source), "and").note.as_ref().unwrap().ends_with("z."));
+}
