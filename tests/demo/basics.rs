@@ -138,7 +138,7 @@ fn a_stage_has_the_count_of_the_overview_in_its_own_chart() {
     for (stage, chart) in [
         ("RaftKv::async_snapshot", "async_snapshot.svg"),
         ("RaftRouter::send", "router_send.svg"),
-        ("Peer::propose", "inspect.svg"),
+        ("Peer::propose", "read_local.svg"),
         ("Peer::read_index", "read_index.svg"),
     ] {
         assert_eq!(of(chart)[stage], overview[stage], "{stage}");

@@ -138,7 +138,7 @@ fn a_missing_edge_or_node_is_detected() {
     assert_eq!(errors(&broken, &rows), ["inspect: propose is moved, and no row says so"]);
 
     // Both a missing row and a superfluous row are errors.
-    assert_eq!(errors(&ours, &[]).len(), 1);
+    assert_eq!(errors(&ours, &[]).len(), rows.len());
     let needless = differences(&PAGE.replace("| inspect | - |", "| inspect | `bound` |"));
     let needless: Vec<&Difference> = needless.iter().filter(|row| row.chart == "inspect").collect();
     assert!(!errors(&ours, &needless).is_empty());

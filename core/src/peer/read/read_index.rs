@@ -77,7 +77,14 @@ impl<E: Engine> Peer<E> {
     ) -> Option<WaitingRead<E::Snapshot>> {
         let knows_leader = self.raft_group.raft.leader_id != raft::INVALID_ID;
         if !knows_leader {
-            self.read_without_leader(ctx, read);
+            // Start looking for one (rule P7).
+            if self.should_wake_up() {
+                self.bcast_wake_up_message(ctx);
+            }
+            self.query_region_leader(ctx);
+
+            let (region, term) = (self.region_id(), self.term());
+            read.command.callback.fail(Error::NotLeader { region, leader: None }, term);
             return None;
         }
 
@@ -199,16 +206,6 @@ impl<E: Engine> Peer<E> {
         let _span = enter_function!("read_index", "raft-rs", "RawNode::read_index");
         data!(from = "ReadIdGen::new_v4");
         self.raft_group.read_index(id.as_bytes().to_vec());
-    }
-
-    /// Fails a read on a peer that knows no leader, and starts looking for one (rule P7).
-    fn read_without_leader(&mut self, ctx: &mut PollContext<E>, read: WaitingRead<E::Snapshot>) {
-        if self.should_wake_up() {
-            self.bcast_wake_up_message(ctx);
-        }
-        self.query_region_leader(ctx);
-        let (region, term) = (self.region_id(), self.term());
-        read.command.callback.fail(Error::NotLeader { region, leader: None }, term);
     }
 
     /// Whether to wake the other peers. A candidate's vote requests wake them anyway.
