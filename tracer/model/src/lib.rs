@@ -23,6 +23,8 @@ mod happening;
 #[doc(hidden)]
 pub mod histogram;
 pub mod normalize;
+#[doc(hidden)]
+pub mod open_spans;
 pub mod operation_names;
 #[doc(hidden)]
 pub mod parents;

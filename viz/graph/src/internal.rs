@@ -14,4 +14,6 @@ pub use crate::input::from_trace::{
 pub use crate::output::draw::{Geometry, draw_with_geometry};
 pub use crate::output::legible::is_legible;
 pub use crate::output::svg::markup::{Markup, number};
-pub use crate::span_chart::{ContextId, ContextTree, Edits, Limits, StepError, TreeChart};
+pub use crate::span_chart::{
+    ContextId, ContextTree, Edits, Limits, RunningTree, StepError, TreeChart,
+};

@@ -74,17 +74,6 @@ impl FlowGraph {
     ) -> Result<FlowGraph, FromTraceError> {
         ContextTree::of(traces, Some(source), options)?.default_chart(options)
     }
-
-    /// Like [`call_flow`](Self::call_flow), but nothing in the chart depends on a duration.
-    #[doc(hidden)]
-    pub fn call_flow_without_times(
-        traces: &TraceSet,
-        options: &Options,
-    ) -> Result<FlowGraph, FromTraceError> {
-        let mut tree = ContextTree::of(traces, None, options)?;
-        tree.forget_times();
-        tree.default_chart(options)
-    }
 }
 
 impl ContextTree {
@@ -99,7 +88,11 @@ impl ContextTree {
         Ok(tree)
     }
 
-    fn default_chart(&self, options: &Options) -> Result<FlowGraph, FromTraceError> {
+    /// Builds the chart of [`FlowGraph::call_flow`].
+    ///
+    /// # Errors
+    /// Fails if the tree has no span.
+    pub fn default_chart(&self, options: &Options) -> Result<FlowGraph, FromTraceError> {
         let set_title = |chart: &mut TreeChart| {
             if !options.title.is_empty() {
                 chart.graph.title.clone_from(&options.title);

@@ -4,6 +4,7 @@
 //! | step | where |
 //! |---|---|
 //! | find the caller of each span, hide some, and add the others up by caller | `contexts/` |
+//! | do that as the spans of a running program end | `contexts/running.rs` |
 //! | choose the subject: repeated requests, or one run | `contexts/subject.rs` |
 //! | merge the contexts of shared code | `steps.rs` |
 //! | order the calls, and build the graph of the first ones | `growth/` |
@@ -23,6 +24,6 @@ mod names;
 mod source_words;
 mod steps;
 
-pub use contexts::{ContextId, ContextTree};
+pub use contexts::{ContextId, ContextTree, RunningTree};
 pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};

@@ -3,9 +3,9 @@
 use std::ops::{Deref, Range};
 use std::sync::LazyLock;
 
-use raftlens_model::coverage::covered_ns;
 use raftlens_model::view::polls::WAKE_UP_NS;
 
+use super::union::{Union, union_ns};
 use crate::graph::latency::Latency;
 
 /// What the spans of a context add up to.
@@ -27,6 +27,8 @@ pub(crate) struct Figures {
     pub(crate) open_ns: u128,
     /// The times of its spans, in nanoseconds since the Unix epoch. A stream keeps only the current request.
     pub(super) periods: Vec<Range<u64>>,
+    /// What a running tree keeps in place of those.
+    pub(super) settled: Union,
     /// The critical-path time in its spans, and in the queues or pauses before them, in nanoseconds.
     pub(crate) own_ns: u128,
     pub(crate) queued_ns: u128,
@@ -44,6 +46,7 @@ impl Figures {
         self.self_times.merge(&other.self_times);
         self.open_ns += other.open_ns;
         self.periods.extend_from_slice(&other.periods);
+        self.settled.merge(&other.settled);
         self.own_ns += other.own_ns;
         self.queued_ns += other.queued_ns;
     }
@@ -57,7 +60,14 @@ impl Figures {
     pub(crate) fn join_requests(&mut self) {
         if !self.periods.is_empty() {
             self.open_ns = union_ns(&mut self.periods).into();
+        } else if self.settled.extent_ns().is_some() {
+            self.open_ns = self.settled.covered_ns().into();
         }
+    }
+
+    /// Replaces its periods by their union, which takes no memory.
+    pub(super) fn settle(&mut self) {
+        self.settled.add(&mut std::mem::take(&mut self.periods));
     }
 
     /// Whether its spans hold a worker of their runtime for most of their time. Short calls are only the
@@ -83,7 +93,7 @@ impl Figures {
 
     /// Returns the last end of its spans, in nanoseconds since the Unix epoch. A stream has none.
     pub(crate) fn end_ns(&self) -> Option<u64> {
-        self.periods.iter().map(|period| period.end).max()
+        self.periods.iter().cloned().chain(self.settled.extent_ns()).map(|period| period.end).max()
     }
 
     /// Returns the median duration, in nanoseconds. Of an even number, it lies between the middle two.
@@ -99,12 +109,6 @@ impl Figures {
         let share = self.self_times.sum_ns() as f64 / self.latency.sum_ns().max(1) as f64;
         (self.open_ns as f64 * share.min(1.0)) as u128
     }
-}
-
-/// Sorts periods, and returns the time that they cover, in nanoseconds.
-fn union_ns(periods: &mut [Range<u64>]) -> u64 {
-    periods.sort_unstable_by_key(|period| period.start);
-    covered_ns(0..u64::MAX, periods.iter().cloned())
 }
 
 /// The bounds of the time in a queue. Spans do not say when, within its span, the sender queued the work.
@@ -189,7 +193,7 @@ impl<'a> Merged<'a> {
 
     /// See [`Figures::join_requests`].
     pub(crate) fn join_requests(&mut self) {
-        if self.periods.len() > 1 {
+        if self.periods.len() > 1 || self.settled.extent_ns().is_some() {
             self.edit(Figures::join_requests);
         }
     }

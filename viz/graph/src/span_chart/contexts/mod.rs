@@ -13,8 +13,12 @@ mod operations;
 mod order;
 mod overlaps;
 mod placing;
+mod running;
+mod split;
 mod subject;
+mod union;
 mod walk;
+mod whole_run;
 
 use std::collections::BTreeMap;
 
@@ -32,6 +36,8 @@ pub(crate) use operations::Operation;
 use operations::Operations;
 use order::CallOrder;
 use overlaps::Overlaps;
+pub use running::RunningTree;
+use subject::Roots;
 pub(crate) use subject::{Aside, Subject};
 use walk::Chunk;
 
@@ -44,7 +50,7 @@ const MAX_CONTEXTS: usize = 30_000;
 const MAX_DEPTH: usize = 500;
 
 /// The spans of one operation below one node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Context {
     pub(crate) caller: Option<ContextId>,
     pub(crate) operation: usize,
@@ -72,7 +78,9 @@ pub(crate) struct Context {
     open_until_ns: u64,
     /// The last request that had such a span.
     last_request: u64,
-    /// The number of spans that its caller had when it last had a span.
+    /// How often the callees of one of its spans were added, and that number of its caller when it last had
+    /// a span.
+    visits: u64,
     last_caller: u64,
 }
 
@@ -93,7 +101,7 @@ pub(crate) struct Recursion {
 }
 
 /// The calling contexts of the chunks so far.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct ContextTree {
     pub(crate) contexts: Vec<Context>,
     operations: Operations,
@@ -109,7 +117,7 @@ pub struct ContextTree {
     /// The number of root spans.
     requests: u64,
     pub(crate) subject: Subject,
-    is_streamed: bool,
+    feed: Feed,
     pub(crate) is_comparison: bool,
     /// Whether a root span has a parent, so that it is only a part of a request.
     pub(crate) has_inner_roots: bool,
@@ -120,6 +128,18 @@ pub struct ContextTree {
     pub(crate) dropped: Dropped,
     /// Whether its chart must not depend on any duration.
     pub(crate) is_timeless: bool,
+}
+
+/// How the spans reach a tree.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Feed {
+    /// All at once.
+    #[default]
+    Whole,
+    /// In chunks of complete requests.
+    Stream,
+    /// As they end, in a program that may turn out to be one run.
+    Running,
 }
 
 /// A call of an operation, or a link to it.
@@ -173,14 +193,15 @@ impl ContextTree {
     /// Adds the spans in `scope` of a whole input. `assembly` must have the recorded parents.
     pub fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) -> SpanContexts {
         let chunk = Chunk::new(self, assembly, scope);
-        self.subject = chunk.subject();
-        let has_run = self.subject == Subject::Run && chunk.has_several_roots();
+        let roots = chunk.roots();
+        self.subject = roots.subject();
+        let has_run = self.subject == Subject::Run && roots.are_several();
         chunk.add_to(self, has_run)
     }
 
     /// Adds some complete traces of a stream. Their spans without a parent are all roots.
     pub fn add_chunk(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) -> SpanContexts {
-        self.is_streamed = true;
+        self.feed = Feed::Stream;
         Chunk::new(self, assembly, scope).add_to(self, false)
     }
 
@@ -195,19 +216,18 @@ impl ContextTree {
         let [before, after] = [0, 1].map(|run| Chunk::new(self, assemblies[run], scopes[run]));
 
         // Both runs need the same root, or no path would match.
-        self.subject = before.subject().max(after.subject());
-        let has_run = self.subject == Subject::Run
-            && (before.has_several_roots() || after.has_several_roots());
+        let roots = [before.roots(), after.roots()];
+        self.subject = roots[0].subject().max(roots[1].subject());
+        let has_run = self.subject == Subject::Run && roots.iter().any(Roots::are_several);
         before.add_to(self, has_run);
         for context in &mut self.contexts {
             context.before = std::mem::take(&mut context.figures);
-            context.last_caller = 0;
         }
         after.add_to(self, has_run)
     }
 
     /// Removes all durations. The order of the calls and their overlaps stay.
-    pub(super) fn forget_times(&mut self) {
+    pub fn forget_times(&mut self) {
         self.is_timeless = true;
         for context in &mut self.contexts {
             context.figures.forget_times();
@@ -248,6 +268,16 @@ impl ContextTree {
     /// Whether a context has no caller.
     pub fn is_root(&self, id: ContextId) -> bool {
         self.contexts[id].caller.is_none()
+    }
+
+    /// Returns the number of operations that have spans without a recorded caller.
+    pub fn root_count(&self) -> usize {
+        let is_top = |context: &&Context| context.caller.is_none() || context.arrivals.inferred > 0;
+        self.contexts
+            .iter()
+            .filter(is_top)
+            .filter(|it| !self.operations.all[it.operation].is_run)
+            .count()
     }
 
     /// Whether a root operation came after the tree was full.

@@ -69,7 +69,7 @@ impl Operation {
 }
 
 /// What tells an operation from all others, in any chunk.
-#[derive(PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 enum Key {
     Span {
         service: String,
@@ -96,13 +96,15 @@ struct Place<T> {
 }
 
 /// The operations of the chunks so far.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Operations {
     pub(super) all: Vec<Operation>,
     indices: HashMap<Key, usize>,
     /// Chosen by the first chunk, so that all chunks group their spans alike.
     discriminators: Option<Discriminators>,
     ignores_line_numbers: bool,
+    /// The number from which all further operations are one. A program can make new names for ever.
+    pub(super) max_count: Option<usize>,
     /// Whether spans that name one function differ by their lines, as their words from a source do.
     pub(super) has_source: bool,
     /// A new name with placeholders for attributes, by span name.
@@ -253,6 +255,11 @@ impl<'a> Namer<'a> {
             },
             name: without_ids.clone().unwrap_or_else(|| name.clone()),
         };
+        let is_full = operations.max_count.is_some_and(|max| operations.all.len() >= max);
+        if is_full && !operations.indices.contains_key(&global) {
+            return operations.rest();
+        }
+
         let index = operations.index(global, |_| Operation {
             node: self.node(span, &key, &name),
             service: service.to_owned(),

@@ -12,7 +12,7 @@ use foldhash::HashMap;
 use super::{Context, ContextId};
 
 /// The first calls of each context, request by request.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct CallOrder {
     /// How often the first of two contexts came directly before the second.
     votes: HashMap<(ContextId, ContextId), u64>,
@@ -42,6 +42,13 @@ impl CallOrder {
             start_ns
         });
         *first_ns = start_ns.min(*first_ns);
+    }
+
+    /// Makes room for a new first context.
+    pub(super) fn shift(&mut self) {
+        self.positions.insert(0, Positions::default());
+        self.votes =
+            self.votes.iter().map(|((one, next), count)| ((one + 1, next + 1), *count)).collect();
     }
 
     /// Ends a request, and counts its votes.

@@ -17,7 +17,7 @@ const OVERLAP_DIVISOR: u64 = 10;
 pub(super) const TICK_NS: u64 = 1_000_000;
 
 /// The overlaps so far.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Overlaps {
     /// The number of calls of the second context that began during one of the first.
     pub(crate) counts: HashMap<(ContextId, ContextId), u64>,

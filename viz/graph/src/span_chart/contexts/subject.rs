@@ -43,7 +43,7 @@ pub(crate) enum Aside {
 }
 
 /// The root spans of one operation.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Root {
     count: u64,
     total_ns: u128,
@@ -59,20 +59,61 @@ impl Root {
     }
 }
 
-impl Subject {
-    /// Chooses the subject of the spans without a caller, `tops`. `operations` has that of each span.
-    pub(super) fn choose(forest: &Forest<'_, '_>, tops: &[Callee], operations: &[u32]) -> Subject {
-        let roots = roots(forest, tops, operations);
+/// What the choice of a subject needs to know about the spans without a caller.
+#[derive(Clone, Default)]
+pub(super) struct Roots {
+    by_operation: BTreeMap<u32, Root>,
+    /// Whether they are a selection, which is not the whole run, or have an orphan, which is part of
+    /// something else.
+    is_part: bool,
+    /// Whether any of them is no slice of a profile.
+    has_spans: bool,
+    has_several_processes: bool,
+    /// Whether a single trace would be a request: a server answers it, or its root span is a client's.
+    is_remote_call: bool,
+}
+
+impl Roots {
+    /// Adds the spans without a caller of one chunk. `operations` has that of each span.
+    pub(super) fn add(&mut self, forest: &Forest<'_, '_>, tops: &[Callee], operations: &[u32]) {
+        self.is_part |= forest.spans.len() < forest.assembly.traces().spans.len();
+
+        for top in tops {
+            let span = forest.span(top.span);
+            let first = Root { period_ns: span.start_ns..span.end_ns, ..Root::default() };
+            let root = self.by_operation.entry(operations[top.span]).or_insert(first);
+
+            root.count += 1;
+            root.total_ns += u128::from(span.duration_ns());
+            root.period_ns =
+                root.period_ns.start.min(span.start_ns)..root.period_ns.end.max(span.end_ns);
+            root.is_request |= is_request(span);
+            root.has_callees |= forest.has_callees(top.span);
+
+            self.is_part |= forest.assembly.place(top.span) == Place::Orphan;
+            self.has_spans |= !profile::is_slice(span);
+            self.has_several_processes |= forest.is_remote(forest.span(tops[0].span), span);
+        }
+
+        if let [only] = tops {
+            self.is_remote_call |= forest.span(only.span).kind == SpanKind::Client
+                || forest.spans.iter().any(|at| is_request(forest.span(*at)));
+        }
+    }
+
+    /// Whether they are of several operations.
+    pub(super) fn are_several(&self) -> bool {
+        self.by_operation.len() > 1
+    }
+
+    /// Chooses the subject.
+    pub(super) fn subject(&self) -> Subject {
+        let roots = Vec::from_iter(self.by_operation.values().cloned());
         let Some(longest) = roots.iter().max_by_key(|root| (root.total_ns, root.count)) else {
             return Subject::Requests;
         };
-        let spans = || tops.iter().map(|top| forest.span(top.span));
-
-        // A selection is not the whole run, and an orphan is part of something else.
-        let is_part = forest.spans.len() < forest.assembly.traces().spans.len()
-            || tops.iter().any(|top| forest.assembly.place(top.span) == Place::Orphan);
-        if spans().all(profile::is_slice) {
-            return if is_part { Subject::Single } else { Subject::Run };
+        if !self.has_spans {
+            return if self.is_part { Subject::Single } else { Subject::Run };
         }
 
         // A job that runs once beside the requests changes nothing, however long it takes.
@@ -86,36 +127,19 @@ impl Subject {
             return Subject::Requests;
         }
 
-        // A single trace that a server answers is a request, also if its client has the root span.
-        let first = forest.span(tops[0].span);
-        let is_served = roots.iter().any(|root| root.is_request)
-            || tops.len() == 1
-                && (first.kind == SpanKind::Client
-                    || forest.spans.iter().any(|at| is_request(forest.span(*at))));
-        let is_one_process = spans().all(|span| !forest.is_remote(first, span));
-        if !is_part && !is_served && is_one_process && are_steps_of_a_run(&roots, longest) {
+        let is_one_trace = roots.len() == 1 && longest.count == 1;
+        let is_served =
+            roots.iter().any(|root| root.is_request) || is_one_trace && self.is_remote_call;
+        if !self.is_part
+            && !is_served
+            && !self.has_several_processes
+            && are_steps_of_a_run(&roots, longest)
+        {
             return Subject::Run;
         }
 
         if longest.count == 1 { Subject::Single } else { Subject::Requests }
     }
-}
-
-/// Adds up the root spans, which are sorted by start, by their operations.
-fn roots(forest: &Forest<'_, '_>, tops: &[Callee], operations: &[u32]) -> Vec<Root> {
-    let mut roots: BTreeMap<u32, Root> = BTreeMap::new();
-    for top in tops {
-        let span = forest.span(top.span);
-        let first = Root { period_ns: span.start_ns..span.end_ns, ..Root::default() };
-        let root = roots.entry(operations[top.span]).or_insert(first);
-
-        root.count += 1;
-        root.total_ns += u128::from(span.duration_ns());
-        root.period_ns.end = root.period_ns.end.max(span.end_ns);
-        root.is_request |= is_request(span);
-        root.has_callees |= forest.has_callees(top.span);
-    }
-    roots.into_values().collect()
 }
 
 /// Whether root operations repeat in a process that is idle for nearly all of its recording.

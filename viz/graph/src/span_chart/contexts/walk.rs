@@ -13,7 +13,9 @@ use raftlens_model::{Link, Span, SpanKind};
 use super::forest::{Callee, Forest, Relation};
 use super::operations::Namer;
 use super::overlaps::TICK_NS;
-use super::{Call, ContextId, ContextTree, Recursion, SpanContexts, Subject, drops};
+use super::split::{Splits, Turn};
+use super::subject::Roots;
+use super::{Call, ContextId, ContextTree, Feed, Recursion, SpanContexts, drops};
 use crate::input::from_trace::node_map::event_text;
 use crate::input::from_trace::{Scope, times};
 
@@ -29,11 +31,11 @@ enum Visit {
 
 /// The spans of a chunk with their callers and operations, ready to be counted.
 pub(super) struct Chunk<'a, 'b> {
-    forest: Forest<'a, 'b>,
+    pub(super) forest: Forest<'a, 'b>,
     namer: Namer<'b>,
     /// By span.
-    operations: Vec<u32>,
-    tops: Vec<Callee>,
+    pub(super) operations: Vec<u32>,
+    pub(super) tops: Vec<Callee>,
 }
 
 impl<'a, 'b> Chunk<'a, 'b> {
@@ -42,7 +44,7 @@ impl<'a, 'b> Chunk<'a, 'b> {
         assembly: &'a Assembly<'b>,
         scope: &Scope<'_>,
     ) -> Self {
-        let mut forest = Forest::new(assembly, scope, !tree.is_streamed);
+        let mut forest = Forest::new(assembly, scope, tree.feed == Feed::Whole);
         let mut namer = tree.operations.namer(assembly, scope);
 
         let mut operations = vec![0; assembly.traces().spans.len()];
@@ -59,18 +61,24 @@ impl<'a, 'b> Chunk<'a, 'b> {
         Chunk { tops: forest.tops(), forest, namer, operations }
     }
 
-    pub(super) fn subject(&self) -> Subject {
-        Subject::choose(&self.forest, &self.tops, &self.operations)
-    }
-
-    /// Whether its root spans are of several operations.
-    pub(super) fn has_several_roots(&self) -> bool {
-        let mut operations = self.tops.iter().map(|top| self.operations[top.span]);
-        operations.next().is_some_and(|first| operations.any(|other| other != first))
+    pub(super) fn roots(&self) -> Roots {
+        let mut roots = Roots::default();
+        roots.add(&self.forest, &self.tops, &self.operations);
+        roots
     }
 
     /// Counts its spans. With `has_run`, all its roots go below one context.
     pub(super) fn add_to(self, tree: &mut ContextTree, has_run: bool) -> SpanContexts {
+        self.add_split_to(tree, has_run, &mut Splits::default())
+    }
+
+    /// The same, if some of its spans have callees in other chunks.
+    pub(super) fn add_split_to(
+        self,
+        tree: &mut ContextTree,
+        has_run: bool,
+        splits: &mut Splits,
+    ) -> SpanContexts {
         let Chunk { forest, namer, operations, tops } = self;
         let mut walk = Walk {
             tree,
@@ -78,6 +86,7 @@ impl<'a, 'b> Chunk<'a, 'b> {
             forest,
             namer,
             operations,
+            splits,
             stack: Vec::new(),
             visited: Vec::new(),
             callees: Vec::new(),
@@ -101,6 +110,7 @@ struct Walk<'a, 'b, 'c> {
     namer: Namer<'b>,
     operations: Vec<u32>,
     contexts: SpanContexts,
+    splits: &'c mut Splits,
     stack: Vec<Visit>,
     /// The contexts of the current request, each with the index of its first period there.
     visited: Vec<(ContextId, usize)>,
@@ -110,17 +120,35 @@ struct Walk<'a, 'b, 'c> {
 
 impl Walk<'_, '_, '_> {
     fn request(&mut self, root: usize) {
-        let place = self.forest.assembly.place(root);
         self.tree.requests += 1;
-        self.tree.has_inner_roots |= matches!(place, Place::Child(_));
-        self.tree.left_out.unknown_parents += u64::from(place == Place::Orphan);
+        let id = self.place(root, Call::new(None, self.operations[root] as usize), false);
 
-        let id = self.tree.callee(Call::new(None, self.operations[root] as usize), false);
-        self.tree.contexts[id].arrivals.count += 1;
-        self.tree.contexts[id].has_orphans |= place == Place::Orphan;
-        self.contexts.0[root] = id as u32;
-        self.stack.push(Visit::Enter { span: root, direct_from: 0 });
+        if self.is_counted_now(root) {
+            let place = self.forest.assembly.place(root);
+            self.tree.has_inner_roots |= matches!(place, Place::Child(_));
+            self.tree.left_out.unknown_parents += u64::from(place == Place::Orphan);
+            self.tree.contexts[id].arrivals.count += 1;
+            self.tree.contexts[id].has_orphans |= place == Place::Orphan;
+        }
+
+        let direct_from = self.splits.get(&root).map_or(0, |split| split.direct_from);
+        self.stack.push(Visit::Enter { span: root, direct_from });
         self.finish_request();
+    }
+
+    /// Finds the context of a span. One that is split keeps the context that its earlier callees are below.
+    fn place(&mut self, at: usize, call: Call, may_recur: bool) -> ContextId {
+        let id = match self.splits.get_mut(&at) {
+            Some(split) => *split.context.get_or_insert_with(|| self.tree.callee(call, may_recur)),
+            None => self.tree.callee(call, may_recur),
+        };
+        self.contexts.0[at] = id as u32;
+        id
+    }
+
+    /// Whether a span belongs to this chunk, and is not only there for its callees.
+    fn is_counted_now(&self, at: usize) -> bool {
+        self.splits.get(&at).is_none_or(|split| split.turn == Turn::Now)
     }
 
     /// Counts the roots of one run as the callees of a context that has no span.
@@ -135,7 +163,12 @@ impl Walk<'_, '_, '_> {
         self.tree.contexts[id].arrivals.count += 1;
         self.count(id, Some(start_ns..end_ns), 0);
 
-        self.add_callees(id, &Span { start_ns, end_ns, ..Span::default() }, tops, 0);
+        let run = Span { start_ns, end_ns, ..Span::default() };
+        let covered_ns = self.add_callees(id, &run, tops, 0, None);
+        self.tree.contexts[id]
+            .figures
+            .self_times
+            .record(run.duration_ns().saturating_sub(covered_ns));
         self.finish_request();
     }
 
@@ -154,7 +187,7 @@ impl Walk<'_, '_, '_> {
         for (id, from) in self.visited.drain(..) {
             let figures = &mut self.tree.contexts[id].figures;
             figures.end_request(from);
-            if self.tree.is_streamed {
+            if self.tree.feed == Feed::Stream {
                 figures.periods.clear();
             }
         }
@@ -164,6 +197,9 @@ impl Walk<'_, '_, '_> {
     /// Counts a span, and queues its callees.
     fn enter(&mut self, at: usize, direct_from: usize) {
         let (span, id) = (self.forest.span(at), self.contexts.0[at] as ContextId);
+        if !self.is_counted_now(at) {
+            return self.resume(at, direct_from);
+        }
 
         // A job that schedules its own successor is the parent of that, but has ended before it.
         let until_ns = self.tree.contexts[id].open_until_ns;
@@ -195,32 +231,73 @@ impl Walk<'_, '_, '_> {
 
         let mut callees = std::mem::take(&mut self.callees);
         self.forest.find_callees(at, &mut callees);
-        self.add_callees(id, span, &callees, direct_from);
-        self.add_recorded_facts(id, span, &callees);
+        let covered_ns = self.add_callees(id, span, &callees, direct_from, Some(at));
+        self.tree.contexts[id]
+            .figures
+            .self_times
+            .record(span.duration_ns().saturating_sub(covered_ns));
+        self.add_recorded_facts(at, &callees);
         self.callees = callees;
     }
 
+    /// Queues the callees of a span that another chunk counts.
+    fn resume(&mut self, at: usize, direct_from: usize) {
+        let (span, id) = (self.forest.span(at), self.contexts.0[at] as ContextId);
+        self.tree.contexts[id].visits += 1;
+
+        // Its callers are open as well, so a call that returns to one of them is recursive.
+        let mut outer = Some(id);
+        while let Some(id) = outer {
+            let context = &mut self.tree.contexts[id];
+            self.stack.push(Visit::Leave(id, context.open_until_ns));
+            context.open_until_ns = context.open_until_ns.max(span.end_ns);
+            outer = context.caller;
+        }
+
+        let mut callees = std::mem::take(&mut self.callees);
+        self.forest.find_callees(at, &mut callees);
+        self.add_callees(id, span, &callees, direct_from, Some(at));
+
+        let busy_ns = self.inner_busy_ns(&callees);
+        if let Some(split) = self.splits.get_mut(&at) {
+            split.inner_busy_ns = split.inner_busy_ns.saturating_add(busy_ns);
+        }
+        self.callees = callees;
+    }
+
+    /// Returns the time in the polls of the callees in their caller's task, in nanoseconds.
+    fn inner_busy_ns(&self, callees: &[Callee]) -> u64 {
+        let inner = callees.iter().filter(|it| !it.is_hand_off && self.is_counted_now(it.span));
+        let times =
+            inner.filter_map(|it| self.forest.span(it.span).attribute(BUSY).and_then(nanoseconds));
+        times.fold(0, u64::saturating_add)
+    }
+
     /// Counts what the flight recorder says about a span: losses, its cancellation and its busy time.
-    fn add_recorded_facts(&mut self, id: ContextId, span: &Span, callees: &[Callee]) {
+    fn add_recorded_facts(&mut self, at: usize, callees: &[Callee]) {
+        let (span, id) = (self.forest.span(at), self.contexts.0[at] as ContextId);
+
         // One pass over the attributes rules out the spans of all other tracers.
         if !span.attributes.iter().any(|attribute| attribute.key.starts_with("raftlens.")) {
             return;
         }
         self.tree.dropped.add(span.dropped());
 
-        let (polls, figures) = (span.polls(), &mut self.tree.contexts[id].figures);
-        figures.cancellations += u64::from(polls.is_cancelled);
+        let polls = span.polls();
+        self.tree.contexts[id].figures.cancellations += u64::from(polls.is_cancelled);
 
         // Outside a runtime, every span holds its thread.
-        let ns = |span: &Span, key| span.attribute(key).and_then(nanoseconds);
-        let Some(busy_ns) = ns(span, BUSY).filter(|_| polls.has_task || polls.is_future) else {
+        if !polls.has_task && !polls.is_future {
             return;
-        };
+        }
+        let ns = |span: &Span, key| span.attribute(key).and_then(nanoseconds);
+        let Some(busy_ns) = ns(span, BUSY) else { return };
 
         // A span is also entered while it polls the callees in its own task.
-        let inner = callees.iter().filter(|callee| !callee.is_hand_off);
-        let inner = inner.filter_map(|callee| ns(self.forest.span(callee.span), BUSY));
-        figures.busy_ns += u128::from(inner.fold(busy_ns, u64::saturating_sub));
+        let earlier_ns = self.splits.get(&at).map_or(0, |split| split.inner_busy_ns);
+        let inner_ns = self.inner_busy_ns(callees).saturating_add(earlier_ns);
+        let figures = &mut self.tree.contexts[id].figures;
+        figures.busy_ns += u128::from(busy_ns.saturating_sub(inner_ns));
         figures.longest_poll_ns =
             figures.longest_poll_ns.max(ns(span, LONGEST_POLL).unwrap_or(busy_ns));
     }
@@ -232,6 +309,7 @@ impl Walk<'_, '_, '_> {
         }
 
         context.figures.calls += 1;
+        context.visits += 1;
         context.direct_from = context.direct_from.min(direct_from);
         if let Some(time_ns) = time_ns {
             context.start_ns = context.start_ns.min(time_ns.start);
@@ -240,20 +318,31 @@ impl Walk<'_, '_, '_> {
         }
     }
 
-    /// Queues the callees of a span, and counts their order, their overlaps and its self time.
+    /// Queues the callees of a span, which has the index `at` unless it is a whole run, and counts their order
+    /// and their overlaps. Returns the time of the span that its callees cover, in nanoseconds.
     fn add_callees(
         &mut self,
         id: ContextId,
         caller: &Span,
         callees: &[Callee],
         direct_from: usize,
-    ) {
+        at: Option<usize>,
+    ) -> u64 {
         let mut coverage = Coverage::default();
         self.tree.overlaps.start_caller();
+
+        // A split span is one caller of a context, in however many chunks it calls that.
+        let mut split = at.and_then(|at| self.splits.remove(&at));
+        for callee in split.iter().flat_map(|split| split.first_calls.keys()) {
+            self.tree.contexts[*callee].last_caller = self.tree.contexts[id].visits;
+        }
 
         for callee in callees {
             let span = self.forest.span(callee.span);
             let inner = self.add_call(id, caller, callee, direct_from);
+            if !self.is_counted_now(callee.span) {
+                continue;
+            }
 
             let recorded_ns = span.start_ns..span.end_ns.max(span.start_ns);
             let moved_ns = within(caller, span).filter(|_| self.forest.is_remote(caller, span));
@@ -263,18 +352,35 @@ impl Walk<'_, '_, '_> {
             }
 
             // A recursive call has no place among the callees, and a skewed clock proves no overlap.
-            if inner > id {
-                self.tree
-                    .order
-                    .add(inner, moved_ns.as_ref().map_or(callee.start_ns, |ns| ns.start));
-                if moved_ns.is_none() {
-                    self.tree.overlaps.add(inner, callee.start_ns..time_ns.end);
-                }
+            if inner > id && moved_ns.is_none() {
+                self.tree.overlaps.add(inner, callee.start_ns..time_ns.end);
+            }
+            if let Some(split) = &mut split {
+                split.add_call(
+                    (inner > id).then_some(inner),
+                    time_ns,
+                    (!callee.is_detached).then_some(caller),
+                );
+            } else if inner > id {
+                self.tree.order.add(inner, moved_ns.map_or(callee.start_ns, |ns| ns.start));
             }
         }
 
-        let self_ns = caller.duration_ns().saturating_sub(coverage.covered_ns());
-        self.tree.contexts[id].figures.self_times.record(self_ns);
+        let Some((at, mut split)) = at.zip(split) else { return coverage.covered_ns() };
+
+        // The first callees of a span may come last, so its order is known only at its end.
+        if split.turn != Turn::Later {
+            split
+                .first_calls
+                .iter()
+                .for_each(|(callee, start_ns)| self.tree.order.add(*callee, *start_ns));
+        }
+        split.covered.add(&mut std::mem::take(&mut split.periods));
+        split.direct_from = direct_from;
+
+        let covered_ns = split.covered.covered_ns();
+        self.splits.insert(at, split);
+        covered_ns
     }
 
     /// Finds the context of a callee, notes how it was reached, and queues it.
@@ -296,23 +402,25 @@ impl Walk<'_, '_, '_> {
 
         // The times alone make no call, and so no recursion.
         let call = Call { is_link, queue, ..Call::new(Some(caller), self.operations[at] as usize) };
-        let id = self.tree.callee(call, is_recorded);
-        self.contexts.0[at] = id as u32;
+        let id = self.place(at, call, is_recorded);
+
+        // A function that calls itself makes the same further calls at any depth.
+        if id < caller {
+            direct_from = self.tree.contexts[id].depth;
+        }
+        self.stack.push(Visit::Enter { span: at, direct_from });
+        if !self.is_counted_now(at) {
+            return id;
+        }
 
         if id <= caller {
-            // A function that calls itself makes the same further calls at any depth.
-            if id < caller {
-                direct_from = self.tree.contexts[id].depth;
-            }
             self.tree.contexts[id].figures.recursive_calls += 1;
 
             let is_within = self.forest.span(at).start_ns <= caller_span.end_ns;
             let is_call = !is_link && !is_detached && is_within;
             self.tree.contexts[caller].recursion.get_or_insert(Recursion { to: id, is_call });
-            self.stack.push(Visit::Enter { span: at, direct_from });
             return id;
         }
-        self.stack.push(Visit::Enter { span: at, direct_from });
 
         // A link beside the parent has no edge in a tree. Between siblings, it only gives their order.
         let (assembly, source) = (self.forest.assembly, self.forest.source(at));
@@ -320,7 +428,7 @@ impl Walk<'_, '_, '_> {
             let parent = assembly.parent(at);
             parent.is_some() && parent != Some(*from) && parent != assembly.parent(*from)
         });
-        let number = self.tree.contexts[caller].figures.calls;
+        let number = self.tree.contexts[caller].visits;
         let context = &mut self.tree.contexts[id];
         context.follows = context.follows.or(other.map(|from| self.operations[from] as usize));
         context.add_caller(number);
@@ -413,7 +521,7 @@ impl Walk<'_, '_, '_> {
         self.count(id, None, direct_from);
         self.tree.order.add(id, event.time_ns);
 
-        let number = self.tree.contexts[caller].figures.calls;
+        let number = self.tree.contexts[caller].visits;
         let context = &mut self.tree.contexts[id];
         context.add_caller(number);
         if context.figures.calls == 1 {

@@ -1,0 +1,36 @@
+//! What a running chart may ask of the recorder that feeds it with finished spans.
+
+use std::collections::HashSet;
+
+use foldhash::fast::RandomState;
+
+use crate::{Resource, Span, SpanId};
+
+/// The attribute of a span that had not ended when it was copied.
+pub const OPEN: &str = "raftlens.open";
+
+/// A set of span IDs of one recorder.
+pub type SpanIds = HashSet<SpanId, RandomState>;
+
+/// What a recorder knows about a span ID.
+#[derive(Debug)]
+pub enum SpanState {
+    /// It has not been delivered yet. These are the spans that will come with it, as they are now.
+    Open(Vec<Span>),
+    /// It has been delivered, is on its way, or is lost.
+    Finished,
+    /// Another process has made it.
+    Foreign,
+}
+
+/// The spans that a recorder has not delivered yet.
+pub trait OpenSpans {
+    /// Returns the resource of all spans.
+    fn resource(&self) -> &Resource;
+
+    /// Looks a span up.
+    fn find(&self, id: SpanId) -> SpanState;
+
+    /// Returns at least the IDs that undelivered spans name as their parent or link, outside their own batch.
+    fn referenced(&self) -> SpanIds;
+}
