@@ -41,8 +41,9 @@ async fn send_email() {
 async fn checkout() {
     tokio::join!(load_user(), load_cart());
     tokio::select! {
-        () = pay() => {}
+        biased;
         () = watch_for_logout() => return,
+        () = pay() => {}
     }
     tokio::spawn(send_email().in_current_span());
 }

@@ -8,7 +8,7 @@ use raftlens_core::Tracer;
 use raftlens_record::model::TraceSet;
 use raftlens_record::model::view::recorded::KEPT;
 use raftlens_record::recorder::FlightRecorder;
-use tracing::dispatcher::{Dispatch, get_default, set_global_default};
+use tracing::dispatcher::{Dispatch, get_default};
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::NoSubscriber;
 
@@ -78,9 +78,7 @@ impl Drop for Recording {
 }
 
 fn install() -> Option<Dispatch> {
-    let subscriber = Dispatch::new(new_recorder());
-    set_global_default(subscriber.clone()).ok()?;
-    Some(subscriber)
+    new_recorder().install_alone().ok()
 }
 
 /// Returns the global recorder, unless `host`, the thread's default, is a subscriber of the program.

@@ -1,4 +1,4 @@
-//! Starts the threads of raftlens in a host process.
+//! Runs the code of raftlens beside that of a host process: in threads, and at its exit.
 //!
 //! The kernel delivers a signal to any thread that has not blocked it. A host that blocks `SIGTERM` to take
 //! it with `sigwait` would be killed through ours, so ours block every signal from their start.
@@ -15,6 +15,18 @@ pub fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> io::Result<Join
     #[cfg(all(unix, not(miri)))]
     let _blocked = signals::Blocked::new();
     Builder::new().name(name.to_owned()).spawn(run)
+}
+
+/// Runs `hook` when the process exits normally, also by `process::exit`. Windows runs no such hook for that.
+pub fn at_exit(hook: extern "C" fn()) {
+    // SAFETY: `atexit` only stores the pointer. An `extern "C"` function of Rust is safe to call and cannot unwind.
+    // The C library runs it before it unloads a shared library that contains it. If the call fails for lack of
+    // memory, the hook does not run.
+    #[cfg(all(unix, not(miri)))]
+    #[allow(unsafe_code)]
+    let _ = unsafe { libc::atexit(hook) };
+    #[cfg(not(all(unix, not(miri))))]
+    let _ = hook;
 }
 
 #[cfg(all(unix, not(miri)))]

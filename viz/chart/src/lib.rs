@@ -6,8 +6,8 @@
 //!
 #![doc = include_str!("../flow.svg")]
 //!
-//! Put it first in `main`. The file is written when the guard is dropped, and every few seconds until then,
-//! for a server that ends by a signal. Its extension selects the format: `svg`, `dot` or `mmd` (Mermaid),
+//! Put it first in `main`. The file is written when the guard is dropped or the process exits, and every few
+//! seconds until then, for a server that ends by a signal. Its extension selects the format: `svg`, `dot` or `mmd` (Mermaid),
 //! and `png` or `pdf` with the feature of that name. Enable the feature `tokio` to see which calls were
 //! spawned or cancelled.
 //!
@@ -18,12 +18,14 @@
 //! | set the level, the memory or the span of a request | [`Options`] |
 //! | keep a chart in the docs current | [`TestChart`] |
 //!
-//! A chart never ends or blocks the program: whatever goes wrong is one line on stderr.
+//! A chart never ends the program: whatever goes wrong is one line on stderr.
 
 mod file;
 mod guard;
 mod options;
 mod test_chart;
+mod tree;
+mod writer;
 
 use std::path::Path;
 
@@ -33,7 +35,8 @@ pub use test_chart::TestChart;
 
 /// Records the spans of the whole program at the level INFO, and draws them to `path`.
 ///
-/// It becomes the global subscriber. A program that sets one itself needs [`chart_beside`].
+/// It becomes the global subscriber. A program that sets one itself needs [`chart_beside`]: its `init()` would
+/// panic, and its `try_init()` fail. A logger of `log`, such as `env_logger`, keeps its records.
 pub fn chart(path: impl AsRef<Path>) -> Guard {
     Options::default().chart(path)
 }

@@ -7,11 +7,12 @@ use tracing::level_filters::LevelFilter;
 use tracing::{Level, Metadata, Subscriber};
 
 use crate::guard::Guard;
+use crate::tree::Tree;
 
-/// The default limit on memory, in bytes. It holds about 300,000 spans, and is taken only as they come.
+/// The default limit on the memory for spans, in bytes. It is taken only as they come.
 const DEFAULT_BYTES: usize = 256 << 20;
-/// 1/N of the memory is set aside at the start, for the requests in progress.
-const POOL_DIVISOR: usize = 8;
+/// 1/N of that is for the requests in progress: by default 32,768 of them. The rest is for saved spans.
+const POOL_DIVISOR: usize = 4;
 
 /// The settings of a chart.
 ///
@@ -43,8 +44,8 @@ impl Options {
         self
     }
 
-    /// Sets the limit on the memory for spans, in bytes; by default 256 MiB. Beyond it the oldest requests
-    /// are dropped, and the chart says how many. Drawing takes as much again.
+    /// Sets the limit on the memory for spans, in bytes; by default 256 MiB. A quarter is for open spans, and
+    /// the rest for [`Guard::save_spans`]. The chart itself keeps no finished span.
     pub fn memory_bytes(mut self, bytes: usize) -> Options {
         self.bytes = bytes;
         self
@@ -59,9 +60,9 @@ impl Options {
 
     /// Starts a chart as [`chart`](crate::chart) does.
     pub fn chart(self, path: impl AsRef<Path>) -> Guard {
-        let recorder = keeping_all(self.builder(Level::INFO));
-        match tracing::subscriber::set_global_default(recorder.clone()) {
-            Ok(()) => Guard::start(recorder, path.as_ref(), "`Options::level`"),
+        let (saved_bytes, recorder) = (self.saved_bytes(), keeping_all(self.builder(Level::INFO)));
+        match recorder.install_alone() {
+            Ok(_) => Guard::start(recorder, path.as_ref(), saved_bytes, "`Options::level`"),
             Err(_) => Guard::without_chart(path.as_ref()),
         }
     }
@@ -72,11 +73,16 @@ impl Options {
         path: impl AsRef<Path>,
         logger: impl Subscriber + Send + Sync,
     ) -> Guard {
-        let recorder = keeping_all(self.builder(Level::TRACE));
+        let (saved_bytes, recorder) = (self.saved_bytes(), keeping_all(self.builder(Level::TRACE)));
         match recorder.beside(logger).only_logged().install() {
-            Ok(()) => Guard::start(recorder, path.as_ref(), "the logger's filter"),
+            Ok(()) => Guard::start(recorder, path.as_ref(), saved_bytes, "the logger's filter"),
             Err(_) => Guard::without_chart(path.as_ref()),
         }
+    }
+
+    /// Returns the memory for the spans that are saved, in bytes.
+    fn saved_bytes(&self) -> usize {
+        self.bytes - self.bytes / POOL_DIVISOR
     }
 
     /// Returns the settings of a recorder for these options.
@@ -95,7 +101,7 @@ impl Options {
             .level(LevelFilter::TRACE)
             .filter(is_needed)
             .memory_bytes(pool_bytes * 2)
-            .for_chart(self.bytes - pool_bytes);
+            .for_chart(Tree::default());
         self.request_spans.into_iter().fold(builder, Builder::request_span)
     }
 }

@@ -1,21 +1,25 @@
 //! Compares the chart of a test with a file.
 
 use std::path::Path;
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use raftlens_graph::FlowGraph;
 use raftlens_record::recorder::FlightRecorder;
-use tracing::Level;
-use tracing::subscriber::DefaultGuard;
+use tracing::subscriber::{DefaultGuard, NoSubscriber};
+use tracing::{Dispatch, Level};
 
-use crate::file;
 use crate::options::{Options, keeping_all};
+use crate::{file, tree};
 
 /// The environment variable that lets a test write its file.
 const UPDATE: &str = "RAFTLENS_UPDATE";
 /// The time by which each reading advances the logical clock, in nanoseconds. A prime keeps the times from
 /// looking rounded.
 const TICK_NS: u64 = 101;
+
+/// With only one subscriber in a process, `tracing` asks the first thread at a callsite whether that is enabled,
+/// and caches the answer for all. With this second one, it asks every subscriber.
+static SECOND_SUBSCRIBER: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
 /// Records the spans of a test on its own thread, for a chart without times.
 ///
@@ -38,6 +42,8 @@ pub struct TestChart {
 impl Options {
     /// Starts the chart of a test as [`TestChart::start`] does.
     pub fn test_chart(self) -> TestChart {
+        LazyLock::force(&SECOND_SUBSCRIBER);
+
         // A logical clock keeps the order of all calls, and nothing of the machine's load.
         let readings = AtomicU64::new(1);
         let clock = move || readings.fetch_add(1, Ordering::Relaxed) * TICK_NS;
@@ -66,10 +72,11 @@ impl TestChart {
     }
 
     fn compare(&self, path: &Path, is_update: bool) -> Result<(), String> {
-        let graph =
-            FlowGraph::call_flow_without_times(&self.recorder.snapshot(), &Default::default());
-        let graph =
-            graph.map_err(|_| "the test's thread has recorded no span at the chart's level")?;
+        let no_span = "the test's thread has recorded no span at the chart's level";
+        let mut tree = tree::snapshot(&self.recorder).map_err(|_| no_span)?;
+        tree.forget_times();
+        let graph = tree.default_chart(&Default::default()).map_err(|_| no_span)?;
+
         let new = file::render(&graph, path).map_err(|error| error.to_string())?;
         if is_update {
             return file::write(path, &new).map_err(|error| error.to_string());

@@ -15,13 +15,17 @@ use crate::clock::TimeSource;
 use crate::fork::ForkMutex;
 use crate::level::LevelSwitch;
 use crate::recorder::collect::attributes::set;
-use crate::recorder::collect::collector::Collector;
+use crate::recorder::collect::backlog::Backlog;
+use crate::recorder::collect::collector::{Collector, Storing};
+use crate::recorder::collect::span_sink::SpanSink;
 use crate::recorder::collect::thread::CollectorThread;
 use crate::recorder::counts::Counters;
+use crate::recorder::frontend::log_bridge;
 use crate::recorder::histogram::Histograms;
 use crate::recorder::memory::address::{IdMixer, MAX_BLOCKS};
 use crate::recorder::memory::block::BLOCK_BYTES;
 use crate::recorder::memory::pool::Pool;
+use crate::recorder::polls::DropsSeen;
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::kept::{KeptQueue, Store};
 use crate::recorder::rules::parked::Parked;
@@ -31,13 +35,15 @@ use crate::recorder::rules::reasons::Reason;
 use crate::recorder::rules::shared_ids::KeptIds;
 use crate::recorder::rules::{Limits, Rules};
 use crate::recorder::timer::{Clock, Timer};
-use crate::recorder::{Filter, FlightRecorder, Shared};
+use crate::recorder::{Filter, FlightRecorder, Shared, fragments};
 use crate::resource_variables::resource_attributes;
 use crate::stopwatch::Stopwatch;
 
 /// Default memory budget: 16 MiB of blocks (8,192 concurrent traces of up to 15 spans), 12 MiB of
 /// kept traces and 4 MiB of histograms.
 const DEFAULT_BYTES: usize = 32 << 20;
+/// The memory for the first spans of a chart, which are kept in case it is asked to save them: about 5,000.
+const FIRST_SPANS_BYTES: usize = 2 << 20;
 /// Default quota of kept traces, per reason and second.
 const DEFAULT_QUOTA: u32 = 100;
 /// Default block limit per trace: about 1,000 spans.
@@ -57,8 +63,7 @@ const DEFAULT_POLL: Duration = Duration::from_millis(20);
 #[must_use = "nothing is recorded before .build()"]
 pub struct Builder {
     bytes: usize,
-    /// The memory for kept traces, if that is not a part of `bytes`.
-    kept_bytes: Option<usize>,
+    span_sink: Option<Box<dyn SpanSink>>,
     max_blocks: usize,
     rules: Rules,
     quotas: HashMap<Reason, Option<u32>>,
@@ -86,12 +91,11 @@ impl Default for Builder {
             flags: Vec::new(),
             keep_errors: true,
             request_spans: Vec::new(),
-            continues_full_traces: false,
-            has_only_chart_fields: false,
+            is_for_chart: false,
         };
         Builder {
             bytes: DEFAULT_BYTES,
-            kept_bytes: None,
+            span_sink: None,
             max_blocks: DEFAULT_MAX_BLOCKS,
             rules,
             quotas: HashMap::new(),
@@ -250,17 +254,13 @@ impl Builder {
         self
     }
 
-    /// Records for a chart: without a limit per trace or snapshots, with `kept_bytes` for finished traces,
-    /// and with only the fields that a chart needs. Call it after [`memory_bytes`](Self::memory_bytes).
+    /// Records for a chart: passes every span to `sink`, with only the fields that a chart needs. The memory for
+    /// traces in progress is taken as they come.
     #[doc(hidden)]
-    pub fn for_chart(mut self, kept_bytes: usize) -> Self {
-        self.rules.continues_full_traces = true;
-        self.rules.has_only_chart_fields = true;
-        self.kept_bytes = Some(kept_bytes);
-
-        // The further fragments of a full trace need the rest of the pool.
-        let blocks = self.bytes / 2 / BLOCK_BYTES;
-        self.max_blocks_per_trace(blocks / 2).show_open_after(None)
+    pub fn for_chart(mut self, sink: impl SpanSink) -> Self {
+        self.rules.is_for_chart = true;
+        self.span_sink = Some(Box::new(sink));
+        self.max_blocks_per_trace(fragments::MAX_BLOCKS_PER_TRACE).show_open_after(None)
     }
 
     /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
@@ -315,13 +315,24 @@ impl Builder {
         };
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
-        let store = Store::new(self.kept_bytes.unwrap_or(self.bytes / 8 * 3));
+        let store = Store::new(self.bytes / 8 * 3);
         let total_baseline = baseline_per_second.unwrap_or(0);
-        let collector = Collector::new(store, resource, self.open_after, total_baseline, self.pace);
+        let mut collector =
+            Collector::new(store, resource, self.open_after, total_baseline, self.pace);
+
+        let max_blocks = self.max_blocks.min(blocks);
+        let pool = if self.span_sink.is_some() {
+            collector.store.set_max_bytes(FIRST_SPANS_BYTES.min(self.bytes));
+            (collector.storing, collector.span_sink) = (Storing::AtFirst, self.span_sink);
+            Pool::growing(number, blocks.min(log_bridge::MAX_BLOCKS), max_blocks)
+        } else {
+            Pool::new(number, blocks, max_blocks)
+        };
+
         let shared = Arc::new_cyclic(|shared| Shared {
             recording: Recording {
                 number,
-                pool: Pool::new(number, blocks, self.max_blocks.min(blocks)),
+                pool,
                 collector_thread: CollectorThread::new(self.poll_every, shared.clone()),
                 unsalted_mixer: IdMixer::new(key, trace_high),
                 timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
@@ -331,6 +342,8 @@ impl Builder {
                 histograms: Histograms::new(self.bytes / 8),
                 parked: Parked::new(blocks / 8),
                 kept: KeptQueue::new(blocks / 2),
+                backlog: Backlog::new(blocks),
+                drops_seen: Arc::new(DropsSeen::new()),
                 counters: Counters::new(),
                 kept_ids: KeptIds::default(),
                 peers: Peers::default(),

@@ -1,12 +1,36 @@
-//! Selects the fields that a chart needs, so that no other `Debug` or `Display` code of the host runs.
+//! Selects the fields that a chart needs. Any other text may be secret, and formatting it runs the host's code.
 
 use std::fmt::Debug;
 
-use raftlens_model::conventions::{FUNCTION, OWNER};
+use raftlens_model::conventions::{FUNCTION, OWNER, QUEUE};
 use tracing::field::{Field, Visit};
+use tracing::span::Record;
 
-/// The text fields that name a span, place it, or say that it failed.
-const NEEDED: [&str; 5] = ["otel.name", "otel.kind", "otel.status_code", FUNCTION, OWNER];
+/// The text fields that name a span, place it, or say that it failed. The names of operations are those of
+/// OpenTelemetry's semantic conventions, which require a low cardinality, and that of axum's example.
+const NEEDED: [&str; 18] = [
+    "otel.name",
+    "otel.kind",
+    "otel.status_code",
+    FUNCTION,
+    QUEUE,
+    "error.type",
+    "http.route",
+    "http.request.method",
+    "http.method",
+    "matched_path",
+    "rpc.system",
+    "rpc.service",
+    "rpc.method",
+    "db.system",
+    "db.system.name",
+    "db.operation",
+    "db.operation.name",
+    "messaging.operation.name",
+];
+/// The methods of RFC 9110 and RFC 5789. A field `method` with another value may be any argument.
+const HTTP_METHODS: [&str; 9] =
+    ["GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH"];
 
 /// Passes those on, and numbers and booleans, which need no formatting. `slow` compares them.
 pub(super) struct ChartFields<'a>(pub(super) &'a mut dyn Visit);
@@ -29,15 +53,30 @@ impl Visit for ChartFields<'_> {
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
-        if NEEDED.contains(&field.name()) {
+        let is_needed = match field.name() {
+            "method" => HTTP_METHODS.contains(&value),
+            name => name == OWNER || NEEDED.contains(&name),
+        };
+        if is_needed {
             self.0.record_str(field, value);
         }
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        // A formatted `owner` is an argument of the function.
-        if NEEDED.contains(&field.name()) && field.name() != OWNER {
+        // A formatted `owner` or `method` is an argument of the function, except in the span of tower-http.
+        let is_needed = match field.name() {
+            "method" => field.callsite().0.metadata().target().starts_with("tower_http::"),
+            name => NEEDED.contains(&name),
+        };
+        if is_needed {
             self.0.record_debug(field, value);
         }
     }
+}
+
+/// Whether any of some values is one of those text fields. It formats none.
+pub(super) fn has_needed_text(values: &Record<'_>) -> bool {
+    let mut is_found = false;
+    values.record(&mut |field: &Field, _: &dyn Debug| is_found |= NEEDED.contains(&field.name()));
+    is_found
 }

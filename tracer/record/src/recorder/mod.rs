@@ -63,6 +63,7 @@ mod chart_fields;
 mod collect;
 mod contexts;
 mod counts;
+mod fragments;
 mod frontend;
 mod histogram;
 mod kind;
@@ -86,6 +87,8 @@ use tracing::level_filters::LevelFilter;
 pub use builder::Builder;
 pub use collect::dump::{DumpError, DumpTo};
 pub use collect::sinks::KeptSink;
+#[doc(hidden)]
+pub use collect::span_sink::{SinkSnapshot, SpanSink};
 pub use counts::RecorderCounts;
 pub use frontend::direct::{ReadContext, SpanGuard, Values};
 pub use frontend::layer::RecorderLayer;
@@ -197,7 +200,7 @@ impl FlightRecorder {
         self.0
             .recording
             .counters
-            .with_losses(trace_set(collector.store.traces(), &collector.resource))
+            .with_losses(trace_set(&collector.store.traces(), &collector.resource))
     }
 
     /// Returns the callsites of some spans that are filtered out, and would have been root spans.
@@ -209,7 +212,8 @@ impl FlightRecorder {
     /// Like [`kept`](Self::kept), but grouped by trace.
     pub fn kept_traces(&self) -> Vec<KeptTrace> {
         self.poll();
-        self.0.collector().store.traces().cloned().collect()
+        let traces = self.0.collector().store.traces();
+        traces.into_iter().map(Arc::unwrap_or_clone).collect()
     }
 
     /// Removes and returns the kept traces.

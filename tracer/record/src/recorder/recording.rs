@@ -7,12 +7,15 @@
 //!                                                   -> trace_end.rs (last span closed) -> collect/
 //! ```
 
+use std::sync::Arc;
+
 use tracing::field::Visit;
 use tracing::span::Record;
 
 use crate::context::TraceContext;
 use crate::recorder::callsites::{self, UNKNOWN};
 use crate::recorder::chart_fields::ChartFields;
+use crate::recorder::collect::backlog::Backlog;
 use crate::recorder::collect::thread::CollectorThread;
 use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
@@ -29,6 +32,7 @@ use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::read_fields;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::{self, Thread};
+use crate::recorder::polls::DropsSeen;
 use crate::recorder::rules::kept::KeptQueue;
 use crate::recorder::rules::parked::Parked;
 use crate::recorder::rules::peers::Peers;
@@ -52,6 +56,8 @@ pub(super) struct Recording {
     pub(super) rules: Rules,
     pub(super) parked: Parked,
     pub(super) kept: KeptQueue,
+    pub(super) backlog: Backlog,
+    pub(super) drops_seen: Arc<DropsSeen>,
     pub(super) quotas: Quotas,
     pub(super) collector_thread: CollectorThread,
     pub(super) unsalted_mixer: IdMixer,
@@ -143,6 +149,9 @@ impl Recording {
 
     /// Records additional span fields from `tracing`.
     pub(super) fn record(&self, thread: &Thread, span: SpanRef, values: &Record<'_>) {
+        if self.skips_record(span, values) {
+            return;
+        }
         let Some(leased) = self.leased_cells(thread, span) else {
             return self.record_fields(thread, span, |fields| {
                 self.visit(fields, |visitor| values.record(visitor))
@@ -281,11 +290,7 @@ impl Recording {
     /// Lets `record` write the fields of a `tracing` macro: all, or only those that a chart needs.
     #[inline(always)]
     pub(super) fn visit(&self, fields: &mut Fields<'_>, record: impl FnOnce(&mut dyn Visit)) {
-        if self.rules.has_only_chart_fields {
-            record(&mut ChartFields(fields))
-        } else {
-            record(fields)
-        }
+        if self.rules.is_for_chart { record(&mut ChartFields(fields)) } else { record(fields) }
     }
 
     /// Marks the trace of a span to be kept.

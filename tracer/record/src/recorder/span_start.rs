@@ -56,8 +56,10 @@ impl Recording {
         let parent =
             if self.rules.request_spans.iter().any(is_request) { Parent::None } else { parent };
         let leased = match parent {
-            Parent::Span(parent) => self.leased_cells(thread, parent),
-            Parent::None => None,
+            Parent::Span(parent) if !self.is_long_trace(parent) => {
+                self.leased_cells(thread, parent)
+            }
+            Parent::Span(_) | Parent::None => None,
         };
         let mut fields = match &leased {
             Some(leased) => Fields::new(&thread.scratch, leased.words_after(SPAN_WORDS), true),
@@ -120,12 +122,13 @@ impl Recording {
                 Some(root) => root,
                 None => return self.drop_trace(),
             },
+            Parent::Span(parent) if self.is_long_trace(parent) => {
+                return self.begin_fragment(thread, (parent, callsite), &fields, words);
+            }
             Parent::Span(parent) => match self.pool.claim(parent, cells, thread, self) {
                 Ok(Claim { at, .. }) => at,
-                Err(ClaimError::TraceFull) if self.rules.continues_full_traces => {
-                    let root = self.begin_new_trace(thread, callsite, &fields, words);
-                    self.continue_trace(root, parent);
-                    return root;
+                Err(ClaimError::TraceFull) if self.rules.is_for_chart => {
+                    return self.begin_fragment(thread, (parent, callsite), &fields, words);
                 }
                 Err(ClaimError::TraceFull) if self.is_request_under(parent, callsite) => {
                     return self.begin_new_trace(thread, callsite, &fields, words);
@@ -192,6 +195,22 @@ impl Recording {
                 let age = self.timer.clock.now().saturating_sub(block.get(at + START));
                 age >= self.timer.scale().ticks(LONG_LIVED)
             })
+    }
+
+    fn begin_fragment(
+        &self,
+        thread: &Thread,
+        (parent, callsite): (SpanRef, u32),
+        fields: &Fields<'_>,
+        words: usize,
+    ) -> SpanRef {
+        let Some(root) = self.pool.open(thread.number(), cells_for(SPAN_WORDS + words)) else {
+            return self.drop_span(parent, ClaimError::PoolEmpty);
+        };
+
+        // A snapshot must not see the span before it has its parent.
+        self.continue_trace(root, parent);
+        self.copy_span(thread, root, (Parent::None, callsite), fields, words)
     }
 
     #[cold]

@@ -2,7 +2,7 @@
 //! is decided, or freed.
 //!
 //! This runs on the thread that closed the last span, which owns the trace exclusively. It never
-//! blocks.
+//! blocks, except to help a chart that cannot keep up (`collect/backlog.rs`).
 
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::block::{
@@ -41,17 +41,40 @@ impl TraceEndHandler for Recording {
                 reasons.add(Reason::Linked);
             }
         }
+
+        // The blocks are another thread's once the trace is kept.
+        let needs_assist = self.rules.is_for_chart
+            && reasons.has(Reason::Manual)
+            && self.backlog.add(self.cells(root));
         self.decide(SpanRef(block.get(HEAD_ROOT)), reasons, number);
+        if needs_assist {
+            self.collector_thread.assist();
+        }
     }
 }
 
 impl Recording {
+    /// Returns about the number of cells in a finished trace.
+    fn cells(&self, root: u32) -> usize {
+        let further_blocks = self.pool.chain(root).count() - 1;
+        self.pool.block(root).get(HEAD_USED) as usize + further_blocks * CELLS
+    }
+
     /// Adds every span to the histograms, and returns the reasons to keep the trace.
     #[inline]
     fn count_and_evaluate(&self, root: u32, generation: u64, number: usize) -> Reasons {
         let sequence = self.counters.count_trace(number);
         let flags = self.pool.block(root).get(HEAD_FLAGS);
         let mut reasons = Reasons::from_flags(flags);
+        if self.counters.keeps_all(|| self.timer.clock.now()) {
+            reasons.add(Reason::Manual);
+        }
+
+        // A chart takes every trace, and has histograms of its own.
+        if self.rules.is_for_chart {
+            return reasons;
+        }
+
         let histograms = self.histograms.for_thread(number);
         for block_number in self.pool.chain(root) {
             let block = self.pool.block(block_number);
@@ -81,9 +104,6 @@ impl Recording {
         }
         if self.counters.is_baseline_sample(number) {
             reasons.add(Reason::Baseline);
-        }
-        if self.counters.keeps_all(|| self.timer.clock.now()) {
-            reasons.add(Reason::Manual);
         }
         reasons
     }

@@ -160,20 +160,30 @@ fn only_the_end_of_an_awaited_task_wakes_its_parent() {
     });
 }
 
+/// Never ends if it `hangs`. A call that completes shows that its span is entered to drop it.
+#[tracing::instrument(skip_all)]
+async fn loser(hangs: bool) {
+    if hangs {
+        pending::<()>().await;
+    }
+}
+
 #[test]
 fn the_loser_of_a_race_is_cancelled_whichever_is_dropped_first() {
     let loser_first = || async {
         tokio::select! {
             biased;
-            () = pending::<()>().instrument(info_span!("loser")) => {}
+            () = loser(true) => {}
             () = wait(10).instrument(info_span!("winner")) => {}
         }
+        loser(false).await;
     };
     let winner_first = || async {
+        loser(false).await;
         tokio::select! {
             biased;
             () = query(10) => {}
-            () = pending::<()>().instrument(info_span!("loser")) => {}
+            () = loser(true) => {}
         }
     };
     check(loser_first, |traces| assert_eq!(cancelled(traces), ["loser"]));
@@ -181,14 +191,47 @@ fn the_loser_of_a_race_is_cancelled_whichever_is_dropped_first() {
 }
 
 #[test]
+fn a_future_that_always_loses_is_cancelled_from_its_third_race() {
+    async fn races(count: usize) {
+        for _ in 0..count {
+            tokio::select! {
+                biased;
+                () = loser(true) => {}
+                () = query(10) => {}
+            }
+        }
+    }
+    check(|| races(2), |traces| assert_eq!(cancelled(traces), [""; 0]));
+    check(|| races(3), |traces| assert_eq!(cancelled(traces), ["loser"; 3]));
+}
+
+#[test]
 fn an_aborted_task_is_cancelled_with_its_callees() {
     let program = || async {
-        let inner = pending::<()>().instrument(info_span!("inner"));
-        let task = tokio::spawn(inner.instrument(info_span!("task")));
-        wait(10).await;
-        task.abort();
+        for hangs in [true, false] {
+            let task = tokio::spawn(loser(hangs).instrument(info_span!("task")));
+            wait(10).await;
+            task.abort();
+        }
     };
-    check(program, |traces| assert_eq!(cancelled(traces), ["inner", "task"]));
+    check(program, |traces| assert_eq!(cancelled(traces), ["task", "loser"]));
+}
+
+#[test]
+fn a_future_that_enters_its_span_by_hand_is_never_cancelled() {
+    fn by_hand(inner: impl Future<Output = ()>) -> impl Future<Output = ()> {
+        let (span, mut inner) = (info_span!("throttle"), Box::pin(inner));
+        poll_fn(move |context| span.in_scope(|| inner.as_mut().poll(context)))
+    }
+
+    // A task that yields is polled again at once, as if to drop it.
+    let program = || async {
+        tokio::spawn(by_hand(yield_now())).await.unwrap();
+        by_hand(yield_now()).await;
+        by_hand(wait(10)).await;
+        tokio::spawn(by_hand(wait(10))).await.unwrap();
+    };
+    check(program, |traces| assert_eq!(cancelled(traces), [""; 0]));
 }
 
 #[test]

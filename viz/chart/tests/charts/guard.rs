@@ -86,17 +86,105 @@ fn a_trace_has_no_limit_on_its_spans_or_on_its_open_tasks() {
 }
 
 #[test]
-fn what_its_memory_cannot_hold_is_counted() {
+fn threads_that_outrun_the_tree_have_exact_counts_in_little_memory() {
+    let outcome = run(|| {
+        let _chart = Options::default().memory_bytes(32 << 20).chart("flow.dot");
+        let connection = || {
+            let _connection = info_span!("connection").entered();
+            (0..20_000).for_each(|_| info_span!("command").in_scope(|| {}));
+        };
+        std::thread::scope(|scope| (0..4).for_each(|_| _ = scope.spawn(connection)));
+    });
+
+    let dot = outcome.read("flow.dot");
+    assert!(dot.contains("command\\n80,000×"), "{dot}");
+    assert_eq!(outcome.stderr, "");
+}
+
+#[test]
+fn a_connection_may_fail_and_count_for_ever() {
+    let outcome = run(|| {
+        let _chart = Options::default().memory_bytes(8 << 20).chart("flow.dot");
+        let connection = info_span!("connection", commands = 0).entered();
+        for count in 0..20_000 {
+            connection.record("commands", count);
+            if count > 10_000 {
+                tracing::error!("refused");
+            }
+        }
+    });
+    assert!(outcome.read("flow.dot").contains("failed"));
+    assert_eq!(outcome.stderr, "");
+}
+
+#[test]
+fn open_spans_that_its_memory_cannot_hold_are_counted() {
     let outcome = run(|| {
         let _chart = Options::default().memory_bytes(1 << 20).chart("flow.dot");
-        (0..20_000).for_each(|_| info_span!("request").in_scope(|| {}));
+        drop(Vec::from_iter((0..2_000).map(|_| info_span!("request"))));
     });
 
     let dot = outcome.read("flow.dot").replace(',', "");
     let number_after =
         |text| dot.split_once(text).unwrap().1.split(' ').next().unwrap().parse::<u32>().unwrap();
-    assert_eq!(number_after("request: ") + number_after("the recorder dropped "), 20_000);
+    assert_eq!(number_after("request: ") + number_after("the recorder dropped "), 2_000);
     assert!(outcome.stderr.contains("`Options::memory_bytes`"), "{}", outcome.stderr);
+}
+
+#[test]
+fn saved_spans_keep_the_slow_request_and_name_their_loss() {
+    let outcome = run(|| {
+        let _chart =
+            Options::default().memory_bytes(16 << 20).chart("flow.dot").save_spans("spans.otlp.pb");
+        let request = |route: &str| info_span!("request", http.route = route);
+        request("/slow").in_scope(|| std::thread::sleep(Duration::from_millis(30)));
+        (0..50_000).for_each(|_| request("/fast").in_scope(|| {}));
+    });
+
+    let (dot, spans) = (outcome.read("flow.dot"), outcome.read("spans.otlp.pb"));
+    assert!(dot.contains("50,001") && !dot.contains("dropped"), "{dot}");
+    assert!(spans.contains("/slow") && spans.contains("raftlens.dropped_traces"));
+    assert!(outcome.stderr.contains("spans.otlp.pb is incomplete"), "{}", outcome.stderr);
+}
+
+#[test]
+fn it_keeps_the_fields_that_name_an_operation_and_no_other_text() {
+    let outcome = run(|| {
+        let _chart = chart("flow.dot").save_spans("spans.otlp.pb");
+        drop(
+            info_span!(target: "tower_http::trace", "request", method = %"PATCH", uri = %"/a?key=hunter2"),
+        );
+        drop(
+            info_span!("pay", method = "hunter2", http.route = "/pay/{id}", error.type = "declined"),
+        );
+        drop(info_span!("charge", method = ?Secret));
+    });
+
+    let spans = outcome.read("spans.otlp.pb");
+    assert!(["PATCH", "/pay/{id}", "declined"].iter().all(|text| spans.contains(text)));
+    assert!(!spans.contains("hunter2"));
+}
+
+#[test]
+#[cfg(unix)]
+fn a_program_that_exits_at_once_has_a_chart() {
+    let outcome = run(|| {
+        let _chart = chart("flow.dot").save_spans("spans.otlp.pb");
+        let _lint = info_span!("lint").entered();
+        std::process::exit(0);
+    });
+    assert!(
+        outcome.read("flow.dot").contains("lint") && outcome.read("spans.otlp.pb").contains("lint")
+    );
+}
+
+#[test]
+fn a_guard_that_is_not_bound_gets_advice() {
+    let outcome = run(|| {
+        let _ = chart("flow.dot");
+        info_span!("bake").in_scope(|| {});
+    });
+    assert!(outcome.stderr.contains("`let _ =` drops it at once"), "{}", outcome.stderr);
 }
 
 #[test]

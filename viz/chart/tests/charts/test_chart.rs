@@ -39,7 +39,7 @@ async fn it_depends_on_no_duration() {
     }
 
     let dot = std::fs::read_to_string(GOLDEN).unwrap();
-    for mark in ["concurrent with cart", "cancelled", "spawned"] {
+    for mark in ["concurrent with cart", "spawned"] {
         assert!(dot.contains(mark), "{mark}");
     }
 }
@@ -59,4 +59,24 @@ async fn a_difference_says_how_to_update_the_file() {
         let message = panic.downcast_ref::<String>().unwrap();
         assert!(message.contains("RAFTLENS_UPDATE=1") && message.contains(text), "{message}");
     }
+}
+
+#[test]
+fn it_has_a_span_that_another_thread_reaches_first() {
+    fn knead() {
+        info_span!("knead").in_scope(|| {});
+    }
+
+    let chart = TestChart::start();
+    std::thread::spawn(knead).join().unwrap();
+    knead();
+
+    // The message lists the lines that the empty file lacks.
+    let file = tempfile::Builder::new().suffix(".dot").tempfile().unwrap();
+    let outcome = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(file.path())));
+    let text = outcome.map_or_else(
+        |panic| *panic.downcast::<String>().unwrap(),
+        |()| std::fs::read_to_string(&file).unwrap(),
+    );
+    assert!(text.contains("digraph \"knead\""), "{text}");
 }

@@ -4,6 +4,7 @@
 //! The global subscriber and the level of `log` are set once per process, so each run is a child process.
 
 mod host;
+mod log_logger;
 mod otel;
 mod program;
 mod readme;

@@ -67,6 +67,13 @@ fn take_text(attributes: &mut Vec<Attribute>, key: &str) -> Option<ArcStr> {
 /// Applies the special fields of a span and removes them from its attributes.
 pub(crate) fn apply_special_fields(span: &mut Span) {
     let attributes = &mut span.attributes;
+    if span.kind == SpanKind::Unspecified {
+        span.kind = SpanKind::Internal;
+    }
+    if !attributes.iter().any(|attribute| attribute.key.starts_with("otel.")) {
+        return;
+    }
+
     if let Some(name) = take_text(attributes, NAME) {
         span.name = name;
     }
@@ -76,7 +83,6 @@ pub(crate) fn apply_special_fields(span: &mut Span) {
         Some("producer") => SpanKind::Producer,
         Some("consumer") => SpanKind::Consumer,
         Some("internal") => SpanKind::Internal,
-        Some(_) | None if span.kind == SpanKind::Unspecified => SpanKind::Internal,
         Some(_) | None => span.kind,
     };
     let code = take_text(attributes, STATUS_CODE).map(|code| code.to_ascii_lowercase());

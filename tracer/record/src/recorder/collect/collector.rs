@@ -8,10 +8,12 @@
 
 use std::time::{Duration, Instant};
 
+use raftlens_model::open_spans::OPEN;
 use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
 
 use crate::recorder::collect::attributes::set;
 use crate::recorder::collect::decode::Decoder;
+use crate::recorder::collect::span_sink::{SpanSink, deliver};
 use crate::recorder::memory::copy::{copy_finished, copy_open, open_root};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
@@ -33,10 +35,22 @@ const MAX_UNDELIVERED: usize = 64;
 /// The time after which a rule that has matched no span is reported, unless a dump comes first.
 const UNMATCHED_RULE_DELAY: Duration = Duration::from_secs(60);
 
+/// Whether collected traces go into the store.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Storing {
+    Always,
+    /// Until it is full. A chart may still be asked to save its spans.
+    AtFirst,
+    Never,
+}
+
 /// The state of the collector.
 #[derive(Clone)]
 pub(crate) struct Collector {
     pub(crate) store: Store,
+    pub(crate) storing: Storing,
+    /// The running chart that gets every span.
+    pub(crate) span_sink: Option<Box<dyn SpanSink>>,
     pub(crate) has_sinks: bool,
     /// The collected traces that the sinks have yet to receive.
     pub(crate) undelivered: Vec<TraceSet>,
@@ -68,6 +82,8 @@ impl Collector {
         let now = pace.now();
         Collector {
             store,
+            storing: Storing::Always,
+            span_sink: None,
             has_sinks: false,
             undelivered: Vec::new(),
             resource,
@@ -95,6 +111,11 @@ impl Collector {
 
     /// Refills quotas, updates thresholds if due, and collects kept traces.
     pub(crate) fn poll(&mut self, recording: &Recording, scan_open: bool) {
+        self.poll_roots(recording, scan_open);
+    }
+
+    /// Polls, and returns the addresses of the collected root spans in ascending order.
+    pub(crate) fn poll_roots(&mut self, recording: &Recording, scan_open: bool) -> Vec<u64> {
         let now = self.pace.now();
         let elapsed = now.saturating_duration_since(self.refilled);
         self.refilled = now;
@@ -104,17 +125,28 @@ impl Collector {
             self.updated = now;
             self.update(recording, since_update);
         }
-        let mut traces = self.collect(recording);
+
+        let mut roots = Vec::new();
+        let mut traces = self.collect(recording, &mut roots);
         recording.kept_ids.extend(&ids_to_share(&traces));
-        recording.keep_parked_fragments();
-        traces.extend(self.collect(recording));
+        if self.span_sink.is_none() {
+            recording.keep_parked_fragments();
+            traces.extend(self.collect(recording, &mut roots));
+        }
         if scan_open {
             self.open_scanned = Instant::now();
             traces.extend(self.find_open(recording));
         }
-        if traces.is_empty() {
-            return;
+        if !traces.is_empty() {
+            self.keep(recording, traces);
         }
+
+        roots.sort_unstable();
+        roots
+    }
+
+    /// Passes traces to the store, and queues them for the host's sinks.
+    fn keep(&mut self, recording: &Recording, traces: Vec<KeptTrace>) {
         if self.undelivered.len() >= MAX_UNDELIVERED {
             recording.counters.kept_without_room.add_many(traces.len() as u64);
         } else if self.has_sinks {
@@ -127,6 +159,11 @@ impl Collector {
             }
             let evicted = self.store.push(trace);
             recording.counters.evicted.add_many(evicted);
+        }
+
+        if self.storing == Storing::AtFirst && recording.counters.evicted.get() > 0 {
+            recording.counters.evicted.add_many(self.store.take().len() as u64);
+            self.storing = Storing::Never;
         }
     }
 
@@ -145,27 +182,36 @@ impl Collector {
         recording.counters.sample_every(every);
     }
 
-    fn decoder(recording: &Recording) -> Decoder {
-        let now = recording.timer.clock.now();
-        Decoder::new(recording.mixer(), recording.timer.scale(), now)
-    }
-
-    /// Decodes the finished traces that are to be kept, and frees their blocks.
-    fn collect(&mut self, recording: &Recording) -> Vec<KeptTrace> {
-        let roots = recording.kept.take_all(&recording.pool);
+    /// Decodes the finished traces that are to be kept, and frees their blocks. Adds their roots to `addresses`.
+    fn collect(&mut self, recording: &Recording, addresses: &mut Vec<u64>) -> Vec<KeptTrace> {
+        recording.backlog.clear();
         let list = thread::with(thread::Thread::number);
-        let mut decoder = Self::decoder(recording);
-        let traces = roots.into_iter().map(|root| {
+        let mut decoder = Decoder::new(recording);
+
+        let mut traces = Vec::new();
+        for root in recording.kept.take_all(&recording.pool) {
             let copied = copy_finished(&recording.pool, root);
-            let reasons = Decoder::reasons(&copied);
             let mut spans = decoder.spans(&copied);
+            addresses.push(copied.root.0);
             for attached in recording.pool.attached(root) {
-                spans.extend(decoder.spans(&copy_finished(&recording.pool, attached)));
+                let copied = copy_finished(&recording.pool, attached);
+                spans.extend(decoder.spans(&copied));
+                addresses.push(copied.root.0);
             }
             recording.pool.recycle(root, list);
-            kept(reasons, spans)
-        });
-        traces.filter(|trace| !trace.spans.is_empty()).collect()
+
+            let is_stored = self.storing != Storing::Never || self.has_sinks;
+            if let Some(sink) = &mut self.span_sink {
+                let own = if is_stored { spans.clone() } else { std::mem::take(&mut spans) };
+                deliver(&mut **sink, own, recording, &self.resource);
+            }
+            if !is_stored {
+                recording.counters.evicted.add();
+            } else if !spans.is_empty() {
+                traces.push(kept(Decoder::reasons(&copied), spans));
+            }
+        }
+        traces
     }
 
     /// Finds traces that have been open too long. Each is reported again whenever its age doubles.
@@ -192,7 +238,7 @@ impl Collector {
     pub(crate) fn open_traces(recording: &Recording, older_than: Duration) -> Vec<KeptTrace> {
         let min_ns = u64::try_from(older_than.as_nanos()).unwrap_or(u64::MAX);
         let traces =
-            (0..recording.pool.len() as u32).filter_map(|number| open_trace(recording, number));
+            (0..recording.pool.issued() as u32).filter_map(|number| open_trace(recording, number));
         traces
             .filter(|trace| trace.spans.first().is_some_and(|root| root.duration_ns() >= min_ns))
             .collect()
@@ -217,7 +263,7 @@ fn ids_to_share(traces: &[KeptTrace]) -> Vec<TraceId> {
 /// Takes a snapshot of an unfinished trace.
 fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
     let copied = copy_open(&recording.pool, root_block)?;
-    let mut spans = Collector::decoder(recording).spans(&copied);
+    let mut spans = Decoder::new(recording).spans(&copied);
     let waits_in = innermost_open(&spans).map(|span| Value::Str(span.name.clone()));
     let now_ns = recording.timer.scale().unix_ns(recording.timer.clock.now());
     for span in &mut spans {
@@ -233,7 +279,7 @@ fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
 }
 
 fn is_open(span: &Span) -> bool {
-    span.attribute("raftlens.open") == Some(&Value::Bool(true))
+    span.attribute(OPEN) == Some(&Value::Bool(true))
 }
 
 /// Returns the most recently started open span, which shows where the trace is waiting.

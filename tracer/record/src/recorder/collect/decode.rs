@@ -1,6 +1,9 @@
 //! Decodes the words copied from a trace's blocks into spans.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use foldhash::{HashMap, HashMapExt as _};
 
 use crate::recorder::callsites::{self, Callsite};
 use crate::recorder::collect::attributes::{
@@ -19,37 +22,51 @@ use crate::recorder::memory::entry::{
     SPAN_WORDS, START, SpanState, Tag,
 };
 use crate::recorder::memory::read_fields;
+use crate::recorder::polls::DropsSeen;
 use crate::recorder::polls::words::PollState;
+use crate::recorder::recording::Recording;
 use crate::recorder::rules::reasons::Reasons;
 use crate::recorder::timer::Scale;
 use crate::source_path::relative_to_crate;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
+use raftlens_model::open_spans::OPEN;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::recorded::DROPPED_ENTRIES;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
+/// The attributes of a span without fields: its file and line, and its busy and idle times.
+const USUAL_ATTRIBUTES: usize = 4;
+
 /// Decodes copied blocks into spans.
 pub(crate) struct Decoder {
-    pub(crate) mixer: IdMixer,
-    pub(crate) scale: Scale,
+    mixer: IdMixer,
+    scale: Scale,
     /// The current time in ticks, used as the end of open spans.
-    pub(crate) now_ticks: u64,
+    now_ticks: u64,
+    drops_seen: Arc<DropsSeen>,
     names: NameInterner,
 }
 
-/// An interner for static names.
+/// An interner for static names. It knows them by address and length, which is faster than by content.
 #[derive(Default)]
-struct NameInterner(HashMap<&'static str, ArcStr>);
+struct NameInterner(HashMap<(usize, usize), ArcStr>);
 
 impl NameInterner {
     fn get(&mut self, text: &'static str) -> ArcStr {
-        ArcStr::clone(self.0.entry(text).or_insert_with(|| text.into()))
+        let key = (text.as_ptr().addr(), text.len());
+        ArcStr::clone(self.0.entry(key).or_insert_with(|| text.into()))
     }
 }
 
 impl Decoder {
-    pub(crate) fn new(mixer: IdMixer, scale: Scale, now_ticks: u64) -> Self {
-        Decoder { mixer, scale, now_ticks, names: NameInterner::default() }
+    pub(in crate::recorder) fn new(recording: &Recording) -> Self {
+        Decoder {
+            mixer: recording.mixer(),
+            now_ticks: recording.timer.clock.now(),
+            scale: recording.timer.scale(),
+            drops_seen: Arc::clone(&recording.drops_seen),
+            names: NameInterner::default(),
+        }
     }
 
     /// Returns the spans of a trace, root first.
@@ -58,13 +75,19 @@ impl Decoder {
         let mut spans: Vec<Span> = Vec::new();
         let mut polls: Vec<Option<Polls>> = Vec::new();
         let mut index_by_address: HashMap<u64, usize> = HashMap::new();
+        let entries = || copied.blocks.iter().flat_map(|block| block.entries());
+        let has_only_spans =
+            entries().all(|(_, tag, _)| matches!(tag.kind(), Some(Kind::Span | Kind::Hole)));
+
         for block in &copied.blocks {
             for (cell, tag, words) in block.entries() {
                 if tag.kind() != Some(Kind::Span) {
                     continue;
                 }
                 let address = SpanRef::new(block.generation, block.number, cell);
-                index_by_address.insert(address.0, spans.len());
+                if !has_only_spans {
+                    index_by_address.insert(address.0, spans.len());
+                }
                 let (span, its_polls) = self.span(copied, trace_id, (address, tag, words));
                 spans.push(span);
                 polls.push(its_polls);
@@ -139,6 +162,7 @@ impl Decoder {
             span_id: SpanId(self.mixer.span_id(address)),
             parent_span_id,
             flags: 1,
+            attributes: Vec::with_capacity(USUAL_ATTRIBUTES),
             start_ns: self.scale.unix_ns(words[START]),
             end_ns: self.scale.unix_ns(end.max(words[START])),
             ..Span::default()
@@ -162,12 +186,12 @@ impl Decoder {
         let has_ended = PollState(words[POLL_STATE]).has(PollState::ENDED);
         let is_open = span_state.handles() > 0 && !has_ended;
         if is_open {
-            set(&mut span.attributes, "raftlens.open".into(), Value::Bool(true));
+            set(&mut span.attributes, OPEN.into(), Value::Bool(true));
         }
 
         apply_special_fields(&mut span);
-        polls::apply_panic(&mut span, words);
-        (span, Polls::new(words, self.scale, is_open))
+        polls::apply_failure(&mut span, words);
+        (span, Polls::new(words, self.scale, is_open, self.drops_seen.has(span_state.callsite())))
     }
 
     fn fields(&mut self, callsite: Option<Callsite>, words: &[u64], into: &mut FieldTarget<'_>) {

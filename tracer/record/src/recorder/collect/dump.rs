@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
 use crate::fork::try_lock;
@@ -78,6 +78,9 @@ impl std::error::Error for DumpError {
 
 /// Timeout for a panicking thread to get the collector's lock, which it may hold itself.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
+/// The same for a chart, whose program may exit in a signal handler. A batch on a starved machine takes less.
+pub(super) const CHART_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_micros(500);
 /// Minimum interval between dumps on panic. A server catches the panics of its handlers, and a full
 /// dump takes tens of milliseconds.
 const PANIC_DUMP_INTERVAL: Duration = Duration::from_secs(10);
@@ -121,16 +124,16 @@ impl FlightRecorder {
     pub fn dump(&self, to: &DumpTo) -> Result<(), WriteFileError> {
         let recording = &self.0.recording;
         recording.limits.warn_of_unmatched(&recording.rules);
-        let traces = snapshot(&mut self.0.collector(), recording);
+        let traces = snapshot(self.0.collector(), recording);
         let written = to.write(&traces);
         self.0.deliver(false);
         written
     }
 
-    /// Returns what a dump would have.
+    /// Returns what a dump would have, or `None` if the collector is stuck.
     #[doc(hidden)]
-    pub fn snapshot(&self) -> TraceSet {
-        snapshot(&mut self.0.collector(), &self.0.recording)
+    pub fn snapshot(&self) -> Option<TraceSet> {
+        self.0.snapshot_within(CHART_LOCK_TIMEOUT)
     }
 
     /// Writes a dump when a thread panics, after running the previous panic hook. The hook runs no
@@ -148,7 +151,7 @@ impl FlightRecorder {
             let Some(recorder) = recorder.upgrade().filter(|_| !is_in_sink()) else { return };
             request.is_requested.store(true, Ordering::Release);
             if request.take(&recorder.recording.timer) {
-                match recorder.snapshot_with_timeout() {
+                match recorder.snapshot_within(LOCK_TIMEOUT) {
                     Some(traces) => request.write(&traces),
                     None => request.is_requested.store(true, Ordering::Release),
                 }
@@ -193,34 +196,47 @@ impl Shared {
     }
 
     /// Takes a [`snapshot`], or returns `None` if waiting for the collector times out.
-    fn snapshot_with_timeout(&self) -> Option<TraceSet> {
+    fn snapshot_within(&self, timeout: Duration) -> Option<TraceSet> {
+        Some(snapshot(self.collector_within(timeout)?, &self.recording))
+    }
+
+    /// Locks the collector, unless that times out.
+    pub(super) fn collector_within(&self, timeout: Duration) -> Option<MutexGuard<'_, Collector>> {
         let (start, collector) =
             (Instant::now(), self.collector.get(|| self.empty_collector.clone()));
-        while start.elapsed() <= LOCK_TIMEOUT {
-            if let Some(mut collector) = try_lock(collector) {
-                return Some(snapshot(&mut collector, &self.recording));
+        self.recording.backlog.while_preferred(|| {
+            while start.elapsed() <= timeout {
+                if let Some(collector) = try_lock(collector) {
+                    return Some(collector);
+                }
+                std::thread::sleep(LOCK_RETRY_INTERVAL);
             }
-            std::thread::sleep(LOCK_TIMEOUT / 100);
-        }
-        None
+            None
+        })
     }
 
     /// Writes the dumps that signals and rate-limited panics have requested.
     pub(crate) fn write_requested_dumps(&self) {
         let requests = self.dump_requests.lock().clone();
         for request in requests.iter().filter(|request| request.take(&self.recording.timer)) {
-            let traces = snapshot(&mut self.collector(), &self.recording);
+            let traces = snapshot(self.collector(), &self.recording);
             request.write(&traces);
         }
     }
 }
 
 /// Returns the kept and the open traces. An open trace replaces an earlier snapshot of itself.
-fn snapshot(collector: &mut Collector, recording: &Recording) -> TraceSet {
+fn snapshot(mut collector: MutexGuard<'_, Collector>, recording: &Recording) -> TraceSet {
     collector.poll(recording, true);
     let open = Collector::open_traces(recording, Duration::ZERO);
+
+    // Copying the spans takes long, and needs no lock.
+    let (stored, resource) = (collector.store.traces(), collector.resource.clone());
+    drop(collector);
+
     let id_of = |trace: &KeptTrace| trace.spans.first().map(|root| (root.trace_id, root.span_id));
     let open_ids: HashSet<_> = open.iter().map(id_of).collect();
-    let finished = collector.store.traces().filter(|trace| !open_ids.contains(&id_of(trace)));
-    recording.counters.with_losses(trace_set(finished.chain(&open), &collector.resource))
+    let finished =
+        stored.iter().map(|trace| &**trace).filter(|trace| !open_ids.contains(&id_of(trace)));
+    recording.counters.with_losses(trace_set(finished.chain(&open), &resource))
 }

@@ -1,7 +1,6 @@
 //! Turns the poll words of a trace's spans into their attributes, starts and outcomes.
 
-use std::collections::HashMap;
-
+use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::view::Key;
 use raftlens_model::view::polls::{
     CANCELLED, CREATED_BEFORE, FIRST_ENTRY, LONGEST_POLL, OUTCOME, PANICKED, PARENT_RESUMED,
@@ -31,8 +30,16 @@ pub(crate) struct Polls {
 }
 
 impl Polls {
-    pub(crate) fn new(words: &[u64], scale: Scale, is_open: bool) -> Option<Polls> {
-        let (state, times) = (PollState(words[POLL_STATE]), PollTimes(words[POLL_TIMES]));
+    /// `shows_drops` is whether the spans of its callsite are known to be entered when they are dropped.
+    pub(crate) fn new(
+        words: &[u64],
+        scale: Scale,
+        is_open: bool,
+        shows_drops: bool,
+    ) -> Option<Polls> {
+        let unproven = if shows_drops { 0 } else { PollState::CANCELLED };
+        let (state, times) =
+            (PollState(words[POLL_STATE] & !unproven), PollTimes(words[POLL_TIMES]));
         state.has(PollState::ENTERED).then(|| Polls {
             state,
             first_entry_ns: scale.ns(times.first_entry()),
@@ -49,8 +56,13 @@ impl Polls {
     }
 }
 
-/// Marks a span as failed if a panic unwound through it. This is the one fact that a store's spans get too.
-pub(crate) fn apply_panic(span: &mut Span, words: &[u64]) {
+/// Marks a span as failed if a panic unwound through it, or it had an error without an event. A store's spans
+/// get these facts too.
+pub(crate) fn apply_failure(span: &mut Span, words: &[u64]) {
+    if PollState(words[POLL_STATE]).has(PollState::FAILED) && span.status == Status::Unset {
+        span.status = Status::Error("".into());
+    }
+
     if PollState(words[POLL_STATE]).has(PollState::PANICKED) {
         span.status = Status::Error(PANICKED.into());
         set(&mut span.attributes, OUTCOME.into(), Value::Str(PANICKED.into()));
@@ -68,12 +80,14 @@ pub(crate) fn apply(
     polls: &[Option<Polls>],
     key: &mut dyn FnMut(&'static str) -> ArcStr,
 ) {
-    let first_children = first_child_starts(spans);
+    let starts_late = polls.iter().flatten().any(|polls| polls.first_entry_ns >= MIN_DELAY_NS);
+    let first_children = if starts_late { first_child_starts(spans) } else { HashMap::new() };
     let parent_polls = parent_polls(spans, polls);
 
+    let mut facts = Vec::new();
     for (span, polls) in spans.iter_mut().zip(polls) {
         let Some(polls) = polls else { continue };
-        let (state, mut facts) = (polls.state, Vec::new());
+        let state = polls.state;
 
         // Until its caller polls it, a future only exists. A task waits for a worker, which is part of it.
         let mut delay = (FIRST_ENTRY, polls.first_entry_ns);
@@ -107,7 +121,7 @@ pub(crate) fn apply(
         }
 
         span.attributes.reserve_exact(facts.len());
-        for (name, number) in facts {
+        for (name, number) in facts.drain(..) {
             set(&mut span.attributes, key(name), Value::Int(number as i64));
         }
     }

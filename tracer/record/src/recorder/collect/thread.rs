@@ -8,6 +8,9 @@ use crate::recorder::Shared;
 use crate::warn::warn;
 use crate::{background, fork};
 
+/// While a chart gets many spans, the thread pauses for 1/N of its interval.
+const HURRY_DIVISOR: u32 = 8;
+
 /// What is needed to start the thread, also again in a forked child.
 pub(crate) struct CollectorThread {
     /// The [salt](fork::salt) of the process in which it was last started.
@@ -27,14 +30,28 @@ impl CollectorThread {
         let Some(interval) = self.interval else { return };
         let recorder = self.recorder.clone();
         let spawned = background::spawn("raftlens-recorder", move || {
+            let mut pause = interval;
             loop {
-                std::thread::sleep(interval);
+                std::thread::sleep(pause);
                 let Some(recorder) = recorder.upgrade() else { return };
+                pause = if recorder.recording.backlog.is_busy() {
+                    interval / HURRY_DIVISOR
+                } else {
+                    interval
+                };
                 recorder.poll_periodic();
             }
         });
         if let Err(error) = spawned {
             warn(&format!("cannot start the collector thread: {error}; call `poll` periodically"));
+        }
+    }
+
+    /// Does the work of the thread, which cannot keep up.
+    #[cold]
+    pub(crate) fn assist(&self) {
+        if let Some(recorder) = self.recorder.upgrade() {
+            recorder.assist();
         }
     }
 

@@ -50,7 +50,7 @@ pub(crate) fn restore() {
     }
 }
 
-fn as_log(level: LevelFilter) -> log::LevelFilter {
+pub(super) fn as_log(level: LevelFilter) -> log::LevelFilter {
     match level.into_level() {
         None => log::LevelFilter::Off,
         Some(Level::ERROR) => log::LevelFilter::Error,

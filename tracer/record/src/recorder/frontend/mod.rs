@@ -3,7 +3,9 @@
 pub(crate) mod direct;
 pub(crate) mod layer;
 pub(crate) mod listener;
+pub(crate) mod log_bridge;
 pub(crate) mod log_level;
+pub(crate) mod log_records;
 pub(crate) mod lookup;
 pub(crate) mod setup;
 pub(crate) mod subscriber;

@@ -45,6 +45,9 @@ impl Recording {
         let is_error = *metadata.level() == Level::ERROR && self.rules.keep_errors;
         let callsite = callsites::number(metadata);
         polls::note_work(thread);
+        if is_error && self.is_long_trace(span) {
+            return self.mark_failed(span);
+        }
         self.event(thread, span, (callsite, is_error), |fields| {
             self.visit(fields, |visitor| event.record(visitor));
         });

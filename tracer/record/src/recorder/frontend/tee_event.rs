@@ -3,9 +3,14 @@
 use std::error::Error;
 use std::fmt;
 
-use tracing::field::{Field, Value, Visit};
+use tracing::field::{Field, Value, ValueSet, Visit};
 use tracing::{Event, Subscriber};
 use tracing_core::span::Id;
+
+/// The number of fields that `tracing` long had as its limit, and a number that its macros cannot expand within the
+/// compiler's default recursion limit.
+const FEW_FIELDS: usize = 32;
+const MAX_FIELDS: usize = 512;
 
 /// Sends a copy of `event` to `subscriber`, as a child of `parent` or without a parent.
 pub(crate) fn forward_with_parent(
@@ -16,11 +21,19 @@ pub(crate) fn forward_with_parent(
     let fields = event.metadata().fields();
     let mut values = Values((0..fields.len()).map(|_| None).collect());
     event.record(&mut values);
-    let values: Vec<Option<&dyn Value>> = values.0.iter().map(Option::as_deref).collect();
-    let set = fields.value_set_all(&values);
-    let event = Event::new_child_of(parent, event.metadata(), &set);
-    if subscriber.event_enabled(&event) {
-        subscriber.event(&event);
+
+    // Older versions of `tracing` take only an array. A field without a value is skipped.
+    let names = Vec::from_iter(fields.iter());
+    let send = |set: &ValueSet<'_>| {
+        let event = Event::new_child_of(parent.clone(), event.metadata(), set);
+        if subscriber.event_enabled(&event) {
+            subscriber.event(&event);
+        }
+    };
+    match names.len() {
+        0 => send(&fields.value_set(&[])),
+        1..=FEW_FIELDS => send(&fields.value_set(&values.padded::<FEW_FIELDS>(&names))),
+        _ => send(&fields.value_set(&values.padded::<MAX_FIELDS>(&names))),
     }
 }
 
@@ -28,6 +41,16 @@ pub(crate) fn forward_with_parent(
 struct Values(Vec<Option<Box<dyn Value>>>);
 
 impl Values {
+    /// Pairs the fields, of which there must be one, with their values.
+    fn padded<'a, const N: usize>(
+        &'a self,
+        fields: &'a [Field],
+    ) -> [(&'a Field, Option<&'a dyn Value>); N] {
+        std::array::from_fn(|at| {
+            (fields.get(at).unwrap_or(&fields[0]), self.0.get(at).and_then(Option::as_deref))
+        })
+    }
+
     fn set(&mut self, field: &Field, value: impl Value + 'static) {
         if let Some(place) = self.0.get_mut(field.index()) {
             *place = Some(Box::new(value));

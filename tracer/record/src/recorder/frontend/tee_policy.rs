@@ -141,7 +141,7 @@ fn is_raft_span(metadata: &Metadata<'_>) -> bool {
 }
 
 /// Whether a callsite is that of `enabled!` or its like, whose name is `enabled FILE:LINE`.
-fn is_enabled_query(metadata: &Metadata<'_>) -> bool {
+pub(super) fn is_enabled_query(metadata: &Metadata<'_>) -> bool {
     let place = metadata.name().strip_prefix("enabled ").and_then(|place| place.rsplit_once(':'));
     place.is_some_and(|(file, line)| {
         metadata.file() == Some(file) && metadata.line() == line.parse().ok()

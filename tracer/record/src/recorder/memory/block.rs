@@ -146,6 +146,7 @@ pub(crate) struct Block {
 }
 
 impl Block {
+    #[cfg(loom)]
     pub(crate) fn new() -> Self {
         Block { words: std::array::from_fn(|_| AtomicU64::new(0)) }
     }

@@ -3,6 +3,7 @@
 
 pub(crate) mod address;
 pub(crate) mod block;
+pub(crate) mod blocks;
 pub(crate) mod claim;
 pub(crate) mod copy;
 pub(crate) mod entry;

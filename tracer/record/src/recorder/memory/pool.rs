@@ -3,7 +3,9 @@
 //! Free blocks are kept in several LIFO lists, so a thread reuses the block that is still in its
 //! cache. Each list is a Treiber stack (IBM RJ 5118, 1986) whose head has a version counter against
 //! the ABA problem. A thread whose list is empty steals from the others. If all are empty,
-//! allocation fails without blocking.
+//! it takes a block that was never used, or else fails without blocking.
+
+use std::sync::atomic::AtomicUsize;
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{
@@ -11,6 +13,7 @@ use crate::recorder::memory::block::{
     HEAD_LIST, HEAD_PARKED, HEAD_REMOTE_PARENT, HEAD_ROOT, HEAD_TAIL, HEAD_TRACE_HIGH,
     HEAD_TRACE_LOW, State,
 };
+use crate::recorder::memory::blocks::Blocks;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 
 /// The number of free lists.
@@ -28,7 +31,9 @@ struct FreeList(AtomicU64);
 pub(crate) struct Pool {
     /// The recorder's number, which distinguishes the pools of a process.
     pub(crate) number: u32,
-    blocks: Box<[Block]>,
+    blocks: Blocks,
+    /// The number of blocks that have ever been in use or in a list. The others take no memory yet.
+    issued: AtomicUsize,
     free: Box<[FreeList; LISTS]>,
     /// The most blocks that one trace may have.
     pub(crate) max_blocks_per_trace: u64,
@@ -40,17 +45,32 @@ pub(crate) trait TraceEndHandler {
 }
 
 impl Pool {
+    /// Returns a pool that has all its memory, so that recording causes no page fault.
     pub(crate) fn new(number: u32, blocks: usize, max_blocks_per_trace: usize) -> Self {
         let pool = Pool {
-            number,
-            blocks: (0..blocks).map(|_| Block::new()).collect(),
-            free: Box::new(std::array::from_fn(|_| FreeList(AtomicU64::new(0)))),
-            max_blocks_per_trace: max_blocks_per_trace as u64,
+            issued: AtomicUsize::new(blocks),
+            ..Pool::growing(number, blocks, max_blocks_per_trace)
         };
         for number in (0..blocks as u32).rev() {
             pool.give_back(number, number as usize * LISTS / blocks);
         }
         pool
+    }
+
+    /// Returns a pool that takes the memory of a block only when all earlier ones are in use.
+    pub(crate) fn growing(number: u32, blocks: usize, max_blocks_per_trace: usize) -> Self {
+        Pool {
+            number,
+            blocks: Blocks::new(blocks),
+            issued: AtomicUsize::new(0),
+            free: Box::new(std::array::from_fn(|_| FreeList(AtomicU64::new(0)))),
+            max_blocks_per_trace: max_blocks_per_trace as u64,
+        }
+    }
+
+    /// Returns the number of blocks that take memory. They have the lowest numbers.
+    pub(crate) fn issued(&self) -> usize {
+        self.issued.load(Ordering::Relaxed)
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -79,7 +99,14 @@ impl Pool {
     /// Takes a free block, preferably from list `list`.
     #[inline]
     pub(crate) fn take(&self, list: usize) -> Option<u32> {
-        (0..LISTS).find_map(|step| self.pop((list + step) % LISTS))
+        (0..LISTS).find_map(|step| self.pop((list + step) % LISTS)).or_else(|| self.issue())
+    }
+
+    #[cold]
+    fn issue(&self) -> Option<u32> {
+        let next = |issued: usize| (issued < self.len()).then_some(issued + 1);
+        let number = self.issued.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next).ok()?;
+        Some(number as u32)
     }
 
     #[inline]
@@ -198,7 +225,7 @@ impl Pool {
     /// Returns the number of allocated blocks. Exact only while nothing is being recorded.
     pub(crate) fn in_use(&self) -> usize {
         let free: usize = (0..LISTS).map(|list| self.length(list)).sum();
-        self.len().saturating_sub(free)
+        self.issued().saturating_sub(free)
     }
 
     fn length(&self, list: usize) -> usize {

@@ -33,11 +33,13 @@ pub(crate) struct Poll {
     pub(crate) entered: u64,
     /// The span whose exit this entry directly followed.
     pub(crate) after: SpanRef,
-    pub(crate) marks: u8,
+    pub(crate) marks: u16,
+    /// The low bits of the stack pointer, which tell one call site from another.
+    pub(crate) stack: u16,
 }
 
 impl Poll {
-    pub(crate) const NONE: Poll = Poll { entered: 0, after: SpanRef::NOTHING, marks: 0 };
+    pub(crate) const NONE: Poll = Poll { entered: 0, after: SpanRef::NOTHING, marks: 0, stack: 0 };
 }
 
 /// The thread's latest exit, until it enters a span.
@@ -47,7 +49,9 @@ pub(crate) struct LastExit {
     pub(crate) time: Cell<u64>,
     /// The entry that it ended, if that may have been the drop of a future, and the marks that the
     /// enclosing entry had before.
-    pub(crate) possible_drop: Cell<Option<(Poll, u8)>>,
+    pub(crate) possible_drop: Cell<Option<(Poll, u16)>>,
+    /// The [`Poll::stack`] of the entry that it ended.
+    pub(crate) stack: Cell<u16>,
 }
 
 /// The recorder of an entered span, plus a re-entry flag. Re-entering a span that is already on the
@@ -110,6 +114,7 @@ impl Thread {
                 span: Cell::new(SpanRef::NOTHING),
                 time: Cell::new(0),
                 possible_drop: Cell::new(None),
+                stack: Cell::new(0),
             },
             polls: [const { Cell::new(Poll::NONE) }; INLINE_DEPTH],
             owners: [const { Cell::new(EMPTY_ENTRY.owner) }; INLINE_DEPTH],

@@ -5,28 +5,33 @@
 //! not, and does nothing but drop other futures.
 //!
 //! A last poll can look the same, so every doubt counts as a completion. In particular, `timeout` polls its
-//! future just before it drops it.
+//! future just before it drops it. And a future that enters its span by hand has no such entry: its last poll
+//! passes that test. So the mark counts only with further evidence from its callsite (`drops_seen.rs`).
 
 use raftlens_model::view::polls::WAKE_UP_NS;
 
 use super::words::{PollState, PollTimes};
 use super::{Words, task};
 use crate::recorder::memory::address::SpanRef;
-use crate::recorder::memory::entry::{POLL_TIMES, START};
+use crate::recorder::memory::entry::{END, POLL_TIMES, START};
 use crate::recorder::memory::thread::{Poll, Thread};
 use crate::recorder::recording::Recording;
 
 // The further marks of an entry.
 /// It is by the span's own task, and not its first.
-pub(super) const REPEATED: u8 = 1 << 3;
+pub(super) const REPEATED: u16 = 1 << 3;
 /// The thread's previous call was the exit of the same span.
-const DIRECT: u8 = 1 << 4;
+const DIRECT: u16 = 1 << 4;
 /// That was only a moment ago, for it or for an entry around it: it may be the drop after a completion.
-const AT_ONCE: u8 = 1 << 5;
+const AT_ONCE: u16 = 1 << 5;
 /// An event was recorded in it, or another span entered and not cancelled.
-const HAS_WORK: u8 = 1 << 6;
+const HAS_WORK: u16 = 1 << 6;
 /// Another span was cancelled in it.
-const HAS_CANCELLED: u8 = 1 << 7;
+const HAS_CANCELLED: u16 = 1 << 7;
+/// It came at once, and cannot be a further poll of a future that has woken itself.
+const NO_WAKE_UP: u16 = 1 << 8;
+/// The span has waited, and was entered before in this poll of its caller.
+const TWICE: u16 = 1 << 9;
 
 /// Notes that the innermost entry is a real poll.
 #[inline(always)]
@@ -39,13 +44,13 @@ pub(crate) fn note_work(thread: &Thread) {
 /// Remembers an exit for the next call of this thread.
 #[inline(always)]
 pub(super) fn note_exit(thread: &Thread, span: SpanRef, poll: Poll, now: u64) {
-    let may_be_drop = poll.marks & (REPEATED | AT_ONCE | HAS_WORK) == REPEATED
-        && poll.marks & (DIRECT | HAS_CANCELLED) != DIRECT;
+    let may_be_drop = poll.marks & (REPEATED | HAS_WORK) == REPEATED;
     let outer_marks = || thread.poll().map_or(0, |outer| outer.marks);
 
     let exit = &thread.last_exit;
     exit.span.set(span);
     exit.time.set(now);
+    exit.stack.set(poll.stack);
     exit.possible_drop.set(may_be_drop.then(|| (poll, outer_marks())));
     note_work(thread);
 }
@@ -56,18 +61,34 @@ impl Recording {
     pub(super) fn marks_of_order(
         &self,
         thread: &Thread,
-        span: SpanRef,
+        (span, words): (SpanRef, Words<'_>),
         poll: Poll,
         outer: Option<Poll>,
-    ) -> u8 {
+    ) -> u16 {
         if poll.after == span {
-            let is_at_once = self.is_moment(thread.last_exit.time.get(), poll.entered);
-            return if is_at_once { DIRECT | AT_ONCE } else { DIRECT };
+            if !self.is_moment(thread.last_exit.time.get(), poll.entered) {
+                return DIRECT;
+            }
+
+            // After a wake-up, a future is polled from the same place, and within a new poll of its caller.
+            let is_same_poll = words.state().task() != 0 && outer.is_some();
+            let is_no_wake_up = is_same_poll || poll.stack != thread.last_exit.stack.get();
+            return DIRECT | AT_ONCE | if is_no_wake_up { NO_WAKE_UP } else { 0 };
         }
 
         // `future.instrument(inner).instrument(outer)` drops the completed inner one within the outer.
-        let is_in_drop = outer.is_some_and(|outer| outer.marks & (AT_ONCE | HAS_WORK) == AT_ONCE);
-        if is_in_drop { AT_ONCE } else { 0 }
+        match outer {
+            Some(outer) if outer.marks & (AT_ONCE | HAS_WORK) == AT_ONCE => {
+                outer.marks & (AT_ONCE | NO_WAKE_UP)
+            }
+            Some(outer)
+                if words.get(END) >= outer.entered
+                    && !self.is_moment(words.get(START), poll.entered) =>
+            {
+                TWICE
+            }
+            _ => 0,
+        }
     }
 
     #[inline(always)]
@@ -80,10 +101,24 @@ impl Recording {
     pub(super) fn check_cancellation(&self, thread: &Thread, (span, words): (SpanRef, Words<'_>)) {
         let exit = &thread.last_exit;
         let Some((poll, outer_marks)) = exit.possible_drop.get() else { return };
-        if exit.span.get() != span || !self.was_waiting(thread, words, poll) {
+        if exit.span.get() != span {
+            return;
+        }
+
+        if poll.marks & AT_ONCE != 0 {
+            if poll.marks & NO_WAKE_UP != 0 && !words.state().has(PollState::MOVED) {
+                self.drops_seen.add_completion(words.span_state().callsite());
+            }
+            return;
+        }
+
+        // A late entry directly after a poll is a further poll, unless it has dropped other futures.
+        let is_further_poll = poll.marks & (DIRECT | HAS_CANCELLED) == DIRECT;
+        if is_further_poll || !self.was_waiting(thread, words, poll) {
             return;
         }
         words.add_flags(PollState::CANCELLED);
+        self.drops_seen.add_cancellation(words.span_state().callsite(), poll.marks & TWICE != 0);
 
         // The winner of a `select!` may be dropped after the loser, and still directly after its poll.
         exit.span.set(poll.after);

@@ -9,6 +9,7 @@
 //! `cancellation.rs` tells how it ended, `words.rs` has the encoding, and `collect/polls.rs` decodes it.
 
 mod cancellation;
+mod drops_seen;
 mod task;
 pub(crate) mod words;
 
@@ -25,15 +26,16 @@ use crate::recorder::memory::thread::{Poll, Thread};
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::reasons::Reason;
 pub(crate) use cancellation::note_work;
+pub(crate) use drops_seen::DropsSeen;
 use words::{PollState, PollTimes, WakeUp};
 
 // The marks of an entry. `cancellation.rs` has further ones.
 /// It is a poll by the span's own task.
-const OWN: u8 = 1;
+const OWN: u16 = 1;
 /// It comes after the span has ended.
-const LATE: u8 = 1 << 1;
+const LATE: u16 = 1 << 1;
 /// The thread was already unwinding when it began.
-const UNWINDING: u8 = 1 << 2;
+const UNWINDING: u16 = 1 << 2;
 
 /// The first cell of an open span.
 #[derive(Clone, Copy)]
@@ -96,10 +98,11 @@ impl Recording {
         let origin = (std::ptr::from_ref(handle).addr() / size_of::<Id>()) as u64;
         let origin = origin & PollState::ORIGIN_MASK;
 
-        let mut poll = Poll { entered, after, marks: OWN };
+        let stack = std::ptr::from_ref(&origin).addr() as u16;
+        let mut poll = Poll { entered, after, marks: OWN, stack };
         if words.state().has(PollState::ENTERED) {
             poll.marks = self.further_entry(words, (task, origin), entered);
-            poll.marks |= self.marks_of_order(thread, span, poll, outer);
+            poll.marks |= self.marks_of_order(thread, (span, words), poll, outer);
         } else {
             let flags = self.first_flags(thread, (span, words), task);
             words.set(POLL_STATE, PollState::new(task, origin, flags).0);
@@ -138,7 +141,7 @@ impl Recording {
     /// finish at any time.
     #[inline(always)]
     fn parent_of_fragment(&self, root: SpanRef) -> Option<Words<'_>> {
-        if !self.rules.continues_full_traces {
+        if !self.rules.is_for_chart {
             return None;
         }
         let parent = self.pool.block(root.block()).get(HEAD_REMOTE_PARENT);
@@ -147,7 +150,7 @@ impl Recording {
 
     /// Notes an entry after the first, by a task through a handle, and returns its marks.
     #[inline(always)]
-    fn further_entry(&self, words: Words<'_>, (task, origin): (u64, u64), now: u64) -> u8 {
+    fn further_entry(&self, words: Words<'_>, (task, origin): (u64, u64), now: u64) -> u16 {
         let state = words.state();
         if task != state.task() {
             if state.has(PollState::ENDED) {

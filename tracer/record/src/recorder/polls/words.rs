@@ -64,6 +64,8 @@ impl PollState {
     pub(crate) const MOVED: u64 = 1 << 6;
     pub(crate) const CANCELLED: u64 = 1 << 7;
     pub(crate) const PANICKED: u64 = 1 << 8;
+    /// It had an ERROR event for which its trace had no room.
+    pub(crate) const FAILED: u64 = 1 << 9;
 
     const ORIGIN_SHIFT: u32 = 10;
     pub(super) const TASK_SHIFT: u32 = 24;

@@ -1,12 +1,21 @@
 //! Kept traces: the queue to the collector, and the bounded store of decoded traces.
 
+use std::borrow::Borrow;
 use std::collections::VecDeque;
+use std::sync::Arc;
+
+use foldhash::HashMap;
 
 use crate::recorder::memory::block::HEAD_LIST;
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
+use crate::recorder::rules::outliers::outlier_threshold_ns;
 use crate::recorder::rules::reasons::{Reason, Reasons};
-use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_model::sketch::Sketch;
+use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+
+/// Maximum number of root span names whose durations the store knows. Each takes a few kilobytes.
+const MAX_ROOT_NAMES: usize = 1_000;
 
 /// A lock-free stack of finished traces. Any thread pushes, and the collector takes all at once.
 pub(crate) struct KeptQueue {
@@ -90,90 +99,147 @@ fn value_bytes(value: &Value) -> usize {
     }
 }
 
+/// A trace in the store.
+#[derive(Clone)]
+struct Stored {
+    /// Its position among all traces.
+    number: u64,
+    bytes: usize,
+    trace: Arc<KeptTrace>,
+}
+
+/// The traces that are charged to one reason, oldest first.
+#[derive(Clone, Default)]
+struct Share {
+    traces: VecDeque<Stored>,
+    bytes: usize,
+}
+
+impl Share {
+    fn push(&mut self, stored: Stored) {
+        self.bytes += stored.bytes;
+        self.traces.push_back(stored);
+    }
+
+    fn remove(&mut self, index: usize) -> Option<Stored> {
+        self.traces.remove(index).inspect(|stored| self.bytes -= stored.bytes)
+    }
+}
+
 /// The most recently kept traces, bounded in bytes.
 #[derive(Clone)]
 pub(crate) struct Store {
-    /// Each trace with the reason that it is charged to, and its size in bytes.
-    traces: VecDeque<(Reason, usize, KeptTrace)>,
-    bytes: usize,
+    by_reason: [Share; Reason::ALL.len()],
     max_bytes: usize,
-    by_reason: [usize; Reason::ALL.len()],
+    added: u64,
+    /// The durations of the root spans that were kept on request, by name.
+    durations: HashMap<ArcStr, Sketch>,
 }
 
 impl Store {
     pub(crate) fn new(max_bytes: usize) -> Self {
-        Store { traces: VecDeque::new(), bytes: 0, max_bytes, by_reason: [0; Reason::ALL.len()] }
+        Store { by_reason: Default::default(), max_bytes, added: 0, durations: HashMap::default() }
+    }
+
+    pub(crate) fn set_max_bytes(&mut self, bytes: usize) {
+        self.max_bytes = bytes;
     }
 
     /// Adds a trace and returns the number evicted. Eviction takes the oldest trace of the reason
     /// that uses the most bytes.
     pub(crate) fn push(&mut self, trace: KeptTrace) -> u64 {
-        let bytes = trace.bytes();
         let reason = trace.reasons.iter().next().unwrap_or(Reason::Baseline);
-        self.traces.push_back((reason, bytes, trace));
-        self.bytes += bytes;
-        self.by_reason[reason as usize] += bytes;
-        let mut evicted = 0;
+        if let Some(root) = trace.spans.first().filter(|_| reason == Reason::Manual)
+            && (self.durations.len() < MAX_ROOT_NAMES || self.durations.contains_key(&root.name))
+        {
+            self.durations.entry(root.name.clone()).or_default().add(root.duration_ns());
+        }
+
+        self.added += 1;
+        let stored = Stored { number: self.added, bytes: trace.bytes(), trace: Arc::new(trace) };
+        self.by_reason[reason as usize].push(stored);
+
         // Never empty the store, however large the last trace is: a caller may be waiting for it.
-        while self.bytes > self.max_bytes && self.traces.len() > 1 && self.remove_one() {
-            evicted += 1;
+        let mut evicted = 0;
+        while self.bytes() > self.max_bytes && self.len() > 1 {
+            evicted += u64::from(self.evict_or_spare());
         }
         evicted
     }
 
+    /// Removes the oldest trace of the largest share, and returns whether it has left the store.
+    fn evict_or_spare(&mut self) -> bool {
+        let Some(largest) =
+            Reason::ALL.into_iter().max_by_key(|reason| self.by_reason[*reason as usize].bytes)
+        else {
+            return true;
+        };
+        let Some(oldest) = self.by_reason[largest as usize].remove(0) else { return true };
+        if largest != Reason::Manual {
+            return true;
+        }
+
+        // If all traces are kept, the slow and the failed ones go last. Only now is the usual duration known.
+        let reason = match oldest.trace.spans.first() {
+            Some(root) if self.is_outlier(root) => Reason::Slow,
+            _ if oldest.trace.reasons.has(Reason::Error) => Reason::Error,
+            _ => return true,
+        };
+        self.by_reason[reason as usize].push(oldest);
+        false
+    }
+
+    fn is_outlier(&self, root: &Span) -> bool {
+        // Most spans are too short for any median, whose search takes a while.
+        let median_ns = || self.durations.get(&root.name)?.quantile_ns(0.5);
+        root.duration_ns() > outlier_threshold_ns(0)
+            && median_ns().is_some_and(|ns| root.duration_ns() > outlier_threshold_ns(ns))
+    }
+
     /// Removes the snapshot taken while a trace was open.
     pub(crate) fn remove_open_snapshot(&mut self, trace: TraceId, root: SpanId) {
-        // The search is linear, and most stores have no snapshot.
-        if self.by_reason[Reason::Open as usize] == 0 {
-            return;
-        }
-
-        let matches = |stored: &KeptTrace| {
-            stored.spans.first().is_some_and(|span| (span.trace_id, span.span_id) == (trace, root))
+        let snapshots = &mut self.by_reason[Reason::Open as usize];
+        let matches = |stored: &Stored| {
+            stored
+                .trace
+                .spans
+                .first()
+                .is_some_and(|span| (span.trace_id, span.span_id) == (trace, root))
         };
-        let index = self
-            .traces
-            .iter()
-            .position(|(reason, _, trace)| *reason == Reason::Open && matches(trace));
-        if let Some((reason, bytes, _)) = index.and_then(|index| self.traces.remove(index)) {
-            self.bytes -= bytes;
-            self.by_reason[reason as usize] -= bytes;
+        if let Some(index) = snapshots.traces.iter().position(matches) {
+            snapshots.remove(index);
         }
     }
 
-    fn remove_one(&mut self) -> bool {
-        let largest = Reason::ALL.into_iter().max_by_key(|reason| self.by_reason[*reason as usize]);
-        let index = self.traces.iter().position(|(reason, ..)| Some(*reason) == largest);
-        let Some((reason, bytes, _)) = index.and_then(|index| self.traces.remove(index)) else {
-            return false;
-        };
-        self.bytes -= bytes;
-        self.by_reason[reason as usize] -= bytes;
-        true
+    /// Returns the traces, oldest first.
+    pub(crate) fn traces(&self) -> Vec<Arc<KeptTrace>> {
+        let mut all = Vec::from_iter(self.by_reason.iter().flat_map(|share| &share.traces));
+        all.sort_by_key(|stored| stored.number);
+        all.into_iter().map(|stored| Arc::clone(&stored.trace)).collect()
     }
 
-    pub(crate) fn traces(&self) -> impl Iterator<Item = &KeptTrace> {
-        self.traces.iter().map(|(_, _, trace)| trace)
+    pub(crate) fn take(&mut self) -> Vec<Arc<KeptTrace>> {
+        let traces = self.traces();
+        self.by_reason = Default::default();
+        traces
     }
 
-    pub(crate) fn take(&mut self) -> Vec<KeptTrace> {
-        self.bytes = 0;
-        self.by_reason = [0; Reason::ALL.len()];
-        self.traces.drain(..).map(|(_, _, trace)| trace).collect()
+    fn len(&self) -> usize {
+        self.by_reason.iter().map(|share| share.traces.len()).sum()
     }
 
     /// Returns the approximate total size in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes
+        self.by_reason.iter().map(|share| share.bytes).sum()
     }
 }
 
 /// Combines traces into one set with the given resource.
-pub(crate) fn trace_set<'a>(
-    traces: impl Iterator<Item = &'a KeptTrace>,
+pub(crate) fn trace_set<'a, T: Borrow<KeptTrace> + 'a>(
+    traces: impl IntoIterator<Item = &'a T>,
     resource: &Resource,
 ) -> TraceSet {
-    let spans = traces.flat_map(|trace| trace.spans.iter().cloned()).collect();
+    let spans = traces.into_iter().flat_map(|trace| trace.borrow().spans.iter().cloned()).collect();
     TraceSet { resources: vec![resource.clone()], spans }
 }
 
@@ -193,9 +259,23 @@ mod tests {
         store.push(trace(Reason::Error, "the error"));
         let evicted: u64 = (0..100).map(|_| store.push(trace(Reason::Slow, "slow"))).sum();
         assert_eq!(evicted, 91);
-        let names: Vec<_> = store.traces().map(|trace| trace.spans[0].name.to_string()).collect();
+        let names: Vec<_> =
+            store.traces().iter().map(|trace| trace.spans[0].name.to_string()).collect();
         assert_eq!(names.iter().filter(|name| *name == "slow").count(), 9);
         assert_eq!(names[0], "the error");
         assert_eq!((store.take().len(), store.bytes()), (10, 0));
+    }
+
+    #[test]
+    fn of_all_traces_the_slow_one_stays_even_if_it_came_first() {
+        let mut store = Store::new(10 * trace(Reason::Manual, "").bytes());
+        for ms in [90, 25].into_iter().chain([20; 100]) {
+            let mut trace = trace(Reason::Manual, "get");
+            trace.spans[0].end_ns = ms * 1_000_000;
+            store.push(trace);
+        }
+        let kept =
+            Vec::from_iter(store.traces().iter().map(|trace| trace.spans[0].end_ns / 1_000_000));
+        assert_eq!(kept, [90, 20, 20, 20, 20, 20, 20, 20, 20, 20]);
     }
 }

@@ -51,10 +51,8 @@ pub(crate) struct Rules {
     pub(crate) keep_errors: bool,
     /// The names of spans that always start a trace.
     pub(crate) request_spans: Vec<String>,
-    /// Whether a span that does not fit its trace starts another fragment of it.
-    pub(crate) continues_full_traces: bool,
-    /// Whether fields are recorded only if a chart needs them.
-    pub(crate) has_only_chart_fields: bool,
+    /// Whether it records for a chart: a long trace goes on in fragments, and few fields are recorded.
+    pub(crate) is_for_chart: bool,
 }
 
 impl Rules {

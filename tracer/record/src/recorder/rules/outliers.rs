@@ -17,6 +17,13 @@ const MIN_SAMPLES: u64 = 5;
 /// The half-life of the history, in updates that added spans: five minutes under steady traffic.
 const HALF_LIFE_UPDATES: u32 = 300;
 
+/// Returns the duration above which a span is an outlier, for a median. Both are in nanoseconds.
+pub(super) fn outlier_threshold_ns(median_ns: u64) -> u64 {
+    median_ns
+        .saturating_mul(MEDIAN_FACTOR)
+        .max(median_ns.saturating_add(MIN_EXCESS.as_nanos() as u64))
+}
+
 /// The durations of one callsite in the last minutes.
 #[derive(Clone, Default)]
 pub(super) struct LatencyHistory {
