@@ -53,7 +53,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 
 .PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: check-release package test-dist
+.PHONY: test-oldest-deps check-release package test-dist
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
@@ -84,7 +84,7 @@ test-prometheus: setup
 	@$(TEST_SCRIPT) .ci/prometheus
 
 ## Run `test`, the long tests, and the tests of the packages outside the workspace.
-test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-go test-openraft test-prost
+test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-oldest-deps test-go test-openraft test-prost
 	$(TEST) --tests -- --include-ignored --skip mutants:: $(SWEEPS) $(LONG_TESTS)
 
 ## Disable each safety rule in turn, and check that the simulator's random search notices. `test` has a
@@ -95,6 +95,11 @@ mutants: setup
 ## Test the flight recorder beside a logger, in axum and on many threads, under AddressSanitizer.
 test-hosts: setup
 	CARGO="$(CARGO)" sh .ci/hosts
+
+## Run the one-line chart with the oldest versions of its dependencies.
+test-oldest-deps: setup
+	$(CARGO) run --locked --manifest-path tests/oldest-deps/Cargo.toml --target-dir "$(CARGO_TARGET_DIR)/oldest-deps" \
+		-- "$(CARGO_TARGET_DIR)/oldest-deps/flow.dot"
 
 ## Test the openraft adapter, with each version that it admits.
 test-openraft: setup
@@ -202,7 +207,7 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/loom core/prost tests/api-pins tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/graph/fuzz viz/graph/fuzz-layout; do \
+	for package in core/loom core/prost tests/api-pins tests/oldest-deps tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/chart/bench viz/graph/fuzz viz/graph/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --features raftlens-graph/elkrs --all-targets -- -D warnings
 	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings
@@ -221,6 +226,7 @@ bench: setup
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench commands
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench redraw
 	$(CARGO) bench --locked -p raftlens-tracer --features tokio --bench recorder
+	$(CARGO) run $(RELEASE) --manifest-path viz/chart/bench/Cargo.toml
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
 	$(CARGO) bench --locked -p raftlens-graph --features elkrs --bench layout
