@@ -14,6 +14,7 @@ pub type SpanIds = HashSet<SpanId, RandomState>;
 
 /// What a recorder knows about a span ID.
 #[derive(Debug)]
+#[doc(hidden)]
 pub enum SpanState {
     /// It has not been delivered yet. These are the spans that will come with it, as they are now.
     Open(Vec<Span>),

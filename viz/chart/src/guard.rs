@@ -13,6 +13,8 @@ use crate::writer::{self, Writer};
 const FIRST_INTERVAL: Duration = Duration::from_millis(100);
 /// The time to which that doubles: about that of a change to the terminal to press Ctrl-C.
 const INTERVAL: Duration = Duration::from_secs(2);
+/// The number of drawings without a span until stderr says so: ten seconds, in which a first request can be sent.
+const MAX_ATTEMPTS_WITHOUT_SPAN: u32 = 100;
 /// Writing each file takes at most 1/N of one core.
 const LOAD_DIVISOR: u32 = 20;
 
@@ -38,7 +40,9 @@ impl Guard {
 
         // Without the thread, the files are still written at the end.
         let weak = Arc::downgrade(&writer);
-        let _ = background::spawn("raftlens-chart", move || repeat(&weak, Writer::write_chart));
+        let _ = background::spawn("raftlens-chart", move || {
+            repeat(&weak, Writer::write_chart, Writer::warn_of_no_span)
+        });
         Guard(Some(writer))
     }
 
@@ -63,7 +67,9 @@ impl Guard {
             && writer.start_saving(path.as_ref())
         {
             let weak = Arc::downgrade(writer);
-            let _ = background::spawn("raftlens-spans", move || repeat(&weak, Writer::write_spans));
+            let _ = background::spawn("raftlens-spans", move || {
+                repeat(&weak, Writer::write_spans, |_| {})
+            });
         }
         self
     }
@@ -92,9 +98,10 @@ extern "C" fn end_at_exit() {
 }
 
 /// Writes a file until the guard is dropped, since a signal ends a program without that. `write` returns whether
-/// there was any span.
-fn repeat(writer: &Weak<Writer>, write: fn(&Writer) -> bool) {
+/// there was any span, and `warn` is called once if there is long none.
+fn repeat(writer: &Weak<Writer>, write: fn(&Writer) -> bool, warn: fn(&Writer)) {
     let (mut interval, mut pause) = (FIRST_INTERVAL, FIRST_INTERVAL);
+    let mut attempts_without_span: u32 = 0;
     loop {
         std::thread::sleep(pause);
         let Some(writer) = writer.upgrade() else { return };
@@ -103,6 +110,12 @@ fn repeat(writer: &Weak<Writer>, write: fn(&Writer) -> bool) {
         if write(&writer) {
             pause = interval.max(start.elapsed() * LOAD_DIVISOR);
             interval = INTERVAL.min(interval * 2);
+            continue;
+        }
+
+        attempts_without_span = attempts_without_span.saturating_add(1);
+        if attempts_without_span == MAX_ATTEMPTS_WITHOUT_SPAN {
+            warn(&writer);
         }
     }
 }

@@ -75,10 +75,20 @@ impl Writer {
 
     /// Writes the chart as it is now, and returns whether there was any span.
     pub(crate) fn write_chart(&self) -> bool {
-        self.with_file(&self.chart, None, |state| self.draw(state))
+        self.with_file(&self.chart, None, |state| self.draw(state, Version::Interim))
     }
 
-    /// The same for the spans.
+    /// Says why there is no file yet. A signal may end the program before its guard can.
+    pub(crate) fn warn_of_no_span(&self) {
+        warn(&format!(
+            "{} is not written yet, because no span was recorded; if there should be some, enable their level \
+             in {}",
+            self.path.display(),
+            self.selector
+        ));
+    }
+
+    /// Writes the spans as they are now, and returns whether there was any.
     pub(crate) fn write_spans(&self) -> bool {
         self.with_file(&self.spans, None, |state| self.save(state, Version::Interim))
     }
@@ -86,7 +96,7 @@ impl Writer {
     /// Writes both files for the last time.
     pub(crate) fn end(&self) {
         self.with_file(&self.chart, Some(&self.path), |state| {
-            if !self.draw(state) {
+            if !self.draw(state, Version::Final) {
                 state.warn(self.advice_without_spans());
             }
             state.path.take().is_some()
@@ -123,7 +133,7 @@ impl Writer {
     }
 
     /// Writes the chart. Returns `false` only if it is wanted and has no span.
-    fn draw(&self, state: &mut FileState) -> bool {
+    fn draw(&self, state: &mut FileState, version: Version) -> bool {
         let Some(path) = state.path.clone() else { return true };
         let tree = match tree::snapshot(&self.recorder) {
             Ok(tree) => tree,
@@ -136,7 +146,12 @@ impl Writer {
                 return true;
             }
         };
-        let Ok(graph) = tree.default_chart(&Default::default()) else { return false };
+        let Ok(mut graph) = tree.default_chart(&Default::default()) else { return false };
+
+        // After a signal, this version is the one that stays.
+        if version == Version::Interim {
+            graph.title.push_str(" (so far)");
+        }
 
         let written = file::render(&graph, &path).and_then(|bytes| file::write(&path, &bytes));
         if let Err(error) = written {

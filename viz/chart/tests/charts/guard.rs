@@ -195,8 +195,10 @@ fn a_program_that_never_drops_the_guard_has_a_chart() {
         for _ in (0..600).take_while(|_| !fs::exists("flow.svg").unwrap()) {
             std::thread::sleep(Duration::from_millis(100));
         }
+        fs::copy("flow.svg", "early.svg").unwrap();
     });
-    assert!(outcome.read("flow.svg").contains(">serve<"));
+    let early = outcome.read("early.svg");
+    assert!(early.contains(">serve<") && early.contains("(so far)"), "{early}");
 }
 
 #[test]

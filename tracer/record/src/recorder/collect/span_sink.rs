@@ -109,6 +109,7 @@ impl OpenSpans for LivePool<'_> {
 }
 
 /// The state of a recorder at one moment, for one picture.
+#[doc(hidden)]
 pub struct SinkSnapshot {
     /// A copy of the sink, with all spans that had finished.
     pub sink: Box<dyn SpanSink>,

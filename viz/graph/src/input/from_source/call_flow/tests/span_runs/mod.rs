@@ -78,7 +78,6 @@ fn no_condition_or_queue_contradicts_the_run() {
             }
         }
     }
-    println!("{conditions} conditions, {queues} queues");
     assert!(
         conditions > seeds / 2 && queues > seeds / 10,
         "{conditions} conditions, {queues} queues"
