@@ -1,4 +1,4 @@
-//! What a running chart may ask of the recorder that feeds it with finished spans.
+//! The queries of a running chart to the recorder that feeds it with finished spans.
 
 use std::collections::HashSet;
 
@@ -12,7 +12,7 @@ pub const OPEN: &str = "raftlens.open";
 /// A set of span IDs of one recorder.
 pub type SpanIds = HashSet<SpanId, RandomState>;
 
-/// What a recorder knows about a span ID.
+/// The state of a span ID in a recorder.
 #[derive(Debug)]
 #[doc(hidden)]
 pub enum SpanState {

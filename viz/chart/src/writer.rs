@@ -19,7 +19,7 @@ pub(crate) struct Writer {
     path: PathBuf,
     /// The memory for the spans to save, in bytes.
     saved_bytes: usize,
-    /// What selects the spans, for advice.
+    /// The name of the span filter, for advice.
     selector: &'static str,
     process_id: u32,
     /// Each is held while its file is written.

@@ -45,7 +45,7 @@ pub(crate) trait Reader {
     }
 }
 
-/// What the spans say about the way from a span to its child.
+/// The recorded facts about the call path from a span to its child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Passage<'a> {
     /// Nothing: the child lies within its parent, as a call does.
@@ -146,7 +146,7 @@ pub struct CallWords {
     pub queue: Option<Queue>,
 }
 
-/// One test on the way from a span to its child.
+/// One test on the call path from a span to its child.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Term {
@@ -162,7 +162,7 @@ pub(crate) struct Term {
     pub(crate) full_text: String,
 }
 
-/// What kind of code a term is.
+/// The kind of code of a term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(not(feature = "stored-words"), allow(dead_code, reason = "only a source has terms"))]

@@ -151,7 +151,7 @@ fn without_thread(mut text: &str) -> &str {
 struct PrettyClose {
     time: Option<Time>,
     target: String,
-    /// What follows `at`.
+    /// The source location, which follows `at`.
     location: String,
     /// The path and the fields of each span, from the one that closes to the root.
     spans: Vec<(String, String)>,

@@ -115,7 +115,7 @@ pub struct SinkSnapshot {
     pub sink: Box<dyn SpanSink>,
     /// The spans of each other trace or fragment, after those of its parent. An open span ends at that moment.
     pub open: Box<dyn Iterator<Item = Vec<Span>>>,
-    /// What the sink may ask while it gets those.
+    /// The recorder, which the sink may query while it gets those.
     pub recorder: Box<dyn OpenSpans>,
     /// The traces that the sink has missed.
     pub lost: Dropped,

@@ -141,7 +141,7 @@ pub(crate) struct Arrivals {
     pub(crate) outside: u64,
     /// The time that its calls spent between two processes.
     pub(crate) transits: Latency,
-    /// How long its work can have been in a queue.
+    /// The bounds on the queue time of its work.
     pub(crate) waits: WaitBounds,
     /// The kind of the link that leads here, or the record field that an event names.
     pub(crate) via: Option<String>,

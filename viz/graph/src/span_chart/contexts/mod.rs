@@ -130,7 +130,7 @@ pub struct ContextTree {
     pub(crate) is_timeless: bool,
 }
 
-/// How the spans reach a tree.
+/// The mode in which spans are added to a tree.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Feed {
     /// All at once.

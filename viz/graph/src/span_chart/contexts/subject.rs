@@ -59,7 +59,7 @@ impl Root {
     }
 }
 
-/// What the choice of a subject needs to know about the spans without a caller.
+/// A summary of the spans without a caller, for the choice of a subject.
 #[derive(Clone, Default)]
 pub(super) struct Roots {
     by_operation: BTreeMap<u32, Root>,

@@ -34,7 +34,7 @@ impl Union {
         self.extend(periods[0].start..end_ns, new_ns);
     }
 
-    /// Adds the periods of other code, which run one after the other as far as their extent allows.
+    /// Adds the periods of other code, which run sequentially as far as their extent allows.
     pub(super) fn merge(&mut self, other: &Union) {
         if let Some(extent_ns) = other.extent_ns.clone() {
             self.extend(extent_ns, other.covered_ns);

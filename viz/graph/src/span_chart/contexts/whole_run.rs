@@ -4,7 +4,7 @@ use super::overlaps::Overlaps;
 use super::union::Union;
 use super::{Context, ContextTree};
 
-/// What the context of a whole run needs to know about the root spans.
+/// The times of the root spans, for the context of a whole run.
 #[derive(Clone, Default)]
 pub(super) struct RootTimes {
     pub(super) covered: Union,

@@ -39,7 +39,7 @@ pub(super) enum Test {
     Unknown,
 }
 
-/// A test on the way from a span to its child.
+/// A test on the call path from a span to its child.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Condition {
     /// The steps that lead to its function, innermost first. Two calls of a helper test twice.
@@ -157,7 +157,7 @@ pub(super) fn switches<'a>(program: &Program<'a>) -> HashSet<&'a str> {
 }
 
 impl Chart<'_> {
-    /// Puts a test on the way between two spans into words.
+    /// Puts a test on the call path between two spans into words.
     pub(super) fn term(&self, from: Place, to: Place, condition: &Condition) -> Term {
         let Condition { calls, function, test } = condition;
         let outline = self.program.outline(*function);

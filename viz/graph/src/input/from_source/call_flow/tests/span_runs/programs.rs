@@ -64,7 +64,7 @@ pub(super) struct Program {
     records_queues: bool,
 }
 
-/// What happened in one call of the root.
+/// The record of one call of the root.
 #[derive(Default)]
 pub(super) struct Request {
     pub(super) values: Vec<bool>,
