@@ -76,7 +76,10 @@ impl<'a> TwoReads<'a> {
             let sign = if after >= before { '+' } else { '-' };
             let change = format!("{sign}{}", write_duration(before.abs_diff(after)));
             let [before, after] = [before, after].map(write_duration);
-            table.row([&*change, &before, &after, wait_label(state)]);
+            let label = self.0[slower]
+                .waits()
+                .map_or(wait_label(state), |read| read.facts.wait_label(state));
+            table.row([&*change, &before, &after, label]);
         }
         report.blank().table(table);
     }

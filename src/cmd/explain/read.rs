@@ -9,7 +9,7 @@ use raftlens_tracer::analysis::{
 };
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::figures::{count, dated_time_range, short_id, time_range};
+use raftlens_tracer::document::figures::{count, short_id, time_range};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::ArcStr;
 use raftlens_tracer::reader_view::{ReaderView, wait_label};
@@ -98,7 +98,7 @@ fn render(
     request: &Request,
 ) {
     let Some(read) = &request.waits_in(assembly) else { return };
-    summary(report, assembly, request, read);
+    summary(report, analysis, assembly, request, read);
     verdict(report, analysis, request);
 
     if !request.is_logged() {
@@ -160,7 +160,13 @@ fn verdict(report: &mut Document, analysis: &Analysis, request: &Request) {
     }
 }
 
-fn summary(report: &mut Document, assembly: &Assembly<'_>, request: &Request, read: &Attribution) {
+fn summary(
+    report: &mut Document,
+    analysis: &Analysis,
+    assembly: &Assembly<'_>,
+    request: &Request,
+    read: &Attribution,
+) {
     let facts = &read.facts;
     let root = assembly.traces().spans.get(read.root).map_or("request", |span| &span.name);
     let what = match (&facts.logged, facts.region) {
@@ -170,7 +176,11 @@ fn summary(report: &mut Document, assembly: &Assembly<'_>, request: &Request, re
     };
     let median = request.p50_ns.map(|ns| waits::median(read, ns)).unwrap_or_default();
     let time = match facts.logged {
-        Some(_) => dated_time_range(read.start_ns, read.start_ns),
+        Some(_) => {
+            let end_ns = read.start_ns.saturating_add(read.duration_ns);
+            let style = analysis.date_style(&(read.start_ns..end_ns));
+            style.time_range(read.start_ns, read.start_ns)
+        }
         None => time_range(read.start_ns, read.start_ns),
     };
     let id = format!("trace {}", short_id(read.trace_id));

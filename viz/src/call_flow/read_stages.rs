@@ -15,7 +15,6 @@ use raftlens_tracer::analysis::spans::{Attribution, SharedRounds, is_read};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::Span;
 use raftlens_tracer::model::read_stages::StageRole::{self, *};
-use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
@@ -237,7 +236,7 @@ impl Builder {
                         WaitState::Unattributed | WaitState::Backoff | WaitState::Wake
                     );
                     let from = stage(Attempt).unwrap_or(last);
-                    let wait = self.add_wait(state, ns, Vec::new());
+                    let wait = self.add_wait(read, state, ns, Vec::new());
                     let position = read.shares.iter().position(|share| share.state == state);
                     let position = AFTER_STAGES + position.unwrap_or(0);
                     self.connect(
@@ -315,7 +314,7 @@ impl Builder {
                 let is_owned = !BEFORE_PROPOSE.contains(&state);
                 let owner =
                     if is_owned { self.graph.node(first).owner.clone() } else { Vec::new() };
-                let wait = self.add_wait(state, left.remove(&state).unwrap_or(0), owner);
+                let wait = self.add_wait(read, state, left.remove(&state).unwrap_or(0), owner);
                 self.connect(from, wait, EdgeKind::Data, AFTER_STAGES);
                 from = wait;
             }
@@ -383,8 +382,14 @@ impl Builder {
     }
 
     /// Counts a wait of `ns` nanoseconds in the node of its state.
-    fn add_wait(&mut self, state: WaitState, ns: u64, owner: Vec<String>) -> NodeId {
-        let title = wait_label(state);
+    fn add_wait(
+        &mut self,
+        read: &Attribution,
+        state: WaitState,
+        ns: u64,
+        owner: Vec<String>,
+    ) -> NodeId {
+        let title = read.facts.wait_label(state);
         let id = self.named.get_or_add((title, Some("")), || {
             let identity = format!("{title} of a read");
             self.graph.annotations.marks.insert(identity.clone(), Mark::Wait);

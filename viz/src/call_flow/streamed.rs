@@ -4,14 +4,15 @@
 use std::ops::ControlFlow;
 
 use raftlens_graph::internal::Scope;
+use raftlens_tracer::analysis::figures::Breakdown;
 use raftlens_tracer::analysis::inputs::Replayed;
 use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read};
-use raftlens_tracer::analysis::{Analysis, Input, Population};
+use raftlens_tracer::analysis::{Analysis, Input};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::logs::tell_nodes_apart;
 use raftlens_tracer::model::TraceSet;
 
-use super::reads::ReadFlow;
+use super::reads::{ReadFlow, StateTimes};
 use super::{CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, draws_reads};
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
@@ -45,12 +46,17 @@ fn of_reads(
     reopen: Reopen<'_>,
     options: &CallFlowOptions,
 ) -> Result<Option<ReadFlow<'static>>, CallFlowError> {
-    if analysis.report().budget(Population::Reads).is_none() {
+    // The chart of a log has its writes too.
+    let Breakdown { reads, writes, .. } = analysis.breakdown();
+    let logged_writes = if writes.logged > 0 { &writes.states[..] } else { &[] };
+    if reads.requests == 0 && writes.logged == 0 {
         return Ok(None);
     }
 
-    let states = &analysis.breakdown().store(Population::Reads).states;
-    let totals_ns = states.iter().map(|total| (total.state, total.times.sum_ns())).collect();
+    let mut totals_ns = StateTimes::default();
+    for total in reads.states.iter().chain(logged_writes) {
+        *totals_ns.entry(total.state).or_default() += total.times.sum_ns();
+    }
     let mut flow = ReadFlow::new(&totals_ns, std::iter::empty(), None, options);
 
     let mut has_reads = false;

@@ -10,8 +10,9 @@ mod overview;
 
 use raftlens_graph::internal::Line;
 use raftlens_graph::{Point, Rect};
+use raftlens_tracer::analysis::figures::DateStyle;
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::document::figures::{date, time_of_day, time_of_day_ms};
+use raftlens_tracer::document::figures::{time_of_day, time_of_day_ms};
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::TraceId;
 
@@ -162,12 +163,12 @@ fn draw_time_axis(out: &mut Svg, incident: &Incident, scale: &Scale, [top, botto
             EPISODE,
         );
     }
-    draw_clock(out, scale, [top, bottom]);
+    draw_clock(out, scale, incident.date_style, [top, bottom]);
     out.0.close("g");
 }
 
 /// Draws the grid of a time axis between `top` and `bottom`, and the times below it.
-fn draw_clock(out: &mut Svg, scale: &Scale, [top, bottom]: [f64; 2]) {
+fn draw_clock(out: &mut Svg, scale: &Scale, dates: DateStyle, [top, bottom]: [f64; 2]) {
     let least_ns = scale.length_ns() / 7;
     let (step_ns, write): (u64, fn(u64) -> String) =
         match CLOCK_STEPS.iter().find(|seconds| *seconds * SECOND_NS >= least_ns) {
@@ -175,7 +176,7 @@ fn draw_clock(out: &mut Svg, scale: &Scale, [top, bottom]: [f64; 2]) {
                 (round_step(least_ns.max(SECOND_NS / 1_000)), time_of_day_ms)
             }
             Some(seconds) => (seconds * SECOND_NS, time_of_day),
-            None => (round_step(least_ns.div_ceil(DAY_NS)) * DAY_NS, date),
+            None => (round_step(least_ns.div_ceil(DAY_NS)) * DAY_NS, time_of_day),
         };
     for ns in (scale.time_ns.start.div_ceil(step_ns)..=scale.time_ns.end / step_ns)
         .map(|steps| steps * step_ns)
@@ -183,7 +184,8 @@ fn draw_clock(out: &mut Svg, scale: &Scale, [top, bottom]: [f64; 2]) {
         let x = scale.x(ns);
         out.line(&[top, bottom + 3.0].map(|y| Point { x, y }), GRID, 1.0, "");
         let is_midnight = step_ns >= SECOND_NS && ns > 0 && ns.is_multiple_of(DAY_NS);
-        let label = if is_midnight { date(ns) } else { write(ns) };
+        let label =
+            if is_midnight && dates != DateStyle::Undated { dates.date(ns) } else { write(ns) };
         out.label(&label, SMALL, Anchor::Middle, Point { x, y: bottom + 17.0 }, NAME_WIDTH);
     }
 

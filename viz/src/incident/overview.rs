@@ -6,7 +6,7 @@ use raftlens_graph::{Point, Rect};
 use raftlens_tracer::incident::Overview;
 
 use super::curves::{self, Stroke};
-use super::{NAME_WIDTH, SMALL, draw_clock};
+use super::{DateStyle, NAME_WIDTH, SMALL, draw_clock};
 use crate::canvas::{Anchor, EPISODE, FINDING, Font, INK, Svg, WAIT};
 use crate::scale::Scale;
 
@@ -37,7 +37,7 @@ pub(super) fn draw(out: &mut Svg, overview: &Overview, [left, right]: [f64; 2], 
             out.rect(&Rect { x, y: plot_top - 2.0, width, height: 3.0 }, 0.0, FINDING);
         }
     }
-    draw_clock(out, &scale, [plot_top, bottom]);
+    draw_clock(out, &scale, DateStyle::Full, [plot_top, bottom]);
     draw_curves(out, overview, &scale, [plot_top, bottom]);
     draw_labels(out, overview, &scale, plot_top);
 

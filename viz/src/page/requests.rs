@@ -8,7 +8,6 @@ use raftlens_tracer::analysis::spans::{assemble, request_path};
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
-use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sequence::NodeWork;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
@@ -190,7 +189,11 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
                 let states = waits.by_state().filter(|(_, ns)| *ns > 0);
                 let times = states
                     .map(|(state, ns)| {
-                        (operations.intern(&ArcStr::default(), &wait_label(state).into()), ns)
+                        (
+                            operations
+                                .intern(&ArcStr::default(), &waits.facts.wait_label(state).into()),
+                            ns,
+                        )
                     })
                     .collect();
                 (operations.frames.add_read(waits, operation), times)

@@ -3,7 +3,6 @@
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::analysis::spans::{Attribution, CriticalPath};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::reader_view::wait_label;
 
 use super::document::Frame;
 
@@ -40,7 +39,9 @@ impl Frames {
         let root = self.intern(Frame::Call(-1, operation)) as i32;
         let waits = read.by_state().filter(|(_, ns)| *ns > 0);
         waits
-            .map(|(state, ns)| (self.intern(Frame::Wait(root, operation, wait_label(state))), ns))
+            .map(|(state, ns)| {
+                (self.intern(Frame::Wait(root, operation, read.facts.wait_label(state))), ns)
+            })
             .collect()
     }
 

@@ -10,7 +10,7 @@ use raftlens_tracer::analysis::{Analysis, WaitState};
 use raftlens_tracer::assemble::{Assembly, HandOver};
 use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::model::{Link, Value};
-use raftlens_tracer::reader_view::{ReaderView, wait_label};
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::sequence::Sequence;
 
 use super::content::Content;
@@ -59,10 +59,18 @@ pub(super) fn timeline<'a>(
         None => (recorded, None),
     };
     let since = |ns: u64| ns as i64 - request.start_ns as i64;
-    let mut shares = read.map(|read| read.shares.clone()).unwrap_or_default();
     // These wait states do not apply to requests other than reads.
-    if shares.iter().all(|share| share.state == WaitState::Unattributed) {
-        shares.clear();
+    let mut waits = Vec::new();
+    if let Some(read) = read
+        && read.shares.iter().any(|share| share.state != WaitState::Unattributed)
+    {
+        for share in &read.shares {
+            waits.push((
+                read.facts.wait_label(share.state),
+                since(share.from_ns),
+                since(share.to_ns),
+            ));
+        }
     }
 
     let verdict = request.reason.as_deref().map(|reason| Verdict {
@@ -77,10 +85,7 @@ pub(super) fn timeline<'a>(
         took: request.duration_ns,
         shown,
         recorded,
-        waits: shares
-            .iter()
-            .map(|wait| (wait_label(wait.state), since(wait.from_ns), since(wait.to_ns)))
-            .collect(),
+        waits,
         verdict,
         lanes: if has_lanes { lanes(page, request) } else { Vec::new() },
         sequence: None,

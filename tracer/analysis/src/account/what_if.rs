@@ -15,7 +15,7 @@ use raftlens_model::duration::{parse_duration, write_duration};
 use raftlens_model::sketch::Sketch;
 
 use crate::results::cause::CauseId;
-use crate::results::wait_labels::wait_label;
+use crate::results::wait_labels::{STORAGE_CALL, wait_label};
 
 /// A hypothetical change to the duration of a wait state or operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -126,6 +126,10 @@ impl WhatIf {
     /// Returns the wait state that the change names, by its name in reports or in JSON.
     #[doc(hidden)]
     pub fn wait_state(&self) -> Option<WaitState> {
+        if self.is_of(STORAGE_CALL) {
+            return Some(WaitState::Agreement);
+        }
+
         let mut states = WaitState::ALL.iter().copied();
         states.find(|state| self.is_of(state.as_str()) || self.is_of(wait_label(*state)))
     }

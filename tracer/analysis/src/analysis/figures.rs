@@ -12,6 +12,7 @@ pub use super::two_runs::{Pair, TwoRuns};
 pub use crate::account::what_if::{Outcome, WhatIf};
 pub use crate::prepare::clocks::{ClockPair, Clocks};
 pub use crate::results::cause::CauseId;
+pub use crate::results::dates::DateStyle;
 pub use crate::results::log_facts::{Burst, BurstMessage, LogFacts, SlowOperations};
 pub use crate::results::logs::{
     Diagnosis, DigestTotals, Example, LogFinding, LogReport, Occurrence, ReadBranch, RecordKind,

@@ -28,7 +28,6 @@ use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding, ReasonKind};
 use crate::results::one_request::{Comparison, TimeReason, TimeRow, most_specific};
-use crate::results::wait_labels::wait_label;
 
 /// A read or write stands for its caller's request from 1/N of that request's time on.
 const MAIN_REQUEST_DIVISOR: u64 = 3;
@@ -117,7 +116,7 @@ impl Analysis {
             let shares = waits.shares.iter();
             return shares
                 .map(|share| Segment {
-                    name: wait_label(share.state).to_owned(),
+                    name: waits.facts.wait_label(share.state).to_owned(),
                     time_ns: share.from_ns..share.to_ns,
                 })
                 .collect();

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::mem;
 
+use raftlens_formats::logs::STORE_REQUEST;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::stored_verdicts::Verdicts;
@@ -227,8 +228,11 @@ impl Rounds {
         // Parts of requests count only at times for which the logs have no whole one.
         let (has_reads, has_writes) = (self.reads.totals.logged > 0, self.writes.totals.logged > 0);
         for (part, span) in mem::take(&mut self.partial_requests) {
+            // Any statement sends store requests, whether it reads or writes.
+            let is_of_statement = part.facts.mode.as_deref() == Some(STORE_REQUEST);
             let (judge, has_whole) = match is_write(&part) {
                 true => (&mut self.writes, has_writes),
+                false if is_of_statement => (&mut self.reads, has_reads || has_writes),
                 false => (&mut self.reads, has_reads),
             };
             if !has_whole || !judge.logs().requests.may_have_whole(&part) {
@@ -564,8 +568,9 @@ impl Rounds {
 
     fn add_logged(&mut self, record: Record) {
         let Record { request, span, detail } = record;
-        self.reads.logs().count_request(&request);
-        self.writes.logs().count_request(&request);
+        let operation = detail.as_ref().map_or("", |detail| &detail.operation);
+        self.reads.logs().count_request(&request, operation);
+        self.writes.logs().count_request(&request, operation);
 
         let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
         if is_partial && self.partial_requests.len() >= PARTS_MAX {

@@ -105,7 +105,7 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Merged
         let largest = store::findings::largest_unexplained(reads, writes);
         causes::add_table(report, table(Section::Store, total, largest), &Finding::is_on_store);
     } else if let Some(logged) = logged {
-        let total = logs::findings::row(&logged.details.durations);
+        let total = logs::findings::total(&logged.details);
         let is_logged = |finding: &Finding| finding.basis.is_logged();
         causes::add_table(report, table(Section::Logs, total, None), &is_logged);
     }

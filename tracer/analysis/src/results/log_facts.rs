@@ -6,6 +6,9 @@ use std::ops::Range;
 use raftlens_model::ArcStr;
 use serde::Serialize;
 
+use crate::results::dates::is_dated;
+use crate::stats::periods::hull;
+
 /// A longer pause between slow requests ends a burst, in nanoseconds. Kubernetes renews its leases every
 /// 10 s, so even an idle cluster makes several requests in this time.
 pub(crate) const BURST_GAP_NS: u64 = 30_000_000_000;
@@ -17,6 +20,8 @@ pub struct LogFacts {
     pub operations: Vec<SlowOperations>,
     /// The bursts of slow and failed requests, the longest total first.
     pub bursts: Vec<Burst>,
+    /// Whether a request is counted that failed without being slow.
+    pub(crate) has_fast_failure: bool,
 }
 
 /// The slow or failed operations of one kind in one program.
@@ -36,6 +41,20 @@ pub struct SlowOperations {
     pub max_ns: Option<u64>,
     /// The first start and the last end, in nanoseconds since the Unix epoch.
     pub period_ns: Range<u64>,
+    /// Their total duration in nanoseconds.
+    #[serde(skip)]
+    pub(crate) total_ns: u64,
+    /// That time by step; empty for events.
+    #[serde(skip)]
+    pub(crate) steps: Vec<StepTime>,
+}
+
+/// The time that the requests of one kind spent in one step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StepTime {
+    /// The step and its node, such as `prewrite on TiKV`.
+    pub(crate) name: String,
+    pub(crate) time_ns: u64,
 }
 
 /// Slow or failed requests without a long pause between them.
@@ -69,6 +88,15 @@ pub struct BurstMessage {
     pub max_ns: Option<u64>,
     /// The file and line of the first.
     pub place: String,
+}
+
+/// Returns the period that covers two others, but ignores one that the log does not date.
+pub(crate) fn dated_hull(one: Range<u64>, other: Range<u64>) -> Range<u64> {
+    match (is_dated(&one), is_dated(&other)) {
+        (true, false) => one,
+        (false, true) => other,
+        _ => hull(one, other),
+    }
 }
 
 fn by_name<S: serde::Serializer>(

@@ -1,5 +1,6 @@
 //! What the logs and metrics of a store show: diagnoses, findings and events.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -47,6 +48,10 @@ pub struct LogReport {
     /// The counts of slow operations, and their bursts.
     #[doc(hidden)]
     pub facts: LogFacts,
+    /// The number of failed requests among `durations`. The others were logged without a duration.
+    pub(crate) failed_with_duration: u64,
+    /// The slowest of all requests.
+    pub(crate) slowest: Option<SlowestRequest>,
     /// What was logged and is no incident, such as an orderly restart.
     pub(crate) notes: Vec<String>,
     /// The clusters whose metrics have time.
@@ -73,6 +78,8 @@ pub struct LogFinding {
     pub example: Option<Example>,
     /// The statements by digest, highest total first.
     pub digests: Vec<DigestTotals>,
+    /// The number of its requests that failed.
+    pub(crate) failed: u64,
     /// The wait states and nodes in which its requests spent most of their time.
     pub(crate) waits: Vec<(WaitState, ArcStr)>,
     /// The times of its requests or, without any, of its events.
@@ -190,6 +197,22 @@ pub struct Example {
     pub start_ns: u64,
     /// Its duration in nanoseconds.
     pub duration_ns: u64,
+}
+
+impl Example {
+    /// Returns a key that is greatest for the slowest request. Of equally slow ones that is the earlier,
+    /// in whatever order they are read.
+    pub(crate) fn slowness(&self) -> (u64, Reverse<u64>) {
+        (self.duration_ns, Reverse(self.start_ns))
+    }
+}
+
+/// The slowest request of an input, whatever its cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SlowestRequest {
+    pub(crate) example: Example,
+    /// Its own line.
+    pub(crate) line: Evidence,
 }
 
 /// The subject of a log record.

@@ -10,6 +10,7 @@ pub(crate) mod cause_id;
 pub(crate) mod cause_table;
 pub(crate) mod changes;
 pub(crate) mod confidence;
+pub(crate) mod dates;
 pub(crate) mod estimate;
 pub(crate) mod evidence;
 pub mod figures;

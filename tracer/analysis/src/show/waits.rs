@@ -8,7 +8,6 @@ use raftlens_model::duration::write_duration;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::ReadKind;
 pub use crate::results::wait_labels::mode_label;
-use crate::results::wait_labels::wait_label;
 use crate::stats::periods::length;
 
 /// All the time that a request spent in one kind of wait.
@@ -40,7 +39,7 @@ impl Wait {
 pub fn waits(read: &Attribution) -> Vec<Wait> {
     let mut waits = Vec::new();
     for share in &read.shares {
-        let (whole, own) = (name(share.state, read), wait_label(share.state));
+        let (whole, own) = (name(share.state, read), read.facts.wait_label(share.state));
         let wait = extend(&mut waits, whole, share.from_ns..share.to_ns);
         if whole != own {
             extend(&mut wait.parts, own, share.from_ns..share.to_ns);
@@ -68,7 +67,7 @@ pub(super) fn name(state: WaitState, read: &Attribution) -> &'static str {
         AskLeader | HopMailbox | LeaderAnswer | Quorum if read.facts.asked_leader() => {
             "ReadIndex wait"
         }
-        _ => wait_label(state),
+        _ => read.facts.wait_label(state),
     }
 }
 

@@ -2,17 +2,19 @@
 
 pub(crate) mod details;
 pub(crate) mod joined;
+pub(crate) mod statements;
 pub(crate) mod waits;
 
 pub(crate) use raftlens_formats::logs::is_api_server;
 use raftlens_formats::logs::{READ_ROUND, STORE_REQUEST};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{ArcStr, Value, find};
+use raftlens_model::{ArcStr, Value, WaitState, find};
 
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Facts;
 use crate::results::evidence::{Evidence, NodeName};
+use crate::results::wait_labels::{STORAGE_CALL, wait_label};
 use crate::tuning::TUNING;
 
 /// Service names of stores.
@@ -21,6 +23,8 @@ pub(crate) const ETCD: &str = "etcd";
 pub(crate) const PD: &str = "PD";
 
 pub(crate) const KUBERNETES: &str = "kube-apiserver";
+
+pub(crate) const TIDB: &str = "TiDB";
 
 pub(crate) const TIKV: &str = "TiKV";
 
@@ -37,6 +41,11 @@ pub(crate) const EVENT: &str = "event";
 /// Returns whether a store is etcd or embeds it, so that etcd's rules explain its requests.
 pub(crate) fn runs_etcd(store: &str) -> bool {
     matches!(store, ETCD | PD)
+}
+
+/// Returns whether a program calls a store, and runs no Raft itself.
+pub(crate) fn is_client(program: &str) -> bool {
+    program == TIDB || is_api_server(program)
 }
 
 /// Returns whether a mode is only a part of a request: every member applies a write, a statement
@@ -68,10 +77,11 @@ impl Logged {
         self.line != 0
     }
 
-    /// Returns the duration from which it is slow, in nanoseconds. A store logs a request because it
-    /// was slow, but any statement can be explained or logged.
-    pub(crate) fn slow_from_ns(&self) -> u64 {
-        if *self.store == *"TiDB" { TUNING.min_store_wait_ns } else { 0 }
+    /// Returns whether it is slow with this duration, given the user's threshold; both in nanoseconds.
+    pub(crate) fn is_slow(&self, duration_ns: u64, threshold_ns: Option<u64>) -> bool {
+        // A store logs a request because it was slow, but any statement can be explained or logged.
+        let default_ns = if *self.store == *TIDB { TUNING.min_store_wait_ns } else { 0 };
+        duration_ns >= threshold_ns.unwrap_or(default_ns)
     }
 
     /// Cites the request's own line.
@@ -81,9 +91,49 @@ impl Logged {
     }
 }
 
+impl Facts {
+    /// Returns the name of a wait state in this request.
+    #[doc(hidden)]
+    pub fn wait_label(&self, state: WaitState) -> &'static str {
+        if self.is_storage_call(state) { STORAGE_CALL } else { wait_label(state) }
+    }
+
+    /// Returns whether a wait state is a client's whole call to its store, of which Raft is only a part.
+    pub(crate) fn is_storage_call(&self, state: WaitState) -> bool {
+        state == WaitState::Agreement
+            && self.logged.as_ref().is_some_and(|logged| is_client(&logged.store))
+    }
+
+    /// Returns the node on which a logged request spent its longest time in a wait state. TiDB logs the
+    /// steps of its stores too.
+    pub(crate) fn logged_place(&self, state: WaitState) -> Option<ArcStr> {
+        let logged = self.logged.as_ref()?;
+        if self.is_storage_call(state) || state == WaitState::Unattributed {
+            return Some(logged.node.name.clone());
+        }
+
+        let mut waits = self.waits.iter().flat_map(|waits| &waits.longest);
+        Some(match waits.find(|wait| wait.state == state) {
+            Some(wait) => wait.node(logged),
+            None => logged.node.name.clone(),
+        })
+    }
+}
+
 /// Returns whether a span is a logged request.
 pub(crate) fn is_request<'a>(span: impl SpanView<'a>) -> bool {
     span.has(Key::LogRequest)
+}
+
+/// Returns whether the span of a logged request is that of a write.
+fn is_write<'a>(span: impl SpanView<'a>) -> bool {
+    match span.text(Key::LogRequest).map(|kind| &**kind) {
+        None | Some("read" | STORE_REQUEST | READ_ROUND) => false,
+        Some("statement") => {
+            statements::is_write(span.name(), span.number(Key::WrittenKeys).unwrap_or(0))
+        }
+        Some(_) => true,
+    }
 }
 
 /// Attributes the time of the request at span `root` to its waits, which are its children.
@@ -100,10 +150,7 @@ pub(crate) fn attribute<S: SpanSet>(
         store: resource.and_then(|resource| resource.service_name()).unwrap_or_default().into(),
         node: NodeName::from_resource(resource),
         line: span.number(Key::LogLine).unwrap_or(0),
-        // Statements are compared with one another, whether they write or not.
-        is_write: span.text(Key::LogRequest).is_some_and(|kind| {
-            !matches!(&**kind, "read" | "statement" | STORE_REQUEST | READ_ROUND)
-        }),
+        is_write: is_write(span),
         bytes: span.number(Key::ResponseBytes),
         keys: span.number(Key::Keys),
     };

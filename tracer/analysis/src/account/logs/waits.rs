@@ -1,14 +1,12 @@
-//! Divides the time of a logged request among its waits, and keeps the longest with their evidence.
+//! Divides the time of a logged request among its waits, and keeps those with their evidence.
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, StoreStep, WaitState};
 
+use super::Logged;
 use crate::account::raft::attribution::Share;
-
-/// The number of longest waits that are kept per request.
-const KEPT: usize = 4;
 
 /// A wait within a logged request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +32,7 @@ pub struct LoggedWait {
 /// The logged steps and counters of a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoggedWaits {
-    /// The longest waits, the longest first.
+    /// The waits, the longest first.
     pub longest: Vec<LoggedWait>,
     /// Keys processed.
     pub keys: i64,
@@ -86,7 +84,6 @@ pub(super) fn divide<S: SpanSet>(
     let logged = logged.map(|span| {
         let count = |key| span.number(key).unwrap_or(0);
         waits.order_by_key(|wait| std::cmp::Reverse(wait.ns));
-        waits.truncate(KEPT);
         LoggedWaits {
             longest: waits,
             keys: count(Key::Keys),
@@ -169,6 +166,14 @@ impl<S: SpanSet> Divider<'_, '_, S> {
 }
 
 impl LoggedWait {
+    /// Returns the node on which the step took place: a store, or else the node that logged `request`.
+    pub(crate) fn node(&self, request: &Logged) -> ArcStr {
+        match self.place(&request.store) {
+            "" => request.node.name.clone(),
+            store => store.into(),
+        }
+    }
+
     /// Returns the address of the store that `product` waited for, or `TiKV` if TiDB did not log which.
     /// It is empty for a step in the product itself.
     pub(crate) fn place(&self, product: &str) -> &str {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use raftlens_formats::logs::details::SELF;
 use raftlens_formats::logs::metrics::{PANEL, TargetSeries};
 use raftlens_formats::logs::{EventKind, rank};
 use raftlens_model::duration::write_duration;
@@ -54,6 +55,8 @@ pub struct Logs {
     pub(super) slow_times: SlowTimes,
     /// The number of etcd members that have a log, or that one names.
     pub(super) etcd_members: usize,
+    /// Whether the logs state that the cluster has only one member.
+    pub(super) has_one_member: bool,
     /// The requests that were judged.
     pub(super) summary: Summary,
     /// The time to report on, if it is restricted. Events outside of it remain evidence.
@@ -156,14 +159,16 @@ impl Logs {
     }
 
     /// Counts a logged request if it was slow or failed. Call it before the request is judged.
-    pub(crate) fn count_request(&mut self, request: &Attribution) {
+    /// `operation` is its span name.
+    pub(crate) fn count_request(&mut self, request: &Attribution, operation: &str) {
         let Some(logged) = request.facts.logged.as_deref() else { return };
-        let least_ns = self.threshold_ns.unwrap_or(logged.slow_from_ns());
-        if request.duration_ns < least_ns && request.facts.error.is_none() {
+        let is_slow = logged.is_slow(request.duration_ns, self.threshold_ns);
+        if !is_slow && request.facts.error.is_none() {
             return;
         }
 
-        self.requests.add_request(request, logged);
+        self.requests.has_fast_failure |= !is_slow;
+        self.requests.add_request(request, logged, operation);
         self.slow_times.add(&logged.node.name, request.start_ns..request.end_ns());
     }
 
@@ -283,6 +288,7 @@ impl Logs {
         self.problems = Memo::default();
         self.estimate_clock_offsets();
         self.etcd_members = count_members(self.all().filter(|node| node.runs_etcd()));
+        self.has_one_member = self.is_cluster_of_one();
 
         let nodes = &self.nodes;
         self.slow_times.settle(|name| nodes.named(name).map_or(0, |node| node.ahead_ns));
@@ -316,12 +322,26 @@ impl Logs {
             return nodes().next().is_none() && !is_replaced;
         }
 
+        if self.has_one_member {
+            return false;
+        }
+
         // An excerpt of one log may name no member at all.
         if nodes().count() == 1 && nodes().all(|node| node.all(Happening::NewLeader).is_empty()) {
             return true;
         }
 
         count_members(nodes()) > nodes().count()
+    }
+
+    /// Returns whether only one member has a log, says that it is the only voter, and names no other.
+    fn is_cluster_of_one(&self) -> bool {
+        let mut members = self.all().filter(|node| node.runs_etcd() || *node.store == *HASHICORP);
+        let (Some(member), None) = (members.next(), members.next()) else { return false };
+
+        // A cluster may start with one member, and grow.
+        let is_own = |peer: &ArcStr| **peer == *member.member() || **peer == *SELF;
+        !member.all(EventKind::ONLY_VOTER).is_empty() && member.peers().all(is_own)
     }
 
     /// Returns the logs of all nodes but one.

@@ -29,10 +29,10 @@ pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
 
     // A log has no normal requests, so the whole time of its requests or events is excess time.
     finding.excess_ns = found.time_ns;
-    let own = row(&found.durations);
+    let own = row(&found.durations, found.failed);
     (finding.affected, finding.row) = (own.requests, Some(own));
     finding.is_unexplained = diagnosis.is_not_shown();
-    let slow = row(&report.durations).requests;
+    let slow = total(report).requests;
     finding.counts = Counts { slow_with: finding.affected, slow, others_with: 0, others: 0 };
     finding.windows_ns = found.bursts.windows_ns();
 
@@ -50,10 +50,15 @@ pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
     finding
 }
 
-/// Adds up the records that are requests.
-pub(crate) fn row(durations: &BTreeMap<RecordKind, Sketch>) -> CauseRow {
+/// Adds up all requests of a report.
+pub(crate) fn total(report: &LogReport) -> CauseRow {
+    row(&report.durations, report.failed_with_duration)
+}
+
+/// Adds up the records that are requests, of which a number have `failed`.
+fn row(durations: &BTreeMap<RecordKind, Sketch>, failed: u64) -> CauseRow {
     let requests = durations.iter().filter(|(kind, _)| **kind != RecordKind::Event);
-    requests.fold(CauseRow::default(), |sum, (_, times)| {
+    requests.fold(CauseRow::new(0, failed, 0), |sum, (_, times)| {
         let time_ns = u64::try_from(times.sum_ns()).unwrap_or(u64::MAX);
         sum.plus(&CauseRow::new(times.count(), 0, time_ns))
     })

@@ -50,12 +50,16 @@ use crate::account::logs::{ETCD, HASHICORP, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::detect::logs::cluster::Logs;
 use crate::requests::explanation::Explanation;
-use crate::results::cause::CauseId;
+use crate::results::cause::{Cause, CauseId};
 use crate::results::logs::Diagnosis;
 
 /// Finds the cause in metrics, or else in logs. The result may lack evidence and advice.
 fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
-    logs.with_measured_cause(request, logged, apply_rules(request, logged, logs))
+    let mut own = apply_rules(request, logged, logs);
+    if logs.has_one_member {
+        own.alternatives.retain(|other| other.cause != Cause::QuorumNetwork);
+    }
+    logs.with_measured_cause(request, logged, own)
 }
 
 /// Applies the rules of the request's store.

@@ -18,6 +18,7 @@ use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::figures::dated_time_range;
+use crate::results::log_facts::dated_hull;
 use crate::results::logs::{
     Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
 };
@@ -42,11 +43,10 @@ impl LogReport {
         let failures = failures
             .filter(|event| reads.is_selected(event.window(), None))
             .map(|event| event.count);
-        report.failed = summaries
-            .iter()
-            .map(|summary| summary.failed)
-            .chain(failures)
-            .fold(0, u64::saturating_add);
+        report.failed_with_duration = reads.summary.failed + writes.summary.failed;
+        report.failed = failures.fold(report.failed_with_duration, u64::saturating_add);
+        let slowest = summaries.iter().filter_map(|summary| summary.slowest.as_ref());
+        report.slowest = slowest.max_by_key(|request| request.example.slowness()).cloned();
         report.facts = reads.facts();
         report.bursts = report.facts.bursts.len();
         let selected = reads.period.unwrap_or(Window::ALL);
@@ -54,8 +54,9 @@ impl LogReport {
         let of_logs =
             of_logs.map(|log| (log.from_ns.max(selected.from_ns), log.to_ns.min(selected.to_ns)));
         let of_logs = of_logs.filter(|(from_ns, to_ns)| from_ns <= to_ns);
-        let of_requests = summaries.iter().filter_map(|summary| summary.period_ns);
-        report.period_ns = of_requests.reduce(hull).or_else(|| of_logs.reduce(hull));
+        let of_requests = summaries.iter().filter_map(|summary| summary.period_ns.clone());
+        let of_requests = of_requests.reduce(dated_hull).map(|period| (period.start, period.end));
+        report.period_ns = of_requests.or_else(|| of_logs.reduce(hull));
         report.check_period(reads);
         report.add_events(reads);
         report.warnings = warnings(reads);
@@ -109,10 +110,7 @@ impl LogReport {
             let finding = findings
                 .entry(key_of(&totals.diagnosis, &totals.store))
                 .or_insert_with(|| LogFinding::new(totals.diagnosis.clone(), 0, 0));
-            if finding
-                .example
-                .as_ref()
-                .is_none_or(|old| old.duration_ns < totals.example.duration_ns)
+            if finding.example.as_ref().is_none_or(|old| old.slowness() < totals.example.slowness())
             {
                 (finding.diagnosis, finding.example) =
                     (totals.diagnosis.clone(), Some(totals.example.clone()));
@@ -125,6 +123,7 @@ impl LogReport {
                 let total_ns = u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX);
                 finding.time_ns = finding.time_ns.saturating_add(total_ns);
             }
+            finding.failed += totals.failed;
             finding.bursts.merge(&totals.bursts);
             finding.waits.extend(totals.waits.iter().cloned());
             finding.digests.extend(totals.digests.values().cloned());
@@ -232,7 +231,17 @@ impl LogReport {
 impl LogFinding {
     pub(crate) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
         let (durations, digests, waits, bursts) = Default::default();
-        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits, bursts }
+        LogFinding {
+            diagnosis,
+            durations,
+            count,
+            time_ns,
+            example: None,
+            digests,
+            failed: 0,
+            waits,
+            bursts,
+        }
     }
 
     /// Names the other nodes whose requests waited alike, if the headline names only that of the slowest.
@@ -265,8 +274,18 @@ impl LogFinding {
             self.durations.entry(*kind).or_default().merge(durations);
         }
         self.count = self.count.saturating_add(other.count);
+        self.failed = self.failed.saturating_add(other.failed);
         self.time_ns = self.time_ns.saturating_add(other.time_ns);
         self.bursts.merge(&other.bursts);
+
+        // The example is the slowest of all its requests, and its line is cited first.
+        if let (Some(own), Some(example)) = (&mut self.example, &other.example)
+            && own.slowness() < example.slowness()
+        {
+            own.clone_from(example);
+            let line = other.diagnosis.evidence.iter().find(|cited| cited.has_line());
+            self.diagnosis = self.diagnosis.clone().cite_first(line.cloned());
+        }
     }
 
     /// Adds the evidence of events for the same cause.

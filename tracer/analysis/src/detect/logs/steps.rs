@@ -85,7 +85,8 @@ pub(super) fn cite_waits(
         let (part, whole) = (write_duration(wait.ns), write_duration(request.duration_ns));
         let region = wait.region.map(|region| format!(", region {region}")).unwrap_or_default();
         let on = if wait.store.is_empty() { "" } else { " on " };
-        let text = format!("{part} of {whole}: {}{region}{on}{}", step_name(wait), wait.store);
+        let text =
+            format!("{part} of {whole}: {}{region}{on}{}", step_name(&wait.step), wait.store);
         Evidence {
             line: if wait.line > 0 { wait.line } else { logged.line },
             // TiFlash's durations are in prose, not in fields.
@@ -105,16 +106,16 @@ pub(super) fn cite_waits(
 }
 
 /// Returns the name of a wait in standard terms; span names are fixed by earlier releases.
-fn step_name(wait: &LoggedWait) -> String {
-    let (_, reason) = wait.step.split_once(": ").unwrap_or_default();
-    let name = match StoreStep::of(&wait.step) {
+pub(super) fn step_name(step: &str) -> String {
+    let (_, reason) = step.split_once(": ").unwrap_or_default();
+    let name = match StoreStep::of(step) {
         Some(StoreStep::Operator) => return reason.to_owned(),
         Some(StoreStep::OnTheWay) => "outside the store",
         Some(StoreStep::WaitIndex) => "wait index",
         Some(StoreStep::Retry) => "statement retry",
         Some(step) => step.as_str(),
-        None if wait.step.is_empty() => "unattributed",
-        None => return wait.step.to_string(),
+        None if step.is_empty() => "unattributed",
+        None => return step.to_owned(),
     };
     if reason.is_empty() { name.to_owned() } else { format!("{name} ({reason})") }
 }

@@ -4,16 +4,19 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use raftlens_formats::logs::STORE_REQUEST;
+use raftlens_model::duration::write_duration;
 use raftlens_model::redact::Redaction;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::account::logs::details::Detail;
-use crate::account::logs::{APPLY, EVENT, Logged};
+use crate::account::logs::{APPLY, EVENT, Logged, TIDB};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::CauseId;
-use crate::results::logs::{Diagnosis, DigestTotals, Example, RecordKind};
+use crate::results::log_facts::dated_hull;
+use crate::results::logs::{Diagnosis, DigestTotals, Example, RecordKind, SlowestRequest};
 use crate::stats::bursts::Bursts;
+use crate::stats::periods::Period;
 
 /// Maximum number of digests per cause; further ones are merged under an empty digest.
 const DIGESTS_MAX: usize = 2_000;
@@ -29,9 +32,11 @@ pub(super) struct CauseTotals {
     /// The store that served the slowest.
     pub(super) store: ArcStr,
     pub(super) durations: BTreeMap<RecordKind, Sketch>,
+    /// The number of those that failed.
+    pub(super) failed: u64,
     /// By digest or, without one, by statement.
     pub(super) digests: BTreeMap<ArcStr, DigestTotals>,
-    /// The longest wait state of each request, with the node that served it.
+    /// The longest wait state of each request, with its node.
     pub(super) waits: Vec<(WaitState, ArcStr)>,
     pub(super) bursts: Bursts,
     /// Whether these are events that `event_findings.rs` reports by itself, or metrics.
@@ -59,7 +64,8 @@ pub(super) struct Summary {
     /// The store of each node that served a request, by node name.
     pub(super) nodes: BTreeMap<ArcStr, ArcStr>,
     /// The first start and the last end, in nanoseconds since the Unix epoch.
-    pub(super) period_ns: Option<(u64, u64)>,
+    pub(super) period_ns: Option<Period>,
+    pub(super) slowest: Option<SlowestRequest>,
 }
 
 impl Summary {
@@ -93,11 +99,22 @@ impl Summary {
 
     /// Returns whether a request would become the example of its cause.
     pub(super) fn is_slowest(&self, request: &Attribution, cause: &CauseKey) -> bool {
-        // Of equally slow requests the earlier one wins, in whatever order they are read.
-        let key = |duration_ns, start_ns| (duration_ns, Reverse(start_ns));
-        self.causes.get(cause).is_none_or(|CauseTotals { example, .. }| {
-            key(example.duration_ns, example.start_ns) < key(request.duration_ns, request.start_ns)
-        })
+        self.causes.get(cause).is_none_or(|totals| is_slower(request, &totals.example))
+    }
+
+    /// Counts a request, whatever its cause.
+    fn add_request(&mut self, request: &Attribution, logged: &Logged, detail: &Detail) {
+        self.nodes.entry(logged.node.name.clone()).or_insert_with(|| logged.store.clone());
+        self.failed += u64::from(request.facts.error.is_some());
+
+        let own_ns = request.start_ns..request.end_ns();
+        self.period_ns = Some(dated_hull(self.period_ns.take().unwrap_or(own_ns.clone()), own_ns));
+
+        if self.slowest.as_ref().is_none_or(|slowest| is_slower(request, &slowest.example)) {
+            let line =
+                logged.cite(request, format!("took {}", write_duration(request.duration_ns)));
+            self.slowest = Some(SlowestRequest { example: example(request, detail), line });
+        }
     }
 
     pub(super) fn add(
@@ -112,31 +129,28 @@ impl Summary {
             Some(EVENT) => RecordKind::Event,
             Some(APPLY) => RecordKind::Apply,
             Some(STORE_REQUEST) => RecordKind::StoreRequest,
-            _ if *logged.store == *"TiDB" => RecordKind::Statement,
+            _ if *logged.store == *TIDB => RecordKind::Statement,
             _ if logged.is_write => RecordKind::Write,
             _ => RecordKind::Read,
         };
         let (start_ns, duration_ns) = (request.start_ns, request.duration_ns);
         let end_ns = start_ns.saturating_add(duration_ns);
         if kind != RecordKind::Event {
-            self.nodes.entry(logged.node.name.clone()).or_insert_with(|| logged.store.clone());
-            self.failed += u64::from(request.facts.error.is_some());
-            let (from_ns, to_ns) = self.period_ns.unwrap_or((start_ns, end_ns));
-            self.period_ns = Some((from_ns.min(start_ns), to_ns.max(end_ns)));
+            self.add_request(request, logged, &detail);
         }
         if diagnosis.is_ordinary() {
             return self.ordinary.entry(kind).or_default().add(duration_ns);
         }
         let (cause, wait_ns) =
             (key_of(&diagnosis, &logged.store), diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
-        let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
-        let Detail { operation, request: text, digest, .. } = detail;
+        let wait = diagnosis
+            .longest_wait
+            .and_then(|(state, _)| Some((state, request.facts.logged_place(state)?)));
         if self.is_slowest(request, &cause) {
-            let trace_id = request.trace_id;
-            let example =
-                Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
+            let example = example(request, &detail);
             let store = logged.store.clone();
             let old = self.causes.remove(&cause);
+            let failed = old.as_ref().map_or(0, |totals| totals.failed);
             let (durations, digests, waits, bursts) =
                 old.map(|it| (it.durations, it.digests, it.waits, it.bursts)).unwrap_or_default();
             let totals = CauseTotals {
@@ -144,6 +158,7 @@ impl Summary {
                 example,
                 store,
                 durations,
+                failed,
                 digests,
                 waits,
                 bursts,
@@ -153,15 +168,31 @@ impl Summary {
         }
         let Some(totals) = self.causes.get_mut(&cause) else { return };
         totals.durations.entry(kind).or_default().add(duration_ns);
+        totals.failed += u64::from(kind != RecordKind::Event && request.facts.error.is_some());
         totals.bursts.add(start_ns..end_ns);
         let wait =
             wait.filter(|wait| totals.waits.len() < WAITS_MAX && !totals.waits.contains(wait));
         totals.waits.extend(wait);
         if kind == RecordKind::Statement {
-            let digest = totals.digest(digest, text.as_deref().unwrap_or_default());
+            let digest =
+                totals.digest(detail.digest, detail.request.as_deref().unwrap_or_default());
             digest.durations.add(duration_ns);
             digest.wait_ns = digest.wait_ns.saturating_add(wait_ns);
         }
+    }
+}
+
+fn is_slower(request: &Attribution, other: &Example) -> bool {
+    (request.duration_ns, Reverse(request.start_ns)) > other.slowness()
+}
+
+fn example(request: &Attribution, detail: &Detail) -> Example {
+    Example {
+        trace_id: request.trace_id,
+        operation: detail.operation.clone(),
+        request: detail.request.clone(),
+        start_ns: request.start_ns,
+        duration_ns: request.duration_ns,
     }
 }
 

@@ -10,7 +10,7 @@ mod not_shown;
 mod stalled;
 mod work;
 
-pub(super) use crate::detect::logs::verdict::not_shown::waited_for_quorum;
+pub(super) use crate::detect::logs::verdict::not_shown::without_steps;
 
 use std::cell::RefCell;
 

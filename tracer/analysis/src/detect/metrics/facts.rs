@@ -64,6 +64,12 @@ fn fact(curves: &Curves<'_>, curve: &Curve<'_>, period_ns: &Period) -> Option<Fa
             is_trouble,
         });
     }
+    if signal.measure == Measure::Share && !curve.member.exports(&signal.per) {
+        // An excerpt of a dump may lack the total. Then there is no share, but only a count.
+        let events = value * curve.sum_in(periods_ns).weight;
+        let text = format!("{name}: {events:.0}");
+        return is_over_limit.then_some(Fact { signal, text, is_trouble: false });
+    }
     if signal.measure != Measure::Mean {
         // The share of a slower branch says nothing about its latency: an idle store has no leases.
         return is_over_limit.then(|| Fact {

@@ -24,7 +24,7 @@ use raftlens_model::{ArcStr, SpanId};
 
 use super::gains::Sample;
 use super::norms::Norm;
-use crate::account::logs::{EVENT, Logged};
+use crate::account::logs::EVENT;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{RETRIED, ReadKind};
 use crate::account::raft::sampling::Selection;
@@ -433,12 +433,13 @@ impl ReadJudge {
         }
 
         let read = &pending.read;
-        let is_fast = |logged: &Logged| {
-            read.facts.mode.as_deref() != Some(EVENT) && read.duration_ns < logged.slow_from_ns()
-        };
-        read.facts.logged.as_deref().is_some_and(|logged| !is_fast(logged))
-            && self.threshold_ns.is_none()
-            || read.duration_ns >= norm.threshold_ns
+        match read.facts.logged.as_deref() {
+            Some(_) if read.facts.mode.as_deref() == Some(EVENT) && self.threshold_ns.is_none() => {
+                true
+            }
+            Some(logged) => logged.is_slow(read.duration_ns, self.threshold_ns),
+            None => read.duration_ns >= norm.threshold_ns,
+        }
     }
 
     fn class(&self, pending: &Pending, is_slow: bool, selection: Option<Selection>) -> Class {

@@ -10,7 +10,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::ReadKind;
 use crate::results::budget::BudgetRow;
 use crate::results::finding::Component;
-use crate::results::wait_labels::wait_label;
+use crate::results::wait_labels::{STORAGE_CALL, wait_label};
 
 /// Maximum number of sums with a place; further places are pooled.
 const MAX_SUMS: usize = 4_096;
@@ -24,16 +24,19 @@ pub(crate) enum WaitSite {
     Follower(i64),
     /// The link from one store to another.
     Link(i64, i64),
-    /// The node whose log has the request.
+    /// A node in a log.
     Node(ArcStr),
+    /// A client in a log, during a call to its store.
+    Client(ArcStr),
 }
 
 impl WaitSite {
     /// Returns the place at which `read` waited in `state`.
     pub(crate) fn new(read: &Attribution, state: WaitState) -> WaitSite {
         let facts = &read.facts;
-        match (&facts.logged, state, facts.store, facts.leader) {
-            (Some(logged), ..) => WaitSite::Node(logged.node.name.clone()),
+        match (facts.logged_place(state), state, facts.store, facts.leader) {
+            (Some(node), ..) if facts.is_storage_call(state) => WaitSite::Client(node),
+            (Some(node), ..) => WaitSite::Node(node),
             (_, WaitState::HopMailbox, own, _) => {
                 let longest = facts.hop_stays.iter().max_by_key(|stay| stay.wait_ns);
                 longest
@@ -55,14 +58,20 @@ impl WaitSite {
         }
     }
 
+    /// Returns the name of a wait state here.
+    fn label(&self, state: WaitState) -> &'static str {
+        if matches!(self, WaitSite::Client(_)) { STORAGE_CALL } else { wait_label(state) }
+    }
+
     /// Names a wait here, such as `quorum wait on store 1`.
     pub(crate) fn describe(&self, state: WaitState) -> String {
-        let label = wait_label(state);
+        let label = self.label(state);
         match self {
             WaitSite::Unknown => label.to_owned(),
             WaitSite::Follower(_) => format!("ReadIndex wait on {self} (link or quorum)"),
             WaitSite::Link(..) => format!("{label}, {self}"),
             WaitSite::Store(_) | WaitSite::Node(_) => format!("{label} on {self}"),
+            WaitSite::Client(_) => format!("{label} from {self}"),
         }
     }
 }
@@ -73,7 +82,7 @@ impl fmt::Display for WaitSite {
             WaitSite::Unknown => Ok(()),
             WaitSite::Store(store) | WaitSite::Follower(store) => write!(f, "store {store}"),
             WaitSite::Link(from, to) => write!(f, "store {from} -> store {to}"),
-            WaitSite::Node(name) => f.write_str(name),
+            WaitSite::Node(name) | WaitSite::Client(name) => f.write_str(name),
         }
     }
 }
@@ -163,7 +172,7 @@ impl WaitTotals {
         let row = |((state, place), totals): ((WaitState, &WaitSite), [f64; 3])| {
             // A negative excess becomes zero.
             let [time_ns, excess_ns, calls] = totals.map(|total| total.round() as u64);
-            let (label, service) = (wait_label(state), place.to_string());
+            let (label, service) = (place.label(state), place.to_string());
             let name = place.describe(state);
             let component =
                 Component { service, operation: label.to_owned(), ..Component::default() };

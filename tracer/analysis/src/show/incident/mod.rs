@@ -18,7 +18,7 @@ use raftlens_model::sorting::Order as _;
 use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;
 use crate::analysis::{Analysis, Finding};
-use crate::results::figures::{count, dated_time_range, duration};
+use crate::results::figures::{count, duration};
 use crate::results::measured::{Plot, Recency};
 use crate::stats::periods::{Period, hull, length, overlap, widened};
 
@@ -70,6 +70,9 @@ impl Incident {
             others.name = if index == 0 { second.label } else { first.label };
         }
 
+        if let Some((from_ns, to_ns)) = analysis.logs().and_then(|logs| logs.period_ns) {
+            incident.date_style = analysis.date_style(&(from_ns..to_ns));
+        }
         incident.limit_lanes();
         incident.add_titles(finding);
         incident
@@ -135,7 +138,8 @@ impl Incident {
             self.subtitle = summary(finding);
         }
         if !self.time_ns.is_empty() {
-            self.subtitle.push(dated_time_range(self.time_ns.start, self.time_ns.end));
+            let period = self.date_style.time_range(self.time_ns.start, self.time_ns.end);
+            self.subtitle.extend((!period.is_empty()).then_some(period));
         }
     }
 }

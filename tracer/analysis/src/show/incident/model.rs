@@ -6,6 +6,7 @@ use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
 use crate::analysis::Place;
+use crate::results::dates::DateStyle;
 use crate::results::measured::SignalPlot;
 use crate::show::sequence::Emphasis;
 use crate::stats::peaks::Peaks;
@@ -17,6 +18,8 @@ pub struct Incident {
     pub subtitle: Vec<String>,
     /// The period that is drawn; empty for dumps, which have no timestamps.
     pub time_ns: Range<u64>,
+    /// How much of its date the input states.
+    pub date_style: DateStyle,
     /// The requests of the finding, of other findings, and the rest, as far as there are any.
     pub requests: Vec<Requests>,
     /// The mean latency of each member, if metrics have it.

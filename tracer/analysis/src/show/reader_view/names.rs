@@ -40,7 +40,7 @@ pub(super) fn share_name(
     cause: Option<Cause>,
 ) -> String {
     let leader = facts.leader.map_or_else(|| "leader".to_owned(), |store| format!("store {store}"));
-    let label = wait_label(share.state);
+    let label = facts.wait_label(share.state);
     match share.state {
         WaitState::AskLeader => format!("{label} to {leader}"),
         WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {

@@ -13,15 +13,13 @@ use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence};
 use super::raft::LABEL_DIVISOR;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork};
-use crate::account::logs::Logged;
-use crate::account::logs::is_api_server;
+use crate::account::logs::{Logged, is_api_server, is_client};
 use crate::account::raft::attribution::Attribution;
 use crate::analysis::{Analysis, Explanation, Request};
 use crate::results::cause::{Cause, CauseId};
 use crate::results::evidence::Evidence;
 use crate::results::finding::Finding;
 use crate::results::place::Place;
-use crate::show::reader_view::wait_label;
 use crate::show::sequence::wording::NOT_SLOW;
 use crate::stats::periods::{hull, length, overlap};
 
@@ -147,11 +145,8 @@ fn draw_cause(
         draw_round(sequence, waits, (home, leader), is_network.then_some(voter));
     }
 
-    let events: Vec<&Evidence> = explanation
-        .cited
-        .iter()
-        .filter(|line| line.node.name != entry.node.name || line.line != entry.line)
-        .collect();
+    let events: Vec<&Evidence> =
+        explanation.cited.iter().filter(|line| !is_own_line(line, waits, entry)).collect();
     draw_events(sequence, &events, if is_network { None } else { place }, work);
 
     if sequence.finding_intervals().next().is_none() {
@@ -164,6 +159,13 @@ fn draw_cause(
         .map_or(&sequence.time_ns, |at| &sequence.activations[at].time_ns)
         .clone();
     mark_others(sequence, &explanation.at_fault, (explanation.id, wait), &explanation.cited);
+}
+
+/// Returns whether a cited line is that of the request or of one of its steps, which are drawn already.
+fn is_own_line(cited: &Evidence, request: &Attribution, entry: &Logged) -> bool {
+    let mut steps = request.facts.waits.iter().flat_map(|waits| &waits.longest);
+    cited.node.name == entry.node.name
+        && (cited.line == entry.line || steps.any(|step| step.line == cited.line))
 }
 
 /// Draws a finding without a request: the cited events, over the time that they span.
@@ -291,13 +293,15 @@ fn draw_waits(sequence: &mut Sequence, request: &Attribution, home: usize) -> Op
         let step =
             steps.iter().find(|step| (step.state, step.from_ns) == (share.state, share.from_ns));
         let (kind, name) = match share.state {
-            WaitState::Quorum => (ActivationKind::Wait, "ReadIndex wait"),
+            WaitState::Quorum if !request.facts.is_write() => {
+                (ActivationKind::Wait, "ReadIndex wait")
+            }
             WaitState::EngineRead => (ActivationKind::Work, "storage engine"),
             WaitState::Applying | WaitState::Planning => {
-                (ActivationKind::Work, wait_label(share.state))
+                (ActivationKind::Work, request.facts.wait_label(share.state))
             }
             WaitState::Unattributed => (ActivationKind::Wait, "waited"),
-            state => (ActivationKind::Wait, wait_label(state)),
+            state => (ActivationKind::Wait, request.facts.wait_label(state)),
         };
         let is_labelled = sequence.covers(&time_ns, LABEL_DIVISOR);
         let mut lifeline = home;
@@ -338,7 +342,9 @@ fn draw_round(
     };
     // The ends, the names and whether it is slow, for each round trip.
     let mut trips = Vec::new();
-    if home != leader {
+    // A client sends no Raft message, and may have called any member.
+    let is_member = request.facts.logged.as_ref().is_some_and(|entry| !is_client(&entry.store));
+    if home != leader && is_member {
         trips.push(((home, leader), forward, slow_link == Some(None)));
     }
     if let Some(Some(voter)) = slow_link {

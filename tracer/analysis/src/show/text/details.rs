@@ -1,5 +1,6 @@
 //! The tables of `--verbose`, `--totals`, `--group-by` and `--what-if`.
 
+use raftlens_model::WaitState;
 use raftlens_model::operation_names::NAMES_MAX;
 use raftlens_model::sketch::Sketch;
 
@@ -71,8 +72,14 @@ pub(super) fn correlated_attributes(
     }
 }
 
-/// Adds the time of all reads by wait state, and the slow thresholds.
-pub(super) fn wait_states(document: &mut Document, store: &StoreBreakdown, population: Population) {
+/// Adds the time of all reads by wait state, and the slow thresholds. `agreement` is the name of
+/// [`WaitState::Agreement`] in this input.
+pub(super) fn wait_states(
+    document: &mut Document,
+    store: &StoreBreakdown,
+    population: Population,
+    agreement: &str,
+) {
     let noun = budget::noun(population);
     let mut table = Table::new([
         ("share", Right),
@@ -84,8 +91,9 @@ pub(super) fn wait_states(document: &mut Document, store: &StoreBreakdown, popul
     for total in &store.states {
         let [p50, p99] = percentiles(&total.times);
         let share = share(total.times.sum_ns(), store.durations.sum_ns());
-        let label = wait_label(total.state).to_owned();
-        table.row([share, total.times.count().to_string(), p50, p99, label]);
+        let label =
+            if total.state == WaitState::Agreement { agreement } else { wait_label(total.state) };
+        table.row([share, total.times.count().to_string(), p50, p99, label.to_owned()]);
     }
     document.heading(format!("time of all {noun}s, by wait state:")).table(table);
     if let Some(shared) = store.shared_rounds.describe() {

@@ -50,6 +50,7 @@ pub(super) fn list(document: &mut Document, findings: &[&Finding], limit: usize,
 fn size(finding: &Finding, has_table: bool) -> Option<String> {
     match finding.row {
         Some(row) => (!has_table).then(|| count(row.requests, "request")),
+        None if finding.basis == Basis::LoggedRequests => Some(count(finding.affected, "request")),
         None => finding.size(),
     }
 }

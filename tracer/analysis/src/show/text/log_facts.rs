@@ -1,4 +1,4 @@
-//! The tables of a report on logs that need no cause: the slow operations, and their bursts.
+//! The tables of a report on logs that need no cause: the slow operations, their steps and their bursts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -9,8 +9,11 @@ use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
 use super::limits::Limits;
-use crate::analysis::figures::{Burst, BurstMessage, LogFacts, WarningGroup};
-use crate::results::figures::{count, date, duration, time_of_day, time_range};
+use crate::analysis::figures::{Burst, BurstMessage, LogFacts, SlowOperations, WarningGroup};
+use crate::results::budget::BudgetRow;
+use crate::results::dates::{is_dated, yearless_range};
+use crate::results::figures::{count, date, duration, whole_percent};
+use crate::results::parts::parts;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
@@ -18,17 +21,12 @@ use crate::show::document::{Document, Table};
 const WARNINGS_MAX: usize = 3;
 /// Maximum length of a message in a burst without `--verbose`, in characters: two lines of its column.
 const MESSAGE_CHARS_MAX: usize = 100;
-const DAY_NS: u64 = 86_400_000_000_000;
-
-/// Returns whether a time was logged. Input without timestamps is placed at midnight of today.
-pub(super) fn is_dated(epoch_ns: u64) -> bool {
-    !epoch_ns.is_multiple_of(DAY_NS)
-}
 
 /// Adds the table of slow operations. That of the bursts is a detail, unless no cause is known: what else
 /// was logged then is the only lead.
 pub(super) fn add(document: &mut Document, facts: &LogFacts, limits: Limits, has_cause: bool) {
-    let times = facts.operations.iter().flat_map(|row| [row.period_ns.start, row.period_ns.end]);
+    let dated = facts.operations.iter().filter(|row| is_dated(&row.period_ns));
+    let times = dated.flat_map(|row| [row.period_ns.start, row.period_ns.end]);
     let has_dates = times.map(date).collect::<BTreeSet<_>>().len() > 1;
 
     add_operations(document, facts, limits, has_dates);
@@ -36,6 +34,36 @@ pub(super) fn add(document: &mut Document, facts: &LogFacts, limits: Limits, has
         add_bursts(document, facts, limits, has_dates);
     }
     document.blank();
+}
+
+/// Returns what the counted requests have in common.
+pub(super) fn adjective(facts: &LogFacts) -> &'static str {
+    if facts.has_fast_failure { "slow or failed" } else { "slow" }
+}
+
+/// Divides the average request of one `row` of the slow operations by step.
+pub(super) fn add_steps(document: &mut Document, facts: &LogFacts, row: &SlowOperations) {
+    let noun = if row.name == "applies" { "apply" } else { row.name.trim_end_matches('s') };
+    let requests = count(row.count, &format!("{} {noun}", adjective(facts)));
+    document.paragraph(format!("Where the time of {requests} in {} went:", row.program));
+
+    let mut steps = Vec::new();
+    for step in &row.steps {
+        let name = step.name.clone();
+        steps.push(BudgetRow { name, time_ns: step.time_ns, ..BudgetRow::default() });
+    }
+    let parts = parts(steps, row.total_ns, |step| step.time_ns);
+
+    let title = format!("per {noun}");
+    let mut table = Table::new([("time", Right), (&*title, Right), ("where the time goes", Left)]);
+    let average = |total_ns: u64| duration(total_ns / row.count.max(1));
+    for part in &parts {
+        table.row([whole_percent(part.percent, part.ns), average(part.ns), part.name.clone()]);
+    }
+    if parts.len() > 1 {
+        table.row(["100%".to_owned(), average(row.total_ns), "total, on average".to_owned()]);
+    }
+    document.table(table);
 }
 
 fn add_operations(document: &mut Document, facts: &LogFacts, limits: Limits, has_dates: bool) {
@@ -123,21 +151,9 @@ fn messages(burst: &Burst, limits: Limits, is_verbose: bool) -> Vec<String> {
     burst.messages.iter().take(limits.messages).map(describe).collect()
 }
 
-/// Formats a period as `02:07:10-02:10:02` or, with dates, as `02-27 02:07:10-02:10:02`.
+/// Formats a period for a table, with its day if the table `has_dates`.
 fn period(period_ns: &Range<u64>, has_dates: bool) -> String {
-    if !is_dated(period_ns.end) {
-        return "-".to_owned();
-    }
-
-    let day = |ns| date(ns).split_once('-').map_or(String::new(), |(_, day)| format!("{day} "));
-    let (from, to) = (time_of_day(period_ns.start), time_of_day(period_ns.end));
-    let (first, last) = (day(period_ns.start), day(period_ns.end));
-    if first != last {
-        return format!("{first}{from} to {last}{to}");
-    }
-
-    let first = if has_dates { &first } else { "" };
-    if from == to { format!("{first}{from}") } else { format!("{first}{from}-{to}") }
+    if is_dated(period_ns) { yearless_range(period_ns, has_dates) } else { "-".to_owned() }
 }
 
 /// Leaves out the middle of a long message, since an error ends with its root cause.
@@ -172,10 +188,11 @@ pub(super) fn add_warnings(
         groups.truncate(WARNINGS_MAX.min(limits.context));
     }
 
-    let mut table = Table::new([("n", Right), ("time", Left), ("first", Left), ("message", Left)]);
+    let mut table =
+        Table::new([("n", Right), ("time (UTC)", Left), ("first", Left), ("message", Left)]);
     for group in &groups {
         let (from_ns, to_ns) = group.period_ns;
-        let time = if is_dated(from_ns) { time_range(from_ns, to_ns) } else { "-".to_owned() };
+        let time = period(&(from_ns..to_ns), false);
         let location = group.first.location();
         let file = location.rsplit('/').next().unwrap_or_default();
         table.row([&group.count.to_string(), &time, file, &group.template]);

@@ -1,25 +1,32 @@
 //! The text report on store logs and metrics.
 
 use std::cmp::Reverse;
-
 use std::collections::BTreeSet;
+use std::slice;
 
+use raftlens_formats::logs::KUBERNETES_CLIENT;
+use raftlens_model::WaitState;
 use raftlens_model::sketch::Sketch;
 
+use crate::account::logs::is_client;
 use crate::analysis::figures::{
     DigestTotals, Example, GroupBy, LogFinding, LogReport, Occurrence, RecordKind,
 };
 use crate::analysis::options::Options;
-use crate::analysis::{Section, catalog};
+use crate::analysis::{Analysis, Section, catalog};
+use crate::results::dates::is_dated;
 use crate::results::evidence::Evidence;
-use crate::results::figures::{count, dated_time_range, duration, share, time_of_day_ms};
+use crate::results::figures::{count, duration, share, time_of_day_ms};
 use crate::results::finding::Finding;
+use crate::results::logs::SlowestRequest;
+use crate::results::wait_labels::{STORAGE_CALL, wait_label};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 use crate::show::incident::IncidentList;
 use crate::show::text::limits::Limits;
-use crate::show::text::log_facts::{self, is_dated};
-use crate::show::text::{Text, budget, causes, changes, details, findings, read_budget, sources};
+use crate::show::text::{
+    Text, causes, changes, details, findings, log_facts, read_budget, sources,
+};
 
 /// A digest gets percentiles from this many calls on.
 const PERCENTILE_CALLS: u64 = 5;
@@ -55,8 +62,8 @@ pub(super) fn render(
     document.store = store(found, &findings);
 
     // The overview.
-    add_summaries(document, found, &lists);
-    let has_table = add_table(document, text, limits);
+    add_summaries(document, text.analysis, found, &lists);
+    let has_table = add_table(document, text, found, limits);
     if let Some((first, _)) = findings.first() {
         read_budget::add(document, first.read_budgets());
     }
@@ -79,26 +86,33 @@ pub(super) fn render(
     // Without a cause, the facts lead. A smaller finding with a cause is then told too.
     let has_cause = findings.first().is_some_and(|(first, _)| first.tag().is_some());
     let first_cause = findings.iter().position(|(finding, _)| finding.tag().is_some());
-    if !has_cause {
-        log_facts::add(document, &found.facts, limits, has_cause);
-    }
-
-    let mut others = Vec::new();
+    let (mut told, mut others) = (Vec::new(), Vec::new());
     for (at, (finding, details)) in findings.iter().copied().enumerate() {
         if at < top && (at == 0 || first_cause == Some(at) || document.is_verbose()) {
-            add_finding(
-                document,
-                (finding, details),
-                (!text.is_by_digest).then_some(total_ns),
-                limits,
-            );
-        } else if finding.tag().is_some() || finding.affected == 0 {
-            // Requests without a cause all have the same evidence, and the same next step.
+            told.push((finding, details));
+        } else {
             others.push(finding);
         }
     }
+
+    // The slowest request need not belong to the largest finding.
+    let mut examples = told.iter().copied().filter_map(example_of);
+    let is_slowest_told = examples.any(|example| is_slowest(example, found));
+    let slowest = if is_slowest_told { None } else { found.slowest.as_ref() };
+
+    if !has_cause {
+        add_facts(document, found, slowest, limits, has_cause);
+    }
+    for finding in told {
+        add_finding(document, finding, found, (!text.is_by_digest).then_some(total_ns), limits);
+    }
     if has_cause {
-        log_facts::add(document, &found.facts, limits, has_cause);
+        add_facts(document, found, slowest, limits, has_cause);
+    }
+    if document.is_verbose() {
+        for row in found.facts.operations.iter().filter(|row| !row.steps.is_empty()) {
+            log_facts::add_steps(document.blank(), &found.facts, row);
+        }
     }
     findings::list(document, &others, top.saturating_sub(1).min(limits.causes), has_table);
     changes::point_to_another(document, &lists);
@@ -127,6 +141,10 @@ pub(super) fn render(
         document.note(format!("no event or metric explains {slow} of those without a cause (max {max}), as in the latency tail of a healthy cluster"));
     }
 
+    if found.is_period_empty && sources.iter().any(|source| source.is_year_assumed) {
+        document.note("the timestamps have no year, so the current one is assumed");
+    }
+
     let notes: Vec<&String> =
         found.notes.iter().chain(&nodes.clock_notes).chain(&found.limits).collect();
     for line in notes.iter().take(limits.context) {
@@ -146,8 +164,8 @@ fn details_of<'a>(finding: &Finding, found: &'a LogReport) -> Option<&'a LogFind
     same_cause.min_by_key(|own| Reverse(closeness(own)))
 }
 
-/// Adds the table by cause or, if no request has a cause, the waits of the average one. Returns which.
-fn add_table(document: &mut Document, text: &Text<'_>, limits: Limits) -> bool {
+/// Adds the table by cause or, if no request has a cause, the steps of the largest kind. Returns which.
+fn add_table(document: &mut Document, text: &Text<'_>, found: &LogReport, limits: Limits) -> bool {
     let (report, options) = (text.analysis.report(), text.analysis.options());
     let Some(table) = report.cause_table(Section::Logs) else { return false };
     if text.is_by_digest || options.group_by != GroupBy::Cause {
@@ -155,15 +173,13 @@ fn add_table(document: &mut Document, text: &Text<'_>, limits: Limits) -> bool {
     }
 
     if table.rows.iter().all(|row| row.finding.is_none()) {
-        let budgets = text.store_budgets(Section::Logs).into_iter();
-        let budget =
-            budgets.max_by_key(|budget| budget.time_ns).filter(|budget| budget.rows.len() > 1);
-        if let Some(budget) = budget.filter(|_| limits.has_budgets && !document.is_verbose()) {
-            let requests =
-                count(budget.requests, &format!("slow {}", budget::noun(budget.population)));
-            document
-                .paragraph(format!("Where the time of {requests} went:"))
-                .table(budget::average(budget));
+        // `--verbose` has the steps of every kind.
+        if let Some(largest) = found.facts.operations.first()
+            && largest.steps.len() > 1
+            && limits.has_budgets
+            && !document.is_verbose()
+        {
+            log_facts::add_steps(document, &found.facts, largest);
         }
         return false;
     }
@@ -173,9 +189,27 @@ fn add_table(document: &mut Document, text: &Text<'_>, limits: Limits) -> bool {
     }
 
     let (time, limit) = (duration(table.total.lost_ns), options.top.min(limits.causes));
-    document.paragraph(format!("Slow means that it was logged as slow. These took {time} in all."));
+    let slow = match options.threshold_ns {
+        Some(threshold_ns) => format!("at least {}", duration(threshold_ns)),
+        None => "that it was logged as slow".to_owned(),
+    };
+    document.paragraph(format!("Slow means {slow}. These took {time} in all."));
     document.blank().table(causes::table(table, &report.findings, Vec::new(), limit));
     true
+}
+
+/// Returns the name of [`WaitState::Agreement`] in an input, which depends on who logged it.
+pub(super) fn agreement_label(found: Option<&LogReport>) -> String {
+    let programs = found.iter().flat_map(|found| found.nodes.keys());
+    let servers = programs.filter(|program| ***program != *KUBERNETES_CLIENT);
+    let (clients, stores): (Vec<_>, Vec<_>) = servers.partition(|program| is_client(program));
+
+    let consensus = wait_label(WaitState::Agreement);
+    match (clients.is_empty(), stores.is_empty()) {
+        (true, _) => consensus.to_owned(),
+        (false, true) => STORAGE_CALL.to_owned(),
+        (false, false) => format!("{consensus}, or a client's {STORAGE_CALL}"),
+    }
 }
 
 /// Returns the store that the first finding is about, if that is certain.
@@ -217,7 +251,12 @@ fn noun(kind: RecordKind) -> &'static str {
 }
 
 /// Adds a line and the incidents for each cluster with time series, and a line for the logs and dumps.
-fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentList<'_>]) {
+fn add_summaries(
+    document: &mut Document,
+    analysis: &Analysis,
+    found: &LogReport,
+    lists: &[IncidentList<'_>],
+) {
     let has_logs = !found.nodes.is_empty() || found.clusters.is_empty();
     for list in lists {
         let mut fields = list.summary();
@@ -231,7 +270,7 @@ fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentLi
     }
 
     if has_logs {
-        document.summary(summary(found));
+        document.summary(summary(analysis, found));
     } else {
         document.blank();
     }
@@ -243,18 +282,17 @@ fn no_findings(has_failed: bool) -> &'static str {
 }
 
 /// Returns the fields of the line on logs and dumps.
-fn summary(found: &LogReport) -> Vec<String> {
+fn summary(analysis: &Analysis, found: &LogReport) -> Vec<String> {
     let has_failed = found.failed > 0
         || found.has_troubled_dump
         || found.clusters.iter().any(|cluster| cluster.failed > Some(0));
     if found.is_period_empty && found.findings.is_empty() {
         return vec![sources::counts(found), "no lines in the selected period".to_owned()];
     }
-    let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
-    let mut fields = vec![
-        sources::counts(found),
-        period.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns)).unwrap_or_default(),
-    ];
+    let mut fields = vec![sources::counts(found)];
+    if let Some((from_ns, to_ns)) = found.period_ns {
+        fields.push(analysis.date_style(&(from_ns..to_ns)).time_range(from_ns, to_ns));
+    }
     if let traced @ 1.. = found.traced.count() {
         let [p50, p99] = [0.5, 0.99].map(|share| quantile(&found.traced, share));
         fields.push(format!("{} (p50 {p50}, p99 {p99})", count(traced, "traced request")));
@@ -284,7 +322,7 @@ fn slow_requests(found: &LogReport) -> Vec<String> {
         _ => "request",
     };
 
-    let slow = count(slow, &format!("slow {name}"));
+    let slow = count(slow, &format!("{} {name}", log_facts::adjective(&found.facts)));
     match found.digests.len() {
         digests @ 2.. => vec![format!("{slow}, {digests} digests"), failed],
         _ => vec![slow, failed],
@@ -346,6 +384,7 @@ fn digest_table(
 fn add_finding(
     document: &mut Document,
     (finding, details): Detailed<'_>,
+    found: &LogReport,
     total_ns: Option<u128>,
     limits: Limits,
 ) {
@@ -366,11 +405,13 @@ fn add_finding(
         }
     }
     document.blank();
-    let example =
-        details.example.as_ref().filter(|example| finding.examples.contains(&example.trace_id));
-    let is_dated = example.is_none_or(|example| is_dated(example.start_ns));
-    if let Some(text) = example.and_then(|example| request_text(example, max_chars(document))) {
-        document.detail(format!("slowest: {text}"));
+    let example = example_of((finding, details));
+    let is_dated = example.is_none_or(has_date);
+    if let Some(example) = example
+        && let Some(text) = request_text(example, max_chars(document))
+    {
+        let label = if is_slowest(example, found) { "slowest" } else { "slowest of these" };
+        document.detail(format!("{label}: {text}"));
     }
 
     // The table of changes has what an incident cites.
@@ -389,6 +430,37 @@ fn add_finding(
     for text in &finding.help {
         document.help(text);
     }
+}
+
+/// Returns the slowest request of a finding, if it has any.
+fn example_of<'a>((finding, details): Detailed<'a>) -> Option<&'a Example> {
+    details.example.as_ref().filter(|example| finding.examples.contains(&example.trace_id))
+}
+
+/// Returns whether no request of the input took longer than `example`.
+fn is_slowest(example: &Example, found: &LogReport) -> bool {
+    found.slowest.as_ref().is_none_or(|slowest| slowest.example.duration_ns <= example.duration_ns)
+}
+
+fn has_date(request: &Example) -> bool {
+    is_dated(&(request.start_ns..request.start_ns.saturating_add(request.duration_ns)))
+}
+
+/// Adds the tables that need no cause, and the `slowest` request if no finding shows it.
+fn add_facts(
+    document: &mut Document,
+    found: &LogReport,
+    slowest: Option<&SlowestRequest>,
+    limits: Limits,
+    has_cause: bool,
+) {
+    log_facts::add(document, &found.facts, limits, has_cause);
+    let Some(SlowestRequest { example, line }) = slowest else { return };
+
+    let text = request_text(example, max_chars(document));
+    document.detail(format!("slowest: {}", text.as_deref().unwrap_or(&example.operation)));
+    document.table(evidence_table(slice::from_ref(line), has_date(example)));
+    document.example("more", example.trace_id).blank();
 }
 
 /// Adds the reasoning of a finding and its alternatives; with `--verbose`, also its tests.
@@ -436,7 +508,7 @@ fn request_text(example: &Example, max_chars: usize) -> Option<String> {
 fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
     let mut table = Table::new([("", Left), ("", Left)]);
     for line in lines {
-        let time = if is_dated && self::is_dated(line.time_ns) {
+        let time = if is_dated && self::is_dated(&(line.time_ns..line.time_ns)) {
             time_of_day_ms(line.time_ns)
         } else {
             String::new()

@@ -162,11 +162,13 @@ impl Text<'_> {
     fn store_details(&self, document: &mut Document, budgets: &[&Budget], has_totals: bool) {
         for budget in budgets {
             let (store, noun) = (self.figures(budget), budget::noun(budget.population));
-            if document.is_verbose() {
+            // The section on logs divides the time of the requests that it counts.
+            if document.is_verbose() && !self.is_logged(budget) {
                 budget::in_full(document, budget, self.analysis.options().top);
             }
             if has_totals {
-                details::wait_states(document, store, budget.population);
+                let agreement = logs::agreement_label(self.analysis.logs());
+                details::wait_states(document, store, budget.population, &agreement);
             }
             details::what_if(document, &store.what_if, noun);
             if store.ungrouped > 0 {

@@ -4,8 +4,8 @@ use raftlens_formats::logs::{KUBERNETES_CLIENT, UNKNOWN_PROGRAM};
 use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
-use crate::analysis::figures::{LogReport, LogSource};
-use crate::results::figures::{count, dated_time_range};
+use crate::analysis::figures::{DateStyle, LogReport, LogSource};
+use crate::results::figures::count;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
@@ -65,7 +65,8 @@ pub(super) fn add_table(document: &mut Document, sources: &[LogSource]) {
     sources
         .order_by_key(|source| (!is_known(source), &source.program, &source.file, &source.labels));
     for source in sources {
-        let period = source.period_ns.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns));
+        let style = if source.is_year_assumed { DateStyle::WithoutYear } else { DateStyle::Full };
+        let period = source.period_ns.map(|(from_ns, to_ns)| style.time_range(from_ns, to_ns));
         table.row([
             if is_known(source) { source.program.clone() } else { UNKNOWN_PROGRAM.to_owned() },
             period.unwrap_or_else(|| "-".to_owned()),

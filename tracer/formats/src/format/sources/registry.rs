@@ -32,7 +32,7 @@ pub(super) struct Registry {
     /// The container that the path of the input names; empty if it names none.
     pub(super) container: String,
     /// The year of the last source that logs one. klog does not.
-    year: u64,
+    logged_year: Option<u64>,
     queued_bytes: usize,
     /// The sources with released lines, or that are still to be ended.
     ready: VecDeque<usize>,
@@ -52,7 +52,7 @@ impl Registry {
             setting: Setting { days, span_reader, needs_warnings: true },
             has_known_source: false,
             container: String::new(),
-            year: year_after(days),
+            logged_year: None,
             queued_bytes: 0,
             ready: VecDeque::new(),
             names: HashSet::default(),
@@ -196,7 +196,10 @@ impl Registry {
         }
 
         self.indices.insert(labels.clone(), self.sources.len());
-        self.sources.push(Source::new(labels.clone(), &self.container, self.year));
+        let year = self.logged_year.unwrap_or_else(|| year_after(self.setting.days));
+        let mut source = Source::new(labels.clone(), &self.container, year);
+        source.is_year_logged = self.logged_year.is_some();
+        self.sources.push(source);
         self.sources.len() - 1
     }
 
@@ -206,7 +209,9 @@ impl Registry {
         if let Some(year) =
             own_time(record.text, NO_YEAR).or(of_envelope).and_then(|time| year_of(time.ns))
         {
-            (self.year, self.sources[index].year) = (year, year);
+            self.logged_year = Some(year);
+            let source = &mut self.sources[index];
+            (source.year, source.is_year_logged) = (year, true);
         }
     }
 }

@@ -64,6 +64,8 @@ pub(super) struct Source {
     pub(super) released_bytes: usize,
     /// The year of timestamps without one.
     pub(super) year: u64,
+    /// Whether the input states that year. Otherwise it is the current one.
+    pub(super) is_year_logged: bool,
     pub(super) summary: LogSource,
     framing: Framing,
     state: State,
@@ -81,6 +83,7 @@ impl Source {
             queue: Queue::default(),
             released_bytes: 0,
             year,
+            is_year_logged: false,
             summary: LogSource::default(),
             framing: Framing::Plain,
             state: State::Searching,
@@ -138,7 +141,8 @@ impl Source {
         let sample = self.queue.text();
         let program = Program::of(&sample, &self.container);
         let own_year = self.queue.first_own_time_ns(NO_YEAR).and_then(year_of);
-        let year = own_year.or_else(|| logs::year_in_header(&sample)).unwrap_or(self.year);
+        let logged_year = own_year.or_else(|| logs::year_in_header(&sample));
+        let year = logged_year.unwrap_or(self.year);
         let has_spans = has_span_sign(&sample) && !(is_decided && program.is_some());
 
         self.state = State::Identified;
@@ -149,6 +153,7 @@ impl Source {
         {
             reader.set_program(program, year);
             self.year = year;
+            self.is_year_logged |= logged_year.is_some();
         } else {
             self.state = State::Searching;
         }
@@ -192,6 +197,9 @@ impl Source {
         let names = Names { instance, container: &self.labels.container };
         parser.push(&entries);
         parser.read(is_end && self.released_bytes == 0, names, &mut self.summary, outer);
+        if let Format::Log(reader) = &parser.format {
+            self.summary.is_year_assumed = reader.lacks_year() && !self.is_year_logged;
+        }
     }
 
     /// Takes lines from the queue, and extends the period by their times.

@@ -169,7 +169,10 @@ impl OpenTrace {
     }
 
     pub(super) fn is_read(&self) -> bool {
-        ["List", "Get", "Watch", "list ", "get "].iter().any(|word| self.name.starts_with(word))
+        // The watch cache serves only reads.
+        ["List", "Get", "Watch", "list ", "get ", "cacher"]
+            .iter()
+            .any(|word| self.name.starts_with(word))
             || ["method:GET", "verb:GET", "verb:LIST"].iter().any(|word| self.detail.contains(word))
     }
 

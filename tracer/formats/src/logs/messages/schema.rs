@@ -82,22 +82,30 @@ impl EventKind {
     /// Two names of one member, in `log.peer` and `log.term`; the first may be [`SELF`](crate::logs::records::details::SELF).
     pub const ALIAS: EventKind = EventKind::Named("member alias");
     /// The events that only annotate a log.
-    pub const ANNOTATIONS: [EventKind; 6] = [
+    pub const ANNOTATIONS: [EventKind; 7] = [
         Self::STARTUP,
         Self::LAST_LINE,
         Self::WARNING,
         Self::ALIAS,
         Self::FAILED_REQUEST,
         Self::BECAME_FOLLOWER,
+        Self::ONLY_VOTER,
     ];
     /// A node began to follow, whether or not it knows a leader.
     pub const BECAME_FOLLOWER: EventKind = EventKind::Named("became follower");
+    /// A node states that its cluster has no other voter.
+    pub const ONLY_VOTER: EventKind = EventKind::Named("only voter");
     /// A request that failed, and whose line has no duration or a short one.
     pub const FAILED_REQUEST: EventKind = EventKind::Named("failed request");
 
     /// Returns the kind with this name.
     pub fn new(name: &'static str) -> EventKind {
         Happening::of(name).map_or(EventKind::Named(name), EventKind::Standard)
+    }
+
+    /// Returns whether it only states the role of its node, as a start does too.
+    pub(crate) fn is_role(self) -> bool {
+        self == Self::BECAME_FOLLOWER || self == Self::ONLY_VOTER
     }
 
     /// Returns its name.
@@ -363,6 +371,6 @@ pub(crate) struct Store {
     pub(crate) releases: Vec<Release>,
     /// Detail text that marks an operation as read-only, whatever its name.
     pub(crate) read_only_detail: String,
-    /// Value of the prefix field that marks a request as read-only.
-    pub(crate) read_prefix: String,
+    /// Values of the prefix field that mark a request as read-only.
+    pub(crate) read_prefixes: Vec<String>,
 }

@@ -14,6 +14,8 @@ pub const TAG: &str = "log.detail.tag";
 pub const AUDIT_ID: &str = "log.detail.audit_id";
 /// The admission webhook that a request called.
 pub const WEBHOOK: &str = "log.detail.webhook";
+/// The released span name of a request, which exports have in place of its verb.
+pub(crate) const EXPORTED_NAME: &str = "log.detail.exported_name";
 /// The table whose row count the optimizer underestimated by orders of magnitude.
 #[deprecated(
     note = "no reader writes it: a plan has aliases, and does not say which statistics were wrong"
@@ -57,6 +59,11 @@ pub fn strip_details(traces: &mut TraceSet) {
         return;
     }
     traces.spans.retain(|span| !is_annotation(span));
+    for span in &mut traces.spans {
+        if let Some(Value::Str(name)) = span.attribute(EXPORTED_NAME).cloned() {
+            span.name = name;
+        }
+    }
 
     let of_resources = traces.resources.iter_mut().map(|resource| &mut resource.attributes);
     for attributes in traces.spans.iter_mut().map(|span| &mut span.attributes).chain(of_resources) {

@@ -150,8 +150,8 @@ pub(crate) struct Node {
     pending: Vec<NodeEvent>,
     /// Process starts. They are emitted last, when the node's name is known.
     startups: Vec<NodeEvent>,
-    /// Changes to the follower state, which a start logs too. They are emitted last as well.
-    follows: Vec<NodeEvent>,
+    /// Statements of its role, which a start logs too. They are emitted last as well.
+    roles: Vec<NodeEvent>,
     /// Pairs of names that denote one member; the first may be [`SELF`].
     aliases: BTreeSet<(String, String)>,
     /// Whether it has started and not yet logged its own gossip name.
@@ -240,10 +240,8 @@ impl Node {
             | MessageKind::Trace
             | MessageKind::Audit
             | MessageKind::Statement => return true,
-            MessageKind::Event(kind)
-                if kind == EventKind::BECAME_FOLLOWER && self.follows.len() < KEPT_MAX =>
-            {
-                self.follows.push(NodeEvent::new(kind, (entry.at_ns, entry.at_ns), entry.line));
+            MessageKind::Event(kind) if kind.is_role() && self.roles.len() < KEPT_MAX => {
+                self.roles.push(NodeEvent::new(kind, (entry.at_ns, entry.at_ns), entry.line));
                 return true;
             }
             MessageKind::Event(kind) => {
@@ -459,7 +457,7 @@ impl Node {
         for event in [log]
             .into_iter()
             .chain(mem::take(&mut self.startups))
-            .chain(mem::take(&mut self.follows))
+            .chain(mem::take(&mut self.roles))
             .chain(aliases)
         {
             spans::event(&mut self.identity, &event, traces);

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::details::FROM_CLIENT;
 use super::node::Entry;
 use crate::logs::messages::schema::{EventKind, Field, Kind, Number, Step, Store};
+use crate::logs::messages::services::ETCD;
 use crate::logs::messages::template::Values;
 use crate::logs::moment_ns;
 use crate::logs::syntax::json;
@@ -40,6 +41,8 @@ pub(crate) struct Request {
     pub(crate) kind: Kind,
     /// The store's name for the operation, if it was logged.
     pub(crate) operation: Option<String>,
+    /// The name of a request without an operation, such as its HTTP method, if etcd's terms do not apply.
+    pub(crate) verb: Option<String>,
     pub(crate) start_ns: u64,
     pub(crate) end_ns: u64,
     /// The numbers of the lines that describe it.
@@ -77,6 +80,7 @@ impl Round {
         Request {
             kind: Kind::ReadRound,
             operation: None,
+            verb: None,
             start_ns: self.start_ns,
             end_ns: self.end_ns,
             lines: vec![self.line],
@@ -92,6 +96,18 @@ impl Round {
     }
 }
 
+/// Returns the verb of a request that one line describes. `prefix` is the word before its text.
+fn verb(kind: Kind, prefix: &str, store: &Store) -> Option<String> {
+    // Only in etcd is every read a `range`.
+    if store.name == ETCD {
+        return None;
+    }
+    if !prefix.is_empty() {
+        return Some(shortened(prefix));
+    }
+    (kind == Kind::Read).then(|| "read".to_owned())
+}
+
 impl Request {
     /// Parses a request that one line describes in full.
     pub(crate) fn from_single_line(
@@ -101,8 +117,9 @@ impl Request {
     ) -> Option<Request> {
         let store = entry.store;
         let took_ns = parse_duration(values.get(Field::Took)?)?;
-        let is_read =
-            values.get(Field::Prefix).is_some_and(|prefix| prefix.starts_with(&store.read_prefix));
+        let prefix = values.get(Field::Prefix).unwrap_or_default();
+        let is_read = store.read_prefixes.iter().any(|read| prefix.starts_with(read));
+        let kind = if is_read { Kind::Read } else { kind };
         let response = values.get(Field::Response).unwrap_or_default();
         let error = values.get(Field::Error).or_else(|| response.strip_prefix("error:"));
         // An HTTP status is an error if it is 500 or above.
@@ -110,8 +127,9 @@ impl Request {
         let error = error.filter(|text| !text.contains("<nil>"));
         let error = error.filter(|status| status.parse().map_or(true, |code: u32| code >= 500));
         Some(Request {
-            kind: if is_read { Kind::Read } else { kind },
+            kind,
             operation: None,
+            verb: verb(kind, prefix, store),
             start_ns: entry.at_ns.saturating_sub(took_ns),
             end_ns: entry.at_ns,
             lines: vec![entry.line],
@@ -158,6 +176,7 @@ impl Request {
         Some(Request {
             kind: known.map_or(Kind::Write, |known| known.kind),
             operation: name.rsplit('/').next().map(str::to_owned),
+            verb: None,
             start_ns,
             end_ns: start_ns.saturating_add(took_ns),
             lines: vec![entry.line],
@@ -188,6 +207,7 @@ impl Request {
         Some(Request {
             kind: Kind::Read,
             operation: values.get(Field::Operation).map(str::to_owned),
+            verb: None,
             start_ns: entry.at_ns.saturating_sub(took_ns.max(sum_ns)),
             end_ns: entry.at_ns,
             lines: vec![entry.line],
@@ -254,6 +274,7 @@ impl Request {
         Some(Request {
             kind: known.map_or(if is_read { Kind::Read } else { Kind::Write }, |known| known.kind),
             operation: Some(operation.to_owned()),
+            verb: None,
             start_ns,
             end_ns,
             lines: vec![entry.line],

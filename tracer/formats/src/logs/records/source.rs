@@ -12,6 +12,8 @@ pub struct LogSource {
     pub program: String,
     /// The times of its first and its last record, in nanoseconds since the Unix epoch.
     pub period_ns: Option<(u64, u64)>,
+    /// Whether its timestamps have no year, so that its times are in the current one.
+    pub is_year_assumed: bool,
     /// The number of its lines that are not blank.
     pub lines: u64,
     /// Those with a known message, span or metric.

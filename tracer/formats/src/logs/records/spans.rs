@@ -1,6 +1,7 @@
 //! Builds spans from logged requests and node events.
 
 use std::collections::VecDeque;
+use std::mem;
 
 use super::attributes::{EVENT, TOOK, number, shared, text};
 use super::details;
@@ -98,6 +99,10 @@ pub(crate) fn request(
     root.name = request.operation.as_deref().unwrap_or(usual).into();
     root.kind = SpanKind::Server;
     root.attributes = vec![text("log.request", kind), number("log.line", line)];
+    if let Some(verb) = request.verb.as_deref() {
+        root.attributes
+            .push(text(details::EXPORTED_NAME, mem::replace(&mut root.name, verb.into())));
+    }
     let took_ns = request.end_ns.saturating_sub(request.start_ns);
     root.attributes.extend(request.request.as_deref().map(|request| text("request", request)));
     root.attributes.extend(request.numbers.iter().cloned());

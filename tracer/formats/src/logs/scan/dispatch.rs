@@ -39,6 +39,8 @@ pub(crate) struct Dispatcher {
     pub(crate) statements: Statements,
     /// The year for timestamps without one.
     pub(crate) year: u64,
+    /// Whether a timestamp has needed that year.
+    has_yearless_time: bool,
     /// UTC offset for timestamps without a zone, in nanoseconds.
     utc_offset_ns: i64,
     /// Start of the day used for lines without any timestamp.
@@ -67,6 +69,7 @@ impl Dispatcher {
             traces: Traces::default(),
             statements: Statements::default(),
             year,
+            has_yearless_time: false,
             utc_offset_ns: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
             has_statements: false,
@@ -78,6 +81,16 @@ impl Dispatcher {
     pub(crate) fn set_program(&mut self, program: Program, year: u64) {
         (self.program, self.year) = (program, year);
         self.traces.service = Some(program.api_server);
+    }
+
+    /// Notes the time of a line that is used.
+    pub(crate) fn observe_time(&mut self, time: Option<LogTime>) {
+        self.has_yearless_time |= time.is_some_and(|time| !time.has_year);
+    }
+
+    /// Returns whether some times have only the year that the caller supplied.
+    pub(crate) fn lacks_year(&self) -> bool {
+        self.has_yearless_time && self.traces.year.is_none()
     }
 
     /// Processes a line. Returns whether it has the duration that its message needs, or `None` for
@@ -105,6 +118,7 @@ impl Dispatcher {
             // The line was cut inside the first field of a request.
             return matcher.starts_request(text).then_some(false);
         };
+        self.observe_time(log_time);
         for capture in &pattern.message.captures {
             if let Some(value) = line.texts().find_map(|text| capture.find(text)) {
                 values.set(capture.field, Cow::Borrowed(value));
@@ -168,7 +182,8 @@ impl Dispatcher {
             MessageKind::Identity | MessageKind::Startup | MessageKind::GossipJoin => {
                 store.is_hclog
             }
-            kind => kind == MessageKind::Event(EventKind::BECAME_FOLLOWER),
+            MessageKind::Event(kind) => kind.is_role(),
+            _ => false,
         };
         node.observe_line(at_ns, number, is_annotation);
         if let Some(version) = values.get(Field::Version) {

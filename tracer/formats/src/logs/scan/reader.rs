@@ -67,6 +67,11 @@ impl LogReader {
         self.used_lines
     }
 
+    /// Returns whether some of its times have only the year that the caller supplied.
+    pub(crate) fn lacks_year(&self) -> bool {
+        self.dispatcher.lacks_year()
+    }
+
     /// Returns whether it has read a warning or an error with a date.
     pub(crate) fn has_warnings(&self) -> bool {
         self.warnings.is_dated()
@@ -132,11 +137,12 @@ impl LogReader {
 
         let last_line = if rest.trim_ascii().is_empty() { &self.previous_line } else { rest };
         let (first, last) = self.times.range.unzip();
-        let time = |line, of_envelope: Option<LogTime>| {
-            let own = line::previous_line_timestamp(line, self.dispatcher.year);
-            own.or(of_envelope).map(|log_time| log_time.ns)
-        };
-        let range_ns = (time(&self.first_line, first), time(last_line, last));
+        let year = self.dispatcher.year;
+        let first = line::previous_line_timestamp(&self.first_line, year).or(first);
+        let last = line::previous_line_timestamp(last_line, year).or(last);
+        self.dispatcher.observe_time(first.or(last));
+
+        let range_ns = (first.map(|time| time.ns), last.map(|time| time.ns));
         self.dispatcher.finish(range_ns, &mut self.warnings, traces);
     }
 

@@ -158,9 +158,14 @@ pub(crate) fn last_timestamp(text: &str, year: u64) -> Option<LogTime> {
         let mut neighbours = bytes[..*at].last().into_iter().chain(next);
         neighbours.all(|byte| !byte.is_ascii_alphabetic() && !matches!(byte, b'-' | b'_'))
     };
+    // `Trace[812345678]` has an ID, and `etcd[812345678]` that of a process.
+    let is_id =
+        |at: &usize| matches!(bytes[..*at], [.., name, b'['] if name.is_ascii_alphanumeric());
     let starts = || (0..bytes.len()).rev().filter(is_start);
     let mut dates = starts().filter(|at| !is_number(at)).filter_map(log_time);
-    dates.next().or_else(|| starts().filter(is_number).filter(is_word).find_map(log_time))
+    dates.next().or_else(|| {
+        starts().filter(|at| is_number(at) && is_word(at) && !is_id(at)).find_map(log_time)
+    })
 }
 
 /// Number of leading bytes searched for a line's timestamp.

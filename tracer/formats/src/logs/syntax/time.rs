@@ -23,6 +23,8 @@ pub(crate) struct LogTime {
     pub(crate) resolution_ns: u64,
     /// Whether it has no zone. It is then local time, and is read as UTC.
     pub(crate) is_local: bool,
+    /// Whether it states its year. Otherwise the caller has supplied one.
+    pub(crate) has_year: bool,
 }
 
 impl LogTime {
@@ -125,7 +127,7 @@ fn log_time(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -
     let ns = days.checked_mul(86_400 * SECOND_NS)?.checked_add(of_day)?;
     let utc_offset_ns = east.unwrap_or(0).checked_mul(SECOND_NS as i64)?;
     let ns = ns.checked_add_signed(-utc_offset_ns)?;
-    Some(LogTime { ns, resolution_ns, is_local: east.is_none() })
+    Some(LogTime { ns, resolution_ns, is_local: east.is_none(), has_year: true })
 }
 
 /// Parses the timestamp at the start of `bytes`. `year` is the default year.
@@ -155,12 +157,13 @@ fn read_timestamp(reader: &mut Reader<'_>, year: u64) -> Option<LogTime> {
         let (mut month, mut day) = (reader.number(2..=2)?, reader.number(2..=2)?);
         let mut year = year;
         // CockroachDB adds the year in front: `W240612 09:14:03.190482`.
-        if reader.bytes.first()?.is_ascii_digit() {
+        let has_year = reader.bytes.first()?.is_ascii_digit();
+        if has_year {
             (year, month, day) = (2000 + month, day, reader.number(2..=2)?);
         }
         reader.sign(b" ")?;
         let of_day = reader.time_of_day()?;
-        return log_time(days(year, month, day)?, of_day, None);
+        return Some(LogTime { has_year, ..log_time(days(year, month, day)?, of_day, None)? });
     }
     if bytes.first()?.is_ascii_alphabetic() {
         let name = bytes.get(..3)?.to_ascii_lowercase();
@@ -171,7 +174,8 @@ fn read_timestamp(reader: &mut Reader<'_>, year: u64) -> Option<LogTime> {
         let day = reader.number(1..=2)?;
         reader.sign(b" ")?;
         let of_day = reader.time_of_day()?;
-        return log_time(days(year, month as u64 + 1, day)?, of_day, None);
+        let time = log_time(days(year, month as u64 + 1, day)?, of_day, None)?;
+        return Some(LogTime { has_year: false, ..time });
     }
     let first = reader.number(4..=19)?;
     let digits = bytes.len() - reader.bytes.len();
@@ -198,13 +202,14 @@ fn since_epoch(number: u64, digits: usize, reader: &mut Reader<'_>) -> Option<Lo
         _ => return None,
     };
     let whole = number.checked_mul(unit)?;
+    let time = LogTime { ns: whole, resolution_ns: unit, is_local: false, has_year: true };
     if unit < SECOND_NS || reader.sign(b".").is_none() {
-        return Some(LogTime { ns: whole, resolution_ns: unit, is_local: false });
+        return Some(time);
     }
     let before = reader.bytes.len();
     let part = reader.number(1..=9)?;
     let unit = 10_u64.pow(9 - u32::try_from(before - reader.bytes.len()).ok()?);
-    Some(LogTime { ns: whole.checked_add(part * unit)?, resolution_ns: unit, is_local: false })
+    Some(LogTime { ns: whole.checked_add(part * unit)?, resolution_ns: unit, ..time })
 }
 
 /// Parses a Go duration to nanoseconds. A bare number is seconds, as some log encoders write it.

@@ -286,8 +286,25 @@ fn logged_text(record: &Record<'_>, phase: &Phase<'_>) -> String {
     }
 }
 
+/// Returns a statement without the comments that drivers and ORMs put before it.
+fn after_comments(sql: &str) -> &str {
+    let mut rest = sql.trim_start();
+    loop {
+        // MySQL executes the text of `/*! ... */`.
+        let terminator = match rest.as_bytes() {
+            [b'/', b'*', b'!', ..] => return rest,
+            [b'/', b'*', ..] => "*/",
+            [b'-', b'-', b' ', ..] => "\n",
+            _ => return rest,
+        };
+        let Some((_, after)) = rest.split_once(terminator) else { return rest };
+        rest = after.trim_start();
+    }
+}
+
 /// Returns a statement's span name: its verb and its first table.
 fn name(sql: &str) -> String {
+    let sql = after_comments(sql);
     let mut end = sql.len().min(INSPECTED_BYTES);
     while !sql.is_char_boundary(end) {
         end -= 1;

@@ -1,10 +1,11 @@
 //! Counts the slow operations of all logs and finds their bursts, without judging them.
 //!
-//! `requests.rs` counts requests as they are read. The events that are slow operations are added here,
-//! and `messages.rs` finds what else was logged in each burst.
+//! `requests.rs` counts requests as they are read, and `steps.rs` their time. The events that are slow
+//! operations are added here, and `messages.rs` finds what else was logged in each burst.
 
 mod messages;
 pub(crate) mod requests;
+mod steps;
 
 use std::cmp::Reverse;
 
@@ -39,7 +40,7 @@ impl Logs {
             Reverse((*total_ns, burst.requests.values().sum::<u64>()))
         });
         let bursts: Vec<Burst> = bursts.into_iter().map(|(burst, _)| burst).collect();
-        LogFacts { operations: all.operations(), bursts }
+        LogFacts { operations: all.operations(), bursts, has_fast_failure: all.has_fast_failure }
     }
 
     /// Counts the events of a node that are slow operations, or errors of a request.

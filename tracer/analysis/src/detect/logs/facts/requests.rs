@@ -8,9 +8,10 @@ use raftlens_model::ArcStr;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 
-use crate::account::logs::{APPLY, Logged};
+use super::steps::StepTimes;
+use crate::account::logs::{APPLY, Logged, TIDB, statements};
 use crate::account::raft::attribution::Attribution;
-use crate::results::log_facts::{BURST_GAP_NS, Burst, SlowOperations};
+use crate::results::log_facts::{BURST_GAP_NS, Burst, SlowOperations, dated_hull};
 use crate::stats::periods::{Period, hull};
 
 /// The kinds of operation that are a part of a request, each with the kind of that request.
@@ -36,6 +37,7 @@ struct KindTotals {
     count: u64,
     failed: u64,
     durations: Sketch,
+    steps: StepTimes,
     period_ns: Period,
     is_request: bool,
 }
@@ -55,18 +57,21 @@ pub(crate) struct SlowRequests {
     kinds: BTreeMap<(ArcStr, &'static str), KindTotals>,
     /// By the number of the interval since the Unix epoch. No pause within one ends a burst.
     intervals: BTreeMap<(u64, ArcStr, &'static str), IntervalTotals>,
+    /// Whether a request is counted only because it failed.
+    pub(in crate::detect::logs) has_fast_failure: bool,
 }
 
 impl SlowRequests {
-    /// Counts a slow or failed request, or a part of one that no other line describes.
-    pub(crate) fn add_request(&mut self, request: &Attribution, logged: &Logged) {
+    /// Counts a slow or failed request, or a part of one that no other line describes. `operation` is
+    /// its span name.
+    pub(crate) fn add_request(&mut self, request: &Attribution, logged: &Logged, operation: &str) {
         let name = match request.facts.mode.as_deref() {
             Some(APPLY) => "applies",
             Some(STORE_REQUEST) => "store requests",
             Some(READ_ROUND) => "ReadIndex rounds",
-            _ if *logged.store == *"TiDB" => "statements",
             _ if *logged.store == *"kine" => "SQL statements",
             _ if logged.is_write => "writes",
+            _ if *logged.store == *TIDB && !statements::is_query(operation) => "statements",
             _ => "reads",
         };
         self.add(&Operation {
@@ -78,6 +83,9 @@ impl SlowRequests {
             has_failed: request.facts.error.is_some(),
             is_request: true,
         });
+        if let Some(kind) = self.kinds.get_mut(&(logged.store.clone(), name)) {
+            kind.steps.add(request, logged);
+        }
     }
 
     pub(super) fn add(&mut self, operation: &Operation<'_>) {
@@ -88,12 +96,13 @@ impl SlowRequests {
             count: 0,
             failed: 0,
             durations: Sketch::default(),
+            steps: StepTimes::default(),
             period_ns: period_ns.clone(),
             is_request,
         });
         kind.count = kind.count.saturating_add(count);
         kind.failed = kind.failed.saturating_add(if has_failed { count } else { 0 });
-        kind.period_ns = hull(kind.period_ns.clone(), period_ns.clone());
+        kind.period_ns = dated_hull(kind.period_ns.clone(), period_ns.clone());
         if let Some(ns) = took_ns {
             kind.durations.add(ns);
         }
@@ -121,14 +130,30 @@ impl SlowRequests {
         let row =
             |((program, name), kind): (&(ArcStr, &'static str), &KindTotals)| SlowOperations {
                 program: program.to_string(),
-                name,
+                name: self.row_name(program, name),
                 count: kind.count,
                 failed: kind.failed,
                 p50_ns: kind.durations.quantile_ns(0.5),
                 max_ns: (kind.durations.count() > 0).then(|| kind.durations.most_ns()),
                 period_ns: kind.period_ns.clone(),
+                total_ns: u64::try_from(kind.durations.sum_ns()).unwrap_or(u64::MAX),
+                steps: kind.steps.rows(),
             };
         kinds.into_iter().map(row).collect()
+    }
+
+    /// Returns the name of a kind in the table. Beside reads or writes, `statements` would seem to be
+    /// their total.
+    fn row_name(&self, program: &ArcStr, name: &'static str) -> &'static str {
+        if name == "statements" && self.has_any(program, &["reads", "writes"]) {
+            return "other statements";
+        }
+        name
+    }
+
+    /// Returns whether a program has logged an operation of one of these kinds.
+    fn has_any(&self, program: &ArcStr, names: &[&'static str]) -> bool {
+        names.iter().any(|name| self.kinds.contains_key(&(program.clone(), *name)))
     }
 
     /// Returns the programs and kinds of the requests in an interval and the two next to it.
@@ -144,7 +169,7 @@ impl SlowRequests {
 
         // A statement may run for hours, so its start says nothing about its parts.
         if *whole == "statements" {
-            return self.kinds.contains_key(&(program.clone(), whole));
+            return self.has_any(program, &["reads", "writes", "statements"]);
         }
         self.kinds_near(interval).any(|kind| kind == (program, whole))
     }

@@ -49,7 +49,12 @@ impl Case<'_> {
 
         let has_timed_out =
             self.request.facts.error.is_some() && self.request.duration_ns >= NO_DISK_NS;
-        let (wait, what) = if has_timed_out {
+        let is_client = is_api_server(&self.logged.store);
+        let (wait, what) = if is_client && (has_timed_out || self.waits_for_quorum()) {
+            (Cause::QuorumSlow, "waited for etcd")
+        } else if has_timed_out && self.is_only_member() {
+            (Cause::QuorumSlow, "did not complete a request in time")
+        } else if has_timed_out {
             (Cause::QuorumSlow, "got no response from the leader or a quorum")
         } else if self.waits_for_quorum() {
             (Cause::QuorumSlow, "waited for Raft consensus")
@@ -65,7 +70,8 @@ impl Case<'_> {
             _ => true,
         });
 
-        let fact = format!("{} {what}", self.name(self.node));
+        let subject = if is_client { "the API server" } else { self.name(self.node) };
+        let fact = format!("{subject} {what}");
         let mut diagnosis = Diagnosis::not_shown(wait, &fact, &candidates).cite(self.nearby());
         if has_fast_disk {
             diagnosis
@@ -98,8 +104,13 @@ impl Case<'_> {
         })
     }
 
-    /// Whether the serving node leads, has never named a peer, and is the only member with a log.
+    /// Whether the logs state that there is one member, or else the serving node leads, has never named
+    /// a peer, and is the only member with a log.
     pub(super) fn is_only_member(&self) -> bool {
+        if self.logs.has_one_member {
+            return true;
+        }
+
         self.leader_id.is_some_and(|id| *id == *self.node.member())
             && !self.node.has_peers()
             && !self.logs.others(&self.node.name).any(NodeLog::runs_etcd)
@@ -108,6 +119,9 @@ impl Case<'_> {
     /// Says why the leader's log could show no more.
     fn about_leader(&self) -> Option<String> {
         Some(match (self.leader, self.leader_id) {
+            _ if self.is_only_member() && is_api_server(&self.logged.store) => {
+                "etcd has only one member".to_owned()
+            }
             _ if self.is_only_member() => {
                 "it is the only member, so there is no network wait".to_owned()
             }
@@ -134,7 +148,7 @@ impl Case<'_> {
     fn not_shown_in_sparse_log(&self) -> Diagnosis {
         let (node, store) = (self.name(self.node), &self.logged.store);
         if &**store != "NATS" {
-            return waited_for_quorum(node, store);
+            return without_steps(node, store);
         }
 
         // NATS logs only the time of its own thread.
@@ -145,8 +159,9 @@ impl Case<'_> {
 }
 
 /// The diagnosis of a request near which a store with a sparse log has nothing.
-pub(in crate::detect::logs) fn waited_for_quorum(node: &str, store: &str) -> Diagnosis {
-    let fact = format!("{node} waited for the leader and a quorum");
+pub(in crate::detect::logs) fn without_steps(node: &str, store: &str) -> Diagnosis {
+    // Its line has only the total, and does not say how much of that was in Raft.
+    let fact = format!("{node} was slow");
     Diagnosis::not_shown(Cause::QuorumSlow, &fact, &[Cause::DiskSync, Cause::QuorumNetwork]).note(
         format!("no election or lost connection was logged, and {store} does not log slow disks"),
     )
