@@ -175,13 +175,12 @@ fn summary(
         (None, None) => format!("{root}: {}", waits::subject(read)),
     };
     let median = request.p50_ns.map(|ns| waits::median(read, ns)).unwrap_or_default();
-    let time = match facts.logged {
-        Some(_) => {
+    let time = match analysis.logs() {
+        Some(logs) if request.is_logged() => {
             let end_ns = read.start_ns.saturating_add(read.duration_ns);
-            let style = analysis.date_style(&(read.start_ns..end_ns));
-            style.time_range(read.start_ns, read.start_ns)
+            logs.date_style(&(read.start_ns..end_ns)).time_range(read.start_ns, read.start_ns)
         }
-        None => time_range(read.start_ns, read.start_ns),
+        _ => time_range(read.start_ns, read.start_ns),
     };
     let id = format!("trace {}", short_id(read.trace_id));
     report.summary([id, what, write_duration(read.duration_ns), time, median]);

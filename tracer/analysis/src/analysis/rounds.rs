@@ -369,6 +369,9 @@ impl Rounds {
 
         self.observe(assemblies, round);
         let has_logs = round.records.resources.iter().any(is_of_log);
+        if has_logs {
+            self.reads.logs().note_assumed_years(&round.records.resources);
+        }
         let has_etcd_log = joined::has_etcd_log(&round.records.resources);
         if has_etcd_log {
             for assembly in assemblies {

@@ -1,14 +1,11 @@
 //! Says what an analysis could not do: gaps in its input, and options that do not apply to it.
 
-use std::ops::Range;
-
 use raftlens_formats::format::Warning;
 
 use crate::analysis::Analysis;
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::InputNote;
 use crate::results::budget::Population;
-use crate::results::dates::{DateStyle, is_dated};
 use crate::results::figures::{count, duration};
 use crate::results::finding::Basis;
 use crate::results::tables::GroupBy;
@@ -33,36 +30,8 @@ impl Analysis {
         let mut lines: Vec<String> = of_inputs.collect();
         lines.extend(data_quality(&self.totals));
         lines.extend(self.totals.reads.logs().warnings());
-        lines.extend(self.assumed_year());
         lines.extend(self.refused_options());
         lines
-    }
-
-    /// Returns how much of the date of a logged period the input states. The period is in nanoseconds
-    /// since the Unix epoch.
-    #[doc(hidden)]
-    pub fn date_style(&self, period_ns: &Range<u64>) -> DateStyle {
-        if !is_dated(period_ns) {
-            return DateStyle::Undated;
-        }
-
-        let sources = &self.breakdown.input.sources;
-        let is_year_assumed = sources.iter().any(|source| source.is_year_assumed);
-        if is_year_assumed { DateStyle::WithoutYear } else { DateStyle::Full }
-    }
-
-    /// Names the logs whose timestamps have no year, if there are any.
-    fn assumed_year(&self) -> Option<String> {
-        let mut sources =
-            self.breakdown.input.sources.iter().filter(|source| source.is_year_assumed);
-        let mut logs = sources.next()?.file.clone();
-        if let more @ 1.. = sources.count() {
-            logs += &format!(" and {}", count(more, "more log"));
-        }
-        Some(format!(
-            "{logs}: the timestamps have no year; the current one is assumed for --since, JSON, \
-             and comparisons with other inputs"
-        ))
     }
 
     /// Returns the anomalies of the input that one pass counts: those of the readers, and duplicates.

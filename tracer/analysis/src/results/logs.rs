@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use raftlens_model::sketch::Sketch;
@@ -10,6 +11,7 @@ use raftlens_model::{ArcStr, Happening, TraceId, WaitState};
 use crate::results::causality::{Outcomes, Rejected};
 use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
+use crate::results::dates::{DateStyle, is_dated};
 use crate::results::evidence::{Evidence, NodeName};
 use crate::results::log_facts::LogFacts;
 use crate::results::measured::{MeasuredCluster, MeasuredIncident};
@@ -58,8 +60,19 @@ pub struct LogReport {
     pub(crate) clusters: Vec<MeasuredCluster>,
     /// Whether the logs have times, and none of them is in the selected period.
     pub(crate) is_period_empty: bool,
+    /// How much of their dates the logs state, if they have timestamps.
+    pub(crate) date_style: DateStyle,
     /// Whether a dump counts slow or failed operations.
     pub(crate) has_troubled_dump: bool,
+}
+
+impl LogReport {
+    /// Returns how much of the date of a period the logs state. The period is in nanoseconds since the
+    /// Unix epoch.
+    #[doc(hidden)]
+    pub fn date_style(&self, period_ns: &Range<u64>) -> DateStyle {
+        if is_dated(period_ns) { self.date_style } else { DateStyle::Undated }
+    }
 }
 
 /// One cause, with the requests or events that it explains.

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_formats::logs::details::SELF;
+use raftlens_formats::logs::details::{SELF, YEAR_ASSUMED};
 use raftlens_formats::logs::metrics::{PANEL, TargetSeries};
 use raftlens_formats::logs::{EventKind, rank};
 use raftlens_model::duration::write_duration;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanView};
-use raftlens_model::{ArcStr, Happening, Resource, TraceSet};
+use raftlens_model::{ArcStr, Happening, Resource, TraceSet, find};
 
 use super::dumps::{By, Dump, Dumps, directory, dump_stem};
 use super::events::{Event, Window};
@@ -32,6 +32,7 @@ use crate::detect::metrics::snapshots::Snapshots;
 use crate::detect::metrics::store_of_panel;
 use crate::prepare::period::Moment;
 use crate::results::evidence::{NodeName, resource_text};
+use crate::results::figures::count;
 use crate::results::measured::MeasuredCluster;
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
@@ -71,6 +72,8 @@ pub struct Logs {
     pub(crate) unjoined: u64,
     /// The names of logs that describe the same process as another log.
     pub(crate) aliases: BTreeSet<ArcStr>,
+    /// The files whose timestamps have no year.
+    pub(super) yearless_files: BTreeSet<ArcStr>,
     members: Members,
     pub(super) problems: Memo<Vec<Problem>>,
 }
@@ -156,6 +159,15 @@ impl Logs {
         }
         node.complete_identity(resource);
         node.add(kind, event);
+    }
+
+    /// Notes the files whose timestamps have no year.
+    pub(crate) fn note_assumed_years(&mut self, resources: &[Resource]) {
+        for resource in resources {
+            if find(&resource.attributes, YEAR_ASSUMED).is_some() {
+                self.yearless_files.insert(NodeName::from_resource(Some(resource)).file);
+            }
+        }
     }
 
     /// Counts a logged request if it was slow or failed. Call it before the request is judged.
@@ -381,7 +393,19 @@ impl Logs {
         let unjoined = (self.unjoined > 0).then(|| {
             format!("{} requests may be missing or counted twice; select a shorter period with --since and --until", self.unjoined)
         });
-        self.all().filter_map(NodeLog::overflow_warning).chain(unjoined).collect()
+        let overflows = self.all().filter_map(NodeLog::overflow_warning);
+        overflows.chain(unjoined).chain(self.assumed_year_warning()).collect()
+    }
+
+    fn assumed_year_warning(&self) -> Option<String> {
+        let mut files = self.yearless_files.first()?.to_string();
+        if let more @ 1.. = self.yearless_files.len() - 1 {
+            files += &format!(" and {}", count(more, "more file"));
+        }
+        Some(format!(
+            "{files}: the timestamps have no year; the current one is assumed for --since, JSON, \
+             and comparisons with other inputs"
+        ))
     }
 
     /// Describes each clock offset that was corrected.

@@ -16,8 +16,8 @@ use super::{event_findings, hashicorp, routine, tables};
 use crate::account::logs::HASHICORP;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::confidence::Confidence;
+use crate::results::dates::DateStyle;
 use crate::results::evidence::Evidence;
-use crate::results::figures::dated_time_range;
 use crate::results::log_facts::dated_hull;
 use crate::results::logs::{
     Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
@@ -31,6 +31,9 @@ impl LogReport {
     /// the metrics are still missing.
     pub(crate) fn of_logs(reads: &Logs, writes: &Logs) -> LogReport {
         let mut report = LogReport { dumps: reads.dumps().len(), ..LogReport::default() };
+        if !reads.yearless_files.is_empty() {
+            report.date_style = DateStyle::WithoutYear;
+        }
         let summaries = [&reads.summary, &writes.summary];
         report.add_members(reads, summaries.iter().flat_map(|summary| &summary.nodes));
         report.add_requests(reads, summaries.iter().flat_map(|summary| summary.causes.values()));
@@ -72,7 +75,7 @@ impl LogReport {
         let Some((from_ns, to_ns)) = covered.filter(|_| self.period_ns.is_none()) else { return };
 
         self.is_period_empty = true;
-        let covered = dated_time_range(from_ns, to_ns);
+        let covered = self.date_style.time_range(from_ns, to_ns);
         self.limits
             .push(format!("--since and --until select no log line; the logs cover {covered}"));
     }

@@ -70,8 +70,10 @@ impl Incident {
             others.name = if index == 0 { second.label } else { first.label };
         }
 
-        if let Some((from_ns, to_ns)) = analysis.logs().and_then(|logs| logs.period_ns) {
-            incident.date_style = analysis.date_style(&(from_ns..to_ns));
+        if let Some(logs) = analysis.logs()
+            && let Some((from_ns, to_ns)) = logs.period_ns
+        {
+            incident.date_style = logs.date_style(&(from_ns..to_ns));
         }
         incident.limit_lanes();
         incident.add_titles(finding);

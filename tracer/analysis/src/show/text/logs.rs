@@ -13,7 +13,7 @@ use crate::analysis::figures::{
     DigestTotals, Example, GroupBy, LogFinding, LogReport, Occurrence, RecordKind,
 };
 use crate::analysis::options::Options;
-use crate::analysis::{Analysis, Section, catalog};
+use crate::analysis::{Section, catalog};
 use crate::results::dates::is_dated;
 use crate::results::evidence::Evidence;
 use crate::results::figures::{count, duration, share, time_of_day_ms};
@@ -62,7 +62,7 @@ pub(super) fn render(
     document.store = store(found, &findings);
 
     // The overview.
-    add_summaries(document, text.analysis, found, &lists);
+    add_summaries(document, found, &lists);
     let has_table = add_table(document, text, found, limits);
     if let Some((first, _)) = findings.first() {
         read_budget::add(document, first.read_budgets());
@@ -139,10 +139,6 @@ pub(super) fn render(
     if let slow @ 1.. = found.ordinary.count() {
         let (slow, max) = (count(slow, "slow request"), duration(found.ordinary.most_ns()));
         document.note(format!("no event or metric explains {slow} of those without a cause (max {max}), as in the latency tail of a healthy cluster"));
-    }
-
-    if found.is_period_empty && sources.iter().any(|source| source.is_year_assumed) {
-        document.note("the timestamps have no year, so the current one is assumed");
     }
 
     let notes: Vec<&String> =
@@ -251,12 +247,7 @@ fn noun(kind: RecordKind) -> &'static str {
 }
 
 /// Adds a line and the incidents for each cluster with time series, and a line for the logs and dumps.
-fn add_summaries(
-    document: &mut Document,
-    analysis: &Analysis,
-    found: &LogReport,
-    lists: &[IncidentList<'_>],
-) {
+fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentList<'_>]) {
     let has_logs = !found.nodes.is_empty() || found.clusters.is_empty();
     for list in lists {
         let mut fields = list.summary();
@@ -270,7 +261,7 @@ fn add_summaries(
     }
 
     if has_logs {
-        document.summary(summary(analysis, found));
+        document.summary(summary(found));
     } else {
         document.blank();
     }
@@ -282,7 +273,7 @@ fn no_findings(has_failed: bool) -> &'static str {
 }
 
 /// Returns the fields of the line on logs and dumps.
-fn summary(analysis: &Analysis, found: &LogReport) -> Vec<String> {
+fn summary(found: &LogReport) -> Vec<String> {
     let has_failed = found.failed > 0
         || found.has_troubled_dump
         || found.clusters.iter().any(|cluster| cluster.failed > Some(0));
@@ -291,7 +282,7 @@ fn summary(analysis: &Analysis, found: &LogReport) -> Vec<String> {
     }
     let mut fields = vec![sources::counts(found)];
     if let Some((from_ns, to_ns)) = found.period_ns {
-        fields.push(analysis.date_style(&(from_ns..to_ns)).time_range(from_ns, to_ns));
+        fields.push(found.date_style(&(from_ns..to_ns)).time_range(from_ns, to_ns));
     }
     if let traced @ 1.. = found.traced.count() {
         let [p50, p99] = [0.5, 0.99].map(|share| quantile(&found.traced, share));

@@ -11,7 +11,7 @@ use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::foreign_trace_id;
 use crate::format::reader::Reader;
 use crate::logs::LogSource;
-use crate::logs::details::LABEL;
+use crate::logs::details::{LABEL, YEAR_ASSUMED};
 use crate::logs::{LogReader, SkipCounts, is_of_log};
 
 const INSTANCE: &str = "service.instance.id";
@@ -38,6 +38,8 @@ pub(super) struct Names<'a> {
 /// The state of reading one source.
 pub(super) struct Parser {
     pub(super) format: Format,
+    /// Whether the input states the year of the timestamps that have none.
+    pub(super) is_year_logged: bool,
     /// Lines that the reader has not consumed, and the number of bytes before them.
     text: Vec<u8>,
     bytes_before: usize,
@@ -49,7 +51,14 @@ pub(super) struct Parser {
 
 impl Parser {
     pub(super) fn new(format: Format) -> Parser {
-        Parser { format, text: Vec::new(), bytes_before: 0, lines: 0, runs: Vec::new() }
+        Parser {
+            format,
+            is_year_logged: false,
+            text: Vec::new(),
+            bytes_before: 0,
+            lines: 0,
+            runs: Vec::new(),
+        }
     }
 
     /// Queues lines for the next [`read`](Self::read).
@@ -89,10 +98,16 @@ impl Parser {
             Format::Log(reader) => vec![read_log(reader, &mut self.text, is_end, summary, outer)],
             _ => self.read_spans(is_end, summary, outer),
         };
+        if let Format::Log(reader) = &self.format {
+            summary.is_year_assumed = reader.lacks_year() && !self.is_year_logged;
+        }
 
         for mut batch in batches.into_iter().filter(|batch| !batch.spans.is_empty()) {
             self.cite_input_lines(&mut batch);
             add_names(&mut batch, names);
+            if summary.is_year_assumed {
+                mark_assumed_year(&mut batch);
+            }
             let services = batch.resources.iter().filter_map(Resource::service_name);
             let services = services.chain([&*summary.program]);
             summary.program =
@@ -191,6 +206,12 @@ fn read_log(
     summary.used = reader.used_lines() as u64;
     outer.notices.add_skipped(unread);
     batch
+}
+
+fn mark_assumed_year(batch: &mut TraceSet) {
+    for resource in &mut batch.resources {
+        resource.attributes.push(Attribute { key: YEAR_ASSUMED.into(), value: Value::Bool(true) });
+    }
 }
 
 /// Gives the resources the names that they lack, and keeps the ids of different sources apart.

@@ -195,11 +195,9 @@ impl Source {
         let Some(parser) = &mut self.parser else { return };
         let instance = self.name.as_deref().unwrap_or_default();
         let names = Names { instance, container: &self.labels.container };
+        parser.is_year_logged = self.is_year_logged;
         parser.push(&entries);
         parser.read(is_end && self.released_bytes == 0, names, &mut self.summary, outer);
-        if let Format::Log(reader) = &parser.format {
-            self.summary.is_year_assumed = reader.lacks_year() && !self.is_year_logged;
-        }
     }
 
     /// Takes lines from the queue, and extends the period by their times.

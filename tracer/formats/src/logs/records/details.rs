@@ -28,6 +28,9 @@ pub const LABEL: &str = "log.detail.label";
 /// The name that the path of its file gives a node. It is a resource attribute.
 #[doc(hidden)]
 pub const FILE_NODE: &str = "log.detail.file_node";
+/// Marks a node whose timestamps have no year, and so are in the current one. It is a resource attribute.
+#[doc(hidden)]
+pub const YEAR_ASSUMED: &str = "log.detail.year_assumed";
 /// The name of the node that stands for several members whose lines cannot be told apart.
 #[doc(hidden)]
 pub const UNIDENTIFIED_MEMBER: &str = "an unidentified member";

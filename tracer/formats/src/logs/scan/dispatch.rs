@@ -39,8 +39,8 @@ pub(crate) struct Dispatcher {
     pub(crate) statements: Statements,
     /// The year for timestamps without one.
     pub(crate) year: u64,
-    /// Whether a timestamp has needed that year.
-    has_yearless_time: bool,
+    /// Whether a timestamp has needed the year that the caller supplied.
+    pub(crate) has_yearless_time: bool,
     /// UTC offset for timestamps without a zone, in nanoseconds.
     utc_offset_ns: i64,
     /// Start of the day used for lines without any timestamp.
@@ -85,12 +85,10 @@ impl Dispatcher {
 
     /// Notes the time of a line that is used.
     pub(crate) fn observe_time(&mut self, time: Option<LogTime>) {
-        self.has_yearless_time |= time.is_some_and(|time| !time.has_year);
-    }
-
-    /// Returns whether some times have only the year that the caller supplied.
-    pub(crate) fn lacks_year(&self) -> bool {
-        self.has_yearless_time && self.traces.year.is_none()
+        // The header of a `Trace[]` gives the later lines their year.
+        if self.traces.year.is_none() {
+            self.has_yearless_time |= time.is_some_and(|time| !time.has_year);
+        }
     }
 
     /// Processes a line. Returns whether it has the duration that its message needs, or `None` for
@@ -118,7 +116,6 @@ impl Dispatcher {
             // The line was cut inside the first field of a request.
             return matcher.starts_request(text).then_some(false);
         };
-        self.observe_time(log_time);
         for capture in &pattern.message.captures {
             if let Some(value) = line.texts().find_map(|text| capture.find(text)) {
                 values.set(capture.field, Cow::Borrowed(value));
@@ -150,6 +147,7 @@ impl Dispatcher {
             MessageKind::Waits if values.waits.is_empty() => values.take_steps_in(store, text),
             _ => {}
         }
+        self.observe_time(log_time);
         if store.name == KUBERNETES && matches!(pattern.kind, MessageKind::Request(_)) {
             self.program.role = Role::ApiServer;
         }

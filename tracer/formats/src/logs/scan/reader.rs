@@ -69,7 +69,7 @@ impl LogReader {
 
     /// Returns whether some of its times have only the year that the caller supplied.
     pub(crate) fn lacks_year(&self) -> bool {
-        self.dispatcher.lacks_year()
+        self.dispatcher.has_yearless_time
     }
 
     /// Returns whether it has read a warning or an error with a date.
