@@ -151,7 +151,7 @@ fn the_call_of_a_client_is_not_raft_consensus() {
 #[test]
 fn a_request_without_steps_waited_for_nothing_in_particular() {
     let report = run(&["slow"], &[("v1.log", &vault_line("PUT"))]).report;
-    assert!(report.contains("v1 was slow, and the log does not show why"), "{report}");
+    assert!(report.contains("requests were slow, and the log does not show why"), "{report}");
 }
 
 #[test]
@@ -222,6 +222,24 @@ fn the_cited_steps_of_a_statement_are_drawn_once() {
     let picture = run(&["explain", "-o", "out.svg"], &[("db.log", &log)]).picture;
     assert!(picture.contains("get timestamp"), "{picture}");
     assert!(!picture.contains("not waited for") && !picture.contains("of 4.00 s: "), "{picture}");
+}
+
+#[test]
+fn the_rows_of_operations_reconcile_with_the_number_of_requests() {
+    // One apply follows the write closely, and the other comes an hour later.
+    let apply = |time| {
+        let message =
+            "request \"put:<key:/j>\" with result \"size:5\" took too long (300ms) to execute";
+        etcd_line(time, message)
+    };
+    let log = etcd_write() + &apply("08:12:44.5") + &apply("09:12:44.5");
+
+    let report = run(&["slow"], &[("n1.log", &log)]).report;
+    for words in
+        ["2 slow requests", "etcd writes 1", "etcd applies 2", "requests: 1 of the applies"]
+    {
+        assert!(report.contains(words), "{words}: {report}");
+    }
 }
 
 #[test]

@@ -34,7 +34,7 @@ pub(crate) fn as_json(
     report["digests"] = found.digests.iter().take(top).map(digest).collect();
     if is_by_digest {
         report["groups"] = report["digests"].clone();
-    } else if reads.records.all == 0 {
+    } else if reads.records.all == 0 && reads.groups.is_empty() {
         // Keep causes under `groups` even if only writes were slow.
         report["groups"] = report["write_groups"].clone();
     }

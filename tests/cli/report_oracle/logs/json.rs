@@ -19,6 +19,7 @@ pub(super) fn check(input: &Input, report: &Value) -> Checked {
     check_operations(&all, report)?;
     check_causes(&all, report)?;
     check_bursts(&all, report)?;
+    check_statement_groups(&all, report)?;
     check_digests(&all, report)
 }
 
@@ -100,6 +101,20 @@ fn check_bursts(all: &Group<'_>, report: &Value) -> Checked {
         for (program, group) in burst.by(|request| request.program) {
             same(&object["requests"], program, group.count())?;
         }
+    }
+    Ok(())
+}
+
+/// Checks that the statements with one cause are one group, whether they read or write.
+fn check_statement_groups(all: &Group<'_>, report: &Value) -> Checked {
+    let explained = all.only(|request| request.program == "TiDB" && request.delay.cause.is_some());
+    for (label, group) in explained.by(|request| request.delay.cause.unwrap()) {
+        let object = list(report, "groups").iter().find(|object| object["name"] == label);
+        let object = object.ok_or(format!("JSON: no group is {label}"))?;
+
+        same(object, "count", group.count())?;
+        same(object, "total_ns", group.total_ms() * NS_PER_MS)?;
+        same(&object["slowest"][0], "duration_ns", group.slowest().took_ms * NS_PER_MS)?;
     }
     Ok(())
 }

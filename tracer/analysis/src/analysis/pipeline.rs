@@ -185,8 +185,9 @@ impl Pipeline {
         // The requests of stores come first, so that findings on their callers do not restate them.
         let mut judged: BTreeSet<TraceId> = found.joined.traces().collect();
         found.judge_rest_of_logs();
-        let (mut reads, writes) =
+        let (mut reads, mut writes) =
             (found.reads.finish(&mut found.spans), found.writes.finish(&mut found.spans));
+        reads.take_statement_groups(&mut writes);
         judged.append(&mut reads.traces_with_specific_cause());
         judged.append(&mut writes.traces_with_specific_cause());
 

@@ -237,6 +237,8 @@ impl Rounds {
             };
             if !has_whole || !judge.logs().requests.may_have_whole(&part) {
                 judge.add(Pending::new(part, span, None), &mut self.spans);
+            } else {
+                self.reads.logs().skip_part(&part);
             }
         }
 
@@ -577,7 +579,7 @@ impl Rounds {
 
         let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
         if is_partial && self.partial_requests.len() >= PARTS_MAX {
-            return;
+            return self.reads.logs().skip_part(&request);
         }
         let judge = if is_write(&request) { &mut self.writes } else { &mut self.reads };
         judge.logs().details.insert(request.trace_id, detail);

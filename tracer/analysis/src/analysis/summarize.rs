@@ -28,8 +28,8 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
 
     Breakdown {
         input,
-        reads: store(&totals.reads),
-        writes: store(&totals.writes),
+        reads: store(&totals.reads, totals),
+        writes: store(&totals.writes, totals),
         requests: requests(&totals.paths, is_baseline),
         // The totals of reads and of writes see the same events.
         nodes: nodes(totals.reads.logs()),
@@ -37,7 +37,7 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
     }
 }
 
-fn store(totals: &ReadTotals) -> StoreBreakdown {
+fn store(totals: &ReadTotals, all: &Totals) -> StoreBreakdown {
     let records = RecordCounts {
         all: totals.count(),
         slow_or_failed: totals.judged(),
@@ -54,7 +54,7 @@ fn store(totals: &ReadTotals) -> StoreBreakdown {
         states: totals.states(),
         shared_rounds: totals.shared_rounds,
         thresholds: totals.limits().map(threshold).collect(),
-        groups: groups.map(|(name, group)| slow_group(name, group, totals.logs())).collect(),
+        groups: groups.map(|(name, group)| slow_group(name, group, all)).collect(),
         ungrouped: totals.ungrouped(),
         correlations: totals.differences(),
         what_if: totals.outcomes().to_vec(),
@@ -70,8 +70,12 @@ fn threshold(limit: &Limit) -> StoreThreshold {
     }
 }
 
-fn slow_group(name: &str, group: &Group, logs: &Logs) -> SlowGroup {
+fn slow_group(name: &str, group: &Group, all: &Totals) -> SlowGroup {
     let cause = CauseId::parse(name);
+
+    // The diagnosis is that of the slowest request, and a group of statements has reads and writes.
+    let is_write = group.slowest.first().is_some_and(|slowest| slowest.read.facts.is_write());
+    let logs = if is_write { all.writes.logs() } else { all.reads.logs() };
 
     SlowGroup {
         name: name.to_owned(),

@@ -20,6 +20,8 @@ pub struct LogFacts {
     pub operations: Vec<SlowOperations>,
     /// The bursts of slow and failed requests, the longest total first.
     pub bursts: Vec<Burst>,
+    /// The number of parts that do not count as requests, because a whole request was logged near them.
+    pub(crate) uncounted_parts: u64,
     /// Whether a request is counted that failed without being slow.
     pub(crate) has_fast_failure: bool,
 }
@@ -47,6 +49,9 @@ pub struct SlowOperations {
     /// That time by step; empty for events.
     #[serde(skip)]
     pub(crate) steps: Vec<StepTime>,
+    /// Whether they are only parts of requests, as applies are.
+    #[serde(skip)]
+    pub(crate) is_part: bool,
 }
 
 /// The time that the requests of one kind spent in one step.

@@ -170,11 +170,17 @@ impl Logs {
         }
     }
 
+    /// Returns whether a request is from a log, and slow.
+    pub(super) fn is_slow(&self, request: &Attribution) -> bool {
+        let Some(logged) = &request.facts.logged else { return false };
+        logged.is_slow(request.duration_ns, self.threshold_ns)
+    }
+
     /// Counts a logged request if it was slow or failed. Call it before the request is judged.
     /// `operation` is its span name.
     pub(crate) fn count_request(&mut self, request: &Attribution, operation: &str) {
         let Some(logged) = request.facts.logged.as_deref() else { return };
-        let is_slow = logged.is_slow(request.duration_ns, self.threshold_ns);
+        let is_slow = self.is_slow(request);
         if !is_slow && request.facts.error.is_none() {
             return;
         }

@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::mem;
 
 use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
@@ -13,6 +14,7 @@ use super::judge::Pending;
 use super::norms::Norms;
 use super::placement::{self, Placement};
 use crate::account::SpanKey;
+use crate::account::logs::TIDB;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::raft::shared_rounds::SharedRounds;
@@ -79,6 +81,8 @@ pub struct Group {
     places: BTreeMap<String, usize>,
     ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
     is_tail: bool,
+    /// Whether it has SQL statements.
+    has_statements: bool,
 }
 
 /// The latency threshold for one kind of read. The kind is what the caller requested, so a lease
@@ -255,6 +259,18 @@ impl ReadTotals {
         }
     }
 
+    /// Moves the groups of SQL statements here from `writes`. The released groups of reads have all
+    /// statements, whatever their verb.
+    pub(crate) fn take_statement_groups(&mut self, writes: &mut ReadTotals) {
+        for (name, group) in mem::take(&mut writes.groups) {
+            if group.has_statements {
+                self.groups.entry(name).or_default().merge(group, self.keep);
+            } else {
+                writes.groups.insert(name, group);
+            }
+        }
+    }
+
     /// Marks the causes that persist in `runs` as findings.
     pub(crate) fn add_runs(&mut self, runs: Runs) {
         for cause in runs.persistent_causes() {
@@ -265,7 +281,7 @@ impl ReadTotals {
     /// Tests the component of each cause, and marks the groups that are only the ordinary latency
     /// tail. Call it once all reads are added.
     pub(crate) fn finish(&mut self) {
-        let mut causes = std::mem::take(&mut self.causes);
+        let mut causes = mem::take(&mut self.causes);
 
         // A sample of slow reads lacks those below its threshold, whether or not there is a tail.
         let has_tail =
@@ -292,7 +308,7 @@ impl ReadTotals {
                     )
                 })
             };
-            let intervals = std::mem::take(&mut totals.intervals);
+            let intervals = mem::take(&mut totals.intervals);
             let is_tested = !intervals.is_empty();
             if is_tested && !totals.evidence.is_empty() || intervals.into_iter().any(is_slow) {
                 totals.tail.decide();
@@ -575,6 +591,7 @@ impl Group {
         let ns = read.duration_ns;
         self.count += 1;
         self.total_ns = self.total_ns.saturating_add(ns);
+        self.has_statements |= read.facts.logged.as_ref().is_some_and(|log| *log.store == *TIDB);
         self.ids.push(Reverse((ns, Reverse(number), read.trace_id)));
         if self.ids.len() > MAX_IDS {
             self.ids.pop();
@@ -587,6 +604,33 @@ impl Group {
             self.causes.insert(at, explanation.id.counted_as());
             self.causes.truncate(keep);
         }
+    }
+
+    /// Adds the requests of another group, and retains the `keep` slowest of both.
+    fn merge(&mut self, mut other: Group, keep: usize) {
+        self.count += other.count;
+        self.total_ns = self.total_ns.saturating_add(other.total_ns);
+        for (own, counts) in
+            [(&mut self.sentences, other.sentences), (&mut self.places, other.places)]
+        {
+            for (key, count) in counts {
+                *own.entry(key).or_default() += count;
+            }
+        }
+
+        self.ids.append(&mut other.ids);
+        while self.ids.len() > MAX_IDS {
+            self.ids.pop();
+        }
+
+        for (judged, cause) in other.slowest.into_iter().zip(other.causes) {
+            let ns = judged.read.duration_ns;
+            let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
+            self.slowest.insert(at, judged);
+            self.causes.insert(at, cause);
+        }
+        self.slowest.truncate(keep);
+        self.causes.truncate(keep);
     }
 
     /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.

@@ -93,6 +93,15 @@ fn add_operations(document: &mut Document, facts: &LogFacts, limits: Limits, has
     if let more @ 1.. = facts.operations.len().saturating_sub(limits.operations) {
         document.detail(format!("{}: --verbose", count(more, "more row")));
     }
+
+    // Without this, the rows would not add up to the number of requests.
+    if let uncounted @ 1.. = facts.uncounted_parts {
+        let parts = facts.operations.iter().filter(|row| row.is_part);
+        let names = Vec::from_iter(parts.map(|row| row.name)).join(" and ");
+        document.detail(format!(
+            "not counted as requests: {uncounted} of the {names}, which may be parts of others"
+        ));
+    }
 }
 
 fn add_bursts(document: &mut Document, facts: &LogFacts, limits: Limits, has_dates: bool) {

@@ -74,7 +74,10 @@ pub(super) fn render(
         document.blank();
         document.table(digest_table(&found.digests, top, total_ns, true, max_chars(document)));
     } else if group_by != GroupBy::Cause {
-        for (noun, store) in [("read", &breakdown.reads), ("write", &breakdown.writes)] {
+        // The groups of reads have all statements, also those that write.
+        let has_statements = found.durations.contains_key(&RecordKind::Statement);
+        let first = if has_statements { "request" } else { "read" };
+        for (noun, store) in [(first, &breakdown.reads), ("write", &breakdown.writes)] {
             document.blank().table(details::group_table(
                 &store.groups,
                 noun,

@@ -113,7 +113,7 @@ fn report_text(read: &JudgedRead) -> String {
 fn verdicts_name_the_wait_and_its_evidence() {
     for (input, cause, parts) in CASES {
         let explained = explain(&files(input));
-        let groups = [explained.reads.groups(), explained.writes.groups()].concat();
+        let groups = explained.reads.groups();
         let (found, group) = groups.first().unwrap_or_else(|| panic!("{input}: nothing is slow"));
         let report_text = report_text(&group.slowest[0]);
         assert_eq!(found, cause, "{input}:\n{report_text}");
@@ -126,7 +126,7 @@ fn verdicts_name_the_wait_and_its_evidence() {
 #[test]
 fn evidence_names_the_line_of_the_field() {
     let explained = explain(&files("snapshot.log"));
-    let groups = explained.writes.groups();
+    let groups = explained.reads.groups();
     let evidence = &groups[0].1.slowest[0].verdict.evidence;
     assert!(evidence[0].starts_with("snapshot.log:11: 1.77 s of 1.80 s"), "{evidence:?}");
 }
@@ -164,7 +164,7 @@ fn log_excerpts_are_read() {
     let (_, text) = files("snapshot.log").remove(0);
     let (_, rest) = text.split_once('\n').unwrap();
     let explained = explain(&[("part".to_owned(), rest.to_owned())]);
-    assert_eq!(explained.writes.groups()[0].0, "async_snapshot");
+    assert_eq!(explained.reads.groups()[0].0, "async_snapshot");
     for end in (0..text.len()).step_by(37) {
         if let Some(part) = text.get(..end)
             && let Ok(stream) = format::stream(part.as_bytes())

@@ -18,6 +18,7 @@ use super::cluster::Logs;
 use super::node_log::NodeLog;
 use super::tables::{self, Effect};
 use crate::account::logs::KUBERNETES;
+use crate::account::raft::attribution::Attribution;
 use crate::results::log_facts::{Burst, LogFacts};
 use requests::{Operation, SlowRequests};
 
@@ -40,7 +41,18 @@ impl Logs {
             Reverse((*total_ns, burst.requests.values().sum::<u64>()))
         });
         let bursts: Vec<Burst> = bursts.into_iter().map(|(burst, _)| burst).collect();
-        LogFacts { operations: all.operations(), bursts, has_fast_failure: all.has_fast_failure }
+        LogFacts {
+            operations: all.operations(),
+            bursts,
+            uncounted_parts: all.uncounted_parts,
+            has_fast_failure: all.has_fast_failure,
+        }
+    }
+
+    /// Notes a part of a request that is not judged as a request itself.
+    pub(crate) fn skip_part(&mut self, part: &Attribution) {
+        self.requests.uncounted_parts +=
+            u64::from(self.is_slow(part) || part.facts.error.is_some());
     }
 
     /// Counts the events of a node that are slow operations, or errors of a request.

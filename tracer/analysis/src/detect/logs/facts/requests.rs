@@ -18,6 +18,10 @@ use crate::stats::periods::{Period, hull};
 const PARTS: [(&str, &str); 3] =
     [("applies", "writes"), ("store requests", "statements"), ("ReadIndex rounds", "reads")];
 
+fn is_part(name: &str) -> bool {
+    PARTS.iter().any(|(part, _)| *part == name)
+}
+
 /// One slow operation, or several equal ones.
 pub(super) struct Operation<'a> {
     pub(super) program: &'a ArcStr,
@@ -57,6 +61,8 @@ pub(crate) struct SlowRequests {
     kinds: BTreeMap<(ArcStr, &'static str), KindTotals>,
     /// By the number of the interval since the Unix epoch. No pause within one ends a burst.
     intervals: BTreeMap<(u64, ArcStr, &'static str), IntervalTotals>,
+    /// The number of slow or failed parts that are not judged as requests.
+    pub(super) uncounted_parts: u64,
     /// Whether a request is counted only because it failed.
     pub(in crate::detect::logs) has_fast_failure: bool,
 }
@@ -138,6 +144,7 @@ impl SlowRequests {
                 period_ns: kind.period_ns.clone(),
                 total_ns: u64::try_from(kind.durations.sum_ns()).unwrap_or(u64::MAX),
                 steps: kind.steps.rows(),
+                is_part: is_part(name),
             };
         kinds.into_iter().map(row).collect()
     }
@@ -176,8 +183,6 @@ impl SlowRequests {
 
     /// Returns whether a part may belong to a whole slow request of any program, judging by their times.
     pub(crate) fn may_have_whole(&self, part: &Attribution) -> bool {
-        let is_part = |name: &str| PARTS.iter().any(|(part, _)| *part == name);
-
         part.facts.mode.as_deref() == Some(STORE_REQUEST)
             || self.kinds_near(part.start_ns / BURST_GAP_NS).any(|(_, name)| !is_part(name))
     }

@@ -153,7 +153,7 @@ fn without_problem(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagn
         Diagnosis::not_shown(Cause::Unknown, &format!("requests on {node} were slow"), &candidates)
             .note("disks and heartbeats were fast on average")
     } else {
-        verdict::without_steps(node, HASHICORP)
+        verdict::without_steps(HASHICORP)
     };
     found.cite(diagnosis.evidence.into_iter().take(1))
 }

@@ -148,7 +148,7 @@ impl Case<'_> {
     fn not_shown_in_sparse_log(&self) -> Diagnosis {
         let (node, store) = (self.name(self.node), &self.logged.store);
         if &**store != "NATS" {
-            return without_steps(node, store);
+            return without_steps(store);
         }
 
         // NATS logs only the time of its own thread.
@@ -159,10 +159,10 @@ impl Case<'_> {
 }
 
 /// The diagnosis of a request near which a store with a sparse log has nothing.
-pub(in crate::detect::logs) fn without_steps(node: &str, store: &str) -> Diagnosis {
+pub(in crate::detect::logs) fn without_steps(store: &str) -> Diagnosis {
     // Its line has only the total, and does not say how much of that was in Raft.
-    let fact = format!("{node} was slow");
-    Diagnosis::not_shown(Cause::QuorumSlow, &fact, &[Cause::DiskSync, Cause::QuorumNetwork]).note(
-        format!("no election or lost connection was logged, and {store} does not log slow disks"),
-    )
+    let candidates = [Cause::DiskSync, Cause::QuorumNetwork];
+    Diagnosis::not_shown(Cause::QuorumSlow, "requests were slow", &candidates).note(format!(
+        "no election or lost connection was logged, and {store} does not log slow disks"
+    ))
 }
