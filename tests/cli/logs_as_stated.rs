@@ -150,8 +150,13 @@ fn the_call_of_a_client_is_not_raft_consensus() {
 
 #[test]
 fn a_request_without_steps_waited_for_nothing_in_particular() {
-    let report = run(&["slow"], &[("v1.log", &vault_line("PUT"))]).report;
+    let log = vault_line("PUT");
+    let files = [("v1.log", &*log)];
+    let report = run(&["slow"], &files).report;
     assert!(report.contains("requests were slow, and the log does not show why"), "{report}");
+
+    let picture = run(&["explain", "-o", "out.svg"], &files).picture;
+    assert!(picture.contains("waited 2.10 s") && !picture.contains("quorum"), "{picture}");
 }
 
 #[test]

@@ -89,9 +89,10 @@ fn draw_with_caller(
         (Label::new(operation), callers.iter().any(|caller| caller.is_inferred));
     let longest_wait = draw_waits(&mut sequence, waits, home);
     if let Some(explanation) = request.explanation() {
+        let has_cause = analysis.cause_tag(request).is_some();
         draw_cause(
             &mut sequence,
-            &Drawn { waits, entry, home, leader, longest_wait },
+            &Drawn { waits, entry, home, leader, longest_wait, has_cause },
             explanation,
             work,
         );
@@ -123,6 +124,8 @@ struct Drawn<'a> {
     leader: Option<usize>,
     /// The activation of its longest wait.
     longest_wait: Option<usize>,
+    /// Whether the log shows why it was slow, and not only where.
+    has_cause: bool,
 }
 
 /// Draws the round to the leader and the cited events, with the accent on the place at fault.
@@ -145,8 +148,12 @@ fn draw_cause(
         draw_round(sequence, waits, (home, leader), is_network.then_some(voter));
     }
 
-    let events: Vec<&Evidence> =
+    let mut events: Vec<&Evidence> =
         explanation.cited.iter().filter(|line| !is_own_line(line, waits, entry)).collect();
+    // The API server's verdict also cites the line of a request in etcd, which is no event.
+    if is_api_server(&entry.store) {
+        events.retain(|line| work.event(&line.node, line.line).is_some());
+    }
     draw_events(sequence, &events, if is_network { None } else { place }, work);
 
     if sequence.finding_intervals().next().is_none() {
@@ -414,7 +421,10 @@ fn mark(
             draw_inferred(sequence, (place, time_ns), cause, details);
         }
         None => {
-            wait.label.details.extend([cause.name().to_owned()].into_iter().chain(details));
+            if drawn.has_cause {
+                wait.label.details.push(cause.name().to_owned());
+            }
+            wait.label.details.extend(details);
             wait.emphasis = Emphasis::Finding;
         }
     }
