@@ -17,13 +17,18 @@ use generate::Input;
 /// Every mix of programs occurs three times in these.
 const DEFAULT_SEEDS: Range<u64> = 0..15;
 
+/// These give reports that fit one screen only with the tightest limits.
+const LONG_REPORT_SEEDS: [u64; 3] = [10_002, 10_185, 10_193];
+
 /// The first figure of a report that differs from the truth.
 type Checked = Result<(), String>;
 
-fn seeds() -> Range<u64> {
-    let Ok(range) = env::var("RAFTLENS_ORACLE_SEEDS") else { return DEFAULT_SEEDS };
+fn seeds() -> Vec<u64> {
+    let Ok(range) = env::var("RAFTLENS_ORACLE_SEEDS") else {
+        return DEFAULT_SEEDS.chain(LONG_REPORT_SEEDS).collect();
+    };
     let (first, end) = range.split_once("..").expect("RAFTLENS_ORACLE_SEEDS must be FIRST..END");
-    first.parse().unwrap()..end.parse().unwrap()
+    (first.parse().unwrap()..end.parse().unwrap()).collect()
 }
 
 /// Returns the standard output of `raftlens slow` on an input.
@@ -69,7 +74,7 @@ fn every_figure_is_that_of_the_generated_requests() {
         failures.is_empty(),
         "{} of {} seeds fail:\n{}\n\n{}",
         failures.len(),
-        seeds().count(),
+        seeds().len(),
         first_lines.join("\n"),
         failures[0]
     );

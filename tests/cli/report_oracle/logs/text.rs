@@ -144,24 +144,24 @@ fn check_causes(all: &Group<'_>, report: &str) -> Checked {
     let (total, _) = total.split_once(" in all").unwrap();
     same_duration("total time", total, all.total_ms() as f64, 0.0)?;
 
-    let mut expected: Vec<(&str, &Group<'_>)> = Vec::new();
-    for (cause, group) in &causes {
-        let headline = group.0[0].delay.headline;
-        expected.push((if cause.is_some() { headline } else { "do not show why" }, group));
+    // Each row takes its requests from those that no earlier row has.
+    let mut rest = all.clone();
+    for row in &rows[1..] {
+        let name = *row.last().unwrap();
+        let group = match name {
+            "total" => all.clone(),
+            "the logs do not show why" => rest.only(|request| request.delay.cause.is_none()),
+            _ if name.contains("more cause") => rest.only(|request| request.delay.cause.is_some()),
+            _ => finding(&rest, name).ok_or(format!("no request has the cause {name:?}"))?,
+        };
+        same(name, row[0], &group.count().to_string())?;
+        same(name, cell(&rows, row, "failed").unwrap_or("0"), &group.failed().to_string())?;
+        same_share(name, cell(&rows, row, "time").unwrap(), group.total_ms(), all.total_ms())?;
+        rest = rest.only(|request| {
+            name == "total" || group.0.iter().all(|own| own.marker != request.marker)
+        });
     }
-    if causes.len() > 1 {
-        expected.push(("total", all));
-    }
-
-    same("rows by cause", rows.len(), 1 + expected.len())?;
-    for (words, group) in expected {
-        let row = rows.iter().find(|row| row.last().unwrap().contains(words));
-        let row = row.ok_or(format!("no row for {words}"))?;
-        same(words, row[0], &group.count().to_string())?;
-        same(words, cell(&rows, row, "failed").unwrap_or("0"), &group.failed().to_string())?;
-        same_share(words, cell(&rows, row, "time").unwrap(), group.total_ms(), all.total_ms())?;
-    }
-    Ok(())
+    same("requests without a row", rest.count(), 0)
 }
 
 fn check_bursts(all: &Group<'_>, report: &str) -> Checked {
@@ -240,12 +240,16 @@ fn finding<'a>(all: &Group<'a>, headline: &str) -> Option<Group<'a>> {
     Some(group.only(|request| request.delay == longest))
 }
 
+fn is_headline(line: &str) -> bool {
+    line.starts_with("cause[") || !line.starts_with(' ') && line.contains(" show why")
+}
+
 /// Checks the example and the digests in the block of each finding.
 fn check_findings(all: &Group<'_>, report: &str) -> Checked {
     let mut rest = report;
     while let Some((line, after)) = rest.split_once('\n') {
         rest = after;
-        if line.starts_with(' ') || !(line.starts_with("cause[") || line.contains(" show why")) {
+        if !is_headline(line) {
             continue;
         }
 
@@ -309,13 +313,14 @@ fn check_other_findings(all: &Group<'_>, report: &str) -> Checked {
         named.push(group.0[0].delay);
     }
 
-    let in_table = table(above, "requests  ").into_iter().map(|row| *row.last().unwrap());
-    let headlines =
-        above.lines().filter(|line| !line.starts_with([' ', 'n', 'h']) || line.starts_with("n1 "));
-    for group in headlines.chain(in_table).filter_map(|text| finding(all, text)) {
+    let headlines = above.lines().filter(|line| is_headline(line));
+    for group in headlines.filter_map(|text| finding(all, text)) {
         named.push(group.0[0].delay);
     }
 
-    let missing = all.by(|request| request.delay).into_keys().filter(|it| !named.contains(it));
+    // The table by cause counts the causes that it does not name.
+    let has_table = above.contains("These took");
+    let delays = all.by(|request| request.delay).into_keys();
+    let missing = delays.filter(|it| !named.contains(it) && (it.cause.is_none() || !has_table));
     same("findings that are left out", counted, missing.count())
 }

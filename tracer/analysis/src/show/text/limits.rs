@@ -23,6 +23,10 @@ pub(super) struct Limits {
     pub(super) context: usize,
     /// Whether the time is divided by wait state.
     pub(super) has_budgets: bool,
+    /// Findings that are named in a line each. The rest is counted.
+    pub(super) other_findings: usize,
+    /// Whether a finding with a cause is told in full after a larger one without.
+    pub(super) has_second_finding: bool,
 }
 
 impl Limits {
@@ -36,15 +40,17 @@ impl Limits {
         evidence: usize::MAX,
         context: usize::MAX,
         has_budgets: true,
+        other_findings: usize::MAX,
+        has_second_finding: true,
     };
 
     /// The limits without `--verbose`, if the report fits.
     pub(super) const DEFAULT: Limits =
         Limits { bursts: 3, messages: 3, causes: BRIEF_ROWS, digests: 5, ..Limits::NONE };
 
-    /// Iterates over ever tighter limits. Details go first, and the table of slow operations last.
+    /// Iterates over ever tighter limits. Details go first, and a second finding last.
     pub(super) fn tightening() -> impl Iterator<Item = Limits> {
-        let steps: [fn(&mut Limits); 7] = [
+        let steps: [fn(&mut Limits); 9] = [
             |limits| (limits.context, limits.evidence) = (7, 4),
             |limits| limits.has_budgets = false,
             |limits| (limits.messages, limits.causes, limits.context) = (2, 4, 3),
@@ -54,6 +60,8 @@ impl Limits {
                 (limits.bursts, limits.messages, limits.evidence, limits.context) = (1, 1, 1, 1)
             },
             |limits| (limits.operations, limits.digests, limits.causes) = (10, 1, 2),
+            |limits| limits.other_findings = 0,
+            |limits| (limits.has_second_finding, limits.other_findings) = (false, 1),
         ];
         let tighter = steps.into_iter().scan(Limits::DEFAULT, |limits, step| {
             step(limits);

@@ -89,9 +89,10 @@ pub(super) fn render(
     // Without a cause, the facts lead. A smaller finding with a cause is then told too.
     let has_cause = findings.first().is_some_and(|(first, _)| first.tag().is_some());
     let first_cause = findings.iter().position(|(finding, _)| finding.tag().is_some());
+    let second = if limits.has_second_finding { first_cause } else { None };
     let (mut told, mut others) = (Vec::new(), Vec::new());
     for (at, (finding, details)) in findings.iter().copied().enumerate() {
-        if at < top && (at == 0 || first_cause == Some(at) || document.is_verbose()) {
+        if at < top && (at == 0 || second == Some(at) || document.is_verbose()) {
             told.push((finding, details));
         } else {
             others.push(finding);
@@ -117,7 +118,8 @@ pub(super) fn render(
             log_facts::add_steps(document.blank(), &found.facts, row);
         }
     }
-    findings::list(document, &others, top.saturating_sub(1).min(limits.causes), has_table);
+    let listed = top.saturating_sub(1).min(limits.causes).min(limits.other_findings);
+    findings::list(document, &others, listed, has_table);
     changes::point_to_another(document, &lists);
     if findings.is_empty() {
         add_occurrences(document, &nodes.occurrences, top.min(limits.context));
