@@ -28,8 +28,8 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
 
     Breakdown {
         input,
-        reads: store(&totals.reads, totals),
-        writes: store(&totals.writes, totals),
+        reads: store(&totals.reads, totals.writes.logs()),
+        writes: store(&totals.writes, totals.writes.logs()),
         requests: requests(&totals.paths, is_baseline),
         // The totals of reads and of writes see the same events.
         nodes: nodes(totals.reads.logs()),
@@ -37,7 +37,8 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
     }
 }
 
-fn store(totals: &ReadTotals, all: &Totals) -> StoreBreakdown {
+/// Returns the figures of reads or of writes. `write_logs` has the diagnoses of the writes.
+fn store(totals: &ReadTotals, write_logs: &Logs) -> StoreBreakdown {
     let records = RecordCounts {
         all: totals.count(),
         slow_or_failed: totals.judged(),
@@ -54,7 +55,9 @@ fn store(totals: &ReadTotals, all: &Totals) -> StoreBreakdown {
         states: totals.states(),
         shared_rounds: totals.shared_rounds,
         thresholds: totals.limits().map(threshold).collect(),
-        groups: groups.map(|(name, group)| slow_group(name, group, all)).collect(),
+        groups: groups
+            .map(|(name, group)| slow_group(name, group, totals.logs(), write_logs))
+            .collect(),
         ungrouped: totals.ungrouped(),
         correlations: totals.differences(),
         what_if: totals.outcomes().to_vec(),
@@ -70,12 +73,12 @@ fn threshold(limit: &Limit) -> StoreThreshold {
     }
 }
 
-fn slow_group(name: &str, group: &Group, all: &Totals) -> SlowGroup {
+fn slow_group(name: &str, group: &Group, logs: &Logs, write_logs: &Logs) -> SlowGroup {
     let cause = CauseId::parse(name);
 
     // The diagnosis is that of the slowest request, and a group of statements has reads and writes.
     let is_write = group.slowest.first().is_some_and(|slowest| slowest.read.facts.is_write());
-    let logs = if is_write { all.writes.logs() } else { all.reads.logs() };
+    let logs = if is_write { write_logs } else { logs };
 
     SlowGroup {
         name: name.to_owned(),
