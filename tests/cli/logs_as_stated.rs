@@ -256,3 +256,39 @@ fn a_dump_without_the_total_has_a_count_and_no_share() {
         assert!(report.contains(figure), "{report}");
     }
 }
+
+#[test]
+fn a_leader_that_wins_its_own_election_is_not_replaced() {
+    let report = |winner: &str| {
+        let failure = json!({"level": "warn", "ts": "2023-09-14T08:12:43.1Z",
+            "caller": "etcdserver/util.go:170", "msg": "apply request took too long", "took": "3s",
+            "prefix": "read-only range ", "request": "key:\"/k\" ", "response": "",
+            "error": "etcdserver: leader changed"});
+        let log = etcd_line("08:00:00", "raft.node: 77aa01 elected leader 88bb02 at term 2")
+            + &etcd_line("08:12:40.5", "raft.node: 77aa01 lost leader 88bb02 at term 3")
+            + &etcd_line(
+                "08:12:43",
+                &format!("raft.node: 77aa01 elected leader {winner} at term 4"),
+            )
+            + &format!("{failure}\n");
+        run(&["slow"], &[("a.log", &log)]).report
+    };
+
+    assert!(report("88bb02").contains("was elected again"), "{}", report("88bb02"));
+    assert!(report("99cc03").contains("another was elected"), "{}", report("99cc03"));
+}
+
+#[test]
+fn a_dump_names_only_the_programs_that_it_has() {
+    let section = |container: &str, lines: &str| {
+        format!("==== START logs for container {container} of pod a/{container}-1 ====\n{lines}")
+    };
+    let deprecation = "Flag --old has been deprecated, and will be removed in a later version.\n\
+        I0914 08:12:30.000000 1 server.go:557] external host was not specified, using 10.0.0.1\n";
+    let java = "[2023-09-14 08:12:33,965] [INFO] [] [Starter.java:48] [started] [port=80]\n";
+    let dump =
+        section("kube-apiserver", &format!("{deprecation}{API_TRACE}")) + &section("shop", java);
+
+    let report = run(&["slow"], &[("minikube-apiserver.log", &dump)]).report;
+    assert!(report.starts_with("1 kube-apiserver node 2023-09-14"), "{report}");
+}

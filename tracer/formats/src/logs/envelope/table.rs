@@ -8,6 +8,8 @@ use crate::delimited;
 const SEPARATORS: [u8; 4] = *b",;\t|";
 /// Maximum number of lines above the header, such as a title.
 const MAX_LINES_ABOVE: usize = 6;
+/// Maximum number of words in the name of a column. A sentence with a comma is no header.
+const MAX_NAME_WORDS: usize = 5;
 
 /// The layout of a table's rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +42,7 @@ impl Columns {
                 |byte: u8| byte.is_ascii_alphanumeric() || b"_.@- /()[]{}".contains(&byte);
             name.is_empty()
                 || name.len() <= MAX_BYTES
+                    && name.split_whitespace().count() <= MAX_NAME_WORDS
                     && name.bytes().all(is_letter)
                     && name
                         .trim_start()
@@ -104,6 +107,9 @@ mod tests {
         assert!(!has_header("who,what\ncp1,nothing\n"));
         assert!(!has_header("2018-12-11 04:10:12 I | mvcc: a, message\n"));
         assert!(!has_header("message\n"));
+        assert!(!has_header(&format!(
+            "Note, this flag will go in a later version.\n{line}, done\n"
+        )));
     }
 
     #[test]

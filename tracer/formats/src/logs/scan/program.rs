@@ -94,7 +94,7 @@ impl Program {
             Role::Unknown
         };
 
-        let is_extension = container.ends_with("-apiserver") && container != KUBERNETES
+        let is_extension = container.ends_with("-apiserver") && !container.ends_with(KUBERNETES)
             || container == "metrics-server";
         let api_server = if is_extension { EXTENSION_API_SERVER } else { KUBERNETES };
 
@@ -200,6 +200,10 @@ fn service_by_signature(prefix: &[u8]) -> Option<&'static str> {
     let files =
         [(".rs:", "TiKV"), (".cpp:", "TiFlash"), ("[tso.go:", "PD"), ("[cluster.go:", "PD")];
     let is_pd = text.contains("Placement Driver") || text.contains("[operator_controller.go:");
-    let by_file = files.into_iter().find(|(file, _)| line.contains(file));
-    Some(by_file.map_or(if is_pd { "PD" } else { "TiDB" }, |(_, service)| service))
+    if let Some((_, service)) = files.into_iter().find(|(file, _)| line.contains(file)) {
+        return Some(service);
+    }
+
+    // The other two are written in Go. A Java program can log in brackets too.
+    line.contains(".go:").then_some(if is_pd { "PD" } else { "TiDB" })
 }

@@ -222,7 +222,7 @@ pub(crate) fn parse_duration(text: &str) -> Option<u64> {
     if !rest.ends_with('s')
         && let Ok(seconds) = rest.parse::<f64>()
     {
-        return (seconds >= 0.0).then_some((seconds * SECOND_NS as f64) as u64);
+        return (seconds >= 0.0).then_some((seconds * SECOND_NS as f64).round() as u64);
     }
     while !rest.is_empty() {
         let digits =

@@ -169,10 +169,11 @@ impl Case<'_> {
     /// Describes an election whose reason the logs do not show.
     fn election(&self, ground: Ground, lost: Option<&Event>, is_elected: bool) -> Diagnosis {
         let since_ns = lost.map_or(self.window.to_ns, |event| event.end_ns);
-        let next = |node: &NodeLog| {
-            Some(node.events(Happening::NewLeader).first_ending_from(since_ns)?.end_ns - since_ns)
-        };
-        let leaderless_ns = self.candidates(Happening::NewLeader).filter_map(next).min();
+        let elections = self.candidates(Happening::NewLeader);
+        let next = elections
+            .filter_map(|node| node.events(Happening::NewLeader).first_ending_from(since_ns))
+            .min_by_key(|event| event.end_ns);
+        let leaderless_ns = next.map(|event| event.end_ns - since_ns);
         if !is_elected && leaderless_ns.is_none_or(|ns| ns > LEADERLESS_NS) {
             let how_long = leaderless_ns.map_or("until the end of the logs".to_owned(), |ns| {
                 format!("for {}", write_duration(ns))
@@ -183,7 +184,16 @@ impl Case<'_> {
 
         let name = self.leader.map(|leader| self.name(leader)).or(self.leader_id);
         let old = name.map_or(String::new(), |name| format!(", {name},"));
-        let summary = format!("the leader{old} was lost and another was elected");
+
+        // The old leader may win the election, and a log need not name the winner.
+        let winner = next.and_then(|event| event.peer.as_deref());
+        let summary = match self.leader_id.zip(winner) {
+            Some((before, after)) if before == after => {
+                format!("the leader{old} lost its leadership and was elected again")
+            }
+            Some(_) => format!("the leader{old} was lost and another was elected"),
+            None => format!("the leader{old} was lost and an election followed"),
+        };
         Diagnosis::likely(ground, Cause::LeaderChange, summary)
             .on(name.unwrap_or_default())
             .cite(self.nearby())
