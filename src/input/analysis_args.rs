@@ -45,6 +45,10 @@ pub(crate) struct AnalysisArgs {
     /// Analyze only requests with this attribute. May be repeated.
     #[arg(long = "where", value_name = "KEY=VALUE", value_parser = parse_condition)]
     conditions: Vec<(String, String)>,
+    /// Take the spans of this name as the requests. Use it below a long-lived root span, such as an
+    /// accept loop. May be repeated.
+    #[arg(long = "request-span", value_name = "NAME")]
+    request_spans: Vec<String>,
 }
 
 /// A time, with its text for suggested commands.
@@ -65,6 +69,7 @@ impl AnalysisArgs {
         options.until = self.until.as_ref().map(|time| time.moment);
         options.at = self.at.as_ref().map(|time| time.moment);
         options.filter = self.filter()?;
+        options.request_spans.clone_from(&self.request_spans);
 
         let inputs = [&self.baseline, more_baseline].concat();
         if !inputs.is_empty() {
@@ -100,6 +105,7 @@ impl AnalysisArgs {
         );
         given.extend(self.service.clone().map(|name| ("service", name)));
         given.extend(self.operation.clone().map(|name| ("operation", name)));
+        given.extend(self.request_spans.iter().map(|name| ("request-span", name.clone())));
         for (key, value) in &self.conditions {
             given.push((
                 "where",
@@ -117,6 +123,7 @@ impl AnalysisArgs {
 pub(crate) fn is_unrestricted(options: &Options) -> bool {
     options.since.or(options.until).is_none()
         && options.filter.is_empty()
+        && options.request_spans.is_empty()
         && options.baseline.is_none()
 }
 

@@ -22,7 +22,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::inputs::{
-    Directory, InputNote, Observer, Reader, describe_warning, node_names,
+    Directory, InputNote, Observer, Reader, describe_warning, node_names, split_requests,
 };
 use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
 use raftlens_tracer::document::terminal;
@@ -279,6 +279,10 @@ pub(crate) fn read_with_context(
     if inputs.len() > 1 {
         options.repairs.apply(&mut traces);
         warn_of_orphans(&source_names(inputs), &traces);
+    }
+
+    if let Some(line) = split_requests(&mut traces, &analysis.request_spans) {
+        note!("{line}");
     }
 
     analysis.origin.trace_url = trace_url(inputs);

@@ -32,6 +32,7 @@ mod operators;
 mod own_runs;
 mod pictures;
 mod pipes;
+mod plain_facts;
 mod precise;
 mod production;
 mod questions;

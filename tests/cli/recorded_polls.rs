@@ -175,7 +175,7 @@ fn a_connection_that_holds_the_requests_gets_advice() {
     let sandbox = write(commands.chain([future(0, 1, "connection", [0, 6_000])]).collect());
 
     let report = run(&sandbox, "slow");
-    assert_has(&report, &["holds 50 calls of apply", "`request_span(\"apply\")`"]);
+    assert_has(&report, &["holds 50 calls of apply", "`--request-span \"apply\"`"]);
     assert!(!report.contains("N+1"), "{report}");
 }
 

@@ -174,6 +174,7 @@ pub(crate) fn budgets(budgets: &[Budget], top: usize) -> Value {
     let budget = |budget: &Budget| {
         let mut object = json!(budget);
         object["rows"] = json!(budget.top(top));
+        object["operations"] = json!(budget.operations.iter().take(top).collect::<Vec<_>>());
         object
     };
     budgets.iter().map(budget).collect()

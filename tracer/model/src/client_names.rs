@@ -12,6 +12,7 @@ use std::collections::HashSet;
 use foldhash::fast::RandomState;
 
 use crate::operation_names::shape;
+use crate::request_names::request_span_name;
 use crate::{ArcStr, Span, SpanKind, Value, find};
 
 const METHODS: [&str; 9] =
@@ -26,7 +27,7 @@ const BEFORE_TABLE: [&str; 4] = ["FROM", "INTO", "UPDATE", "JOIN"];
 /// SQL's functions that have the keyword `FROM` among their arguments.
 const FUNCTIONS_WITH_FROM: [&str; 4] = ["EXTRACT", "OVERLAY", "SUBSTRING", "TRIM"];
 /// Maximum length of a URL or table name, in bytes. Anything longer is treated as payload.
-const MAX_NAME_BYTES: usize = 100;
+pub(crate) const MAX_NAME_BYTES: usize = 100;
 /// Maximum number of words searched for a table name.
 const MAX_WORDS: usize = 200;
 /// Cardinality limit for derived names. Beyond it, spans with a new URL keep their own name.
@@ -41,7 +42,7 @@ pub struct ClientSpanNames {
 impl ClientSpanNames {
     /// Returns the operation name of a span.
     pub fn name(&mut self, span: &Span) -> ArcStr {
-        let Some(name) = client_span_name(span) else { return span.name.clone() };
+        let Some(name) = derived_name(span) else { return span.name.clone() };
         if let Some(known) = self.known.get(&*name) {
             return known.clone();
         }
@@ -59,8 +60,13 @@ pub fn is_method(name: &str) -> bool {
     http_method(name).is_some()
 }
 
+/// Returns the operation name of a span, if its attributes say more than its name.
+pub(crate) fn derived_name(span: &Span) -> Option<String> {
+    client_span_name(span).or_else(|| request_span_name(span))
+}
+
 /// Derives a name from the target of a client span. Returns `None` if there is nothing to add.
-pub(crate) fn client_span_name(span: &Span) -> Option<String> {
+fn client_span_name(span: &Span) -> Option<String> {
     if span.kind != SpanKind::Client {
         return None;
     }
@@ -91,16 +97,21 @@ pub fn http_method(name: &str) -> Option<&'static str> {
     METHODS.iter().find(|method| method.eq_ignore_ascii_case(name)).copied()
 }
 
+/// Splits a URL into its authority, which may be empty, and its path without the query string.
+pub(crate) fn split_url(url: &str) -> (&str, &str) {
+    let rest = url.split(['?', '#']).next().unwrap_or(url);
+    let rest = rest.split_once("://").map_or(rest, |(_, rest)| rest);
+    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    (authority, if path.is_empty() { "/" } else { path })
+}
+
 /// Returns the host and path of a URL, without port, query string, IP address or `localhost`.
 fn host_and_path(url: &str) -> Option<String> {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let rest = rest.split(['?', '#']).next().unwrap_or(rest);
-    let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let (host, path) = split_url(url);
     let host = host.rsplit('@').next().unwrap_or(host);
     let host = host.split(':').next().unwrap_or(host);
     let is_name = host.bytes().any(|byte| byte.is_ascii_alphabetic()) && host != "localhost";
     let host = if is_name { host } else { "" };
-    let path = if path.is_empty() { "/" } else { path };
     (host.len() + path.len() <= MAX_NAME_BYTES).then(|| format!("{host}{path}"))
 }
 

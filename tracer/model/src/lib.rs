@@ -37,6 +37,8 @@ pub mod redact;
 #[doc(hidden)]
 pub mod repair;
 #[doc(hidden)]
+pub mod request_names;
+#[doc(hidden)]
 pub mod shared_ids;
 pub mod sketch;
 mod slices;

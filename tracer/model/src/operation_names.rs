@@ -176,14 +176,18 @@ fn is_compound_word(word: &[u8]) -> bool {
 
 /// Whether a name has one of some lower-case words, in any of the usual cases of identifiers.
 #[doc(hidden)]
-pub fn has_word(name: &str, words: &[&str]) -> bool {
+pub fn has_word(name: &str, wanted: &[&str]) -> bool {
+    words(name).any(|word| wanted.iter().any(|known| word.eq_ignore_ascii_case(known.as_bytes())))
+}
+
+/// Iterates over the words of a name, in any of the usual cases of identifiers.
+pub(crate) fn words(name: &str) -> impl Iterator<Item = &[u8]> {
     let continues = |last: &u8, next: &u8| {
         last.is_ascii_alphabetic() && next.is_ascii_lowercase()
             || last.is_ascii_uppercase() && next.is_ascii_uppercase()
     };
-    name.as_bytes()
-        .chunk_by(continues)
-        .any(|part| words.iter().any(|word| part.eq_ignore_ascii_case(word.as_bytes())))
+    let is_separator = |part: &[u8]| part[0].is_ascii() && !part[0].is_ascii_alphabetic();
+    name.as_bytes().chunk_by(continues).filter(move |part| !is_separator(part))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use raftlens_graph::internal::{
 };
 use raftlens_graph::{FlowGraph, NodeId, Options, RootOperation};
 use raftlens_tracer::analysis::spans::{
-    StepKind, budgeted_time, is_one_way_task, is_read, is_store_span, request_path,
+    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path,
 };
 use raftlens_tracer::analysis::{Finding, Part};
 use raftlens_tracer::assemble::Assembly;
@@ -79,15 +79,9 @@ impl<'a> RequestFlow<'a> {
         }
 
         for root in &roots {
-            let (steps, late) = budgeted_time(assembly, *root);
-            for step in steps {
+            for step in budgeted_steps(assembly, *root) {
                 let is_before = step.doing != StepKind::Running;
                 tree.add_path_time(context_of(step.span), step.duration_ns(), is_before);
-            }
-
-            // The budget of `slow` counts this wait. `explain`, which describes a single request, does not.
-            if let Some(late) = late.filter(|_| !self.is_part && roots.len() > 1) {
-                tree.add_path_time(context_of(late.consumer), late.ns, true);
             }
         }
     }

@@ -288,7 +288,7 @@ fn a_spawned_task_is_a_hand_off_without_a_share() {
 }
 
 #[test]
-fn the_queue_wait_of_a_linked_consumer_has_the_share_that_the_budget_has() {
+fn a_queue_wait_after_the_response_has_no_share_in_the_chart_or_the_budget() {
     let mut spans = Vec::new();
     for order in 0..20 {
         let publish =
@@ -309,7 +309,7 @@ fn the_queue_wait_of_a_linked_consumer_has_the_share_that_the_budget_has() {
     let mut options = CallFlowOptions::default();
     let graph = CallFlow::from_analysis(&analysis, &options).unwrap().graph;
     assert_eq!(graph.annotations.total_ns, u128::from(analysis.report().budgets[0].time_ns));
-    assert_eq!(texts(&svg(&graph), "measured"), ["wait 30%"]);
+    assert!(texts(&svg(&graph), "measured").is_empty());
 
     options.spans.root = Some("order".to_owned());
     let graph = CallFlow::from_analysis(&analysis, &options).unwrap().graph;

@@ -358,13 +358,15 @@ fn failures_are_attributed_to_the_first_failed_span() {
 
 #[test]
 fn the_first_requests_of_a_stream_are_slow_once_that_is_known() {
-    let mut first = shop(100);
-    let later = TraceSet { resources: first.resources.clone(), spans: first.spans.split_off(10) };
+    // Alone, the fourth request has nothing to be compared with.
+    let mut later = shop(100);
+    let first =
+        TraceSet { resources: later.resources.clone(), spans: later.spans.drain(6..8).collect() };
     let mut page = Page::live("shop");
     page.add(first);
-    assert!(!page.content().requests[3].is_slow);
+    assert!(!page.content().requests[0].is_slow);
     page.add(later);
-    assert!(page.content().requests[3].reason.is_some() && page.content().requests[3].is_kept);
+    assert!(page.content().requests[0].reason.is_some() && page.content().requests[0].is_kept);
     assert_eq!(parse(&page.overview())["live"]["slow"], 10);
 }
 

@@ -12,6 +12,7 @@ pub use crate::prepare::inputs::{
     InputNote, MAX_NAMED, Observer, Reader, describe_warning, list_names,
 };
 pub use crate::prepare::period::parse_moment;
+pub use crate::prepare::request_spans::split_requests;
 pub use crate::prepare::trace_query::TraceQuery;
 pub use crate::prepare::wanted::{SLOWEST_PER_GROUP, TraceIds, Wanted};
 pub use crate::prepare::window::trace_state::adjusted_count;

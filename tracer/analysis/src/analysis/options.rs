@@ -61,6 +61,9 @@ pub struct Options {
     pub format: InputFormat,
     /// Maps a store's own span names to the Raft span convention, while reading.
     pub raft_spans: Option<SpanMapping>,
+    /// The names of the spans that are the requests, below a long-lived root span such as an accept loop.
+    /// Each becomes a trace of its own while reading. The whole input is then held in memory.
+    pub request_spans: Vec<String>,
     /// What is removed from the spans while reading; secrets by default.
     pub redaction: Redaction,
 
@@ -111,6 +114,7 @@ impl Options {
             threads: Threads::default(),
             format: InputFormat::default(),
             raft_spans: None,
+            request_spans: Vec::new(),
             redaction: Redaction::SECRETS,
             top: 10,
             group_by: GroupBy::Cause,
@@ -147,6 +151,7 @@ impl Options {
         let reading = Reading {
             format: self.format.clone(),
             raft_spans: self.raft_spans.clone(),
+            request_spans: self.request_spans.clone(),
             redaction: self.redaction,
             threads: self.threads.clone(),
             max_item_bytes: self.window_bytes / 2,

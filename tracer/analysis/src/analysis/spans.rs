@@ -6,7 +6,7 @@ pub use super::one_trace::{Lead, MainRequest, RequestReasons, first_failure};
 pub use crate::account::critical_path::{
     CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path,
 };
-pub use crate::account::ledger::queues::{LateStart, budgeted_time};
+pub use crate::account::ledger::queues::budgeted_steps;
 pub use crate::account::ledger::repair::assemble;
 pub use crate::account::ledger::rows::{TimeTable, sum_of_rows};
 pub use crate::account::one_way_tasks::is_one_way_task;

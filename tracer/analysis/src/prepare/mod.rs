@@ -20,6 +20,7 @@ pub(crate) mod modules;
 pub(crate) mod names;
 pub(crate) mod period;
 pub(crate) mod processes;
+pub(crate) mod request_spans;
 pub(crate) mod roles;
 pub(crate) mod stored;
 pub(crate) mod trace_query;

@@ -18,7 +18,8 @@ pub(super) fn divided(budget: &Budget) -> CauseRow {
     CauseRow::new(requests, budget.failed, budget.excess_ns)
 }
 
-/// Adds the table of a section, unless its `total` has no requests. `has` selects its findings.
+/// Adds the table of a section, unless its `total` has no requests. `has` selects its findings. The
+/// `shared_requests` of its total are those of the row without a finding.
 pub(super) fn add_table(
     report: &mut Report,
     mut table: CauseTable,
@@ -31,17 +32,17 @@ pub(super) fn add_table(
         // Estimates from a sample can exceed the exact totals.
         let requests = row.requests.min(rest.requests);
         let failed = row.failed.min(rest.failed).min(requests);
-        if requests > 0 {
+        if requests > 0 || row.shared_requests > 0 {
             table.rows.push(CauseRow { finding: Some(index), requests, failed, ..row });
             rest.requests -= requests;
             rest.failed -= failed;
             rest.lost_ns = rest.lost_ns.saturating_sub(row.lost_ns);
         }
     }
-    if rest.requests > 0 {
+    if rest.requests > 0 || rest.shared_requests > 0 && rest.lost_ns > 0 {
         table.rows.push(CauseRow { failed: rest.failed.min(rest.requests), ..rest });
     } else {
-        table.largest_unexplained = None;
+        (table.largest_unexplained, table.is_mostly_one_step) = (None, false);
     }
 
     let times_ns: Vec<u64> = table.rows.iter().map(|row| row.lost_ns).collect();
@@ -100,7 +101,7 @@ pub(super) fn restore(report: &mut Report) {
         let budgets = report.budgets.iter().filter(is_own);
         let total = budgets.fold(CauseRow::default(), |sum, budget| sum.plus(&divided(budget)));
 
-        let table = CauseTable { section, total, ..CauseTable::default() };
+        let table = CauseTable::new(section, total, None);
         add_table(report, table, &|finding| finding.is_on_store() == (section == Section::Store));
     }
 }

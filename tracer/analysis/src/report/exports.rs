@@ -67,7 +67,7 @@ pub(crate) fn restore(stored: &Stored, paths: &mut PathTotals) {
     if !is_unchanged {
         findings = recounted(findings, reasons);
         // Without normal requests, the input cannot show what its other requests lost.
-        reasons.largest_unexplained = None;
+        (reasons.largest_unexplained, reasons.shared_unexplained) = (None, 0);
     }
     reasons.set_findings(findings);
 }

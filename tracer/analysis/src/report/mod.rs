@@ -92,12 +92,7 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Merged
         let budgets = populations.iter().filter_map(|population| report.budget(*population));
         budgets.fold(CauseRow::default(), |sum, budget| sum.plus(&causes::divided(budget)))
     };
-    let table = |section, total, largest_unexplained| CauseTable {
-        section,
-        total,
-        largest_unexplained,
-        rows: Vec::new(),
-    };
+    let table = CauseTable::new;
 
     // The budgets of a store with traces have its logged requests too.
     if reads.request_count() + writes.request_count() > reads.logged + writes.logged {
@@ -110,7 +105,8 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Merged
         causes::add_table(report, table(Section::Logs, total, None), &is_logged);
     }
 
-    let total = total_of(report, &[Population::Requests]);
+    let shared_requests = paths.reasons().shared_unexplained;
+    let total = CauseRow { shared_requests, ..total_of(report, &[Population::Requests]) };
     let largest = paths.reasons().largest_unexplained.clone();
     let is_on_requests = |finding: &Finding| Section::of(finding) == Section::Requests;
     causes::add_table(report, table(Section::Requests, total, largest), &is_on_requests);

@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_model::WaitState;
 use raftlens_model::redact::Redaction;
 use raftlens_model::sorting::Order as _;
+use raftlens_model::{TraceId, WaitState};
 use serde::{Deserialize, Serialize};
 
 use crate::results::figures::apportion;
 use crate::results::finding::{Component, Finding, Part, Pattern};
-use crate::results::finding_json::by_name;
+use crate::results::finding_json::{by_name, hexadecimal_id};
 
 /// Maximum number of rows of a budget. The components beyond it count as `other`.
 const MAX_ROWS: usize = 100;
@@ -44,6 +44,8 @@ pub struct Budget {
     pub failed: u64,
     /// The number of those that `slow` counts too. A store counts a failed request as failed only.
     pub slow_and_failed: u64,
+    /// The number of slow ones that are the first of their operation in their process, within the input.
+    pub slow_and_first: u64,
     /// The first and the last start of a request, in nanoseconds since the Unix epoch.
     pub period_ns: Option<Range<u64>>,
     /// The median latency in nanoseconds; `None` if a backend returned only a biased sample.
@@ -60,6 +62,42 @@ pub struct Budget {
     pub is_tail_sampled: bool,
     /// The components, by the sum of their shares of time and of excess time.
     pub rows: Vec<BudgetRow>,
+    /// The operations of the requests, those with the most time first. Empty for reads and writes, and
+    /// if a backend returned only a biased sample.
+    pub operations: Vec<OperationLatency>,
+    /// The longest request, where there are `operations`.
+    pub longest: Option<LongestRequest>,
+}
+
+/// The requests of one operation: a route, a handler or a root span.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct OperationLatency {
+    /// The service and the operation.
+    pub operation: String,
+    /// The number of its requests.
+    pub requests: u64,
+    /// The number of failed ones.
+    pub failed: u64,
+    /// Their median latency, in nanoseconds.
+    pub p50_ns: u64,
+    /// Their maximum latency, in nanoseconds.
+    pub max_ns: u64,
+}
+
+/// The request with the maximum latency.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LongestRequest {
+    /// The service and the operation.
+    pub operation: String,
+    /// Its latency, in nanoseconds.
+    pub duration_ns: u64,
+    /// Its trace.
+    #[serde(with = "hexadecimal_id")]
+    pub trace_id: TraceId,
 }
 
 /// One component of a [`Budget`].
@@ -79,6 +117,9 @@ pub struct BudgetRow {
     /// The time in nanoseconds that slow requests spent in it beyond typical requests of the same
     /// operation. With a baseline, the time that all requests spent in it beyond the baseline.
     pub excess_ns: u64,
+    /// For a queue wait, its time after the responses, in nanoseconds. That can make a request slow, but
+    /// is no part of `time_ns`.
+    pub after_response_ns: u64,
     /// The number of calls, or of requests that entered the wait state.
     pub calls: u64,
     /// The findings on it, as indices into [`Report::findings`](crate::analysis::Report::findings).
@@ -88,7 +129,7 @@ pub struct BudgetRow {
 impl Budget {
     /// Builds a budget from its components, whose time is part of `time_ns` nanoseconds.
     pub(crate) fn from_rows(mut rows: Vec<BudgetRow>, time_ns: u64) -> Budget {
-        rows.retain(|row| row.time_ns > 0);
+        rows.retain(|row| row.time_ns > 0 || row.after_response_ns > 0);
         let time_ns = time_ns.max(sum(&rows, |row| row.time_ns));
         let excess_ns = sum(&rows, |row| row.excess_ns);
         let weight = |row: &BudgetRow| {
@@ -182,6 +223,10 @@ impl Budget {
     }
 
     pub(crate) fn redact(&mut self, redaction: Redaction) {
+        let operations = self.operations.iter_mut().map(|row| &mut row.operation);
+        for name in operations.chain(self.longest.as_mut().map(|longest| &mut longest.operation)) {
+            *name = redaction.text(name).into_owned();
+        }
         for row in &mut self.rows {
             for text in [&mut row.name, &mut row.component.operation]
                 .into_iter()

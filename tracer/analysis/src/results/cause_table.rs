@@ -1,6 +1,6 @@
 //! The table by cause: it divides the slow and failed requests, and the time that they lost.
 //!
-//! Each request is in one row, with all of its lost time. The shares of findings are those of their
+//! Each request is counted in one row, and its lost time is in the rows of the steps that lost it. The shares of findings are those of their
 //! rows, so every output has the same figures.
 
 use serde::{Deserialize, Serialize};
@@ -49,6 +49,33 @@ pub struct CauseTable {
     pub rows: Vec<CauseRow>,
     /// The step or wait in which the requests without a finding lost the most time.
     pub largest_unexplained: Option<String>,
+    /// Whether that step has over half of the time that no finding has.
+    pub is_mostly_one_step: bool,
+}
+
+impl CauseTable {
+    /// Returns a table without rows.
+    pub(crate) fn new(
+        section: Section,
+        total: CauseRow,
+        largest: Option<LargestStep>,
+    ) -> CauseTable {
+        CauseTable {
+            section,
+            total,
+            rows: Vec::new(),
+            is_mostly_one_step: largest.as_ref().is_some_and(|step| step.has_most),
+            largest_unexplained: largest.map(|step| step.name),
+        }
+    }
+}
+
+/// The step or wait with the most of some lost time.
+#[derive(Clone, Debug)]
+pub(crate) struct LargestStep {
+    pub(crate) name: String,
+    /// Whether it has over half of that time.
+    pub(crate) has_most: bool,
 }
 
 /// The requests with one cause.
@@ -61,7 +88,9 @@ pub struct CauseRow {
     pub finding: Option<usize>,
     /// The number of requests.
     pub requests: u64,
-    /// The number of those that failed. Logs do not give it.
+    /// The number of further requests, counted in other rows, that lost a part of their time here.
+    pub shared_requests: u64,
+    /// The number of its requests that failed. Logs do not give it.
     pub failed: u64,
     /// The time that they took beyond normal requests, in nanoseconds. A log has no normal requests,
     /// so there it is their whole time.
@@ -80,6 +109,7 @@ impl CauseRow {
         CauseRow {
             finding: None,
             requests: self.requests.saturating_add(other.requests),
+            shared_requests: 0,
             failed: self.failed.saturating_add(other.failed),
             lost_ns: self.lost_ns.saturating_add(other.lost_ns),
             percent: self.percent.saturating_add(other.percent),

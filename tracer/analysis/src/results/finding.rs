@@ -666,12 +666,16 @@ impl Finding {
         let (requests, share) = match self.row {
             Some(row) if row.lost_ns == 0 => return Some(count(row.requests, "request")),
             Some(row) => (
-                row.requests,
+                row.requests + row.shared_requests,
                 format!("{} of {}", whole_percent(row.percent, row.lost_ns), ShareOf::ExcessTime),
             ),
             None if self.affected == 0 || !self.is_current() => return None,
             None if self.basis == Basis::OneTrace && self.counts.others == 0 => return None,
             None if self.is_counted() => return Some(count(self.affected, "request")),
+            // A message may wait after the response, which is no part of the time of all requests.
+            None if self.share_of == ShareOf::AllTime && self.pattern == Some(Pattern::Queue) => {
+                return Some(count(self.affected, "request"));
+            }
             None if self.share_of == ShareOf::AllTime => {
                 (self.affected, percent(self.share) + " of all time")
             }

@@ -11,6 +11,27 @@ use serde::{Deserialize, Deserializer, Serializer};
 use super::finding::{Pattern, ReasonKind};
 use crate::results::cause::{Cause, CauseId, MetricCause};
 
+/// A trace id as a hexadecimal string.
+pub(super) mod hexadecimal_id {
+    use serde::de::Error as _;
+
+    use super::{Deserialize as _, Deserializer, Serializer, TraceId};
+
+    pub(in super::super) fn serialize<S: Serializer>(
+        id: &TraceId,
+        out: S,
+    ) -> Result<S::Ok, S::Error> {
+        out.collect_str(id)
+    }
+
+    pub(in super::super) fn deserialize<'de, D: Deserializer<'de>>(
+        input: D,
+    ) -> Result<TraceId, D::Error> {
+        let digits = String::deserialize(input)?;
+        u128::from_str_radix(&digits, 16).map(TraceId).map_err(D::Error::custom)
+    }
+}
+
 /// Trace ids as hexadecimal strings.
 pub(super) mod hexadecimal {
     use serde::de::Error as _;

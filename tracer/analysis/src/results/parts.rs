@@ -7,8 +7,9 @@ use raftlens_model::sorting::Order as _;
 use crate::results::budget::{Budget, BudgetRow};
 use crate::results::figures::percents;
 
-/// The least and the most components that are named, so that a report fits 24 lines.
-const BRIEF_ROWS: [usize; 2] = [4, 7];
+/// The components that are always named, and the most that still let a report fit 24 lines.
+pub(crate) const FEWEST_PARTS: usize = 4;
+pub(crate) const MOST_PARTS: usize = 7;
 
 /// Returns the components of several budgets, with the excess time of those of one name added up.
 pub(crate) fn joined_rows(budgets: &[&Budget]) -> Vec<BudgetRow> {
@@ -29,21 +30,22 @@ pub(crate) struct Part {
     pub(crate) percent: u64,
 }
 
-/// Returns the largest parts of `total_ns`, and their rest. It has more of them if that keeps the rest
-/// from being the largest.
+/// Returns the largest parts of `total_ns`, and their rest. It has up to `most` of them if that keeps the
+/// rest from being the largest.
 pub(crate) fn parts(
     mut rows: Vec<BudgetRow>,
     total_ns: u64,
     ns: fn(&BudgetRow) -> u64,
+    most: usize,
 ) -> Vec<Part> {
     rows.retain(|row| ns(row) > total_ns / 200);
     rows.order_by_key(|row| Reverse(ns(row)));
     let rest_ns =
         |shown: usize| rows.iter().take(shown).map(ns).fold(total_ns, u64::saturating_sub);
 
-    let [least, most] = BRIEF_ROWS;
-    let shown =
-        (least..most).find(|shown| rest_ns(*shown) <= rows.first().map_or(0, ns)).unwrap_or(most);
+    let shown = (FEWEST_PARTS..most)
+        .find(|shown| rest_ns(*shown) <= rows.first().map_or(0, ns))
+        .unwrap_or(most);
     let rest = Some(("all other steps".to_owned(), rest_ns(shown)))
         .filter(|rest| rest.1 > total_ns / 1000);
     let named = rows.iter().take(shown).map(|row| (row.name.clone(), ns(row)));

@@ -28,6 +28,13 @@ pub(crate) struct Outcomes {
     pub(crate) failed: u64,
 }
 
+impl Outcomes {
+    pub(crate) fn merge(&mut self, other: &Outcomes) {
+        self.durations.merge(&other.durations);
+        self.failed += other.failed;
+    }
+}
+
 /// A regression of one kind of request.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]

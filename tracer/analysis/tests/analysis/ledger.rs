@@ -398,7 +398,7 @@ fn the_hops_of_a_proxy_are_rows_by_their_callee() {
     for (span, host) in traces.spans.iter_mut().zip(["shop", "cart", "risk"]) {
         set(span, "url.full", &format!("http://{host}/v2"));
     }
-    assert_eq!(largest(&traces, 3), ["b hop (risk) 75", "b hop (cart) 20", "a GET 5"]);
+    assert_eq!(largest(&traces, 3), ["b hop (risk) 75", "b hop (cart) 20", "a GET /v2 5"]);
 }
 
 #[test]

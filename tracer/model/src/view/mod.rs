@@ -29,7 +29,7 @@ pub use recorded::Sampling;
 
 use std::ops::Range;
 
-use crate::client_names::client_span_name;
+use crate::client_names::derived_name;
 use crate::conventions::LINK_KIND;
 use crate::{ArcStr, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value, find};
 
@@ -76,8 +76,8 @@ pub trait SpanView<'a>: Copy {
     fn parent_span_id(self) -> Option<SpanId>;
     /// The span name.
     fn name(self) -> &'a ArcStr;
-    /// The name to aggregate by: the span name, plus the call's target if the name is only a
-    /// method.
+    /// The name to aggregate by: the span name, or the call's target or the request's route if the
+    /// name is only a method or that of a middleware.
     #[doc(hidden)]
     fn operation(self) -> ArcStr {
         self.name().clone()
@@ -244,7 +244,7 @@ impl<'a> SpanView<'a> for &'a Span {
     }
 
     fn operation(self) -> ArcStr {
-        client_span_name(self).map_or_else(|| self.name.clone(), Into::into)
+        derived_name(self).map_or_else(|| self.name.clone(), Into::into)
     }
 
     fn kind(self) -> SpanKind {

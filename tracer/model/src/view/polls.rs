@@ -29,7 +29,7 @@ pub const WAKE_UP_NS: u64 = 1_000_000;
 /// On a busy runtime, a task is awaited if its parent runs within 1/N of its duration.
 const RESUME_DIVISOR: u64 = 4;
 
-/// How a span ran. All is `false` if its polls were not recorded.
+/// How a span ran. All is `false` or zero if its polls were not recorded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Polls {
@@ -43,6 +43,8 @@ pub struct Polls {
     pub is_unawaited: bool,
     /// Whether its future was dropped while it was waiting.
     pub is_cancelled: bool,
+    /// The percentage of its duration that passed before its first poll.
+    pub unscheduled_percent: u8,
 }
 
 impl Polls {
@@ -55,6 +57,11 @@ impl Polls {
                 LONGEST_POLL => polls.is_future = true,
                 SPAWNED => polls.is_spawned = true,
                 OUTCOME => polls.is_cancelled = attribute.value.as_str() == Some(CANCELLED),
+                FIRST_ENTRY => {
+                    let waited_ns = u128::from(nanoseconds(&attribute.value).unwrap_or(0));
+                    let percent = waited_ns * 100 / u128::from(span.duration_ns().max(1));
+                    polls.unscheduled_percent = percent.min(100) as u8;
+                }
                 PARENT_RESUMED => {
                     let limit_ns = resume_limit_ns(span.duration_ns());
                     polls.is_unawaited = nanoseconds(&attribute.value) > Some(limit_ns);

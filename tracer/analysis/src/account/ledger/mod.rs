@@ -27,6 +27,7 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 use raftlens_model::SpanKind;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::request_names::is_middleware_name;
 use raftlens_model::view::{SpanSet, SpanView};
 
 use super::critical_path::{CriticalPath, Step, StepKind, last_end_ns, path_until, recorded_path};
@@ -78,6 +79,9 @@ pub(crate) struct Ledger {
     pub(crate) outlasted_ns: u64,
     /// In breadth-first order, so parents come before their children.
     pub(crate) spans: Vec<Node>,
+    /// The span that names the request, as an index into `spans`: its root span, or the handler below a
+    /// root span that has the same name for every route.
+    handler: usize,
     /// The waits that the path follows without a parent or a link.
     pub(crate) waits: Vec<InferredWait>,
     /// The queue wait of each consumer, on the critical path or not.
@@ -111,6 +115,7 @@ impl Ledger {
             path,
             outlasted_ns,
             spans: Vec::with_capacity(TYPICAL_SPANS),
+            handler: 0,
             waits: Vec::new(),
             queue_waits: Vec::new(),
             pauses: Vec::new(),
@@ -120,6 +125,7 @@ impl Ledger {
             return ledger;
         }
         ledger.add_subtree(assembly, ledger.path.root);
+        ledger.handler = ledger.find_handler(assembly.traces());
 
         // The work beside a poll may have a wait of its own, and awaited work may have a poll.
         for _ in 0..MAX_ROUNDS {
@@ -134,6 +140,36 @@ impl Ledger {
 
         ledger.add_up(assembly);
         ledger
+    }
+
+    /// Descends from the root span through middleware, for as long as that calls exactly one function.
+    /// Durations play no part, or a slow request could become another operation.
+    fn find_handler<S: SpanSet>(&self, spans: &S) -> usize {
+        let mut at = 0;
+        while let Some(span) = spans.view(self.spans[at].span) {
+            if !is_middleware_name(&span.operation()) {
+                return at;
+            }
+
+            // A remote call or a spawned task is a step of the request, and does not say what it is.
+            let [child] = self.children(at) else { break };
+            let is_local = spans.view(child.span).is_some_and(|child| {
+                child.resource() == span.resource()
+                    && !matches!(child.kind(), SpanKind::Client | SpanKind::Producer)
+                    && !child.has_peer()
+                    && !child.polls().is_spawned
+            });
+            if !is_local {
+                break;
+            }
+            at = self.spans[at].first_child as usize;
+        }
+        0
+    }
+
+    /// Returns the operation id of the request: that of its handler.
+    pub(crate) fn operation(&self) -> u32 {
+        self.spans.get(self.handler).map_or(NONE, |node| node.operation)
     }
 
     /// Gives each step to its span, and the time of each span to its ancestors.

@@ -98,32 +98,14 @@ pub(super) fn follow<S: SpanSet>(assembly: &Assembly<'_, S>, ledger: &mut Ledger
 
 /// Returns the longest queue wait outside the request's critical path, in nanoseconds.
 pub(crate) fn late_start_ns<S: SpanSet>(assembly: &Assembly<'_, S>, ledger: &Ledger) -> u64 {
-    late_start(assembly, ledger).map_or(0, |wait| wait.ns)
-}
-
-/// A queue wait that a budget adds to a request, although it lies outside the critical path.
-#[derive(Clone, Copy, Debug)]
-pub struct LateStart {
-    /// The consumer, as an index into the span set.
-    pub consumer: usize,
-    /// In nanoseconds.
-    pub ns: u64,
-}
-
-fn late_start<S: SpanSet>(assembly: &Assembly<'_, S>, ledger: &Ledger) -> Option<LateStart> {
     let start_ns = assembly.traces().view(ledger.path.root).map_or(0, SpanView::start_ns);
     let request_ns = start_ns..start_ns.saturating_add(ledger.duration_ns);
 
-    let outside = ledger.queue_waits.iter().map(|wait| LateStart {
-        consumer: ledger.spans[wait.consumer].span,
-        ns: length(&wait.time_ns) - overlap(&wait.time_ns, &request_ns),
-    });
-    outside.max_by_key(|wait| wait.ns)
+    let waits = ledger.queue_waits.iter();
+    waits.map(|wait| length(&wait.time_ns) - overlap(&wait.time_ns, &request_ns)).max().unwrap_or(0)
 }
 
-/// Returns all that a budget counts of the request with this root span.
-pub fn budgeted_time(assembly: &Assembly<'_>, root: usize) -> (Vec<Step>, Option<LateStart>) {
-    let ledger = Ledger::new(assembly, root);
-    let late = late_start(assembly, &ledger);
-    (ledger.path.steps, late)
+/// Returns the steps that a budget counts of the request with this root span.
+pub fn budgeted_steps(assembly: &Assembly<'_>, root: usize) -> Vec<Step> {
+    Ledger::new(assembly, root).path.steps
 }

@@ -16,12 +16,14 @@ use super::detect::locks::Locks;
 use super::detect::stalls::Timeline;
 use super::extract::dataset::{Dataset, OperationName};
 use super::extract::features::Features;
+use super::extract::first_requests::FirstRequests;
 use super::extract::row::{ResourceIds, Row};
 use super::extract::sample::{Sample, Ticket};
 use super::extract::series::AllSeries;
 use super::reason::{CallsBetween, Reasons};
 use super::select::attributes::Splitter;
 use super::select::slow::{Affected, Slow, Thresholds};
+use super::steps::StepTimes;
 use super::{budget, compare, detect, keys, losses, render};
 use crate::account::ledger::Ledger;
 use crate::account::ledger::queues::late_start_ns;
@@ -44,6 +46,7 @@ pub(crate) struct Collector {
     /// The input's requests, and those before `period_ns`.
     samples: [Sample; 2],
     census: Census,
+    first_requests: FirstRequests,
     timeline: Timeline,
     locks: Locks,
     limits: Limits,
@@ -74,16 +77,14 @@ impl Collector {
         Attributes { ids, resources }: Attributes<'_>,
     ) {
         let spans = assembly.traces();
-        let Some((root, node)) = spans.view(request.path.root).zip(request.spans.first()) else {
-            return;
-        };
-        let start_ns = root.start_ns();
+        let Some(root) = spans.view(request.path.root) else { return };
+        let (operation, start_ns) = (request.operation(), root.start_ns());
         let is_baseline = self.period_ns.as_ref().is_some_and(|period| start_ns < period.start);
         let duration_ns = request.duration_ns.saturating_add(late_start_ns(assembly, request));
 
         let mut ticket = Ticket::new(
             (root.trace_id(), root.span_id()),
-            (node.operation, root.has_failed()),
+            (operation, root.has_failed()),
             (duration_ns, request.spans.len()),
             weight,
         );
@@ -103,6 +104,9 @@ impl Collector {
         sample.add(&ticket, row);
 
         // These need every request: in a sample, a gap looks like a stall, and no pool is ever full.
+        if let Some((_, process)) = resources.get(root.resource() as usize) {
+            self.first_requests.add(*process, operation, start_ns);
+        }
         self.timeline.add(spans, request, (resources, ids));
         self.locks.add(spans, request, ids);
         if self.limits.is_full() {
@@ -113,7 +117,7 @@ impl Collector {
         if !is_baseline {
             let known = self.starts_ns.get_or_insert(start_ns..start_ns);
             *known = known.start.min(start_ns)..known.end.max(start_ns);
-            self.census.add(node.operation, duration_ns, weight);
+            self.census.add(operation, duration_ns, weight);
         }
     }
 
@@ -144,8 +148,10 @@ impl Collector {
         let mut rows = self.samples.map(Sample::into_rows);
         let stalls = self.timeline.into_detector(&attributes);
         for rows in &mut rows {
+            detect::waits::drop_uncontended_gaps(rows);
             let first_calls = FirstCalls::new(rows);
             for row in rows {
+                row.is_first = self.first_requests.has(row);
                 detect::label(row, &[&stalls, &self.locks, &self.limits, &first_calls]);
             }
         }
@@ -228,12 +234,14 @@ impl Analyzer {
         }
         let (restated, candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
-        let mut findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
+        let mut drafts = render::drafts(&cx, &candidates, &slow, self.keeps_requests);
 
-        let losses = losses::assign(&cx, &slow, &mut findings);
-        let mut budget = budget::budget(data, &slow.is_slow);
+        let times = StepTimes::new(data, &slow);
+        let losses = losses::assign(&cx, &slow, &times, &mut drafts);
+        let mut budget = budget::budget(data, &times, &losses.by_step);
         budget.set_excess(losses.lost_ns);
         budget.slow_and_failed = losses.slow_and_failed;
+        budget.slow_and_first = slow_and_first(rows, &slow);
 
         let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|pair| *pair.1).map(|pair| pair.0);
         let requests = cx.requests.round() as u64;
@@ -251,13 +259,15 @@ impl Analyzer {
             explained_by_reads: restated.len() as u64,
             budget,
             largest_unexplained: losses.largest_unexplained,
+            shared_unexplained: losses.shared_unexplained,
             failed_calls: failed_calls(data),
             limits: slow.limits,
             defects: self.defects.clone(),
             ..Reasons::default()
         };
         report.new_errors = compare::new_errors::find(data);
-        report.set_findings(findings.into_iter().map(|(finding, _)| finding).collect());
+        let drafts = drafts.into_iter().zip(&losses.counted);
+        report.set_findings(drafts.map(|(draft, counted)| draft.describe(&cx, counted)).collect());
         report
     }
 
@@ -292,6 +302,21 @@ impl Analyzer {
         let judged_ns: f64 = rows.iter().filter(|(row, _)| is_judged(*row)).map(|(_, ns)| ns).sum();
         judged_ns > rows.iter().map(|(_, ns)| ns).sum::<f64>() * TUNING.agreement
     }
+}
+
+/// Returns the number of slow requests that are the first of their operation in their process. It is zero
+/// if most other requests are too, as where each has a process of its own.
+fn slow_and_first(rows: &[Row], slow: &Slow) -> u64 {
+    let (mut slow_first, mut other_first, mut others) = (0, 0.0, 0.0);
+    for (row, is_slow) in rows.iter().zip(&slow.is_slow) {
+        if *is_slow {
+            slow_first += u64::from(row.is_first);
+        } else {
+            others += row.weight;
+            other_first += if row.is_first { row.weight } else { 0.0 };
+        }
+    }
+    if other_first < others * TUNING.prevalent_share { slow_first } else { 0 }
 }
 
 /// Returns the threshold that a flight recorder applied, in nanoseconds: the shortest request that it

@@ -30,3 +30,4 @@ pub(crate) mod reason;
 pub(crate) mod render;
 pub(crate) mod select;
 pub(crate) mod single;
+mod steps;

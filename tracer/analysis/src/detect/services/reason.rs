@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use crate::prepare::defects::Defect;
 use crate::results::budget::Budget;
+use crate::results::cause_table::LargestStep;
 use crate::results::finding::Finding;
 use crate::results::reason::Reason;
 use crate::results::tables::{NewError, RequestLimit};
@@ -63,7 +64,10 @@ pub struct Reasons {
     pub budget: Budget,
     /// The component in which the slow requests without a finding lost the most time.
     #[serde(skip)]
-    pub(crate) largest_unexplained: Option<String>,
+    pub(crate) largest_unexplained: Option<LargestStep>,
+    /// The number of requests with a finding that also lost time which no finding has.
+    #[serde(skip)]
+    pub(crate) shared_unexplained: u64,
     /// The number of requests that succeeded although a call failed, and the call that most often did.
     #[serde(skip)]
     pub(crate) failed_calls: Option<(u64, String)>,
@@ -82,7 +86,7 @@ impl Reasons {
         let redact = |text: &mut String| *text = redaction.text(text).into_owned();
         self.findings.iter_mut().for_each(|finding| finding.redact(redaction));
         self.budget.redact(redaction);
-        self.largest_unexplained.iter_mut().for_each(redact);
+        self.largest_unexplained.iter_mut().for_each(|step| redact(&mut step.name));
         self.failed_calls.iter_mut().for_each(|(_, operation)| redact(operation));
         for reason in &mut self.reasons {
             let Reason { what, sentence, also, evidence, changed, .. } = reason;

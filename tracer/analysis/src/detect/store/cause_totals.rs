@@ -269,6 +269,12 @@ impl CauseTotals {
         Some(site.describe(*state))
     }
 
+    /// Whether its requests spent over half of their time in one wait.
+    pub(crate) fn is_mostly_one_wait(&self) -> bool {
+        let total_ns: u128 = self.waits.values().map(|ns| u128::from(*ns)).sum();
+        self.waits.values().any(|ns| u128::from(*ns) > total_ns / 2)
+    }
+
     /// Returns the wait states and places in which the cause costs time, the longest first.
     pub(crate) fn main_waits(&self) -> Vec<(WaitState, String)> {
         let mut all: Vec<_> = self.waits.iter().collect();

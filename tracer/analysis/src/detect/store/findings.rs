@@ -13,6 +13,7 @@ use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::cause_table::CauseRow;
+use crate::results::cause_table::LargestStep;
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::figures::count;
@@ -87,7 +88,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
 }
 
 /// Returns the wait in which the slow requests without a finding spent the most time.
-pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Option<String> {
+pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Option<LargestStep> {
     let all = || reads.causes.iter().chain(&writes.causes);
     let is_finding = |key: &CauseKey| {
         key.cause != CauseId::Unknown
@@ -96,7 +97,9 @@ pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Op
 
     let mut tail = CauseTotals::default();
     all().filter(|(key, _)| !is_finding(key)).for_each(|(_, totals)| tail.merge(totals));
-    tail.longest_wait()
+
+    let name = tail.longest_wait()?;
+    Some(LargestStep { name, has_most: tail.is_mostly_one_wait() })
 }
 
 /// Weakens each inferred finding that is small beside the first one, on a store of it and within its

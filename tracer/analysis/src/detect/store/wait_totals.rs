@@ -183,6 +183,7 @@ impl WaitTotals {
                 wait_state,
                 time_ns,
                 excess_ns,
+                after_response_ns: 0,
                 calls,
                 findings: Vec::new(),
             }

@@ -12,7 +12,7 @@
 //! | stream | a watch, an upgrade or a subscription far longer than the requests | it is no request |
 //! | worker thread | the roots of other threads fill an idle span that they run during | they are its children |
 //! | dropped spans, cancelled request | the flight recorder says so | none |
-//! | long-lived root span | a recorded task with many children of one name, and little else | none |
+//! | long-lived root span | a task or a long idle span with many children of one name, and little else | none |
 //! | cut-off stages | no read that went to the Raft thread has its `propose` | none |
 //!
 //! Repairs come before clock correction, which would take an idle poll for clock skew. Spans of Raft
@@ -71,7 +71,7 @@ raftlens_model::enum_table! {
         /// The flight recorder had no room for some spans or requests.
         DroppedSpans = ["dropped spans", "raise the recorder's `memory_bytes` and `max_blocks_per_trace`, or filter out frequent spans"],
         /// A root span such as a connection holds many requests.
-        LongLivedRoot = ["long-lived root span", "name the span of a request in the recorder's `request_span`"],
+        LongLivedRoot = ["long-lived root span", "name the span of a request with `--request-span`, or in the recorder's `request_span`"],
         /// The future of a request was dropped before it completed.
         CancelledRequest = ["cancelled request", "look for a client that left, a timeout or a shutdown"],
         /// A span is its own ancestor.

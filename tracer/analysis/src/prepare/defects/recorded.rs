@@ -7,6 +7,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::view::recorded::Dropped;
 use raftlens_model::view::{SpanSet, SpanView};
 
+use super::roots::SESSION_NS;
 use super::{Defect, DefectKind, Occurrence};
 use crate::prepare::names::label_of;
 use crate::tuning::TUNING;
@@ -44,13 +45,14 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occur
 
             // A loop may run in a task that a short root span has spawned.
             let is_top = is_root || has_few_roots && polls.is_spawned;
+            let is_task = polls.has_task || polls.is_future;
             if is_top
-                && (polls.has_task || polls.is_future)
+                && (is_task || has_few_roots)
                 && let Some((inner, count)) = held_requests(assembly, at, has_few_roots)
             {
                 let text = format!(
-                    "{} holds {count} calls of {inner}; if those are the requests, record with \
-                     `request_span({inner:?})`",
+                    "{} holds {count} calls of {inner}; if those are the requests, pass \
+                     `--request-span {inner:?}`",
                     name()
                 );
                 add(DefectKind::LongLivedRoot, name(), text);
@@ -71,6 +73,11 @@ fn held_requests<'a, S: SpanSet>(
         return None;
     }
 
+    // Without recorded polls, only a long and mostly idle root span looks like a loop.
+    let duration_ns = spans.view(root)?.duration_ns();
+    let is_idle = assembly.self_ns(root) > duration_ns / 2;
+    let is_idle_loop = has_few_roots && is_idle && duration_ns >= SESSION_NS;
+
     // Functions of one name have got their modules, and `request_span` selects them all without.
     let mut groups: BTreeMap<&str, (&str, usize)> = BTreeMap::new();
     for child in children.iter().filter_map(|at| spans.view(*at)) {
@@ -78,13 +85,12 @@ fn held_requests<'a, S: SpanSet>(
         let function = name.rsplit("::").next().unwrap_or(name);
 
         let (common, count) = groups.entry(function).or_insert((name, 0));
-        *count += usize::from(polls.is_future || polls.is_spawned);
+        *count += usize::from(polls.is_future || polls.is_spawned || is_idle_loop);
         if *common != name {
             *common = function;
         }
     }
     let (name, count) = groups.into_values().max_by_key(|(_, count)| *count)?;
 
-    let is_idle = assembly.self_ns(root) > spans.view(root)?.duration_ns() / 2;
     (count >= TUNING.min_median_requests && (has_few_roots || is_idle)).then_some((name, count))
 }

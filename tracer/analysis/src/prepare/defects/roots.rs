@@ -15,7 +15,7 @@ use crate::tuning::TUNING;
 /// A stream is this many times as long as the median request. Among long calls it is one of them.
 const STREAM_RATIO: u64 = 10;
 /// The shortest session, in nanoseconds: longer than users wait for a response.
-const SESSION_NS: u64 = 10_000_000_000;
+pub(super) const SESSION_NS: u64 = 10_000_000_000;
 /// A duplicate starts and ends within this time of its request, in nanoseconds: a few handlers.
 const HANDLER_NS: u64 = 2_000_000;
 /// Maximum number of server spans that are compared with one root.

@@ -15,6 +15,7 @@ use raftlens_model::repair::{Repairs, repair};
 
 use super::{Input, InputError, InputNote, Reader, Reading, describe_warning, list_names};
 use crate::prepare::inputs::directory::{Directory, node_names};
+use crate::prepare::request_spans::split_requests;
 use crate::prepare::stored::is_export;
 
 /// Maximum number of files open at once: half of the default limit of macOS.
@@ -321,6 +322,23 @@ impl Inputs {
     /// # Errors
     /// Fails on a truncated or corrupt input, or if no input has any spans.
     pub fn next_batch(&mut self) -> Result<Option<TraceSet>, InputError> {
+        let Some(mut batch) = self.next_recorded()? else { return Ok(None) };
+        if self.reading.request_spans.is_empty() {
+            return Ok(Some(batch));
+        }
+
+        // A span may come long before the request that it is part of, so those need the whole input.
+        while let Some(next) = self.next_recorded()? {
+            batch.append(next);
+        }
+        if let Some(line) = split_requests(&mut batch, &self.reading.request_spans) {
+            self.note(InputNote::Line(line));
+        }
+        Ok(Some(batch))
+    }
+
+    /// Returns the next batch with the traces that were recorded.
+    fn next_recorded(&mut self) -> Result<Option<TraceSet>, InputError> {
         let Some(mut batch) = self.next_unique()?.or_else(|| self.held_back()) else {
             if self.has_spans {
                 return Ok(None);

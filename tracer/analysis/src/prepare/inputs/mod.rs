@@ -130,6 +130,7 @@ pub struct Observer {
 pub(crate) struct Reading {
     pub(crate) format: InputFormat,
     pub(crate) raft_spans: Option<SpanMapping>,
+    pub(crate) request_spans: Vec<String>,
     pub(crate) redaction: Redaction,
     pub(crate) threads: Threads,
     /// The size in bytes that one item, such as a span, may have if that is above the default.

@@ -154,7 +154,9 @@ impl CompactSpans {
                 match &**name {
                     recorded::KEPT => sampling = Sampling::parse(value),
                     recorded::BUSY => busy_percent = recorded::busy_percent(span),
-                    polls::TASK | polls::SPAWNED | polls::LONGEST_POLL => has_polls = true,
+                    polls::TASK | polls::SPAWNED | polls::LONGEST_POLL | polls::FIRST_ENTRY => {
+                        has_polls = true
+                    }
                     recorded::DROPPED_ENTRIES | recorded::DROPPED_TRACES => has_dropped = true,
                     recorded::MESSAGE_BYTES => message_bytes = recorded::bytes(value).unwrap_or(0),
                     store_facts::ELAPSED => is_fact = true,

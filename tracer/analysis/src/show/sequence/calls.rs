@@ -250,9 +250,11 @@ impl<'a> Calls<'a> {
         std::iter::successors(Some(span), only_child).find_map(|at| self.of(at))
     }
 
-    /// Whether the self time of a span is the transit time of a call.
+    /// Whether the self time of a span is the transit time of a call. A message travels only after its
+    /// producer span.
     pub(super) fn is_transit(&self, span: usize) -> bool {
-        self.of(span).is_some_and(|call| self.all[call].server != span)
+        self.span(span).kind != SpanKind::Producer
+            && self.of(span).is_some_and(|call| self.all[call].server != span)
     }
 
     /// Iterates from a call up to, and without, the request.

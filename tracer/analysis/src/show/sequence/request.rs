@@ -392,6 +392,7 @@ impl Drawing<'_> {
         let arrived_ns = calls.span(call.server).start_ns;
         // The request leaves after what the client does first, such as connecting.
         let setup = call.client.iter().flat_map(|client| calls.assembly.children(*client));
+        let setup = setup.filter(|span| **span != call.server);
         let setup = setup.map(|span| calls.span(*span).end_ns).filter(|ns| *ns <= arrived_ns);
         let time_ns = setup.fold(sent_ns, u64::max)..arrived_ns;
         let mut text = match group.calls.len() {

@@ -2,7 +2,7 @@
 
 use crate::results::budget::{Budget, Population};
 use crate::results::figures::{count, duration, share, time_range, whole_percent};
-use crate::results::parts::parts;
+use crate::results::parts::{MOST_PARTS, parts};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
@@ -46,12 +46,19 @@ pub(super) fn average(budget: &Budget) -> Table {
     let title = format!("per {}", noun(budget.population));
     let mut table = Table::new([("time", Right), (&*title, Right), ("where the time goes", Left)]);
 
-    let parts = parts(budget.rows.clone(), budget.time_ns, |row| row.time_ns);
+    let parts = parts(budget.rows.clone(), budget.time_ns, |row| row.time_ns, MOST_PARTS);
     for part in &parts {
         table.row([whole_percent(part.percent, part.ns), each(part.ns), part.name.clone()]);
     }
     if parts.len() > 1 {
         table.row(["100%".to_owned(), each(budget.time_ns), "total, on average".to_owned()]);
+    }
+
+    // Nobody waits for a response then, so it is no part of the total.
+    let latest = budget.rows.iter().max_by_key(|row| row.after_response_ns);
+    if let Some(row) = latest.filter(|row| row.after_response_ns > budget.time_ns / 10) {
+        let name = format!("after the response: {}", row.name);
+        table.row([String::new(), each(row.after_response_ns), name]);
     }
     table
 }

@@ -2,12 +2,15 @@
 
 use crate::analysis::{BudgetRow, CauseRow, CauseTable, Finding, Section};
 use crate::results::figures::{count, whole_percent};
-use crate::results::parts::parts;
+use crate::results::parts::{FEWEST_PARTS, MOST_PARTS, parts};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::Table;
 
 /// Causes that get a row without `--verbose`, so that the first finding still fits 24 lines.
 pub(super) const BRIEF_ROWS: usize = 5;
+
+/// Follows the name of a step that is a fact, and no finding.
+const NO_REASON: &str = "the traces do not show why";
 
 /// Returns the table with at most `limit` causes. `components` are those of its budgets.
 pub(super) fn table(
@@ -22,7 +25,8 @@ pub(super) fn table(
     let mut table =
         Table::new(columns.into_iter().filter(|(name, _)| has_failed || *name != "failed"));
     let mut add = |row: &CauseRow, text: String| {
-        let number = |value: u64| if row.requests > 0 { value.to_string() } else { String::new() };
+        let has_requests = row.requests > 0 || row.shared_requests > 0;
+        let number = |value: u64| if has_requests { value.to_string() } else { String::new() };
         let failed = has_failed.then(|| number(row.failed));
         let share = whole_percent(row.percent, row.lost_ns);
         table.row([number(row.requests)].into_iter().chain(failed).chain([share, text]));
@@ -32,7 +36,8 @@ pub(super) fn table(
         causes.rows.split_at(causes.rows.partition_point(|row| row.finding.is_some()));
     let (shown, smaller) = named.split_at(limit.min(named.len()));
     for row in shown {
-        add(row, row.finding.and_then(|at| findings.get(at)).map(name).unwrap_or_default());
+        let name = row.finding.and_then(|at| findings.get(at)).map(name).unwrap_or_default();
+        add(row, name + &shared(row));
     }
     if !smaller.is_empty() {
         let sum = smaller.iter().fold(CauseRow::default(), CauseRow::plus);
@@ -49,19 +54,46 @@ pub(super) fn table(
         }
         // Without any cause, where the time went is all that there is to say.
         (Some(row), _) if named.is_empty() && row.lost_ns > 0 => {
-            add(row, "no common cause; the time was lost in:".to_owned());
-            for part in parts(components, row.lost_ns, |row| row.excess_ns) {
-                let share = CauseRow { percent: part.percent, ..CauseRow::new(0, 0, part.ns) };
-                add(&share, format!("- {}", part.name));
+            // The table of operations follows that of other requests, and needs room too.
+            let most = if causes.section == Section::Requests { FEWEST_PARTS } else { MOST_PARTS };
+            match &parts(components, row.lost_ns, |row| row.excess_ns, most)[..] {
+                [only] => add(row, format!("in {}; {NO_REASON}", only.name)),
+                parts => {
+                    let lead = match &causes.largest_unexplained {
+                        Some(step) if causes.is_mostly_one_step => {
+                            format!("mostly in {step}; {NO_REASON}:")
+                        }
+                        _ => "no common cause; the time was lost in:".to_owned(),
+                    };
+                    add(row, lead);
+                    for part in parts {
+                        let share =
+                            CauseRow { percent: part.percent, ..CauseRow::new(0, 0, part.ns) };
+                        add(&share, format!("- {}", part.name));
+                    }
+                }
             }
         }
-        (Some(row), Some(name)) => add(row, format!("no common cause; the largest part is {name}")),
+        (Some(row), Some(step)) if causes.is_mostly_one_step => {
+            add(row, format!("mostly in {step}; {NO_REASON}{}", shared(row)))
+        }
+        (Some(row), Some(step)) => {
+            add(row, format!("no common cause; the largest part is {step}{}", shared(row)))
+        }
         (Some(row), None) => add(row, "no common cause".to_owned()),
     }
     if causes.rows.len() > 1 {
         add(&causes.total, "total".to_owned());
     }
     table
+}
+
+/// Returns the clause for a row that has time of requests which other rows count.
+fn shared(row: &CauseRow) -> String {
+    match row.shared_requests {
+        0 => String::new(),
+        requests => format!("; also in {} of other rows", count(requests, "request")),
+    }
 }
 
 /// Names a finding in a list. The label of a cause in a store is no English, and is left out.

@@ -13,7 +13,7 @@ use crate::analysis::figures::{Burst, BurstMessage, LogFacts, SlowOperations, Wa
 use crate::results::budget::BudgetRow;
 use crate::results::dates::{is_dated, yearless_range};
 use crate::results::figures::{count, date, duration, whole_percent};
-use crate::results::parts::parts;
+use crate::results::parts::{MOST_PARTS, parts};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
@@ -52,7 +52,7 @@ pub(super) fn add_steps(document: &mut Document, facts: &LogFacts, row: &SlowOpe
         let name = step.name.clone();
         steps.push(BudgetRow { name, time_ns: step.time_ns, ..BudgetRow::default() });
     }
-    let parts = parts(steps, row.total_ns, |step| step.time_ns);
+    let parts = parts(steps, row.total_ns, |step| step.time_ns, MOST_PARTS);
 
     let title = format!("per {noun}");
     let mut table = Table::new([("time", Right), (&*title, Right), ("where the time goes", Left)]);

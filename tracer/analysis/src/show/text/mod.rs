@@ -9,6 +9,7 @@ pub mod findings;
 mod limits;
 mod log_facts;
 mod logs;
+mod operations;
 mod read_budget;
 mod sources;
 mod traced;

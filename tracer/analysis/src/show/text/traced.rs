@@ -1,11 +1,15 @@
 //! The sections on traces: a line of counts, one table, and the first finding.
 
-use super::{Text, budget, causes, caveats, details, findings};
-use crate::analysis::{Budget, CauseTable, Finding, Population, Section, ShareOf};
+use super::{Text, budget, causes, caveats, details, findings, operations};
+use crate::analysis::{Basis, Budget, CauseTable, Finding, Population, Section, ShareOf};
 use crate::results::figures::{count, duration};
+use crate::results::label::FindingLabel;
 use crate::results::parts::joined_rows;
 use crate::results::tables::GroupBy;
 use crate::show::document::Document;
+
+/// Queue waits after the response are mentioned from 1/N of the lost time.
+const LATE_WAIT_DIVISOR: u64 = 10;
 
 impl Text<'_> {
     /// Adds the section on the traces of a Raft store.
@@ -66,7 +70,24 @@ impl Text<'_> {
         // Repairs change the figures, so they follow the table at once.
         self.repairs(document);
         caveats::defects(document, &search.defects);
+        operations::first_requests(document, budget);
         findings::blocks(document, found, options.top, has_table);
+
+        // A finding on one trace or on the traffic mix leaves open which operation is slow.
+        let is_cause = |finding: &&Finding| {
+            finding.is_current()
+                && finding.basis != Basis::OneTrace
+                && finding.label != FindingLabel::TrafficMix.as_str()
+        };
+        let has_cause = search.explained_by_reads > 0 || found.iter().any(is_cause);
+        if document.is_verbose() {
+            operations::table(document, budget, options.top);
+        } else if !has_cause {
+            operations::table(document, budget, options.top.min(operations::BRIEF_ROWS));
+        }
+        if !has_cause || operations::has_notable_longest(budget) {
+            operations::longest(document, budget);
+        }
         findings::remarks(document, found, search, options.top);
 
         if document.is_verbose() {
@@ -87,7 +108,7 @@ impl Text<'_> {
         if found.iter().any(|finding| finding.is_current()) || search.explained_by_reads > 0 {
             return;
         }
-        if budget.slow > 0 {
+        if budget.slow > 0 && budget.longest.is_none() {
             document.help("`raftlens explain` on the same input shows the slowest request");
         }
         if budget.requests == 0 && options.period().is_some() {
@@ -144,7 +165,13 @@ impl Text<'_> {
     fn denominator(&self, table: &CauseTable, first: &Budget) -> String {
         let (definition, lost) =
             (self.analysis.slow_rule(table.section, first), duration(table.total.lost_ns));
-        match first.p50_ns {
+        let has_late_waits = first.rows.iter().any(|row| {
+            row.after_response_ns > 0 && row.excess_ns > table.total.lost_ns / LATE_WAIT_DIVISOR
+        });
+        let late =
+            if has_late_waits { " That includes queue waits after the response." } else { "" };
+
+        let sentence = match first.p50_ns {
             // A backend has counted all requests, but returned only some.
             None => format!("{definition} Shares of lost time are from a sample."),
             Some(_) if first.has_baseline => {
@@ -154,6 +181,7 @@ impl Text<'_> {
                 format!("{definition} Slow and failed requests lost {lost} in all.")
             }
             Some(_) => format!("{definition} These lost {lost} in all, against normal ones."),
-        }
+        };
+        sentence + late
     }
 }

@@ -27,14 +27,14 @@ mod parallelism;
 mod patterns;
 pub(super) mod regression;
 mod traffic;
-mod within;
+pub(super) mod within;
 
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 
 use super::extract::series::{Observation, Series};
 use super::select::change_point::find_window;
-use crate::detect::services::compare::candidate::{Candidate, Context, Periods};
+use crate::detect::services::compare::candidate::{Basis, Candidate, Context, Periods};
 use crate::detect::services::compare::effect::Effect;
 use crate::results::finding::Window;
 use crate::tuning::TUNING;
@@ -95,9 +95,38 @@ pub(super) fn candidates(
         if size(&next) > size(&best) * TUNING.split_ratio { next } else { best }
     });
     let window = incident.first().and_then(|candidate| candidate.window);
-    all.extend(incident);
+    all.extend(incident.into_iter().map(|candidate| in_own_window(cx, candidate)));
     all.extend(within::failures(cx, &failures, window));
     merge::merge(cx, all)
+}
+
+/// Moves a regression to the period in which its own component was slow. Two services may slow down
+/// at overlapping times, and the period of one would dilute the figures of the other.
+fn in_own_window(cx: &Context<'_>, candidate: Candidate) -> Candidate {
+    let consistency =
+        |candidate: &Candidate| candidate.effects.first().map_or(0.0, Effect::consistency);
+    if candidate.basis != Basis::Regression || candidate.is_outcome() {
+        return candidate;
+    }
+
+    let calls = cx.series.get(candidate.key).map_or(&[][..], Series::current);
+    let own = find_window(cx.data, calls, TUNING.regression_ratio.ln());
+    let Some(window) = own.filter(|own| Some(*own) != candidate.window && !is_brief(own)) else {
+        return candidate;
+    };
+
+    let is_better = |other: &Candidate| {
+        (&other.basis, other.key, other.is_outcome()) == (&candidate.basis, candidate.key, false)
+            && other.confidence >= candidate.confidence
+            && consistency(other) >= consistency(&candidate)
+    };
+    let better = changes(cx, Periods::Window(window)).into_iter().find(is_better);
+    better.unwrap_or(candidate)
+}
+
+/// Whether a period ended too soon to be an incident.
+fn is_brief(window: &Window) -> bool {
+    window.until_ns.is_some_and(|ns| ns - window.since_ns < TUNING.min_window_ns)
 }
 
 /// Returns the most promising distinct windows: of components, of whole requests, of failures and
@@ -131,14 +160,12 @@ fn windows(
     let range = |window: &Window| window.since_ns..window.until_ns.unwrap_or(last_ns);
     let mut distinct: Vec<Window> = Vec::new();
     for window in all {
-        let is_brief =
-            window.until_ns.is_some_and(|ns| ns - window.since_ns < TUNING.min_window_ns);
         let is_similar = |other: &Window| {
             let [a, b] = [&window, other].map(range);
             let shared_ns = a.end.min(b.end).saturating_sub(a.start.max(b.start));
             shared_ns as f64 >= (a.end.max(b.end) - a.start.min(b.start)) as f64 * TUNING.agreement
         };
-        if !is_brief && !distinct.iter().any(is_similar) && distinct.len() < WINDOWS_MAX {
+        if !is_brief(&window) && !distinct.iter().any(is_similar) && distinct.len() < WINDOWS_MAX {
             distinct.push(window);
         }
     }

@@ -248,9 +248,22 @@ fn is_widespread(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> bool
 
 /// Whether the median component is slower too, and no regression is out of proportion to it.
 fn is_global(effects: &[Effect], found: &[Candidate]) -> bool {
-    let measurable = effects.iter().filter(|effect| effect.expected_ns >= TUNING.min_excess_ns);
-    let all: Distribution = measurable.map(|effect| (effect.ratio(), 1.0)).collect();
+    let measurable = || effects.iter().filter(|effect| effect.expected_ns >= TUNING.min_excess_ns);
+    let all: Distribution = measurable().map(|effect| (effect.ratio(), 1.0)).collect();
     let median = if all.len() >= TUNING.min_requests { all.median() } else { 0.0 };
+
+    // Among few components, the regressions themselves set the median. Then the others decide.
+    let is_found = |effect: &&Effect| {
+        found.iter().flat_map(|candidate| &candidate.effects).any(|own| own.key == effect.key)
+    };
+    let others: Distribution = measurable()
+        .filter(|effect| !is_found(effect))
+        .map(|effect| (effect.ratio(), 1.0))
+        .collect();
+    if others.len() > 0 && others.quantile(1.0) < TUNING.uniform_ratio {
+        return false;
+    }
+
     let ratios = found.iter().filter_map(|candidate| candidate.effects.first()).map(Effect::ratio);
     median >= TUNING.uniform_ratio
         && ratios.into_iter().all(|ratio| ratio < median * TUNING.split_ratio)

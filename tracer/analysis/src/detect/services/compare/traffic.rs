@@ -55,6 +55,11 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     let (mut requests, mut reference_ns) = ([0.0; 2], 0.0);
     for (index, row) in (0..).zip(&data.rows) {
         let Some(side) = periods.side(data, index) else { continue };
+
+        // Calls that lost their request are no traffic, and would dilute the share of each operation.
+        if row.is_fragment {
+            continue;
+        }
         requests[side] += row.weight;
         reference_ns += side as f64 * row.weight * row.net_ns() as f64;
 

@@ -43,7 +43,7 @@ pub(super) fn latency(cx: &Context<'_>, all: &[&Series], threads: &Threads) -> V
 }
 
 /// Whether a candidate comes from the durations of whole requests.
-pub(super) fn is_of_whole_requests(candidate: &Candidate) -> bool {
+pub(crate) fn is_of_whole_requests(candidate: &Candidate) -> bool {
     candidate.effects.first().is_some_and(|effect| effect.key == ComponentKey::REQUEST)
 }
 
@@ -282,7 +282,14 @@ fn above_threshold(cx: &Context<'_>) -> Option<Candidate> {
     let is_slow = |call: &Observation| cx.data.row(call.row).duration_ns >= threshold_ns;
     let (target, reference): (Vec<_>, Vec<_>) =
         series.current().iter().partition(|call| is_slow(call));
-    let candidate = located(cx, Basis::Threshold, compare(series.key, &target, &reference)?);
+
+    // A threshold that lies within the jitter of an operation sets none of its requests apart.
+    let effect = compare(series.key, &target, &reference)?;
+    if effect.ratio() < 1.0 + TUNING.min_slowdown {
+        return None;
+    }
+
+    let candidate = located(cx, Basis::Threshold, effect);
     let is_new = cx.is_new([series.current(), series.baseline()], is_slow);
     Some(Candidate { confidence: Confidence::Possible, is_new, ..candidate })
 }

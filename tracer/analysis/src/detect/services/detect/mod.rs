@@ -22,7 +22,7 @@ pub(super) mod locks;
 mod siblings;
 pub(super) mod stalls;
 pub(super) mod timers;
-mod waits;
+pub(super) mod waits;
 
 use super::extract::row::{Label, Row};
 use crate::results::finding::Pattern;

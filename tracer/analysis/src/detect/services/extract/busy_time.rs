@@ -8,11 +8,16 @@ use raftlens_model::view::{SpanSet, SpanView};
 /// The fraction of self time from which it counts as busy, and below whose complement as idle.
 const DOMINANT: f64 = 0.8;
 
+/// The fraction of self time before the first poll from which that wait is named: most of it.
+const MOSTLY_UNSCHEDULED: f64 = 0.5;
+
 /// The dominant kind of a span's self time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SelfTime {
     Busy,
     Idle,
+    /// The task was ready, and waited for a worker thread to poll it for the first time.
+    Unscheduled,
 }
 
 impl SelfTime {
@@ -25,6 +30,15 @@ impl SelfTime {
     ) -> Option<SelfTime> {
         let spans = assembly.traces();
         let view = spans.view(span)?;
+
+        // The time before the first poll is idle too, but the task's code has no part in it.
+        let unscheduled_ns =
+            view.duration_ns() as f64 * f64::from(view.polls().unscheduled_percent) / 100.0;
+        let unscheduled = unscheduled_ns / self_ns.max(1) as f64;
+        if unscheduled > MOSTLY_UNSCHEDULED {
+            return Some(SelfTime::Unscheduled);
+        }
+
         let busy_ns = |span: S::View<'_>| {
             Some(span.duration_ns() as f64 * f64::from(span.busy_percent()?) / 100.0)
         };
@@ -36,7 +50,7 @@ impl SelfTime {
         match view.kind() {
             _ if fraction >= DOMINANT => Some(SelfTime::Busy),
             SpanKind::Client | SpanKind::Producer => None,
-            _ => (fraction <= 1.0 - DOMINANT).then_some(SelfTime::Idle),
+            _ => (fraction + unscheduled <= 1.0 - DOMINANT).then_some(SelfTime::Idle),
         }
     }
 
@@ -45,6 +59,7 @@ impl SelfTime {
         match self {
             SelfTime::Busy => ", busy on its thread",
             SelfTime::Idle => ", idle",
+            SelfTime::Unscheduled => ", waiting for a worker thread",
         }
     }
 
@@ -56,6 +71,9 @@ impl SelfTime {
             }
             SelfTime::Idle => {
                 "idle_ns: waiting in an uninstrumented await (lock, channel, timer or I/O)"
+            }
+            SelfTime::Unscheduled => {
+                "first_entry_after_ns: the task waited for a worker thread before its first poll"
             }
         }
     }

@@ -6,6 +6,7 @@ pub(crate) mod census;
 pub(crate) mod dataset;
 pub(crate) mod delayed_ack;
 pub(crate) mod features;
+pub(crate) mod first_requests;
 pub(crate) mod row;
 pub(crate) mod sample;
 pub(crate) mod series;

@@ -61,6 +61,8 @@ pub(crate) struct Call {
     pub(crate) self_ns: u64,
     /// The part of it on the critical path.
     pub(crate) path_ns: u64,
+    /// For a queue wait, the part of `path_ns` in which the request did not wait for the message.
+    pub(crate) off_path_ns: u64,
     /// Critical-path time including all descendants.
     pub(crate) subtree_ns: u64,
 }
@@ -159,11 +161,13 @@ pub(crate) struct Stall {
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
     pub(crate) trace_id: TraceId,
-    /// The root operation, by which requests are stratified.
+    /// The operation of the request, by which requests are stratified: see [`Ledger::operation`].
     pub(crate) root: u32,
     pub(crate) start_ns: u64,
     /// The critical path's length, plus queue waits of consumers that start after it.
     pub(crate) duration_ns: u64,
+    /// The part of the duration that is such a queue wait, in nanoseconds.
+    pub(super) late_ns: u64,
     /// The part of the duration that is delayed ACKs, which no component has.
     pub(crate) delayed_ack_ns: u64,
     pub(crate) has_failed: bool,
@@ -171,6 +175,10 @@ pub(crate) struct Row {
     pub(crate) is_random_sample: bool,
     /// Whether the flight recorder kept it for exceeding a latency threshold.
     pub(crate) is_kept_as_slow: bool,
+    /// Whether it is an outgoing call whose parent is missing, and so only a part of some request.
+    pub(crate) is_fragment: bool,
+    /// Whether it is the first request of its operation in its process.
+    pub(crate) is_first: bool,
     /// The number of requests that this row stands for.
     pub(crate) weight: f64,
     /// In the order of [`Ledger::spans`], followed by queue waits.
@@ -194,15 +202,21 @@ impl Row {
         let spans = assembly.traces();
         let root = spans.view(request.path.root);
         let sampling = root.and_then(SpanView::sampling);
+        let late_ns = late_start_ns(assembly, request);
         let mut row = Row {
             trace_id: root.map(SpanView::trace_id).unwrap_or_default(),
-            root: request.spans.first().map_or(NONE, |node| node.operation),
+            root: request.operation(),
             start_ns: root.map_or(0, SpanView::start_ns),
-            duration_ns: request.duration_ns.saturating_add(late_start_ns(assembly, request)),
+            duration_ns: request.duration_ns.saturating_add(late_ns),
+            late_ns,
             delayed_ack_ns: 0,
             has_failed: root.is_some_and(SpanView::has_failed),
             is_random_sample: sampling.is_some_and(|sampling| sampling.is_baseline),
             is_kept_as_slow: sampling.is_some_and(|sampling| sampling.is_slow),
+            is_fragment: root.is_some_and(|root| {
+                root.kind() == SpanKind::Client && root.parent_span_id().is_some()
+            }),
+            is_first: false,
             weight: 1.0,
             calls: Vec::with_capacity(request.spans.len()),
             labels: Vec::new(),
@@ -239,6 +253,7 @@ impl Row {
                 duration_ns: span.duration_ns(),
                 self_ns: assembly.self_ns(node.span),
                 path_ns: node.own_ns,
+                off_path_ns: 0,
                 subtree_ns: node.path_ns,
             };
             row.calls.push(call);
@@ -273,11 +288,30 @@ impl Row {
                 row.add_inferred_wait(waiter, work, &wait.time_ns);
             }
         }
+        let mut waited_ns: BTreeMap<usize, u64> = BTreeMap::new();
+        for pause in &request.pauses {
+            *waited_ns.entry(pause.before).or_default() += pause.ns;
+        }
         for QueueWait { consumer, time_ns, .. } in request.queue_waits.iter().cloned() {
             let busy_ns = other_work_ns(request, consumer, &time_ns);
-            row.add_queue_wait(consumer, time_ns, busy_ns);
+            let waited_ns = waited_ns.get(&consumer).copied().unwrap_or(0);
+            row.add_queue_wait(consumer, time_ns, busy_ns, waited_ns);
         }
         row
+    }
+
+    /// Returns the time until the response, in nanoseconds.
+    pub(crate) fn latency_ns(&self) -> u64 {
+        self.duration_ns - self.late_ns
+    }
+
+    /// Returns the part of a queue wait that lies after the response, in nanoseconds; zero for a span.
+    pub(crate) fn after_response_ns(&self, call: &Call) -> u64 {
+        if call.part != Part::Queue {
+            return 0;
+        }
+        let response_ns = self.start_ns.saturating_add(self.latency_ns());
+        call.end_ns().saturating_sub(call.start_ns.max(response_ns))
     }
 
     /// Returns the duration without delayed ACKs, in nanoseconds.
@@ -402,8 +436,8 @@ impl Row {
     }
 
     /// Adds a call for the wait before a consumer, and takes it from the self time of its caller.
-    /// For `busy_ns` of it, the request waited for other work.
-    fn add_queue_wait(&mut self, consumer: usize, wait: Range<u64>, busy_ns: u64) {
+    /// For `busy_ns` of it, the request waited for other work, and for `waited_ns` for this message.
+    fn add_queue_wait(&mut self, consumer: usize, wait: Range<u64>, busy_ns: u64, waited_ns: u64) {
         let ns = wait.end - wait.start;
         let call = self.calls[consumer].clone();
         let caller = self.call(call.parent).map_or(NONE, |producer| producer.parent);
@@ -422,6 +456,7 @@ impl Row {
             duration_ns: ns,
             self_ns: ns,
             path_ns: ns - busy_ns,
+            off_path_ns: (ns - busy_ns).saturating_sub(waited_ns),
             subtree_ns: ns - busy_ns,
             ..call
         });

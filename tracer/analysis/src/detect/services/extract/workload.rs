@@ -4,7 +4,7 @@
 const ALPHABET: &str = "bcdfghjklmnpqrstvwxz2456789";
 
 /// Returns `cart` for the pod `cart-579f59597d-wc2lz`, and other names unchanged.
-pub(super) fn workload(service: &str) -> &str {
+pub(crate) fn workload(service: &str) -> &str {
     let is_generated = |text: &str| text.chars().all(|character| ALPHABET.contains(character));
     let mut parts = service.rsplitn(3, '-');
     match (parts.next(), parts.next(), parts.next()) {

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
+use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{SpanSet, SpanView};
@@ -19,8 +20,10 @@ use crate::stats::regression_gate::Outcomes;
 pub(super) struct OnPaths {
     /// The latency in nanoseconds below which a request enters only `begun` and `all`.
     threshold_ns: Option<u64>,
-    /// The latencies and failures per root operation.
+    /// The latencies and failures by the operation of the request.
     pub(super) begun: HashMap<u32, Outcomes, RandomState>,
+    /// The longest request.
+    pub(super) longest: Option<Longest>,
     /// The latencies of all requests; `durations` has those that reach the threshold.
     pub(super) all: Sketch,
     pub(super) durations: Sketch,
@@ -29,6 +32,15 @@ pub(super) struct OnPaths {
     pub(super) without_root: usize,
     /// The number of requests with async work after their path, and its total in nanoseconds.
     pub(super) outlasted: (u64, u64),
+}
+
+/// The longest request so far. Of equally long ones it is the one with the highest trace ID, whatever
+/// their order in the input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Longest {
+    pub(super) duration_ns: u64,
+    pub(super) trace_id: TraceId,
+    pub(super) operation: u32,
 }
 
 /// The critical-path time and span count of one operation in one request.
@@ -60,11 +72,13 @@ impl OnPaths {
         let Ledger { path, outlasted_ns, .. } = ledger;
         let Some(span) = assembly.traces().view(path.root) else { return };
         let duration_ns = path.duration_ns();
-        if let Some(first) = ledger.spans.first() {
-            let went = self.begun.entry(first.operation).or_default();
-            went.durations.add_many(duration_ns, *count);
-            went.failed += u64::from(span.has_failed()) * count;
-        }
+        let operation = ledger.operation();
+        let outcomes = self.begun.entry(operation).or_default();
+        outcomes.durations.add_many(duration_ns, *count);
+        outcomes.failed += u64::from(span.has_failed()) * count;
+        self.longest =
+            self.longest.max(Some(Longest { duration_ns, trace_id: span.trace_id(), operation }));
+
         self.all.add_many(duration_ns, *count);
         if !self.counts(walked) {
             return;

@@ -15,7 +15,7 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
-use raftlens_model::{SpanId, TraceId, TraceSet};
+use raftlens_model::{ArcStr, SpanId, TraceId, TraceSet};
 
 use crate::account::critical_path::CriticalPath;
 use crate::account::ledger::queues::late_start_ns;
@@ -24,10 +24,12 @@ use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::services::analyzer::{Analyzer, Attributes, Collector};
 use crate::detect::services::census::Census;
 use crate::detect::services::extract::dataset::OperationName;
+use crate::detect::services::extract::workload::workload;
 use crate::detect::services::one_run::{explain_profile, remove_unpaired};
 use crate::detect::services::paths::background::Background;
-use crate::detect::services::paths::on_paths::OnPaths;
+use crate::detect::services::paths::on_paths::{Longest, OnPaths};
 use crate::detect::services::paths::operation_ids::OperationIds;
+use crate::detect::services::paths::routes::{RareOperation, shared_routes};
 use crate::detect::services::paths::walked::WalkedRequest;
 use crate::detect::services::reason::{CallsBetween, Reasons};
 use crate::detect::services::select::slow::Thresholds;
@@ -36,11 +38,15 @@ use crate::prepare::attributes::AttributeIds;
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::wanted::Wanted;
 use crate::requests::request::{Class, Request};
-use crate::results::budget::{Budget, Population};
+use crate::results::budget::{Budget, LongestRequest, OperationLatency, Population};
+use crate::results::finding::Component;
 use crate::results::report::Report;
 pub use crate::results::tables::Operation;
-use crate::stats::regression_gate::WorseThan;
+use crate::stats::regression_gate::{Outcomes, WorseThan};
 use crate::tuning::TUNING;
+
+/// Maximum number of operations in a budget, which every export stores.
+const MAX_LATENCIES: usize = 100;
 
 impl Operation {
     fn to_name(&self) -> OperationName {
@@ -53,6 +59,8 @@ impl Operation {
 pub struct PathTotals {
     operations: Vec<Operation>,
     ids: OperationIds,
+    /// The ids of the operations that have become part of a route, each with the id of that route.
+    merged: BTreeMap<u32, u32>,
     on_paths: OnPaths,
     stacks: Option<Stacks>,
     collector: Collector,
@@ -116,14 +124,11 @@ impl PathTotals {
             self.add_stacks(assembly, &walked.ledger.path);
         }
 
-        if self.keeps_requests
-            && root.start_ns() >= period_ns.start
-            && let Some(first) = walked.ledger.spans.first()
-        {
+        if self.keeps_requests && root.start_ns() >= period_ns.start {
             self.requests.push(Unclassified {
                 trace_id: root.trace_id(),
                 span_id: root.span_id(),
-                operation: first.operation,
+                operation: walked.ledger.operation(),
                 start_ns: root.start_ns(),
                 duration_ns: walked.ledger.path.duration_ns(),
                 late_ns: late_start_ns(assembly, &walked.ledger),
@@ -227,6 +232,7 @@ impl PathTotals {
 
     /// Ends the stream and builds the request analyzer.
     pub(crate) fn finish(&mut self, attributes: AttributeIds) {
+        self.merge_routes();
         let names: Vec<OperationName> = self.operations.iter().map(Operation::to_name).collect();
         let median_ns = self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
         self.analyzer = mem::take(&mut self.collector).finish(&names, attributes, median_ns);
@@ -234,6 +240,44 @@ impl PathTotals {
         self.analyzer.defects = mem::take(&mut self.defects).into_list();
         self.analyzer.is_stationary = self.is_baseline;
         self.analyzer.keeps_requests = self.keeps_requests;
+    }
+
+    /// Makes one operation of the rare ones that share a route.
+    fn merge_routes(&mut self) {
+        let mut rare = Vec::new();
+        for (id, operation) in (0..).zip(&self.operations) {
+            let requests = self.on_paths.begun.get(&id).map_or(0, |own| own.durations.count());
+            if (1..TUNING.min_median_requests as u64).contains(&requests) {
+                rare.push(RareOperation { id, service: &operation.service, name: &operation.name });
+            }
+        }
+
+        for (route, ids) in shared_routes(&rare) {
+            let (first, name) = (ids[0], ArcStr::from(route));
+            for id in ids {
+                self.operations[id as usize].name = name.clone();
+                self.ids.names.remove(&(id as usize));
+                if id != first {
+                    self.merge_operation(id, first);
+                }
+            }
+        }
+        for request in &mut self.requests {
+            request.operation = *self.merged.get(&request.operation).unwrap_or(&request.operation);
+        }
+    }
+
+    /// Adds the totals of one operation to those of another.
+    fn merge_operation(&mut self, from: u32, into: u32) {
+        let outcomes = self.on_paths.begun.remove(&from).unwrap_or_default();
+        self.on_paths.begun.entry(into).or_default().merge(&outcomes);
+
+        let source = self.operations[from as usize].clone();
+        let target = &mut self.operations[into as usize];
+        target.on_path.merge(&source.on_path);
+        target.slack.merge(&source.slack);
+        target.spans += source.spans;
+        self.merged.insert(from, into);
     }
 
     /// Sets the traces whose Raft read has a specific verdict, which findings must not restate.
@@ -294,7 +338,8 @@ impl PathTotals {
     /// Compares the latency and error rate of each root operation with those in `before`.
     pub(crate) fn compare(&self, before: &PathTotals, tolerance: f64, into: &mut WorseThan) {
         let identities = before.operations.iter().map(|operation| operation.to_name().identity());
-        let known: HashMap<_, u32, RandomState> = identities.zip(0..).collect();
+        let known: HashMap<_, u32, RandomState> =
+            identities.zip(0..).filter(|(_, id)| !before.merged.contains_key(id)).collect();
         for (id, operation) in (0..).zip(&self.operations) {
             let earlier = known.get(&operation.to_name().identity());
             let earlier = earlier.and_then(|id| before.on_paths.begun.get(id));
@@ -435,10 +480,12 @@ impl PathTotals {
         // A row keeps its part of the slow requests, unless the backend counts its own.
         for row in findings.iter_mut().flat_map(|finding| &mut finding.row) {
             row.requests = row.requests.saturating_mul(census.slow) / slow.max(1);
+            row.shared_requests = row.shared_requests.saturating_mul(census.slow) / slow.max(1);
         }
 
         let reasons = self.reasons_mut();
         (reasons.budget, reasons.largest_unexplained) = (budget, largest_unexplained);
+        (reasons.budget.slow_and_first, reasons.shared_unexplained) = (0, 0);
         reasons.failed_calls = None;
         census.apply(findings, reasons);
 
@@ -464,8 +511,45 @@ impl PathTotals {
             period_ns: found.period_ns.clone(),
             p50_ns: percentile(0.5),
             p99_ns: percentile(0.99),
+            operations: if durations.is_some() { self.latencies() } else { Vec::new() },
+            longest: if durations.is_some() { self.longest() } else { None },
             ..found.budget.clone()
         }
+    }
+
+    /// Returns the latency of the requests of each operation, those with the most time first.
+    fn latencies(&self) -> Vec<OperationLatency> {
+        // The pods of a deployment are one service.
+        let mut by_name: BTreeMap<String, Outcomes> = BTreeMap::new();
+        for (id, outcomes) in &self.on_paths.begun {
+            by_name.entry(self.workload_label(*id)).or_default().merge(outcomes);
+        }
+
+        let mut all = Vec::from_iter(by_name);
+        all.order_by_key(|(_, outcomes)| std::cmp::Reverse(outcomes.durations.sum_ns()));
+        all.truncate(MAX_LATENCIES);
+        let latency = |(operation, Outcomes { durations, failed })| OperationLatency {
+            operation,
+            requests: durations.count(),
+            failed,
+            p50_ns: durations.quantile_ns(0.5).unwrap_or(0),
+            max_ns: durations.most_ns(),
+        };
+        all.into_iter().map(latency).collect()
+    }
+
+    fn longest(&self) -> Option<LongestRequest> {
+        let Longest { duration_ns, trace_id, operation } = self.on_paths.longest?;
+        Some(LongestRequest { operation: self.workload_label(operation), duration_ns, trace_id })
+    }
+
+    /// Returns the service and the operation as findings name them: without the suffix of a pod.
+    fn workload_label(&self, id: u32) -> String {
+        let Some(Operation { service, name, .. }) = self.operations.get(id as usize) else {
+            return String::new();
+        };
+        let (service, operation) = (workload(service).to_owned(), name.to_string());
+        Component { service, operation, ..Component::default() }.to_string()
     }
 
     /// Returns the operations whose names contain ids, with their number of distinct names, in
@@ -502,7 +586,8 @@ impl PathTotals {
     /// Returns the operations by descending critical-path time, which sums to the request
     /// durations.
     pub fn operations(&self) -> Vec<&Operation> {
-        let mut found: Vec<&Operation> = self.operations.iter().collect();
+        let distinct = (0..).zip(&self.operations).filter(|(id, _)| !self.merged.contains_key(id));
+        let mut found: Vec<&Operation> = distinct.map(|(_, operation)| operation).collect();
         found.order_by(|a, b| {
             let by_time = b.on_path.sum_ns().cmp(&a.on_path.sum_ns());
             by_time.then_with(|| (&a.name, &a.service).cmp(&(&b.name, &b.service)))

@@ -35,3 +35,6 @@ pub(crate) fn for_label(label: FindingLabel) -> Option<&'static str> {
 /// For a call that Envoy's fault filter delayed.
 pub(crate) const INJECTED_DELAY: &str =
     "remove the fault injection; in Istio, that is `fault.delay` of a VirtualService";
+
+/// For a task that waited for its first poll.
+pub(crate) const NO_FREE_WORKER: &str = "all worker threads were busy: look for tasks that block or compute (tokio-console), and check the size of the thread pool";

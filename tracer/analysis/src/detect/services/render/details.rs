@@ -12,6 +12,7 @@ use crate::detect::services::detect::timers::common_timeout;
 use crate::detect::services::extract::busy_time::SelfTime;
 use crate::detect::services::extract::row::{Detail, Label, Row};
 use crate::detect::services::extract::series::{ComponentKey, Observation};
+use crate::detect::services::losses::Counted;
 use crate::prepare::attributes::NONE;
 use crate::results::finding::{Part, Pattern, ReasonKind};
 use crate::tuning::TUNING;
@@ -39,7 +40,7 @@ pub(super) struct Details {
     /// The most frequent error message.
     pub(super) error: Option<String>,
     pub(super) timeout_ns: Option<u64>,
-    /// Whether most of the excess time was busy or idle.
+    /// Whether most of the excess time was busy, idle or before the first poll.
     pub(super) self_time: Option<SelfTime>,
     /// Whether the other requests mostly do not call the component.
     pub(super) is_extra_call: bool,
@@ -47,9 +48,19 @@ pub(super) struct Details {
     pub(super) is_call: bool,
 }
 
+/// A label, with its request and the index of that request's row.
+#[derive(Clone, Copy)]
+struct RowLabel<'a> {
+    at: u32,
+    row: &'a Row,
+    label: &'a Label,
+}
+
 impl Details {
     pub(super) fn new(cx: &Context<'_>, candidate: &Candidate) -> Details {
-        let mut labels = pattern_labels(cx, candidate);
+        let labels = pattern_labels(cx, candidate).into_iter();
+        let mut labels: Vec<(&Row, &Label)> =
+            labels.map(|found| (found.row, found.label)).collect();
         labels.order_by_key(|(_, label)| label.ns);
         let median = labels.get(labels.len() / 2);
         let explain_label =
@@ -103,6 +114,29 @@ impl Details {
             self_time,
             is_extra_call,
             is_call: key.part == Part::Transit || own().any(|claim| is_call(cx, claim)),
+        }
+    }
+
+    /// Whether the time passed before the first poll of a task, and no pattern explains that.
+    pub(super) fn waited_for_worker(&self) -> bool {
+        self.self_time == Some(SelfTime::Unscheduled) && self.label.is_none()
+    }
+
+    /// Takes the figures of the pattern from the requests that a row of the table by cause counts.
+    pub(super) fn narrow(&mut self, cx: &Context<'_>, candidate: &Candidate, counted: &Counted) {
+        let mut labels = pattern_labels(cx, candidate);
+        labels.retain(|found| counted.has(found.at));
+        labels.order_by_key(|found| found.label.ns);
+
+        // The label must stay one of the component that the finding names.
+        let is_named = |found: &RowLabel<'_>| {
+            let call = found.row.call(found.label.call);
+            call.is_some_and(|call| ComponentKey::new(found.row, call) == self.key)
+        };
+        labels.retain(is_named);
+        if let Some(median) = labels.get(labels.len().saturating_sub(1) / 2) {
+            self.label = Some(median.label.clone());
+            self.position = position(median.row, median.label).cloned();
         }
     }
 
@@ -172,7 +206,7 @@ fn operation(cx: &Context<'_>, claim: &Claim) -> u32 {
 
 /// Returns the labels of the candidate's pattern. Without one, those of a descriptive pattern that
 /// covers most of the claimed time, on the claimed call or, for a straggler, on an ancestor.
-fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, &'a Label)> {
+fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<RowLabel<'a>> {
     let data = cx.data;
     let operation =
         |row: &Row, label: &Label| row.call(label.call).map_or(NONE, |call| call.operation);
@@ -192,7 +226,11 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
                         _ => operation(row, label) == wanted || wanted == NONE && is_claimed(label),
                     }
             };
-            row.labels.iter().filter(is_wanted).map(move |label| (row, label))
+            row.labels.iter().filter(is_wanted).map(move |label| RowLabel {
+                at: claims[0].0,
+                row,
+                label,
+            })
         });
         return labels.collect();
     }
@@ -215,7 +253,7 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
         if let Some(label) = straggler.or_else(|| row.labels.iter().find(is_gap)) {
             let group = groups.entry((label.pattern, operation(row, label))).or_default();
             group.0 += claim.ns.min(label.ns as f64);
-            group.1.push((row, label));
+            group.1.push(RowLabel { at: claim.row, row, label });
         }
     }
     let least_ns =
@@ -300,7 +338,7 @@ fn common_self_time<'a>(
 ) -> Option<SelfTime> {
     let kind_of = |claim: &Claim| cx.data.row(claim.row).call(claim.call)?.self_time;
     let total_ns: f64 = claims.clone().map(|claim| claim.ns).sum();
-    [SelfTime::Busy, SelfTime::Idle].into_iter().find(|kind| {
+    [SelfTime::Busy, SelfTime::Idle, SelfTime::Unscheduled].into_iter().find(|kind| {
         let of_kind = claims.clone().filter(|claim| kind_of(claim) == Some(*kind));
         of_kind.map(|claim| claim.ns).sum::<f64>() > total_ns * TUNING.agreement
     })

@@ -1,10 +1,12 @@
 //! Stage 5: turns candidates into findings, with counts, examples and text.
 
 pub(crate) mod advice;
+mod counted;
 mod details;
 pub(super) mod patterns;
 pub(super) mod text;
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use raftlens_model::sorting::Order as _;
@@ -14,6 +16,7 @@ use super::compare::effect::{Effect, latency};
 use super::compare::novelty::is_in_baseline;
 use super::extract::row::Detail;
 use super::extract::series::ComponentKey;
+use super::losses::Counted;
 use super::select::attributes::Scope;
 use super::select::slow::Slow;
 use crate::detect::services::render::details::Details;
@@ -52,26 +55,59 @@ const MINOR_SHARE: f64 = 0.25;
 /// A step that is an order of magnitude slower in a subset is a defect, whatever the other steps do.
 const NEVER_MINOR_RATIO: u64 = 10;
 
+/// A finding without its text, which needs its row of the table by cause.
+pub(super) struct Draft<'a> {
+    pub(super) finding: Finding,
+    pub(super) candidate: &'a Candidate,
+    details: Details,
+}
+
+impl Draft<'_> {
+    /// Writes the text, with the figures of the requests behind its row of the table by cause.
+    pub(super) fn describe(self, cx: &Context<'_>, counted: &Counted) -> Finding {
+        let Draft { mut finding, candidate, mut details } = self;
+
+        let mut candidate = Cow::Borrowed(candidate);
+        if !counted.rows.is_empty() && !candidate.is_outcome() {
+            details.narrow(cx, &candidate, counted);
+            if let Some(latency) = counted::outliers(cx, &candidate, counted) {
+                candidate.to_mut().effects[0].latency = latency;
+            }
+            if let Some((window, shift_ns)) = counted::trimmed_period(cx, &candidate, counted) {
+                finding.window = Some(window);
+                candidate.to_mut().effects[0].shift_ns = shift_ns;
+            }
+        }
+
+        text::describe(cx, (&candidate, &details), counted, &mut finding);
+        if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
+            let service = stall.name.clone();
+            finding.component = Component { service, part: Part::Request, ..Component::default() };
+        }
+        finding
+    }
+}
+
 /// Builds the findings of candidates; with `keeps_requests`, including their lists of requests.
-pub(super) fn findings<'a>(
+pub(super) fn drafts<'a>(
     cx: &Context<'_>,
     candidates: &'a [Candidate],
     slow: &Slow,
     keeps_requests: bool,
-) -> Vec<(Finding, &'a Candidate)> {
-    let render = |candidate| (finding(cx, candidate, slow, keeps_requests), candidate);
-    let mut findings: Vec<_> = candidates.iter().map(render).collect();
+) -> Vec<Draft<'a>> {
+    let mut drafts: Vec<Draft<'a>> =
+        candidates.iter().map(|candidate| draft(cx, candidate, slow, keeps_requests)).collect();
 
     // A guess about the edge of another finding is no second cause.
-    let is_remainder = |(finding, candidate): &(Finding, &Candidate)| {
+    let is_remainder = |Draft { finding, candidate, .. }: &Draft<'_>| {
         finding.confidence == Confidence::Possible
             && finding.share_of == ShareOf::ExcessTime
             && candidate.excess_ns < slow.excess_ns * MIN_GUESSED_SHARE
     };
-    if !findings.iter().all(is_remainder) {
-        findings.retain(|pair| !is_remainder(pair));
+    if !drafts.iter().all(is_remainder) {
+        drafts.retain(|draft| !is_remainder(draft));
     }
-    findings
+    drafts
 }
 
 /// Whether a subset of the requests is slower at all times, but not enough to matter: it adds less than
@@ -122,7 +158,12 @@ fn share_of(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> ShareOf {
 }
 
 #[allow(deprecated, reason = "fills a released field")]
-fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests: bool) -> Finding {
+fn draft<'a>(
+    cx: &Context<'_>,
+    candidate: &'a Candidate,
+    slow: &Slow,
+    keeps_requests: bool,
+) -> Draft<'a> {
     let data = cx.data;
     let mut affected = affected_rows(cx, candidate);
     let mut is_affected = vec![false; data.current().len()];
@@ -202,12 +243,7 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
     };
 
     finding.at_fault = Vec::from_iter(place_at_fault(&finding, &details));
-    text::describe(cx, (candidate, &details), &mut finding);
-    if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
-        let service = stall.name.clone();
-        finding.component = Component { service, part: Part::Request, ..Component::default() };
-    }
-    finding
+    Draft { finding, candidate, details }
 }
 
 /// Marks the rows that have a candidate's predicate.

@@ -14,6 +14,7 @@ use crate::detect::services::extract::busy_time::SelfTime;
 use crate::detect::services::extract::row::{Detail, Label};
 use crate::detect::services::extract::series::{ComponentKey, Observation};
 use crate::detect::services::keys;
+use crate::detect::services::losses::Counted;
 use crate::results::figures::dated_time_range;
 use crate::results::finding::{Finding, Part, Pattern, ReasonKind, Test, Window};
 use crate::results::label::FindingLabel;
@@ -57,9 +58,10 @@ pub(super) fn place(cx: &Context<'_>, key: ComponentKey) -> String {
 pub(super) fn describe(
     cx: &Context<'_>,
     (candidate, details): (&Candidate, &Details),
+    counted: &Counted,
     finding: &mut Finding,
 ) {
-    let text = Text { cx, candidate, details };
+    let text = Text { cx, candidate, details, counted };
     let (label, headline) = text.headline(finding);
     let window = finding.window.map(|window| when(cx, window)).unwrap_or_default();
     let holder = details
@@ -92,6 +94,7 @@ pub(super) fn describe(
         _ if details.blocking.is_some() => Some(
             "look for a blocking call on an async worker (tokio-console), and check CPU throttling",
         ),
+        _ if details.waited_for_worker() => Some(advice::NO_FREE_WORKER),
         Basis::Global => Some(advice::SHARED_CAUSE),
         Basis::Mix(_) => Some(advice::TRAFFIC_MIX),
         Basis::MissingCalls(_) => Some(advice::EARLY_RETURN),
@@ -133,12 +136,13 @@ struct Text<'a> {
     cx: &'a Context<'a>,
     candidate: &'a Candidate,
     details: &'a Details,
+    counted: &'a Counted,
 }
 
 impl Text<'_> {
     #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
     fn headline(&self, finding: &Finding) -> (FindingLabel, String) {
-        let Text { cx, candidate, details } = self;
+        let Text { cx, candidate, details, .. } = self;
         let subject = cx.data.label(details.key.operation);
         let predicate = finding.predicate.as_ref();
         let condition = predicate.map(|predicate| format!(" for {predicate}")).unwrap_or_default();
@@ -207,8 +211,12 @@ impl Text<'_> {
                 format!("{subject}, {after:.2} calls per request{condition}"),
             ),
             (Basis::Excess, ..) => {
-                let each = time(candidate.excess_ns / finding.affected.max(1) as f64);
-                let (count, place) = (finding.affected, place(cx, candidate.key));
+                let (count, lost_ns) = match finding.row {
+                    Some(row) => (row.requests + row.shared_requests, row.lost_ns as f64),
+                    None => (finding.affected, candidate.excess_ns),
+                };
+                let (each, place) =
+                    (time(lost_ns / count.max(1) as f64), self.place(candidate.key));
                 (
                     FindingLabel::SlowRequests,
                     format!("{place} adds {each} on average to {count} slow requests"),
@@ -227,7 +235,7 @@ impl Text<'_> {
             (.., Some(effect)) => {
                 let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
                 let [others, count] = effect.latency.map(|group| group.count);
-                let place = place(cx, candidate.key);
+                let place = self.place(candidate.key);
                 match predicate {
                     Some(predicate) => {
                         let label = if keys::is_instance(&predicate.key) {
@@ -235,7 +243,7 @@ impl Text<'_> {
                         } else {
                             FindingLabel::SlowSubset
                         };
-                        let place = self::place(cx, effect.key);
+                        let place = self.place(effect.key);
 
                         // The figures are those of all these values.
                         let more = match candidate.more_values.len() {
@@ -280,6 +288,14 @@ impl Text<'_> {
             }
             _ => (FindingLabel::SlowRequests, format!("{subject}{condition}")),
         }
+    }
+
+    /// Names a component, or its wait for a worker thread if that is where its time went.
+    fn place(&self, key: ComponentKey) -> String {
+        if key == self.details.key && self.details.waited_for_worker() {
+            return format!("{} (wait for a worker thread)", self.cx.data.label(key.operation));
+        }
+        place(self.cx, key)
     }
 
     #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
@@ -352,6 +368,9 @@ impl Text<'_> {
             }
             Part::Transit => format!("calls to {service}: +{added} of network or queue time"),
             Part::Queue => format!("messages wait {added} longer for {service} {operation}"),
+            Part::SelfTime if self.details.waited_for_worker() => {
+                format!("{service} {operation} waits {added} longer for a worker thread")
+            }
             Part::SelfTime | Part::Request | Part::Pause => match cx
                 .data
                 .backend(effect.key.operation)
@@ -360,7 +379,28 @@ impl Text<'_> {
                 None => format!("{service} adds {added} of self time to {operation}"),
             },
         };
-        format!("{}{condition}", sentence.trim_start())
+        format!("{}{}{condition}", sentence.trim_start(), self.further_steps(effect.key))
+    }
+
+    /// Returns the clause for the other steps that have a real part of the row of a regression. A sentence
+    /// on the transit time of a service is about all its calls already.
+    fn further_steps(&self, first: ComponentKey) -> String {
+        let least_ns = self.counted.total_ns() * TUNING.noticeable_share;
+
+        let mut further = Vec::new();
+        for Effect { key, .. } in &self.candidate.effects {
+            let is_transit_too = (key.part, first.part) == (Part::Transit, Part::Transit);
+            let is_large = self.counted.lost_ns.get(key).is_some_and(|ns| *ns > least_ns);
+            if *key != first && is_large && !is_transit_too {
+                further.push(*key);
+            }
+        }
+
+        match further[..] {
+            [] => String::new(),
+            [only] => format!(", and {} is slower too", place(self.cx, only)),
+            _ => ", and other steps are slower too".to_owned(),
+        }
     }
 
     /// Returns the reference's and the target's calls of the main component.
@@ -449,7 +489,7 @@ impl Text<'_> {
     }
 
     fn evidence(&self, finding: &Finding) -> Vec<String> {
-        let Text { cx, candidate, details } = self;
+        let Text { cx, candidate, details, .. } = self;
         let mut lines = Vec::new();
         let is_stall = finding.pattern == Some(Pattern::Standstill);
         let statement = finding.component.statement.as_ref();

@@ -5,7 +5,7 @@
 //! If the first finding slows requests by less, the threshold is halfway between the affected and
 //! the unaffected ones. A request that the flight recorder kept for its latency is slow in any case.
 //!
-//! An operation with too few requests for a median is compared with its own fastest request, and never
+//! An operation with too few requests for a median is compared with its own fastest success, and never
 //! with another operation. That request may be faster than is normal, so the factor applies twice.
 
 use std::cmp::{Ordering, Reverse};
@@ -57,6 +57,8 @@ pub(crate) struct Slow {
     /// Their number in the whole input.
     pub(crate) count: f64,
     pub(crate) limits: Vec<RequestLimit>,
+    /// The thresholds that the user or a backend gave, in nanoseconds, by root operation.
+    pub(crate) given_ns: BTreeMap<u32, u64>,
     /// The time of all requests above the normal duration of their operation, in nanoseconds.
     pub(crate) excess_ns: f64,
 }
@@ -72,10 +74,15 @@ impl Slow {
         for (at, row) in data.rows.iter().enumerate() {
             strata.entry(row.root).or_default().push(at);
         }
-        let can_compare = data.rows.len() >= TUNING.min_median_requests;
 
         let is_slow = vec![false; data.current().len()];
-        let mut slow = Slow { is_slow, count: 0.0, limits: Vec::new(), excess_ns: 0.0 };
+        let mut slow = Slow {
+            is_slow,
+            count: 0.0,
+            limits: Vec::new(),
+            given_ns: BTreeMap::new(),
+            excess_ns: 0.0,
+        };
         for (root, rows) in strata {
             let durations = |wanted: &dyn Fn(Option<&Affected>, &Row) -> bool| -> Distribution {
                 let rows = rows.iter().filter(|at| wanted(affected.get(**at), &data.rows[**at]));
@@ -90,19 +97,26 @@ impl Slow {
                 // A request that failed may have done little of its work.
                 durations(&|affected, row| affected == Some(&Affected::No) && !row.has_failed),
             ];
+            // If nearly all requests failed, the few that succeeded still show what is normal.
+            let succeeded = durations(&|_, row| !row.has_failed);
+            let is_mostly_failed = (1..TUNING.min_requests).contains(&succeeded.len());
             let normal = normal
                 .iter()
                 .find(|candidate| candidate.len() >= TUNING.min_requests)
-                .unwrap_or(&all);
+                .unwrap_or(if succeeded.len() > 0 { &succeeded } else { &all });
             let first = durations(&|affected, _| affected == Some(&Affected::ByFirst));
             let kept = durations(&|affected, row| affected.is_some() && row.is_kept_as_slow);
             let kept_ns = if kept.len() > 0 { kept.quantile(0.0) as u64 } else { u64::MAX };
             let given_ns = given.get(data, root);
-            let limit_ns = given_ns.unwrap_or_else(|| match automatic_ns(&all, normal, &first) {
-                u64::MAX if kept.len() > 0 => kept_ns,
-                u64::MAX if can_compare => rare_threshold_ns(&durations(&|_, row| !row.has_failed)),
-                limit_ns => limit_ns,
-            });
+            slow.given_ns.extend(given_ns.map(|ns| (root, ns)));
+            let automatic_ns = automatic_ns(&all, normal, &first);
+            let has_median = automatic_ns < u64::MAX && !is_mostly_failed;
+            let limit_ns = match given_ns {
+                Some(given_ns) => given_ns,
+                None if has_median => automatic_ns,
+                None if kept.len() > 0 => kept_ns,
+                None => rare_threshold_ns(&succeeded, rows.len()),
+            };
             let mut count = 0.0;
             for at in rows.iter().filter(|at| **at < affected.len()) {
                 let row = &data.rows[*at];
@@ -125,9 +139,10 @@ impl Slow {
             let limit = RequestLimit::new(data.label(root), counts, limit_ns, median_ns as u64);
             let usual_ns = (normal.median() * TUNING.slow_ratio).max(TUNING.min_excess_ns) as u64;
             let rule = match limit_ns.cmp(&usual_ns) {
-                Ordering::Equal if given_ns.is_none() => LimitRule::Ratio,
-                Ordering::Less if given_ns.is_none() => LimitRule::FirstFinding,
-                _ => LimitRule::Other,
+                _ if given_ns.is_some() || !has_median => LimitRule::Other,
+                Ordering::Equal => LimitRule::Ratio,
+                Ordering::Less => LimitRule::FirstFinding,
+                Ordering::Greater => LimitRule::Other,
             };
             let limit = RequestLimit { identity, rule, ..limit };
             slow.limits.extend((all.len() > 0).then_some(limit));
@@ -137,9 +152,9 @@ impl Slow {
     }
 }
 
-/// Returns the threshold of an operation that has too few requests for a median, in nanoseconds.
-fn rare_threshold_ns(succeeded: &Distribution) -> u64 {
-    if succeeded.len() < 2 {
+/// Returns the threshold of an operation of whose `requests` too few succeeded for a median, in nanoseconds.
+fn rare_threshold_ns(succeeded: &Distribution, requests: usize) -> u64 {
+    if succeeded.len() == 0 || requests < 2 {
         return u64::MAX;
     }
     let fastest_ns = succeeded.quantile(0.0);

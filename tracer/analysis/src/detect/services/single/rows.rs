@@ -144,6 +144,9 @@ fn own_time<S: SpanSet>(
         ));
     }
     reason.evidence.extend(busy.map(|busy| busy.evidence().to_owned()));
+    if busy == Some(SelfTime::Unscheduled) {
+        reason.help = Some(advice::NO_FREE_WORKER);
+    }
 
     let is_call = matches!(span.kind(), SpanKind::Client | SpanKind::Producer);
     match assembly.children(row.span) {
