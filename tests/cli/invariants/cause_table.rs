@@ -1,4 +1,4 @@
-//! In generated runs, the table by cause adds up, and every output has its rows.
+//! In generated runs, every output has the same table by cause. `report_oracle` checks its figures.
 
 use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
@@ -12,10 +12,6 @@ use super::command::Sandbox;
 use super::matrix::items;
 
 const INPUT: &str = "run.otlp.pb";
-
-fn sum(list: &Value, field: &str) -> u64 {
-    items(list).iter().map(|item| item[field].as_u64().unwrap()).sum()
-}
 
 /// Returns the requests and the percentage of each row, and of the total, in text or Markdown.
 fn printed_rows(text: &str) -> Vec<(u64, u64)> {
@@ -32,19 +28,9 @@ fn printed_rows(text: &str) -> Vec<(u64, u64)> {
 /// Checks the run in [`INPUT`], and returns the number of its rows with a cause.
 fn check(sandbox: &Sandbox) -> usize {
     let report = sandbox.json(&["slow", INPUT, "--top", "50"]);
-    let (budgets, findings) = (&report["budgets"], items(&report["findings"]));
-    let flagged = sum(budgets, "slow") + sum(budgets, "failed") - sum(budgets, "slow_and_failed");
-    let Some(table) = items(&report["causes"]).first() else {
-        assert_eq!(flagged, 0);
-        return 0;
-    };
-
-    // The rows add up to the first line, and to the budgets.
-    let (rows, lost_ns) = (&table["rows"], sum(budgets, "excess_ns"));
-    assert_eq!(sum(rows, "requests"), flagged);
-    assert_eq!(sum(rows, "failed"), sum(budgets, "failed"));
-    assert_eq!(sum(rows, "lost_ns"), lost_ns);
-    assert_eq!(sum(rows, "percent"), if lost_ns > 0 { 100 } else { 0 });
+    let findings = items(&report["findings"]);
+    let Some(table) = items(&report["causes"]).first() else { return 0 };
+    let rows = &table["rows"];
 
     let figures =
         |row: &Value| (row["requests"].as_u64().unwrap(), row["percent"].as_u64().unwrap());
@@ -71,6 +57,7 @@ fn check(sandbox: &Sandbox) -> usize {
         }
 
         let size = page["answers"][index]["size"].as_str().unwrap();
+        let requests = requests + row["shared_requests"].as_u64().unwrap();
         assert!(size.starts_with(&format!("{requests} request")), "{size}");
         assert!(percent == 0 || size.ends_with(&format!(" {percent}% of the lost time")), "{size}");
         if index == 0 {
@@ -85,7 +72,7 @@ fn check(sandbox: &Sandbox) -> usize {
 }
 
 #[test]
-fn the_rows_of_services_add_up_in_every_output() {
+fn every_output_has_the_same_rows_for_services() {
     let mut causes = 0;
     for seed in 0..12 {
         let mut random = StdRng::seed_from_u64(seed);
@@ -116,7 +103,7 @@ fn the_rows_of_services_add_up_in_every_output() {
 }
 
 #[test]
-fn the_rows_of_a_store_add_up_in_every_output() {
+fn every_output_has_the_same_rows_for_a_store() {
     for (seed, faults) in [
         ("1", "quorum_network,apply_lag_replica"),
         ("11", "no_leader"),

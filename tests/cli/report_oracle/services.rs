@@ -1,0 +1,30 @@
+//! The figures of a report on the traces of a service are those of the generated requests.
+
+mod generate;
+mod text;
+mod truth;
+
+use super::{Checked, check_seeds, slow};
+
+/// These have two delays whose periods overlap, a burst of under twelve requests, or a threshold within
+/// the jitter of a route.
+const HARD_SEEDS: [u64; 7] = [91, 189, 371, 374, 376, 50_624, 50_828];
+
+fn check(seed: u64) -> Checked {
+    let input = generate::input(seed);
+    let files = [("spans.jsonl", input.otlp())];
+    let threshold = input.threshold_ns.map(|ns| format!("--threshold={ns}ns"));
+    let mut options: Vec<&str> = threshold.iter().map(String::as_str).collect();
+
+    let report = slow(&files, &options);
+    text::check(&input, &report).map_err(|error| format!("{error}\n{report}"))?;
+
+    options.push("--verbose");
+    let report = slow(&files, &options);
+    text::check_verbose(&input, &report).map_err(|error| format!("{error}\n{report}"))
+}
+
+#[test]
+fn every_figure_is_that_of_the_generated_requests() {
+    check_seeds((0..20).chain(HARD_SEEDS).collect(), check);
+}

@@ -1,0 +1,262 @@
+//! Reads the figures of the printed report, and compares each with the truth.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::generate::{Input, Request};
+use super::truth::quantile;
+use crate::report_oracle::Checked;
+
+/// A duration has three digits, and a quantile is within 0.8%.
+const DURATION_ERROR: f64 = 0.014;
+/// The jitter of the other steps stays in a row, and percentages are whole.
+const PERCENT_ERROR: f64 = 2.5;
+
+/// A row of the table by cause.
+struct Row {
+    /// `None` for a part of the row above.
+    requests: Option<u64>,
+    percent: f64,
+    text: String,
+}
+
+pub(super) fn check(input: &Input, report: &str) -> Checked {
+    let flat = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    summary(input, &flat)?;
+    longest(input, &flat)?;
+
+    let rows = rows(report);
+    let flagged = input.count(|request| input.is_slow(request) || request.has_failed());
+    if flagged == 0 {
+        operations(input, &flat)?;
+        return average(input, &flat);
+    }
+    same("requests of the rows", rows.iter().filter_map(|row| row.requests).sum(), flagged)?;
+    near("lost time", duration_after(&flat, " lost ")?, input.lost_ns().values().sum())?;
+    shares(input, &rows)?;
+    rows.iter().try_for_each(|row| headline(input, row, &rows))
+}
+
+/// Checks the table of operations, which `--verbose` always has.
+pub(super) fn check_verbose(input: &Input, report: &str) -> Checked {
+    operations(input, &report.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+fn same(what: &str, printed: u64, truth: u64) -> Checked {
+    if printed == truth { Ok(()) } else { Err(format!("{what}: {printed}, but truly {truth}")) }
+}
+
+fn near(what: &str, printed_ns: f64, true_ns: f64) -> Checked {
+    if (printed_ns - true_ns).abs() <= true_ns * DURATION_ERROR {
+        return Ok(());
+    }
+    Err(format!("{what}: {printed_ns} ns, but truly {true_ns:.0} ns"))
+}
+
+fn after<'a>(text: &'a str, marker: &str) -> Result<&'a str, String> {
+    text.split_once(marker).map(|(_, rest)| rest).ok_or(format!("the report lacks {marker:?}"))
+}
+
+/// Returns the words before the first `marker`, the nearest first.
+fn words_before<'a>(text: &'a str, marker: &str) -> Result<Vec<&'a str>, String> {
+    let (before, _) = text.split_once(marker).ok_or(format!("the report lacks {marker:?}"))?;
+    Ok(before.split_whitespace().rev().collect())
+}
+
+fn number(word: &str) -> Result<u64, String> {
+    word.trim_start_matches('(').parse().map_err(|_| format!("{word:?} is no count"))
+}
+
+fn duration(value: &str, unit: &str) -> Result<f64, String> {
+    let scale = match unit.trim_end_matches(['.', ',', ';']) {
+        "ns" => 1.0,
+        "µs" => 1e3,
+        "ms" => 1e6,
+        "s" => 1e9,
+        _ => return Err(format!("{unit:?} is no unit")),
+    };
+    value.parse::<f64>().map(|value| value * scale).map_err(|_| format!("{value:?} is no number"))
+}
+
+fn duration_after(text: &str, marker: &str) -> Result<f64, String> {
+    let mut words = after(text, marker)?.split_whitespace();
+    duration(words.next().unwrap_or_default(), words.next().unwrap_or_default())
+}
+
+fn summary(input: &Input, flat: &str) -> Checked {
+    let count_before = |marker| number(words_before(flat, marker)?[0]);
+    same("requests", count_before(" requests,")?, input.count(|_| true))?;
+    same("slow", count_before(" slow")?, input.count(|request| input.is_slow(request)))?;
+    same("failed", count_before(" failed")?, input.count(Request::has_failed))?;
+
+    let both = input.count(|request| input.is_slow(request) && request.has_failed());
+    same("both", count_before(" both)").unwrap_or(0), both)?;
+    for (name, share) in [("p50 ", 0.5), ("p99 ", 0.99)] {
+        let true_ns = quantile(input.requests.iter().map(Request::ns), share);
+        near(name, duration_after(flat, name)?, true_ns as f64)?;
+    }
+    Ok(())
+}
+
+fn longest(input: &Input, flat: &str) -> Checked {
+    let longest = input.requests.iter().max_by_key(|request| request.ns()).unwrap();
+    let marker = format!("The longest request is {}, with ", longest.operation);
+    near("longest", duration_after(flat, &marker)?, longest.ns() as f64)?;
+
+    let command = format!("explain spans.jsonl {:08x}", longest.number + 1);
+    after(after(flat, &marker)?, &command).map(drop)
+}
+
+fn operations(input: &Input, flat: &str) -> Checked {
+    let table = after(flat, "p50 max operation")?;
+    let has_failed = input.count(Request::has_failed) > 0;
+
+    for request in &input.requests {
+        let own = input.of_operation(&request.operation);
+        let cells = words_before(table, &request.operation)?;
+        let durations_ns = || own.iter().map(|request| request.ns());
+        near("max", duration(cells[1], cells[0])?, quantile(durations_ns(), 1.0) as f64)?;
+        near("p50", duration(cells[3], cells[2])?, quantile(durations_ns(), 0.5) as f64)?;
+
+        let failed = own.iter().filter(|request| request.has_failed()).count() as u64;
+        same("failures", if has_failed { number(cells[4])? } else { 0 }, failed)?;
+        same("count", number(cells[4 + usize::from(has_failed)])?, own.len() as u64)?;
+    }
+    Ok(())
+}
+
+/// Checks the total of the time budget, and each of its steps.
+fn average(input: &Input, flat: &str) -> Checked {
+    let count = input.requests.len() as f64;
+    let total = words_before(flat, "total, on average")?;
+    let total_ns: u64 = input.requests.iter().map(Request::ns).sum();
+    near("average", duration(total[1], total[0])?, total_ns as f64 / count)?;
+
+    let mut steps_ns: BTreeMap<&str, u64> = BTreeMap::new();
+    for step in input.requests.iter().flat_map(|request| &request.steps) {
+        *steps_ns.entry(step.name).or_default() += step.ns;
+    }
+    for (name, ns) in steps_ns {
+        // A row names the service and then the step, and small steps have none.
+        let Ok(cells) = words_before(flat, name) else { continue };
+        let cells = cells.strip_prefix(&["farm"]).unwrap_or(&cells);
+        near(name, duration(cells[1], cells[0])?, ns as f64 / count)?;
+    }
+    Ok(())
+}
+
+/// Returns the rows of the table by cause, without its total.
+fn rows(report: &str) -> Vec<Row> {
+    let mut lines = report.lines().skip_while(|line| !line.contains("lost time  cause"));
+    let Some(column) = lines.next().and_then(|header| header.find("cause")) else {
+        return Vec::new();
+    };
+
+    let mut rows: Vec<Row> = Vec::new();
+    for line in lines.take_while(|line| line.starts_with("  ")) {
+        let (figures, text) = line.split_at(column);
+        let figures: Vec<&str> = figures.split_whitespace().collect();
+        let Some((percent, counts)) = figures.split_last() else {
+            rows.last_mut().unwrap().text += &format!(" {text}");
+            continue;
+        };
+        rows.push(Row {
+            requests: counts.first().map(|count| count.parse().unwrap()),
+            percent: percent.trim_matches(['<', '>', '%']).parse().unwrap(),
+            text: text.to_owned(),
+        });
+    }
+    rows.retain(|row| row.text != "total");
+    rows
+}
+
+/// Checks that a step gets the time that it lost, and that the one which lost the most is named.
+fn shares(input: &Input, rows: &[Row]) -> Checked {
+    let lost_ns = input.lost_ns();
+    let total_ns: f64 = lost_ns.values().sum();
+
+    // The row without a finding may have the time of several steps, unless it lists them.
+    let is_mixed =
+        |row: &Row| row.text.starts_with("no common") || row.text.starts_with("mostly in");
+    let has_parts = rows.iter().any(|row| row.requests.is_none());
+    let mixed = rows
+        .iter()
+        .filter(|row| if has_parts { row.text.contains("all other") } else { is_mixed(row) });
+    let mixed_percent: f64 = mixed.map(|row| row.percent).sum();
+
+    for (step, ns) in &lost_ns {
+        // Two steps of one service may share a row, which then names both.
+        let own = || rows.iter().filter(|row| !is_mixed(row) && row.text.contains(step));
+        let steps: BTreeSet<&str> =
+            own().flat_map(|row| input.steps_in(&row.text)).chain([*step]).collect();
+        let named = rows
+            .iter()
+            .filter(|row| !is_mixed(row) && steps.iter().any(|step| row.text.contains(step)));
+
+        let printed: f64 = named.map(|row| row.percent).sum();
+        let truth =
+            100.0 * steps.iter().filter_map(|step| lost_ns.get(step)).sum::<f64>() / total_ns;
+        if printed > truth + PERCENT_ERROR || printed + mixed_percent < truth - PERCENT_ERROR {
+            return Err(format!("share of {steps:?}: {printed}%, but truly {truth:.0}%"));
+        }
+
+        let truth = 100.0 * ns / total_ns;
+        if truth > 50.0 + PERCENT_ERROR && !rows.iter().any(|row| row.text.contains(step)) {
+            return Err(format!("{step} lost {truth:.0}%, and no row names it"));
+        }
+    }
+    Ok(())
+}
+
+/// Checks the figures in the headline of a row.
+fn headline(input: &Input, row: &Row, all: &[Row]) -> Checked {
+    let (text, Some(requests)) = (&row.text, row.requests) else { return Ok(()) };
+    if text.starts_with("errors") {
+        return same("requests with errors", requests, input.count(Request::has_failed));
+    }
+    if ["no common", "mostly in", "in "].iter().any(|start| text.starts_with(start)) {
+        return Ok(());
+    }
+
+    // Every other finding is about an injected delay, and about all of its requests.
+    let steps = input.steps_in(text);
+    let step = *steps.first().ok_or(format!("no step is named in {text:?}"))?;
+    let delayed = input.delayed_in(step);
+    let shared =
+        after(text, "; also in ").map_or(Ok(0), |rest| number(rest.split(' ').next().unwrap()))?;
+
+    // A step that shares a period with another may have the requests outside it in a second row.
+    if all.iter().any(|other| input.steps_in(&other.text).get(1) == Some(&step)) {
+        return Ok(());
+    }
+    let is_in_row = |request: &Request| {
+        request.steps.iter().any(|own| steps.contains(&own.name) && own.delay_ns > 0)
+    };
+    if !(delayed.len() as u64..=input.count(is_in_row)).contains(&(requests + shared)) {
+        return Err(format!(
+            "requests of {step}: {}, but truly {}",
+            requests + shared,
+            delayed.len()
+        ));
+    }
+
+    let calls = || delayed.iter().flat_map(|request| &request.steps).filter(|own| own.name == step);
+    if text.contains(" takes ") {
+        let median_ns = quantile(calls().map(|call| call.ns), 0.5);
+        near("median of the outliers", duration_after(text, " takes ")?, median_ns as f64)?;
+        let count = after(after(text, " takes ")?, " in ")?.split(' ').next().unwrap_or_default();
+        same("outliers", number(count)?, delayed.len() as u64)?;
+    } else {
+        let added_ns = calls().map(|call| call.delay_ns as f64).sum::<f64>() / delayed.len() as f64;
+        near("added time", duration_after(text, " adds ")?, added_ns)?;
+    }
+
+    // A period starts with the first delayed request.
+    let Ok(period) = after(text, ", from ").or(after(text, ", since ")) else { return Ok(()) };
+    let second = delayed[0].start_s() % 86_400;
+    let start = format!("{:02}:{:02}:{:02}", second / 3_600, second / 60 % 60, second % 60);
+    if period.starts_with(&start) {
+        Ok(())
+    } else {
+        Err(format!("period {period}, but from {start}"))
+    }
+}
