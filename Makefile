@@ -209,7 +209,7 @@ check: setup
 	$(CARGO) fmt --all --check
 	for package in core/loom core/prost tests/api-pins tests/oldest-deps tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/chart/bench viz/graph/fuzz viz/graph/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
-	$(BUILD) clippy $(TESTED) --features raftlens-graph/elkrs --all-targets -- -D warnings
+	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
 	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings
 	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens
 	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(TESTED) --no-deps
@@ -229,9 +229,7 @@ bench: setup
 	$(CARGO) run $(RELEASE) --manifest-path viz/chart/bench/Cargo.toml
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
-	$(CARGO) bench --locked -p raftlens-graph --features elkrs --bench layout
-	$(CARGO) bench --locked -p raftlens-graph --features source --bench source
-	$(CARGO) bench --locked -p raftlens-graph --features source --bench views
+	$(CARGO) bench --locked -p raftlens-graph --bench layout
 
 ## Measure the overhead of the flight recorder on a store, against a build without instrumentation.
 bench-reads: setup

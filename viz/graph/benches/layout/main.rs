@@ -1,7 +1,7 @@
-//! Layout benchmarks: quality, speed, stability and scalability compared with `dot` and `elkrs` on
+//! Layout benchmarks: quality, speed, stability and scalability compared with `dot` on
 //! the same charts, legibility on a screen, and the time from a million spans to a chart.
 //!
-//! `cargo bench -p raftlens-graph --features elkrs --bench layout` prints a table, or with `-- --json` one JSON object
+//! `cargo bench -p raftlens-graph --bench layout` prints a table, or with `-- --json` one JSON object
 //! per row. `--only quality|speed|stability|scale|legibility|spans` runs one part, `--charts N`
 //! takes the first N charts, `--seed N` changes which nodes the stability part removes, and
 //! `--dump DIR` writes the layouts of the quality part as JSON and each chart's metrics as CSV.

@@ -1,5 +1,5 @@
 //! Sums each quality metric over the corpus. Compares ours with `dot` on the same files, each with
-//! its own text sizes, and with `dot` and `elkrs` on our text sizes.
+//! its own text sizes, and with `dot` on our text sizes.
 
 use std::fs;
 use std::io::Write;
@@ -15,7 +15,7 @@ use crate::peers;
 use crate::table::{Row, Table};
 
 /// The baseline engines.
-const PEERS: [&str; 3] = ["dot", "dot, our sizes", "elkrs"];
+const PEERS: [&str; 2] = ["dot", "dot, our sizes"];
 
 type Metric = (&'static str, &'static str, fn(&Quality) -> f64);
 
@@ -40,7 +40,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
     let mut sums = [(Quality::default(), Quality::default(), 0); PEERS.len()];
     let (mut failures, mut wrong, mut peer_failures) = (0, 0, [0; PEERS.len()]);
     for chart in &charts {
-        // Once from the file, as `dot` gets it, and once with the sizes that the other two get.
+        // Once from the file, as `dot` gets it, and once with our text sizes.
         let (from_file, graph) = (chart.sized_from_dot(), chart.sized());
         let (read, ours) = (peers::ours(&from_file), peers::ours(&graph));
         failures += usize::from(read.is_none() || ours.is_none());
@@ -93,7 +93,6 @@ fn place(
     dir: &Path,
 ) -> Option<(SizedGraph, Placed)> {
     let text = match peer {
-        "elkrs" => return Some((graph.clone(), peers::elkrs(graph)?)),
         "dot" => dot::write(chart),
         _ => dot::write_sized(chart, graph),
     };

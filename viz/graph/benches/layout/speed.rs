@@ -1,7 +1,5 @@
-//! Time from a DOT file to SVG, interleaving ours in-process with `dot` as a subprocess; and layout
-//! time alone compared with `elkrs`.
+//! Time from a DOT file to SVG, interleaving ours in-process with `dot` as a subprocess.
 
-use std::hint::black_box;
 use std::time::Instant;
 
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, draw};
@@ -29,7 +27,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
 
 fn group(table: &mut Table, name: &str, charts: &[Chart], rounds: usize) {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (mut ours, mut theirs, mut layout, mut elkrs) = (vec![], vec![], vec![], vec![]);
+    let (mut ours, mut theirs) = (vec![], vec![]);
     let millis = |start: Instant| start.elapsed().as_secs_f64() * 1e3;
     for _ in 0..rounds {
         for chart in charts {
@@ -44,19 +42,9 @@ fn group(table: &mut Table, name: &str, charts: &[Chart], rounds: usize) {
                 ours.push(our_time);
                 theirs.push(run.took.as_secs_f64() * 1e3);
             }
-            let sized = chart.sized();
-            let start = Instant::now();
-            black_box(peers::ours(&sized));
-            layout.push(millis(start));
-            let start = Instant::now();
-            black_box(peers::elkrs(&sized));
-            elkrs.push(millis(start));
         }
     }
     let runs = ours.len();
     let (case, ours, peer) = (format!("speed: {name}, to SVG"), median(ours), median(theirs));
     table.row(&Row { case: &case, ours, peer, peer_name: "dot", unit: "ms", runs });
-    let (runs, case) = (layout.len(), format!("speed: {name}, layout"));
-    let (ours, peer) = (median(layout), median(elkrs));
-    table.row(&Row { case: &case, ours, peer, peer_name: "elkrs", unit: "ms", runs });
 }

@@ -20,8 +20,7 @@
 //! [`SourceGraph::unresolved`], and files that fail to parse in [`SourceGraph::left_out`].
 //!
 //! # Accuracy
-//! The `source` benchmark compares the calls of a crate with the compiler's MIR. The known false
-//! negatives and false positives are:
+//! The known false negatives and false positives are:
 //!
 //! - Only `macro_rules!` macros of the source are expanded. Items that a derive or another crate's
 //!   macro declares are unknown.
