@@ -8,19 +8,23 @@
 //!
 //! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
 //! diffs and checks it; `layout` assigns coordinates; `output` renders it. `dot` reads and writes the
-//! DOT language. `span_chart` uses all of them to grow the call flow of spans.
+//! DOT language. `span_chart` grows the chart of spans, and `source_chart` selects the chart of source.
 
 #![forbid(unsafe_code)]
 
 mod change;
 mod deprecated;
 mod dot;
+#[cfg(feature = "source")]
+pub mod from_source;
 mod graph;
 mod input;
 #[doc(hidden)]
 pub mod internal;
 mod layout;
 mod output;
+#[cfg(feature = "source")]
+mod source_chart;
 mod span_chart;
 
 #[cfg(feature = "source")]
@@ -48,8 +52,6 @@ pub use graph::span_source::SpanSource;
 pub use graph::units::duration;
 pub use input::chart::{Chart, ChartEdge, ChartError, ChartNode};
 pub use input::from_dot::DotOptions;
-#[cfg(feature = "source")]
-pub use input::from_source;
 pub use input::from_trace::{FromTraceError, Options, RootOperation, root_operations};
 pub use input::previous::{Previous, PreviousError};
 pub use layout::{

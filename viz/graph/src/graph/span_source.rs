@@ -1,6 +1,6 @@
 //! What a source says about the steps of a chart of spans: their types, notes, conditions and queues.
 //!
-//! `input/from_source/call_flow/of_spans/` finds these words, and `span_chart/` draws them.
+//! `source_chart/of_spans/` finds these words, and `span_chart/` draws them.
 
 use std::collections::BTreeMap;
 use std::fmt;

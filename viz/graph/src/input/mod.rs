@@ -3,6 +3,6 @@
 pub(crate) mod chart;
 pub(crate) mod from_dot;
 #[cfg(feature = "source")]
-pub mod from_source;
+pub(crate) mod from_source;
 pub(crate) mod from_trace;
 pub(crate) mod previous;

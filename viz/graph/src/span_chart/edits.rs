@@ -77,7 +77,7 @@ impl StepError {
 }
 
 #[cfg(feature = "source")]
-impl crate::input::from_source::recipe::Recipe {
+impl crate::source_chart::recipe::Recipe {
     /// Returns what it changes in a chart of spans.
     pub fn edits(&self) -> Edits {
         let Self { hide, show, highlight, notes, names, groups, width, .. } = self.clone();

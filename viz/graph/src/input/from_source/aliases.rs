@@ -11,12 +11,12 @@ use super::{Function, SourceGraph, flow};
 const MAX_REWRITES: usize = 256;
 
 /// Whether `path` ends with the whole segments of `suffix`.
-pub(super) fn ends_with(path: &str, suffix: &str) -> bool {
+pub(crate) fn ends_with(path: &str, suffix: &str) -> bool {
     path.strip_suffix(suffix).is_some_and(|start| start.is_empty() || start.ends_with("::"))
 }
 
 /// Returns a name without what a call or a chart puts around it: `Self::`, `()` and ` +3`.
-pub(super) fn without_decoration(name: &str) -> &str {
+pub(crate) fn without_decoration(name: &str) -> &str {
     let is_count = |(_, count): &(&str, &str)| count.parse::<usize>().is_ok();
     let name = name.rsplit_once(" +").filter(is_count).map_or(name, |(name, _)| name);
     name.trim_end_matches("()").trim_end_matches("(..)").trim_start_matches("Self::")
@@ -24,7 +24,7 @@ pub(super) fn without_decoration(name: &str) -> &str {
 
 /// Returns the functions that `name` means. It may choose among functions of one name as Rust does, in
 /// `<Post as Letters>::send`, or as a chart's label does: `send (Letters)`, `send (line 7)`, `send cfg(unix)`.
-pub(super) fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usize> {
+pub(crate) fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usize> {
     let name = without_decoration(name);
     let qualified = name.strip_prefix('<').and_then(|rest| {
         let (owner, rest) = rest.split_once(" as ")?;
@@ -52,7 +52,7 @@ pub(super) fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &st
 }
 
 /// Returns the names of the structs and variants that `name` means through an import or a type alias.
-pub(super) fn find_data(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<String> {
+pub(crate) fn find_data(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<String> {
     let real_name = |(target, rest): (&Target, &str)| match target {
         Target::Type(id) => Some(format!("{}{rest}", graph.names[*id].name)),
         Target::Path(_) => None,

@@ -110,7 +110,7 @@ fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usi
 
 /// Returns the functions that `root` names: by full name, else by the end of their path, which may
 /// have type arguments and modules: `step`, `RawNode<Leader>::step`, `raft::RawNode::step`.
-pub(super) fn find_functions(source: &SourceGraph, root: &str) -> Vec<usize> {
+pub(crate) fn find_functions(source: &SourceGraph, root: &str) -> Vec<usize> {
     let with = |predicate: &dyn Fn(&Function) -> bool| -> Vec<usize> {
         let found = source.functions.iter().enumerate().filter(|(_, function)| predicate(function));
         found.map(|(index, _)| index).collect()

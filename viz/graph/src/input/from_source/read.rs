@@ -6,7 +6,7 @@ use raftlens_source::outline::Outlines;
 
 use super::SourceGraph;
 
-pub(super) fn split(source: Source) -> (SourceGraph, Outlines) {
+pub(crate) fn split(source: Source) -> (SourceGraph, Outlines) {
     let mut graph = SourceGraph {
         functions: source.functions,
         names: source.names,
