@@ -4,22 +4,22 @@
 //! Traces are assembled and walked in parallel, and aggregated in input order. For requests other than
 //! Raft's, one thread aggregates a part while the others walk the next ones.
 
+mod logs;
+
 use std::collections::BTreeSet;
 use std::mem;
 
-use raftlens_formats::logs::STORE_REQUEST;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::Threads;
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId, TraceSet};
 
 use crate::account::critical_path::last_end_ns;
 use crate::account::ledger::repair::inferred_parents;
 use crate::account::logs::details::Details;
 use crate::account::logs::joined::{self, Joined, Record};
-use crate::account::logs::{ETCD, is_part};
 use crate::account::one_way_tasks::is_one_way_task;
 use crate::account::raft::attribution::{
     Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
@@ -27,9 +27,6 @@ use crate::account::raft::attribution::{
 use crate::account::timeline::history::History;
 use crate::analysis::index::Index;
 use crate::analysis::options::{Options, Retain};
-use crate::detect::logs::incident_groups;
-use crate::detect::logs::incidents::incidents;
-use crate::detect::logs::tables::is_server_error;
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::services::analyzer::Attributes;
 use crate::detect::services::paths::path_totals::PathTotals;
@@ -43,13 +40,7 @@ use crate::prepare::processes::Processes;
 use crate::prepare::wanted::Wanted;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{Part, Parts};
-use crate::requests::request::Request;
-use crate::results::budget::Population;
-use crate::results::evidence::NodeName;
-use crate::results::place::Place;
 
-/// Maximum number of partial requests from logs, such as applied writes, retained for the report.
-const PARTS_MAX: usize = 20_000;
 /// The number of parts of a round that justifies starting a thread.
 const PARTS_PER_THREAD: usize = 8;
 
@@ -210,50 +201,6 @@ impl Rounds {
                 .retain(|_| at.next().is_some_and(|at: u32| removed.binary_search(&at).is_err()));
         }
         self.spare = mem::take(&mut round.records);
-    }
-
-    /// Judges the logged requests that had to wait for the end of the input.
-    pub(super) fn judge_rest_of_logs(&mut self) {
-        let mut joined = mem::take(&mut self.joined);
-        let logs = self.reads.logs();
-        let records = joined.finish(&|name| logs.node(name).is_some());
-        logs.traced = joined.durations;
-        logs.unjoined = joined.overflow;
-        logs.aliases = joined.aliases;
-        self.reads.totals.joined = joined.pairs;
-        for record in records {
-            self.add_logged(record);
-        }
-
-        // Parts of requests count only at times for which the logs have no whole one.
-        let (has_reads, has_writes) = (self.reads.totals.logged > 0, self.writes.totals.logged > 0);
-        for (part, span) in mem::take(&mut self.partial_requests) {
-            // Any statement sends store requests, whether it reads or writes.
-            let is_of_statement = part.facts.mode.as_deref() == Some(STORE_REQUEST);
-            let (judge, has_whole) = match is_write(&part) {
-                true => (&mut self.writes, has_writes),
-                false if is_of_statement => (&mut self.reads, has_reads || has_writes),
-                false => (&mut self.reads, has_reads),
-            };
-            if !has_whole || !judge.logs().requests.may_have_whole(&part) {
-                judge.add(Pending::new(part, span, None), &mut self.spans);
-            } else {
-                self.reads.logs().skip_part(&part);
-            }
-        }
-
-        // Logs without any request are judged by their events.
-        if self.reads.totals.logged + self.writes.totals.logged == 0 {
-            let events = incidents(self.writes.logs());
-            if events.is_empty() {
-                for (entry, explanation) in incident_groups::entries(self.writes.logs()) {
-                    self.writes.totals.add_to_group(&entry, &explanation);
-                }
-            }
-            for event in events {
-                self.writes.add_stand_in(event, &mut self.spans);
-            }
-        }
     }
 
     /// Assembles and analyzes the parts. If there are duplicate spans or, the first time, defects to
@@ -428,16 +375,6 @@ impl Rounds {
         round.threads.side_by_side(&mut [&mut for_timelines, &mut for_judges]);
     }
 
-    fn add_log_events(&mut self, set: &Part<'_>, due: &[bool]) {
-        for at in (0..set.count()).filter(|at| set.is_among(due, *at)) {
-            if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
-                let detail = self.log_details.take(span.trace_id());
-                self.reads.logs().add(span, set.resources(), detail.as_ref());
-                self.writes.logs().add(span, set.resources(), detail.as_ref());
-            }
-        }
-    }
-
     /// Adds the Raft reads and writes of one part, each with its root span.
     fn add_reads(
         &mut self,
@@ -505,47 +442,6 @@ impl Rounds {
         }
     }
 
-    /// Adds etcd's server spans, which are second records of the requests in its log.
-    fn add_etcd_spans(&mut self, assembly: &Assembly<'_, Part<'_>>, due: &[bool]) {
-        let set = assembly.traces();
-        for (at, span) in set.views().enumerate() {
-            let is_wanted = set.is_among(due, at)
-                && joined::is_server_span(span)
-                && self.reads.is_in_period(span.start_ns())
-                && is_selected(assembly, || top(assembly, at));
-            if !is_wanted {
-                continue;
-            }
-
-            let key = (span.trace_id(), span.span_id());
-            let error =
-                self.log_details.take_error(key).filter(|error| is_server_error(ETCD, error));
-            let is_held =
-                self.joined.add_span(span, set.resources(), error, self.reads.logs().threshold_ns);
-            if let Some(history) = &mut self.spans.history {
-                let period = span.start_ns()..span.end_ns();
-                if !is_held {
-                    history.add_request(None, &period, span.trace_id());
-                }
-                let node = NodeName::from_resource(set.resources().get(span.resource() as usize));
-                history.add_served(&Place::Node(node.name.to_string()), period);
-            }
-            if !is_held && self.retain == Retain::Requests {
-                let population = if joined::is_server_write(span) {
-                    Population::Writes
-                } else {
-                    Population::Reads
-                };
-                self.reads.totals.requests.push(Request::new(
-                    key,
-                    population,
-                    span.start_ns(),
-                    span.duration_ns(),
-                ));
-            }
-        }
-    }
-
     fn add_read(&mut self, assembly: &Assembly<'_, Part<'_>>, root: usize, read: Attribution) {
         self.has_store_requests = true;
         if let Some(index) = self.index.as_mut().filter(|_| self.reads.is_in_period(read.start_ns))
@@ -568,25 +464,6 @@ impl Rounds {
             && let Some(record) = self.joined.hold(Record { request: read, span, detail })
         {
             self.add_logged(record);
-        }
-    }
-
-    fn add_logged(&mut self, record: Record) {
-        let Record { request, span, detail } = record;
-        let operation = detail.as_ref().map_or("", |detail| &detail.operation);
-        self.reads.logs().count_request(&request, operation);
-        self.writes.logs().count_request(&request, operation);
-
-        let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
-        if is_partial && self.partial_requests.len() >= PARTS_MAX {
-            return self.reads.logs().skip_part(&request);
-        }
-        let judge = if is_write(&request) { &mut self.writes } else { &mut self.reads };
-        judge.logs().details.insert(request.trace_id, detail);
-        let stored_verdict = self.stored_verdicts.remove(&(request.trace_id, span));
-        match is_partial {
-            true => self.partial_requests.push((request, span)),
-            false => judge.add(Pending::new(request, span, stored_verdict), &mut self.spans),
         }
     }
 

@@ -1,5 +1,8 @@
 //! A finding: which requests lost how much time, where, and in what way.
 
+mod component;
+mod selection;
+
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -19,7 +22,8 @@ use crate::results::figures::{count, percent, whole_percent};
 use crate::results::measured::MeasuredIncident;
 use crate::results::place::Place;
 use crate::stats::significance::Counts;
-use crate::tuning::TUNING;
+pub use component::{Component, Part};
+pub use selection::{Predicate, Test, Window};
 
 /// The alias keeps serde from borrowing a label from its input.
 type Label = &'static str;
@@ -315,147 +319,6 @@ impl fmt::Display for ShareOf {
             ShareOf::AllTime => "all time",
             ShareOf::Requests => "requests",
         })
-    }
-}
-
-/// A part of requests whose time is measured on its own.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Component {
-    /// The service; empty if the input names none. Pods of one deployment are one service.
-    pub service: String,
-    /// The operation; empty if the whole service is meant.
-    pub operation: String,
-    /// Which time of the operation.
-    pub part: Part,
-    /// The called service, for [`Part::Transit`].
-    pub callee: Option<String>,
-    /// The uninstrumented system that the time is spent in, such as `postgresql`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub backend: Option<String>,
-    /// The database statement, with `?` for its literals.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub statement: Option<String>,
-}
-
-impl Component {
-    /// Returns the place in which its time is spent; `None` if the input names no service.
-    pub(crate) fn place(&self) -> Option<Place> {
-        if let (Part::SelfTime, Some(system)) = (self.part, &self.backend) {
-            return Some(Place::Backend { name: system.clone(), system: system.clone() });
-        }
-        if self.service.is_empty() {
-            return None;
-        }
-
-        let service = Place::Service(self.service.clone());
-        match (self.part, &self.callee) {
-            (Part::Transit, Some(callee)) => {
-                Some(Place::link(service, Place::Service(callee.clone())))
-            }
-            _ => Some(service),
-        }
-    }
-}
-
-impl fmt::Display for Component {
-    /// Writes the service and the operation, such as `payment POST bank`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let separator = if self.service.is_empty() || self.operation.is_empty() { "" } else { " " };
-        write!(f, "{}{separator}{}", self.service, self.operation)
-    }
-}
-
-/// The kinds of time that an operation has.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Part {
-    /// Time not covered by child spans.
-    #[default]
-    SelfTime,
-    /// A client span's time outside the server span: network, proxies and accept queues.
-    Transit,
-    /// Time between the end of a producer span and the start of its consumer.
-    Queue,
-    /// The whole duration, including child spans.
-    Request,
-    /// Time before the span in which its predecessor had ended, such as the interval of a poll.
-    Pause,
-}
-
-/// A condition on a span or resource attribute. It displays as `region=eu-2` or `items>=64`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Predicate {
-    /// The attribute's key. `host` also stands for the authority of any URL-valued attribute.
-    pub key: String,
-    /// The condition on its value.
-    pub test: Test,
-}
-
-impl Predicate {
-    /// Creates a predicate.
-    pub fn new(key: impl Into<String>, test: Test) -> Self {
-        Predicate { key: key.into(), test }
-    }
-}
-
-/// A condition on a value.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Test {
-    /// The value, written as text, equals this.
-    Equals(String),
-    /// The value is a number that is at least this.
-    AtLeast(f64),
-    /// The value is a number below this.
-    Below(f64),
-}
-
-impl fmt::Display for Predicate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.test {
-            Test::Equals(value) => write!(f, "{}={value}", self.key),
-            Test::AtLeast(value) => write!(f, "{}>={value}", self.key),
-            Test::Below(value) => write!(f, "{}<{value}", self.key),
-        }
-    }
-}
-
-/// The start times of the requests of an incident, in nanoseconds since the Unix epoch. It displays
-/// as `since 14:02:10 UTC` or `from 14:02:10 to 14:05:00 UTC`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Window {
-    /// The first affected request.
-    pub since_ns: u64,
-    /// The last affected request; `None` if the incident lasts to the end of the input.
-    pub until_ns: Option<u64>,
-}
-
-impl Window {
-    /// Whether it ended within seconds, as bursts of noise do.
-    pub(crate) fn is_burst(self) -> bool {
-        self.until_ns.is_some_and(|until_ns| until_ns - self.since_ns < TUNING.max_burst_ns)
-    }
-
-    pub(crate) fn contains(self, ns: u64) -> bool {
-        (self.since_ns..=self.until_ns.unwrap_or(u64::MAX)).contains(&ns)
-    }
-}
-
-impl fmt::Display for Window {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let time = |ns: u64| {
-            let second = ns / 1_000_000_000 % 86_400;
-            format!("{:02}:{:02}:{:02}", second / 3_600, second / 60 % 60, second % 60)
-        };
-        match self.until_ns {
-            Some(until_ns) => write!(f, "from {} to {} UTC", time(self.since_ns), time(until_ns)),
-            None => write!(f, "since {} UTC", time(self.since_ns)),
-        }
     }
 }
 

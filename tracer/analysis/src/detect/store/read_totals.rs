@@ -1,8 +1,10 @@
 //! Aggregates reads: slow ones by cause, their correlated attributes, and the total time per wait
 //! state. `judge.rs` decides which are slow.
 
+mod group;
+
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use raftlens_model::sketch::Sketch;
@@ -14,7 +16,6 @@ use super::judge::Pending;
 use super::norms::Norms;
 use super::placement::{self, Placement};
 use crate::account::SpanKey;
-use crate::account::logs::TIDB;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::raft::shared_rounds::SharedRounds;
@@ -37,6 +38,7 @@ use crate::results::tables::Difference;
 pub use crate::results::tables::{GroupBy, StateTotal};
 use crate::results::verdict::Verdict;
 use crate::stats::regression_gate::{Outcomes, WorseThan};
+pub use group::Group;
 
 /// Maximum number of distinct sentences and locations counted per group.
 const MAX_KINDS: usize = 256;
@@ -45,8 +47,6 @@ const MAX_KINDS: usize = 256;
 const NO_TAIL_DIVISOR: usize = 5;
 /// Maximum number of groups.
 const MAX_GROUPS: usize = 1_000;
-/// Maximum number of trace ids retained per group, for its slowest reads.
-const MAX_IDS: usize = 2_000;
 
 /// A read with its verdict.
 #[derive(Clone, Debug)]
@@ -62,27 +62,6 @@ impl JudgedRead {
     pub fn next_step(&self) -> &'static str {
         self.read.facts.next_step(self.verdict.cause)
     }
-}
-
-/// Slow or failed reads that share a grouping key.
-#[derive(Clone, Debug, Default)]
-pub struct Group {
-    /// The number of reads.
-    pub count: usize,
-    /// Their total latency, in nanoseconds.
-    pub total_ns: u64,
-    /// The slowest reads, in descending order.
-    pub slowest: Vec<JudgedRead>,
-    /// The cause of each of those, for which the released [`Verdict`] has no field.
-    pub(crate) causes: Vec<CauseId>,
-    /// The number of reads per verdict sentence.
-    sentences: BTreeMap<String, usize>,
-    /// The number of reads per region and store.
-    places: BTreeMap<String, usize>,
-    ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
-    is_tail: bool,
-    /// Whether it has SQL statements.
-    has_statements: bool,
 }
 
 /// The latency threshold for one kind of read. The kind is what the caller requested, so a lease
@@ -549,103 +528,6 @@ impl ReadTotals {
             }
         }
     }
-}
-
-impl Group {
-    /// Whether its reads are more than the ordinary latency tail that CPU scheduling produces
-    /// (`tail.rs` has the tests). Always true with an explicit threshold or another grouping
-    /// than by cause.
-    pub fn stands_out(&self) -> bool {
-        !self.is_tail
-    }
-
-    /// Returns the verdict sentences with their read counts, most frequent first.
-    pub fn sentences(&self) -> Vec<(&str, usize)> {
-        by_count(&self.sentences)
-    }
-
-    /// Returns the locations that served the reads, such as "region 4 on store 2", with their read
-    /// counts, most frequent first.
-    pub fn places(&self) -> Vec<(&str, usize)> {
-        by_count(&self.places)
-    }
-
-    fn count_kinds(&mut self, read: &Attribution, explanation: &Explanation) {
-        let Facts { region, store, .. } = &read.facts;
-        let word = |name: &str, value: &Option<i64>| value.map(|value| format!("{name} {value}"));
-        let words = word("region", region).into_iter().chain(word("store", store));
-        let node = read.facts.logged.as_ref().map(|logged| logged.node.name.to_string());
-        let place = node.unwrap_or_else(|| words.collect::<Vec<_>>().join(" on "));
-        for (counts, key) in
-            [(&mut self.sentences, &explanation.headline), (&mut self.places, &place)]
-        {
-            if let Some(count) = counts.get_mut(key) {
-                *count += 1;
-            } else if counts.len() < MAX_KINDS && !key.is_empty() {
-                counts.insert(key.clone(), 1);
-            }
-        }
-    }
-
-    fn add(&mut self, number: usize, read: &Attribution, explanation: &Explanation, keep: usize) {
-        let ns = read.duration_ns;
-        self.count += 1;
-        self.total_ns = self.total_ns.saturating_add(ns);
-        self.has_statements |= read.facts.logged.as_ref().is_some_and(|log| *log.store == *TIDB);
-        self.ids.push(Reverse((ns, Reverse(number), read.trace_id)));
-        if self.ids.len() > MAX_IDS {
-            self.ids.pop();
-        }
-        let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
-        if at < keep {
-            self.slowest
-                .insert(at, JudgedRead { read: read.clone(), verdict: explanation.to_verdict() });
-            self.slowest.truncate(keep);
-            self.causes.insert(at, explanation.id.counted_as());
-            self.causes.truncate(keep);
-        }
-    }
-
-    /// Adds the requests of another group, and retains the `keep` slowest of both.
-    fn merge(&mut self, mut other: Group, keep: usize) {
-        self.count += other.count;
-        self.total_ns = self.total_ns.saturating_add(other.total_ns);
-        for (own, counts) in
-            [(&mut self.sentences, other.sentences), (&mut self.places, other.places)]
-        {
-            for (key, count) in counts {
-                *own.entry(key).or_default() += count;
-            }
-        }
-
-        self.ids.append(&mut other.ids);
-        while self.ids.len() > MAX_IDS {
-            self.ids.pop();
-        }
-
-        for (judged, cause) in other.slowest.into_iter().zip(other.causes) {
-            let ns = judged.read.duration_ns;
-            let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
-            self.slowest.insert(at, judged);
-            self.causes.insert(at, cause);
-        }
-        self.slowest.truncate(keep);
-        self.causes.truncate(keep);
-    }
-
-    /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.
-    pub fn slowest_traces(&self, most: usize) -> Vec<TraceId> {
-        let mut ids: Vec<_> = self.ids.iter().map(|Reverse(entry)| *entry).collect();
-        ids.order_by(|a, b| b.cmp(a));
-        ids.into_iter().take(most).map(|(_, _, trace)| trace).collect()
-    }
-}
-
-/// Sorts by descending count.
-fn by_count(counts: &BTreeMap<String, usize>) -> Vec<(&str, usize)> {
-    let mut all: Vec<_> = counts.iter().map(|(what, count)| (&**what, *count)).collect();
-    all.order_by_key(|(_, count)| Reverse(*count));
-    all
 }
 
 #[doc(hidden)]

@@ -6,31 +6,24 @@ mod condition_text;
 mod edges;
 mod figures;
 mod frames;
+mod nodes;
 mod queues;
 mod words;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use raftlens_model::client_names::http_method;
 use raftlens_model::sorting::Order as _;
 
 use super::Growth;
-use crate::graph::annotations::Mark;
-use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::graph::latency::Latency;
-use crate::graph::timings::ContextNode;
-use crate::graph::{describe, units};
+use crate::graph::units;
 use crate::span_chart::contexts::{ContextId, ContextTree, Figures};
 use crate::span_chart::names;
 use crate::span_chart::steps::{CallId, StepId, Steps};
-use chains::Chain;
 use words::ConditionalCall;
-
-/// Maximum number of undrawn callees that a tooltip names.
-const MAX_LISTED: usize = 10;
 
 /// A chart of calling contexts.
 pub struct TreeChart {
@@ -343,235 +336,6 @@ impl<'a> Builder<'a> {
             && self.growth.edits.show.is_empty()
             && !self.tree.is_timeless;
         if is_wanted { undrawn } else { Vec::new() }
-    }
-
-    /// Adds the node of a chain of steps, which has the figures of the first. The last `grouped` of their
-    /// undrawn calls get a node of their own.
-    fn add_node(&mut self, call: CallId, chain: &Chain, grouped: usize) {
-        let first = chain.steps[0];
-        let (step, operation) = (&self.steps.steps[first], self.steps.operation(first));
-        let change = self.change(first);
-        let figures = if step.figures.calls == 0 { &step.before } else { &step.figures };
-
-        let mut node = FlowNode {
-            title: self.title(first).to_owned(),
-            owner: self.owner(first),
-            calls: figures.calls,
-            latency: self.durations(first, figures),
-            provenance: change.map(|change| change.provenance()).unwrap_or_default(),
-            ..operation.node.clone()
-        };
-        // A line number changes with every edit above it.
-        if self.tree.is_timeless {
-            (node.file, node.line) = (None, None);
-        }
-
-        change.inspect(|change| node.add_note(change.as_str().to_owned()));
-        self.add_doc_comment(first, &mut node);
-        self.notes(call, chain).into_iter().for_each(|note| node.add_note(note));
-
-        let mut undrawn = Vec::from_iter(chain.steps.iter().flat_map(|id| self.calls(*id, false)));
-        undrawn.truncate(undrawn.len() - grouped);
-        undrawn.order_by_key(|call| Reverse(self.steps.calls[*call].time_ns));
-
-        // An author who has chosen the steps needs to know only of further paths to them.
-        if !self.growth.edits.show.is_empty() {
-            undrawn.retain(|call| self.growth.is_ordered[*call]);
-        }
-
-        // A step that has failed itself has its mark already.
-        if step.figures.failures == 0 && undrawn.iter().any(|call| self.growth.has_failures[*call])
-        {
-            node.add_note("failures in steps that are not drawn".to_owned());
-        }
-
-        let (mut measurement, mut figure) = (self.measurement(first), self.figure(first));
-        if !undrawn.is_empty() {
-            figure = format!("{figure} (+{} more)", undrawn.len()).trim().to_owned();
-            let figures = measurement.unwrap_or_default();
-            measurement = Some(format!("{figures} (+{} more)", undrawn.len()).trim().to_owned());
-        }
-
-        let has_durations = node.latency.count() > 0;
-        let id = self.add_distinct(node);
-        self.nodes.extend(chain.steps.iter().map(|step| (*step, id)));
-        self.graph.add_failures(id, step.figures.failures);
-        if operation.is_wait {
-            self.graph.annotations.marks.insert(self.graph.node(id).identity.clone(), Mark::Wait);
-        }
-
-        let details = ContextNode {
-            service: operation.service.clone(),
-            operation: operation.recorded_name().to_owned(),
-            measurement,
-            figure,
-            qualifier: names::qualifier(operation, self.title(first), self.has_services),
-            database: names::database(operation, self.title(first)),
-            tooltip: self.tooltip(first, &undrawn),
-            self_ns: chain.steps.iter().map(|id| self.steps.steps[*id].figures.self_ns()).sum(),
-            in_all_ns: self.operation_ns[step.operation],
-        };
-        let timings = &mut self.graph.timings;
-        timings.contexts.insert(id, details);
-        timings.path_ns.insert(id, step.figures.own_ns);
-        timings
-            .self_times
-            .insert(id, if has_durations { figures.self_times.clone() } else { Latency::new() });
-    }
-
-    /// Returns the lines of a node that say how its step runs.
-    fn notes(&self, call: CallId, chain: &Chain) -> Vec<String> {
-        let (first, inner) = (chain.steps[0], &chain.steps[1..]);
-        let step = &self.steps.steps[first];
-        let mut notes = Vec::from_iter(self.concurrency_note(call));
-
-        if chain.is_repeated {
-            notes.push(format!("→ the same {} steps", inner.len()));
-        } else {
-            notes.extend(inner.iter().map(|step| format!("→ {}", self.title(*step))));
-        }
-
-        if let Some(recursion) = step.recursion.filter(|_| !self.steps.operation(first).is_rest) {
-            // Clients and servers of any route share the name of their HTTP method.
-            let name = self.steps.operation(first).recorded_name();
-            let is_function = http_method(name) != Some(name);
-            notes.push(match (self.steps.step_of(recursion.to), recursion.is_call) {
-                (to, true) if to == first && is_function => "recursive".to_owned(),
-                (to, false) if to == first => "one call leads to the next".to_owned(),
-                (to, _) => format!("leads to {} again", self.title(to)),
-            });
-        }
-        let Figures { calls, cancellations, longest_poll_ns, .. } = *step.figures;
-        match cancellations {
-            0 => {}
-            _ if cancellations == calls => notes.push("cancelled".to_owned()),
-            _ => notes.push(format!("{} cancelled", units::count(cancellations))),
-        }
-        if step.figures.is_busy() && self.has_times() {
-            notes.push(format!("busy; longest poll {}", units::duration(longest_poll_ns)));
-        }
-        if let Some(other) = step.follows {
-            // The first span of an operation cannot follow another of it.
-            let verb = if other == step.operation { "some follow another" } else { "follows" };
-            notes.push(format!("{verb} {}", self.tree.operations()[other].node.title));
-        }
-
-        // Its figures would otherwise seem to exceed those of its caller.
-        if step.callers.iter().any(|call| !self.is_drawn[*call]) {
-            notes.push("also called elsewhere".to_owned());
-        }
-        notes
-    }
-
-    /// Adds a node that is not merged with another step of its operation.
-    fn add_distinct(&mut self, mut node: FlowNode) -> NodeId {
-        // An operation may itself have such a number in its name.
-        let name = node.identity.clone();
-        let number = self.numbers.entry((node.owner.clone(), name.clone())).or_insert(1);
-        while self.graph.find(&node.owner, &node.identity).is_some() {
-            *number += 1;
-            node.identity = format!("{name} #{number}");
-        }
-        self.graph.add_node(node)
-    }
-
-    fn tooltip(&self, step: StepId, undrawn: &[CallId]) -> Vec<String> {
-        let operation = self.steps.operation(step);
-        let mut lines = Vec::new();
-        if !operation.module.is_empty() {
-            lines.push(describe::truncate(&operation.module));
-        }
-        if !operation.node.identity.ends_with(operation.recorded_name()) {
-            lines.push(format!("span: {}", describe::truncate(operation.recorded_name())));
-        }
-
-        lines.extend(
-            operation.database.iter().map(|name| format!("database: {}", describe::truncate(name))),
-        );
-
-        let figures = &self.steps.steps[step].figures;
-        if self.growth.edits.omits_times && self.steps.has_totals && figures.calls > 1 {
-            lines.push(format!("total {}", total_time(figures.open_ns)));
-        }
-
-        for call in undrawn.iter().take(MAX_LISTED).map(|call| &self.steps.calls[*call]) {
-            let name = describe::truncate(&self.steps.operation(call.step).node.identity);
-            lines.push(match self.tree.is_timeless {
-                true => format!("not drawn: {name}"),
-                false => format!("not drawn: {name}, total {}", total_time(call.time_ns)),
-            });
-        }
-        if undrawn.len() > MAX_LISTED {
-            lines.push(format!("and {} more", undrawn.len() - MAX_LISTED));
-        }
-        lines
-    }
-
-    /// Adds one node for undrawn callees that together have much of the time.
-    fn add_group(&mut self, caller: StepId, mut members: Vec<CallId>) {
-        let steps = self.steps;
-        members.order_by_key(|call| Reverse(steps.calls[*call].time_ns));
-        let calls = || members.iter().map(|call| &steps.calls[*call]);
-
-        let count = units::count(members.len() as u64);
-        let title =
-            match names::common_start(calls().map(|it| &*steps.operation(it.step).node.title)) {
-                Some(start) => format!("{count} more: {start}…"),
-                None => format!("{count} more"),
-            };
-
-        let mut all = Figures::default();
-        calls().for_each(|call| all.merge(&call.figures));
-        all.join_requests();
-
-        let owner = self.owner(steps.calls[members[0]].step);
-        let owner = if calls().all(|it| self.owner(it.step) == owner) { owner } else { Vec::new() };
-        let name = steps.operation(caller).node.identity.clone();
-        let identity = format!("{count} more below {name}");
-        let node = FlowNode { identity, title, owner, calls: all.calls, ..FlowNode::default() };
-        let id = self.add_distinct(node);
-        self.graph.add_failures(id, all.failures);
-
-        // Different operations have no median.
-        let mut measurement = format!("{}×", units::count(all.calls));
-        let mut figure = measurement.clone();
-        if steps.has_totals && all.open_ns > 0 && self.has_times() {
-            figure += &format!(" · {}", total_time(all.open_ns));
-            measurement += &format!(" · total {}", total_time(all.open_ns));
-        }
-        let details =
-            ContextNode { measurement: Some(measurement), figure, ..ContextNode::default() };
-        self.graph.timings.contexts.insert(id, details);
-
-        let is_hand_off = calls().all(|call| call.arrivals.hand_offs > 0);
-        let kind = if is_hand_off { EdgeKind::Data } else { EdgeKind::Call };
-        let edge = FlowEdge { count: all.calls, ..FlowEdge::new(kind) };
-        let edge = self.graph.add_parallel_edge(self.nodes[&caller], id, edge);
-        if is_hand_off && calls().all(|call| call.is_awaited_remote()) {
-            self.graph.emphasis.awaited_edges.insert(edge);
-        }
-
-        // A dotted edge says that no call is recorded, which must hold for every member.
-        if calls().all(|call| call.arrivals.inferred > 0) {
-            self.graph.emphasis.inferred_edges.insert(edge);
-        } else if calls().any(|call| call.arrivals.inferred > 0) {
-            self.graph.edge_mut(edge).words.push("some only during".to_owned());
-        }
-
-        let members = calls().map(|call| GroupMember {
-            owner: self.owner(call.step),
-            identity: steps.operation(call.step).node.identity.clone(),
-            calls: call.figures.calls,
-            total_ns: u64::try_from(call.time_ns).unwrap_or(u64::MAX),
-        });
-        self.graph.add_collapsed_group(CollapsedGroup {
-            at: id,
-            name,
-            members: members.collect(),
-            calls: all.calls,
-            failures: all.failures,
-            total_ns: u64::try_from(all.open_ns).unwrap_or(u64::MAX),
-        });
     }
 
     /// Adds an author's notes, highlights and groups.
