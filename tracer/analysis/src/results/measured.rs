@@ -195,10 +195,10 @@ impl MeasuredIncident {
 /// Returns whether something that was logged in `logged_ns` belongs to an incident in `incident_ns`.
 pub(crate) fn is_near(incident_ns: &Range<u64>, logged_ns: &Range<u64>) -> bool {
     /// A request is counted when it ends, and etcd gives up on it after this many nanoseconds.
-    const NEAR_NS: u64 = 7_000_000_000;
+    const REQUEST_TIMEOUT_NS: u64 = 7_000_000_000;
 
-    incident_ns.start.saturating_sub(NEAR_NS) <= logged_ns.end
-        && logged_ns.start <= incident_ns.end.saturating_add(NEAR_NS)
+    incident_ns.start.saturating_sub(REQUEST_TIMEOUT_NS) <= logged_ns.end
+        && logged_ns.start <= incident_ns.end.saturating_add(REQUEST_TIMEOUT_NS)
 }
 
 /// The curves of a timeline: a symptom on top, and one signal in each member's lane.

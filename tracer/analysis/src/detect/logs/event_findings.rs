@@ -22,7 +22,7 @@ use crate::results::figures::count;
 use crate::results::logs::{Diagnosis, LogFinding};
 
 /// Events within this many nanoseconds of a request belong to the same incident.
-const NEAR_NS: u64 = 10_000_000_000;
+const INCIDENT_MARGIN_NS: u64 = 10_000_000_000;
 /// A symptom is within this many nanoseconds of its cause.
 const SYMPTOM_NS: u64 = 60_000_000_000;
 /// A failed request ranks like one that took this many nanoseconds: etcd's request timeout.
@@ -58,7 +58,8 @@ pub(super) fn is_stand_in(request: &Attribution, logged: &Logged, logs: &Logs) -
 
 /// Returns whether a node of [`STORES`] logged an event near the request.
 pub(super) fn has_event_near(request: &Attribution, logs: &Logs) -> bool {
-    let window = Window::new(request.start_ns, request.duration_ns).wider(NEAR_NS, NEAR_NS);
+    let window = Window::new(request.start_ns, request.duration_ns)
+        .wider(INCIDENT_MARGIN_NS, INCIDENT_MARGIN_NS);
     reasons().any(|(kind, _)| {
         let mut nodes = logs.with(kind).filter(|node| STORES.contains(&&*node.store));
         nodes.any(|node| node.during(kind, node, window).next().is_some())
@@ -82,7 +83,7 @@ fn store_of<'a>(node: &'a NodeLog, kind: EventKind, meaning: &Meaning) -> Option
 /// Returns whether an election is that of a member which was cut off from a working cluster.
 fn is_cut_off(logs: &Logs, node: &NodeLog, kind: EventKind, event: &Event) -> bool {
     // The first election is logged just before the loss of the leader.
-    let cut_off = || logs.cut_off(node, event.end_ns.saturating_add(NEAR_NS));
+    let cut_off = || logs.cut_off(node, event.end_ns.saturating_add(INCIDENT_MARGIN_NS));
     kind == CAMPAIGN && cut_off().is_some_and(|found| found.period.to_ns >= event.start_ns)
 }
 
@@ -134,7 +135,7 @@ pub(super) fn leading_event(logs: &Logs) -> Option<(EventKind, Vec<OnNode<'_>>)>
 /// Returns whether events that count only with harm have it nearby, on their node.
 fn shows_harm(node: &NodeLog, meaning: &'static Meaning, events: &[&Event]) -> bool {
     let Some(harm) = meaning.harm.as_deref().map(EventKind::new) else { return true };
-    let near = |event: &&Event| event.window().wider(NEAR_NS, NEAR_NS);
+    let near = |event: &&Event| event.window().wider(INCIDENT_MARGIN_NS, INCIDENT_MARGIN_NS);
     events.iter().any(|event| node.during(harm, node, near(event)).next().is_some())
 }
 
@@ -383,7 +384,8 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
 
     let mut diagnosis = by_tested_events(request, own, logs, |_| true).unwrap_or_else(|| {
         // A reader wants to know of a slow fsync nearby, although it failed a test.
-        let near = Window::new(request.start_ns, request.duration_ns).wider(NEAR_NS, NEAR_NS);
+        let near = Window::new(request.start_ns, request.duration_ns)
+            .wider(INCIDENT_MARGIN_NS, INCIDENT_MARGIN_NS);
         let blocking = occurred(own, logs, near, |_, found| found.meaning.blocks);
         unexplained(logged).cite(blocking.iter().map(Occurred::cite))
     });
@@ -400,7 +402,7 @@ pub(super) fn by_tested_events(
     is_wanted: impl Fn(EventKind) -> bool,
 ) -> Option<Diagnosis> {
     let window = Window::new(request.start_ns, request.duration_ns);
-    let near = window.wider(NEAR_NS, NEAR_NS);
+    let near = window.wider(INCIDENT_MARGIN_NS, INCIDENT_MARGIN_NS);
 
     let test = |kind, found: &Occurred<'_>| {
         // A line without a duration is written when a timeout ends, which may be beside the request.

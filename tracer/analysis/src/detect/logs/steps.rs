@@ -159,7 +159,7 @@ impl Case<'_> {
         }
 
         // Without the address of its store, the write may have gone to any.
-        let window = self.window().wider(nearby::NEAR_NS, 0);
+        let window = self.window().wider(nearby::WAIT_MARGIN_NS, 0);
         let anywhere = self.find(Happening::WriteStall, window, |_, _| self.wait.store.is_empty());
         let (line, name) = match anywhere {
             Some((node, event)) => (node.cite(event, "write stall"), node.name.name.to_string()),

@@ -29,7 +29,7 @@ use crate::stats::periods::{self, Period, touching, widened};
 /// etcd logs no fsync below this many nanoseconds, so the one that a request met first may be missing.
 const RESOLUTION_NS: u64 = 1_000_000_000;
 /// A lost connection is noticed up to this many nanoseconds from the requests that it delays.
-const NEAR_NS: u64 = 10_000_000_000;
+const DETECTION_DELAY_NS: u64 = 10_000_000_000;
 
 /// A line may be written this many nanoseconds after the request that it is about has ended.
 pub(super) const LOG_DELAY_NS: u64 = 100_000_000;
@@ -100,7 +100,7 @@ impl SlowTimes {
     /// Returns how many of an event's lines came with a slow request.
     pub(super) fn harmful_lines(&self, node: &NodeLog, event: &Event) -> u64 {
         let Window { from_ns, to_ns } = event.window().moved(-node.ahead_ns);
-        let margin_ns = if event.took_ns.is_some() { 0 } else { NEAR_NS };
+        let margin_ns = if event.took_ns.is_some() { 0 } else { DETECTION_DELAY_NS };
         let slow_ns = touching(&self.all_ns, &widened(&(from_ns..to_ns), margin_ns));
         if slow_ns.is_empty() {
             return 0;
@@ -111,7 +111,7 @@ impl SlowTimes {
 
         // The repetitions of a line may have gone on for hours.
         let mut near_ns: Vec<Period> =
-            slow_ns.iter().map(|own_ns| widened(own_ns, NEAR_NS)).collect();
+            slow_ns.iter().map(|own_ns| widened(own_ns, DETECTION_DELAY_NS)).collect();
         periods::merge(&mut near_ns);
         let event =
             Event { start_ns: from_ns, end_ns: to_ns, count: event.count, ..Event::default() };

@@ -35,7 +35,7 @@ use crate::results::logs::Diagnosis;
 /// A timer that fires this many nanoseconds late shows a stalled process: two heartbeat intervals.
 const LATE_TIMER_NS: u64 = 200_000_000;
 /// Events within this many nanoseconds of a request belong to the same incident.
-const NEAR_NS: u64 = 5_000_000_000;
+const EVIDENCE_MARGIN_NS: u64 = 5_000_000_000;
 /// Events within one heartbeat interval count as simultaneous.
 const MOMENT_NS: u64 = 100_000_000;
 
@@ -197,7 +197,7 @@ impl Case<'_> {
     }
 
     fn near(&self) -> Window {
-        self.window.wider(NEAR_NS, NEAR_NS)
+        self.window.wider(EVIDENCE_MARGIN_NS, EVIDENCE_MARGIN_NS)
     }
 
     /// Cites an event with its duration.

@@ -1,10 +1,10 @@
 //! Finds the cause of one slow or failed Raft read or write, from the spans of all stores.
 
 pub(crate) mod blame;
+mod charges;
 pub(crate) mod engine;
 pub(crate) mod evidence;
 pub(crate) mod failures;
-mod ledger;
 mod network;
 pub(crate) mod quorum;
 pub(crate) mod surroundings;

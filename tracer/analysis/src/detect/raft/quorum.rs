@@ -7,7 +7,7 @@
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
-use super::ledger::{Charge, Ledger};
+use super::charges::{Charge, Charges};
 use super::verdict::ReadBaseline;
 use super::waits::Wait;
 use super::{network, threads};
@@ -64,17 +64,17 @@ struct Round {
 
 impl Wait<'_> {
     /// Charges a wait for a quorum, which may include the way to the leader and back.
-    pub(super) fn charge_quorum(&self, ledger: &mut Ledger) {
+    pub(super) fn charge_quorum(&self, charges: &mut Charges) {
         let request = self.request;
         let leader = self.timelines.leader_of(request);
         if leader.is_none()
             && let Some(ack) =
                 completing_ack(request, &self.period).filter(|ack| ack.asked_ns.is_some())
         {
-            return self.charge_without_leader(ack, ledger);
+            return self.charge_without_leader(ack, charges);
         }
         let (Some(leader), Some(start_ns)) = (leader, request.round_start_ns()) else {
-            return self.charge_untraced(leader, None, ledger);
+            return self.charge_untraced(leader, None, charges);
         };
 
         // The fsyncs of a write divide its round into several waits.
@@ -84,7 +84,7 @@ impl Wait<'_> {
         let is_answered = request.in_state_ns(WaitState::LeaderAnswer) > 0;
         let Some(follower) = request.facts.store.filter(|store| *store != leader && !is_answered)
         else {
-            return self.charge_round(&round, ledger);
+            return self.charge_round(&round, charges);
         };
 
         let period = self.period.start..start_ns;
@@ -95,7 +95,7 @@ impl Wait<'_> {
                 has_send_time: false,
                 has_arrival_time: false,
             },
-            ledger,
+            charges,
         );
 
         let majority =
@@ -103,40 +103,40 @@ impl Wait<'_> {
         if let Some(ack) = request.first_acks(start_ns).nth(majority.saturating_sub(1)) {
             round.period.end = round.period.end.min(ack.at_ns);
         }
-        self.during(&round.period).charge_round(&round, ledger);
+        self.during(&round.period).charge_round(&round, charges);
 
         // The way back has no span.
         let back = self.during(&(round.period.end..u64::MAX));
-        back.charge_untraced(Some(leader), Some(follower), ledger);
+        back.charge_untraced(Some(leader), Some(follower), charges);
     }
 
     /// Charges the round trip of a request without `raft.store_id`, whose links have no timeline.
-    fn charge_without_leader(&self, ack: &Ack, ledger: &mut Ledger) {
+    fn charge_without_leader(&self, ack: &Ack, charges: &mut Charges) {
         let mut rest_ns = length(&self.period);
         for queued in ack.stays() {
-            ledger.add(
+            charges.add(
                 threads::recorded_cause(self, Some(queued)),
                 self.state,
                 queued.wait_ns.min(rest_ns),
             );
             rest_ns = rest_ns.saturating_sub(queued.wait_ns);
         }
-        self.charge_store(ack.store, &self.period, &mut rest_ns, ledger);
+        self.charge_store(ack.store, &self.period, &mut rest_ns, charges);
 
         let late = Blame::new(
             CauseId::QuorumVoter,
             format!("late ack from store {} (link or voter)", ack.store),
         );
-        ledger.add(late.on(ack.store).at_most(Confidence::Possible), self.state, rest_ns);
+        charges.add(late.on(ack.store).at_most(Confidence::Possible), self.state, rest_ns);
     }
 
-    fn charge_round(&self, round: &Round, ledger: &mut Ledger) {
+    fn charge_round(&self, round: &Round, charges: &mut Charges) {
         let Some(ack) = completing_ack(self.request, &round.period) else {
             let voter = self.context.around.voter_that_ended(round.leader, &round.period);
-            return self.charge_untraced(Some(round.leader), voter, ledger);
+            return self.charge_untraced(Some(round.leader), voter, charges);
         };
 
-        let mut own = Ledger::default();
+        let mut own = Charges::default();
         let detour = self.detour(round, ack);
         let rest = self.during(
             &(self.period.start.saturating_add(detour.as_ref().map_or(0, |charge| charge.ns))
@@ -146,7 +146,7 @@ impl Wait<'_> {
 
         // All late members of the majority are at fault.
         let on_voter = own
-            .charges
+            .all
             .iter_mut()
             .filter(|charge| charge.blame.at_fault == Some(Place::Store(ack.store)));
         if let Some(main) = on_voter.max_by_key(|charge| charge.ns) {
@@ -157,21 +157,21 @@ impl Wait<'_> {
             }
         }
 
-        ledger.append(own);
+        charges.append(own);
         if let Some(Charge { blame, state, ns }) = detour {
-            ledger.add(blame, state, ns);
+            charges.add(blame, state, ns);
         }
     }
 
     /// Charges the round trip of one ack.
-    fn charge_ack(&self, round: &Round, ack: &Ack, ledger: &mut Ledger) {
+    fn charge_ack(&self, round: &Round, ack: &Ack, charges: &mut Charges) {
         let Some(legs) = ack.legs(round.leader, round.period.start) else {
             let arrived_ns = ack.at_ns.saturating_sub(ack.at_leader.map_or(0, |wait| wait.wait_ns));
-            self.charge_queue(&(arrived_ns..ack.at_ns), ack.at_leader.as_ref(), ledger);
+            self.charge_queue(&(arrived_ns..ack.at_ns), ack.at_leader.as_ref(), charges);
             return self.during(&(0..arrived_ns)).charge_untraced(
                 Some(round.leader),
                 Some(ack.store),
-                ledger,
+                charges,
             );
         };
 
@@ -180,10 +180,10 @@ impl Wait<'_> {
             self.charge_queue(
                 &(leg.period.start..in_transit.start.min(leg.period.end)),
                 leg.on_sender.as_ref(),
-                ledger,
+                charges,
             );
-            self.charge_transit(&leg.transit, ledger);
-            self.charge_queue(&(in_transit.end..leg.period.end), leg.in_mailbox.as_ref(), ledger);
+            self.charge_transit(&leg.transit, charges);
+            self.charge_queue(&(in_transit.end..leg.period.end), leg.in_mailbox.as_ref(), charges);
         }
     }
 
@@ -207,9 +207,9 @@ impl Wait<'_> {
             return self.delay_of(Some(round.leader), voter, length(&self.period));
         };
 
-        let mut ledger = Ledger::default();
-        self.charge_ack(round, ack, &mut ledger);
-        ledger.largest().filter(|charge| charge.ns > length(&self.period) / 4)
+        let mut charges = Charges::default();
+        self.charge_ack(round, ack, &mut charges);
+        charges.largest().filter(|charge| charge.ns > length(&self.period) / 4)
     }
 
     /// Returns the time that a far voter added by completing the quorum, and why no nearer one did.

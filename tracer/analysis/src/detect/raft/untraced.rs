@@ -6,8 +6,8 @@
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
+use super::charges::{Charge, Charges};
 use super::evidence::{on_store, store_or};
-use super::ledger::{Charge, Ledger};
 use super::waits::Wait;
 use super::{network, threads};
 use crate::account::raft::route::Transit;
@@ -22,7 +22,7 @@ impl Wait<'_> {
         &self,
         leader: Option<i64>,
         voter: Option<i64>,
-        ledger: &mut Ledger,
+        charges: &mut Charges,
     ) {
         let facts = &self.request.facts;
         let follower =
@@ -41,27 +41,27 @@ impl Wait<'_> {
 
         // The stores that every such request needs come first.
         for store in leader.into_iter().chain(follower) {
-            self.charge_store(store, &self.period, &mut rest_ns, ledger);
+            self.charge_store(store, &self.period, &mut rest_ns, charges);
         }
         if let Some((leader, follower)) = leader.zip(follower) {
-            self.charge_links(leader, follower, &mut rest_ns, ledger);
+            self.charge_links(leader, follower, &mut rest_ns, charges);
         }
 
         match (leader, voter) {
             _ if !self.matters(rest_ns) => return,
             (Some(leader), Some(voter)) => {
-                self.charge_store(voter, &self.period, &mut rest_ns, ledger);
-                self.charge_links(leader, voter, &mut rest_ns, ledger);
+                self.charge_store(voter, &self.period, &mut rest_ns, charges);
+                self.charge_links(leader, voter, &mut rest_ns, charges);
             }
             _ => {
                 if let Some(Charge { blame, ns, .. }) = self.late_follower(leader, rest_ns) {
-                    ledger.add(blame, self.state, ns);
+                    charges.add(blame, self.state, ns);
                     rest_ns -= ns;
                 }
             }
         }
         if self.matters(rest_ns) {
-            ledger.add(
+            charges.add(
                 Blame { is_remainder: true, ..self.remainder(leader, voter) },
                 self.state,
                 rest_ns,
@@ -75,7 +75,7 @@ impl Wait<'_> {
         leader: i64,
         follower: i64,
         rest_ns: &mut u64,
-        ledger: &mut Ledger,
+        charges: &mut Charges,
     ) {
         // A write may wait for the previous append and then for its own, a round trip each.
         let min_ns = *rest_ns / 4;
@@ -101,7 +101,7 @@ impl Wait<'_> {
                 has_send_time: false,
                 has_arrival_time: false,
             };
-            let mut its_own = Ledger::default();
+            let mut its_own = Charges::default();
             Wait { period, ..self.clone() }.charge_transit(&transit, &mut its_own);
             let Some(Charge { blame, .. }) = its_own.largest() else { continue };
 
@@ -112,13 +112,13 @@ impl Wait<'_> {
             if blame.cause == CauseId::QuorumNetwork {
                 covered_ns = covered_ns.max(length(delay));
             }
-            ledger.add(blame, self.state, covered_ns.min(*rest_ns));
+            charges.add(blame, self.state, covered_ns.min(*rest_ns));
             *rest_ns = rest_ns.saturating_sub(covered_ns);
             is_explained = true;
         }
 
         if !is_explained && let Some(blame) = self.slow_rpc(leader, follower) {
-            ledger.add(blame, self.state, std::mem::take(rest_ns));
+            charges.add(blame, self.state, std::mem::take(rest_ns));
         }
     }
 
@@ -147,22 +147,22 @@ impl Wait<'_> {
         follower: i64,
         excess_ns: u64,
     ) -> Option<Charge> {
-        let (mut ledger, mut rest_ns) = (Ledger::default(), excess_ns);
-        self.charge_store(follower, &self.period, &mut rest_ns, &mut ledger);
+        let (mut charges, mut rest_ns) = (Charges::default(), excess_ns);
+        self.charge_store(follower, &self.period, &mut rest_ns, &mut charges);
 
         if let Some(activity) =
             self.timelines.store(follower).and_then(|timeline| timeline.outlasting(&self.period))
         {
-            ledger.add(
+            charges.add(
                 threads::activity_cause(self, activity),
                 self.state,
                 std::mem::take(&mut rest_ns),
             );
         }
         if let Some(leader) = leader {
-            self.charge_links(leader, follower, &mut rest_ns, &mut ledger);
+            self.charge_links(leader, follower, &mut rest_ns, &mut charges);
         }
-        ledger.largest().filter(|charge| charge.ns > excess_ns / 2)
+        charges.largest().filter(|charge| charge.ns > excess_ns / 2)
     }
 
     /// Explains `excess_ns` of a quorum wait whose last voter is unknown.

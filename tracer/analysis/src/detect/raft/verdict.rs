@@ -12,7 +12,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::view::SpanSet;
 
 use super::blame::Blame;
-use super::ledger::{Charge, Ledger};
+use super::charges::{Charge, Charges};
 use super::quorum::needless_quorum;
 use super::threads::mailbox_cause;
 use super::waits::{Reference, Wait, follow, is_followed};
@@ -223,14 +223,14 @@ fn main_charge(read: &Attribution, context: &ReadBaseline) -> Option<Charge> {
     }
 
     let largest = |reference| {
-        let mut ledger = follow(read, context, reference);
+        let mut charges = follow(read, context, reference);
         for (state, ns) in read
             .by_state()
             .filter(|(state, ns)| *ns > read.duration_ns / 10 && !is_followed(*state))
         {
-            ledger.add(local_cause(read, state, context), state, ns);
+            charges.add(local_cause(read, state, context), state, ns);
         }
-        ledger.largest()
+        charges.largest()
     };
 
     // Under a low threshold, a request is slow in which nothing deviated.
@@ -254,20 +254,20 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         return state_cause(read, state, context);
     };
 
-    let (mut ledger, mut rest_ns) = (Ledger::default(), length(&period));
-    wait.charge_store(store, &period, &mut rest_ns, &mut ledger);
+    let (mut charges, mut rest_ns) = (Charges::default(), length(&period));
+    wait.charge_store(store, &period, &mut rest_ns, &mut charges);
 
     // A follower cannot apply an entry before the leader has told it of the commit.
     let is_starved = state == WaitState::ApplyLag && wait.timelines.applied_little(store, &period);
     if is_starved
         && let Some(leader) = wait.timelines.leader_of(read).filter(|leader| *leader != store)
     {
-        wait.charge_store(leader, &period, &mut rest_ns, &mut ledger);
-        wait.charge_links(leader, store, &mut rest_ns, &mut ledger);
+        wait.charge_store(leader, &period, &mut rest_ns, &mut charges);
+        wait.charge_links(leader, store, &mut rest_ns, &mut charges);
     }
 
     // Otherwise, whatever span the state machine runs in, only the disk overrides apply lag.
-    let blocked = ledger.largest().filter(|charge| charge.ns > length(&period) / 2);
+    let blocked = charges.largest().filter(|charge| charge.ns > length(&period) / 2);
     match blocked {
         Some(Charge { blame, .. }) if is_starved || blame.cause == CauseId::DiskSync => blame,
         Some(Charge { blame, .. }) if state != WaitState::ApplyLag && blame.blocker.is_some() => {

@@ -11,7 +11,7 @@
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
-use super::ledger::Ledger;
+use super::charges::Charges;
 use super::verdict::{ReadBaseline, explain_traced};
 use super::{network, threads};
 use crate::account::raft::attribution::{Attribution, Share};
@@ -62,15 +62,15 @@ pub(super) fn follow(
     request: &Attribution,
     context: &ReadBaseline,
     reference: Reference,
-) -> Ledger {
-    let mut ledger = Ledger::default();
+) -> Charges {
+    let mut charges = Charges::default();
     for share in request.shares.iter().filter(|share| is_followed(share.state)) {
         let wait = Wait { reference, ..Wait::new(request, context, share) };
         if wait.matters(length(&wait.period)) {
-            wait.charge(&mut ledger);
+            wait.charge(&mut charges);
         }
     }
-    ledger
+    charges
 }
 
 /// The parts of a request's latency that do not come and go, in nanoseconds.
@@ -87,14 +87,14 @@ impl SteadyCost {
         if is_in_recorded_fault(request, context) {
             return SteadyCost { distance_ns: 0, avoidable_ns: request.duration_ns };
         }
-        let ledger = follow(request, context, Reference::Normal);
+        let charges = follow(request, context, Reference::Normal);
 
         // Without pipelining, a message waits for the round trip before it.
         let is_link =
             |blame: &Blame| matches!(blame.cause, CauseId::QuorumNetwork | CauseId::ReadIndexLate);
         let in_transit_ns =
-            Some(ledger.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
-        let on_stores_ns = ledger.sum_ns(|blame| {
+            Some(charges.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
+        let on_stores_ns = charges.sum_ns(|blame| {
             blame.at_fault.is_some()
                 && !is_link(blame)
                 && !blame.is_remainder
@@ -165,28 +165,28 @@ impl<'a> Wait<'a> {
         ns.filter(|_| self.reference == Reference::Normal).unwrap_or(0)
     }
 
-    fn charge(&self, ledger: &mut Ledger) {
+    fn charge(&self, charges: &mut Charges) {
         let (facts, ns) = (&self.request.facts, length(&self.period));
         match self.state {
-            WaitState::RaftLog => ledger.add(Blame::slow_fsync(facts.store), self.state, ns),
-            WaitState::Quorum | WaitState::Agreement => self.charge_quorum(ledger),
+            WaitState::RaftLog => charges.add(Blame::slow_fsync(facts.store), self.state, ns),
+            WaitState::Quorum | WaitState::Agreement => self.charge_quorum(charges),
             WaitState::AskLeader | WaitState::LeaderAnswer => {
                 match self.request.hop(self.state, self.period.clone()) {
-                    Some(transit) => self.charge_transit(&transit, ledger),
+                    Some(transit) => self.charge_transit(&transit, charges),
                     None if facts.questions_ns.is_empty()
                         && self.context.around.may_lack_steps(self.request) =>
                     {
-                        self.charge_quorum(ledger)
+                        self.charge_quorum(charges)
                     }
-                    None => ledger.add(network::late_read_index(self), self.state, ns),
+                    None => charges.add(network::late_read_index(self), self.state, ns),
                 }
             }
             WaitState::HopMailbox => {
                 let recorded = facts.hop_stays.iter().min_by_key(|wait| wait.wait_ns.abs_diff(ns));
-                self.charge_queue(&self.period, recorded, ledger);
+                self.charge_queue(&self.period, recorded, charges);
             }
-            WaitState::Mailbox => self.charge_queue(&self.period, facts.stay.as_ref(), ledger),
-            _ => self.charge_queue(&self.period, None, ledger),
+            WaitState::Mailbox => self.charge_queue(&self.period, facts.stay.as_ref(), charges),
+            _ => self.charge_queue(&self.period, None, charges),
         }
     }
 
@@ -195,7 +195,7 @@ impl<'a> Wait<'a> {
         &self,
         queued: &Period,
         recorded: Option<&MailboxWait>,
-        ledger: &mut Ledger,
+        charges: &mut Charges,
     ) {
         let mut rest_ns = overlap(queued, &self.period);
         if !self.matters(rest_ns) {
@@ -208,12 +208,12 @@ impl<'a> Wait<'a> {
             });
         let store = recorded.and_then(|wait| wait.store).or(self.request.facts.store);
         let Some(store) = store.filter(|_| !is_accounted) else {
-            return ledger.add(threads::recorded_cause(self, recorded), self.state, rest_ns);
+            return charges.add(threads::recorded_cause(self, recorded), self.state, rest_ns);
         };
 
-        self.charge_store(store, queued, &mut rest_ns, ledger);
+        self.charge_store(store, queued, &mut rest_ns, charges);
         if self.matters(rest_ns) {
-            ledger.add(threads::queued(self, store, queued), self.state, rest_ns);
+            charges.add(threads::queued(self, store, queued), self.state, rest_ns);
         }
     }
 
@@ -223,7 +223,7 @@ impl<'a> Wait<'a> {
         store: i64,
         period: &Period,
         rest_ns: &mut u64,
-        ledger: &mut Ledger,
+        charges: &mut Charges,
     ) {
         let Some(timeline) = self.timelines.store(store) else { return };
 
@@ -241,13 +241,13 @@ impl<'a> Wait<'a> {
             let ns = part.ns.min(*rest_ns);
             *rest_ns -= ns;
             if ns > 0 {
-                ledger.add(threads::activity_cause(self, &part.activity), self.state, ns);
+                charges.add(threads::activity_cause(self, &part.activity), self.state, ns);
             }
         }
     }
 
     /// Charges the time by which a message was late: to its receiver, its sender, or the link.
-    pub(super) fn charge_transit(&self, transit: &Transit, ledger: &mut Ledger) {
+    pub(super) fn charge_transit(&self, transit: &Transit, charges: &mut Charges) {
         let ((sender, receiver), Period { start, end }) = (transit.link, transit.period.clone());
         let normal_ns =
             self.normal(self.timelines.links.get(transit.link).map(|link| link.normal_ns));
@@ -260,12 +260,12 @@ impl<'a> Wait<'a> {
             return;
         }
 
-        self.charge_store(receiver, &overdue, &mut rest_ns, ledger);
+        self.charge_store(receiver, &overdue, &mut rest_ns, charges);
         if !transit.has_send_time {
-            self.charge_store(sender, &unsent, &mut rest_ns, ledger);
+            self.charge_store(sender, &unsent, &mut rest_ns, charges);
         }
         if self.matters(rest_ns) {
-            ledger.add(network::by_exclusion(self, transit, &overdue), self.state, rest_ns);
+            charges.add(network::by_exclusion(self, transit, &overdue), self.state, rest_ns);
         }
     }
 

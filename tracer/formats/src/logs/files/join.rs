@@ -13,7 +13,7 @@ use crate::logs::records::attributes::{INSTANCE, is_of_log};
 
 /// Matching tolerance in nanoseconds. Logs have millisecond timestamps, and the server span starts
 /// shortly before.
-const NEAR_NS: u64 = 5_000_000;
+const TOLERANCE_NS: u64 = 5_000_000;
 
 /// The server span of a request to the store.
 struct ServerSpan<'a> {
@@ -61,14 +61,14 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
         }
 
         let of = resource(request).and_then(node);
-        let from_ns = request.start_ns.saturating_sub(NEAR_NS);
+        let from_ns = request.start_ns.saturating_sub(TOLERANCE_NS);
         let first = servers.partition_point(|server| server.start_ns < from_ns);
         let near = servers.iter().skip(first);
-        let near =
-            near.take_while(|server| server.start_ns <= request.start_ns.saturating_add(NEAR_NS));
+        let near = near
+            .take_while(|server| server.start_ns <= request.start_ns.saturating_add(TOLERANCE_NS));
         let found = near
             .filter(|server| server.node.is_none() || server.node == of)
-            .filter(|server| server.end_ns.saturating_add(NEAR_NS) >= request.end_ns)
+            .filter(|server| server.end_ns.saturating_add(TOLERANCE_NS) >= request.end_ns)
             .filter(|server| !taken.contains(&server.id))
             .min_by_key(|server| server.end_ns.abs_diff(request.end_ns));
         if let Some(server) = found {

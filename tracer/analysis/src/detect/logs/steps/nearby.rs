@@ -12,7 +12,7 @@ use crate::detect::logs::node_log::NodeLog;
 use crate::results::evidence::Evidence;
 
 /// An event within this many nanoseconds of a wait may be its cause.
-pub(super) const NEAR_NS: u64 = 1_000_000_000;
+pub(super) const WAIT_MARGIN_NS: u64 = 1_000_000_000;
 /// TiKV's default election timeout at its longest, in nanoseconds. A leader change explains no
 /// longer wait.
 const ELECTION_NS: u64 = 20_000_000_000;
@@ -54,7 +54,7 @@ impl Case<'_> {
         kind: impl Into<EventKind> + Copy,
         text: &str,
     ) -> Option<Evidence> {
-        let window = self.window().wider(NEAR_NS, NEAR_NS);
+        let window = self.window().wider(WAIT_MARGIN_NS, WAIT_MARGIN_NS);
         let (node, event) = self.find(kind, window, |node, event| self.concerns(node, event))?;
         let took = event.took_ns.map(|ns| format!(", {}", write_duration(ns)));
         Some(node.cite(event, format!("{text}{}", took.unwrap_or_default())))
@@ -62,7 +62,7 @@ impl Case<'_> {
 
     /// Cites a leader change near the wait that concerns the request.
     pub(super) fn leader_change(&self) -> Option<Evidence> {
-        let window = self.window().wider(NEAR_NS, NEAR_NS);
+        let window = self.window().wider(WAIT_MARGIN_NS, WAIT_MARGIN_NS);
         self.leader_change_in(window, |node, event| self.concerns(node, event))
     }
 
@@ -78,7 +78,7 @@ impl Case<'_> {
         };
         let is_rejected = |node: &NodeLog, transfer: &Event| {
             let mut rejections =
-                node.during(TRANSFER_REJECTED, node, Window::new(transfer.end_ns, NEAR_NS));
+                node.during(TRANSFER_REJECTED, node, Window::new(transfer.end_ns, WAIT_MARGIN_NS));
             rejections.any(|rejection| rejection.region == transfer.region)
         };
         let (node, event) = LEADER_CHANGES.into_iter().find_map(|kind| {

@@ -5,7 +5,7 @@ use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
 
 use super::Case;
-use super::nearby::NEAR_NS;
+use super::nearby::WAIT_MARGIN_NS;
 use crate::detect::logs::event_findings::region_name;
 use crate::detect::logs::events::{Event, Window};
 use crate::results::cause::Cause;
@@ -109,7 +109,7 @@ impl Case<'_> {
     /// Explains a learner's wait for its applied index.
     pub(super) fn apply_wait(&self) -> Diagnosis {
         let node = &self.logged.node.name;
-        let window = self.window().wider(NEAR_NS, 0);
+        let window = self.window().wider(WAIT_MARGIN_NS, 0);
         let waiting =
             self.find(EventKind::Named("learner wait"), window, |own, _| own.name.name == *node);
         let region = waiting.and_then(|(_, event)| event.region).or(self.wait.region);
@@ -129,7 +129,7 @@ impl Case<'_> {
     /// Explains a learner's wait for the leader's ReadIndex response.
     pub(super) fn read_index_wait(&self) -> Diagnosis {
         let (node, window) = (&self.logged.node.name, self.window());
-        let after = Window::new(window.to_ns, 2 * NEAR_NS);
+        let after = Window::new(window.to_ns, 2 * WAIT_MARGIN_NS);
         let gave_up =
             self.find(Happening::UnavailableRegion, after, |own, _| own.name.name == *node);
         let Some(region) = self.wait.region.or(gave_up.and_then(|(_, event)| event.region)) else {
@@ -138,8 +138,9 @@ impl Case<'_> {
                 format!("a learner read on {node} waited for ReadIndex responses"),
             );
         };
-        let moved = self
-            .leader_change_in(window.wider(NEAR_NS, 0), |_, event| event.region == Some(region));
+        let moved = self.leader_change_in(window.wider(WAIT_MARGIN_NS, 0), |_, event| {
+            event.region == Some(region)
+        });
         let lost = format!("{node} got no ReadIndex response for region {region}");
         let during = format!("{lost} during a leader transfer");
         let diagnosis = moved.and_then(|line| self.by_line(line, Cause::LeaderChange, during));

@@ -4,7 +4,7 @@
 
 use raftlens_model::Happening;
 
-use super::{Case, MOMENT_NS, NEAR_NS};
+use super::{Case, EVIDENCE_MARGIN_NS, MOMENT_NS};
 use crate::detect::logs::events::Window;
 use crate::detect::logs::ground::Ground;
 use crate::detect::logs::node_log::NodeLog;
@@ -22,7 +22,7 @@ impl Case<'_> {
     }
 
     fn minute_around(&self) -> Window {
-        self.window.wider(6 * NEAR_NS, 6 * NEAR_NS)
+        self.window.wider(6 * EVIDENCE_MARGIN_NS, 6 * EVIDENCE_MARGIN_NS)
     }
 
     /// A member logged slow fsyncs during the request.
@@ -106,8 +106,11 @@ impl Case<'_> {
 
     /// Counts the gaps between heartbeats near the request. Each is logged once per follower.
     fn heartbeat_gaps(&self, leader: &NodeLog) -> u64 {
-        let late =
-            leader.during(Happening::LateHeartbeat, self.node, self.near().wider(NEAR_NS, NEAR_NS));
+        let late = leader.during(
+            Happening::LateHeartbeat,
+            self.node,
+            self.near().wider(EVIDENCE_MARGIN_NS, EVIDENCE_MARGIN_NS),
+        );
         let mut ends_ns: Vec<u64> = late.map(|event| event.end_ns).collect();
         ends_ns.dedup_by(|next, last| next.abs_diff(*last) <= MOMENT_NS);
         ends_ns.len() as u64

@@ -4,7 +4,7 @@ use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
 use raftlens_model::duration::write_duration;
 
-use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
+use super::{Case, EVIDENCE_MARGIN_NS, LATE_TIMER_NS, MOMENT_NS};
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::ground::{Ground, of_event};
 use crate::detect::logs::incidents::shutdown_before;
@@ -55,7 +55,7 @@ impl Case<'_> {
             return false;
         }
         // The initial members are added all at once.
-        let around = Window::new(added.end_ns, 0).wider(NEAR_NS, NEAR_NS);
+        let around = Window::new(added.end_ns, 0).wider(EVIDENCE_MARGIN_NS, EVIDENCE_MARGIN_NS);
         let all = node.events(Happening::MemberAdded).overlapping(around);
         let together =
             all.filter(|event| event.peer.as_deref() != Some(node.member())).take(2).count();
@@ -92,7 +92,8 @@ impl Case<'_> {
         let CutOff { lost, period } =
             self.logs.cut_off(node, self.window.to_ns.saturating_add(MOMENT_NS))?;
         let ground = self.trial().test_period(node, period.wider(ELECTION_TIMEOUT_NS, 0))?;
-        let peer = self.first(node, Happening::LostPeer, period.wider(2 * NEAR_NS, 0))?;
+        let peer =
+            self.first(node, Happening::LostPeer, period.wider(2 * EVIDENCE_MARGIN_NS, 0))?;
 
         let took = write_duration(period.to_ns.saturating_sub(period.from_ns));
         let summary =
@@ -256,7 +257,7 @@ impl Case<'_> {
 
     /// An isolated member kept campaigning and returned with a higher term, which deposed the leader.
     fn returned_member(&self, ground: &Ground) -> Option<Diagnosis> {
-        let window = self.window.wider(NEAR_NS, MOMENT_NS);
+        let window = self.window.wider(EVIDENCE_MARGIN_NS, MOMENT_NS);
         let (node, event) = self.candidates(Happening::LostLeader).find_map(|node| {
             let lost = self.first(node, Happening::LostLeader, window)?;
             lost.peer.as_deref().filter(|leader| *leader == node.member() && !leader.is_empty())?;
@@ -268,13 +269,13 @@ impl Case<'_> {
         })?;
 
         // A follower that heard nothing from a silent leader campaigns without having left.
-        let around = Window::new(event.end_ns, 0).wider(NEAR_NS, NEAR_NS / 2);
+        let around = Window::new(event.end_ns, 0).wider(EVIDENCE_MARGIN_NS, EVIDENCE_MARGIN_NS / 2);
         if node.events(Happening::LateHeartbeat).overlapping(around).next().is_some() {
             return None;
         }
 
         // A candidate that won had the votes of others, who had lost the leader too.
-        let after = Window::new(event.end_ns, NEAR_NS).wider(MOMENT_NS, 0);
+        let after = Window::new(event.end_ns, EVIDENCE_MARGIN_NS).wider(MOMENT_NS, 0);
         let mut elections = self
             .candidates(Happening::NewLeader)
             .flat_map(|node| node.events(Happening::NewLeader).overlapping(after));
@@ -296,7 +297,8 @@ impl Case<'_> {
     /// stall. `noticed_ns` is when a member first logged the election.
     fn why_leader_failed(&self, ground: &Ground, noticed_ns: Option<u64>) -> Option<Diagnosis> {
         let leader = self.leader?;
-        let (window, name) = (self.window.wider(NEAR_NS / 2, NEAR_NS / 2), self.name(leader));
+        let (window, name) =
+            (self.window.wider(EVIDENCE_MARGIN_NS / 2, EVIDENCE_MARGIN_NS / 2), self.name(leader));
 
         // What must be explained is the silence that made the followers time out.
         let silence =
@@ -322,7 +324,10 @@ impl Case<'_> {
         let late_ns = noticed.end_ns.checked_sub(elected_ns).filter(|ns| *ns >= LATE_TIMER_NS)?;
 
         // A process that started in between was not there to learn of it.
-        let between = Window { from_ns: elected_ns.saturating_sub(NEAR_NS), to_ns: noticed.end_ns };
+        let between = Window {
+            from_ns: elected_ns.saturating_sub(EVIDENCE_MARGIN_NS),
+            to_ns: noticed.end_ns,
+        };
         let of_leader = |cause, what: &str, line| {
             let summary = format!("the leader, {name}, {what}");
             Diagnosis::likely(ground.clone(), cause, summary).cite([line]).on(name)

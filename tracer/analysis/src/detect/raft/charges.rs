@@ -29,19 +29,19 @@ impl Charge {
 
 /// The charges of a request, or of one of its waits.
 #[derive(Default)]
-pub(super) struct Ledger {
-    pub(super) charges: Vec<Charge>,
+pub(super) struct Charges {
+    pub(super) all: Vec<Charge>,
 }
 
-impl Ledger {
+impl Charges {
     /// Adds a charge, or its time to one with the same cause, place and wait state.
     pub(super) fn add(&mut self, blame: Blame, state: WaitState, ns: u64) {
         let known = self
-            .charges
+            .all
             .iter_mut()
             .find(|charge| charge.state == state && charge.blame.is_same(&blame));
         let Some(known) = known else {
-            return self.charges.push(Charge { blame, state, ns });
+            return self.all.push(Charge { blame, state, ns });
         };
 
         if (blame.confidence, ns) > (known.blame.confidence, known.ns) {
@@ -50,15 +50,15 @@ impl Ledger {
         known.ns = known.ns.saturating_add(ns);
     }
 
-    pub(super) fn append(&mut self, other: Ledger) {
-        for Charge { blame, state, ns } in other.charges {
+    pub(super) fn append(&mut self, other: Charges) {
+        for Charge { blame, state, ns } in other.all {
             self.add(blame, state, ns);
         }
     }
 
     /// Returns the nanoseconds of the charges that `is_counted` accepts.
     pub(super) fn sum_ns(&self, is_counted: impl Fn(&Blame) -> bool) -> u64 {
-        let counted = self.charges.iter().filter(|charge| is_counted(&charge.blame));
+        let counted = self.all.iter().filter(|charge| is_counted(&charge.blame));
         counted.fold(0, |sum, charge| sum.saturating_add(charge.ns))
     }
 
@@ -72,7 +72,7 @@ impl Ledger {
 
     /// Returns the main place of the cause with the most time, and the time of that whole cause.
     pub(super) fn largest(&self) -> Option<Charge> {
-        let main = self.charges.iter().min_by_key(|charge| {
+        let main = self.all.iter().min_by_key(|charge| {
             let place_ns = self.sum_ns(|blame| blame.is_same(&charge.blame));
             Reverse((self.cause_ns(charge), place_ns, charge.ns))
         })?;
