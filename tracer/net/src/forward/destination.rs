@@ -217,7 +217,7 @@ impl Address {
             return Err(format!("unsupported scheme {scheme}; expected an address {example}"));
         }
         if authority.as_str().contains('@') {
-            return Err("the endpoint must not contain a password: set destination in \
+            return Err("the endpoint must not contain a password: set credentials in \
                         OTEL_EXPORTER_OTLP_HEADERS, as authorization=..."
                 .to_owned());
         }
