@@ -19,9 +19,12 @@ BUILD = $(ROCKSDB) && $(CARGO)
 
 # Every test target selects the same profile, packages and features, so that nothing is compiled twice.
 TESTED := --profile ci --locked --workspace --features rocksdb,raftlens-store/sim
-TEST = $(BUILD) test $(TESTED)
+# Without the wrapper, the unit tests of a crate would optimize a second copy of that crate.
+WRAPPER := $(CURDIR)/.ci/rustc-wrapper
+TEST_ENV = $(ROCKSDB) && export RUSTC_WORKSPACE_WRAPPER="$(WRAPPER)"
+TEST = $(TEST_ENV) && $(CARGO) test $(TESTED)
 # Runs a script of .ci/, which gets the test command in CARGO_TEST.
-TEST_SCRIPT = $(ROCKSDB) && CARGO_TEST="$(CARGO) test $(TESTED)" sh
+TEST_SCRIPT = $(TEST_ENV) && CARGO_TEST="$(CARGO) test $(TESTED)" sh
 # The CLI as the tests run it; `test-cli` builds it.
 RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 # Name filters of the sweeps, of which `test` runs the first cases and `test-full` all.
@@ -241,6 +244,7 @@ bench-reads: setup
 env: setup
 	@CARGO="$(CARGO)" sh .ci/rocksdb
 	@echo "export CARGO_TARGET_DIR='$(CARGO_TARGET_DIR)'"
+	@echo "export RUSTC_WORKSPACE_WRAPPER='$(WRAPPER)'"
 	@[ -z "$(PROTOC)" ] || echo "export PROTOC='$(PROTOC)'"
 
 ## Install missing build dependencies.
