@@ -56,7 +56,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 
 .PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: test-oldest-deps check-release package test-dist
+.PHONY: test-new-rows test-oldest-deps check-release package test-dist
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
@@ -87,7 +87,7 @@ test-prometheus: setup
 	@$(TEST_SCRIPT) .ci/prometheus
 
 ## Run `test`, the long tests, and the tests of the packages outside the workspace.
-test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-oldest-deps test-go test-openraft test-prost
+test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-oldest-deps test-new-rows test-go test-openraft test-prost
 	$(TEST) --tests -- --include-ignored --skip mutants:: $(SWEEPS) $(LONG_TESTS)
 
 ## Disable each safety rule in turn, and check that the simulator's random search notices. `test` has a
@@ -103,6 +103,12 @@ test-hosts: setup
 test-oldest-deps: setup
 	$(CARGO) run --locked --manifest-path tests/oldest-deps/Cargo.toml --target-dir "$(CARGO_TARGET_DIR)/oldest-deps" \
 		-- "$(CARGO_TARGET_DIR)/oldest-deps/flow.dot"
+
+## Check that a row is all that a new stage or cause needs. The binary with such rows is unoptimized, and
+## no other test runs it.
+test-new-rows: setup
+	$(CARGO) test --profile dev --locked -p raftlens -p raftlens-analysis --features raftlens-analysis/example-rows \
+		--test cli new_rows:: -- --ignored
 
 ## Test the openraft adapter, with each version that it admits.
 test-openraft: setup

@@ -1,6 +1,7 @@
 //! A row is all that the outputs need of a new stage or a new cause.
 //!
-//! The feature `example-rows`, which only tests enable, adds one to each table. No other code names them.
+//! The feature `example-rows` adds one to each table. Only `make test-new-rows` enables it, so the binary
+//! of the other tests has no such rows. No other code names them.
 
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Span, SpanId};
@@ -57,6 +58,7 @@ fn parents_in_jaeger(export: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs the feature example-rows: make test-new-rows"]
 fn a_new_stage_is_in_the_svg_and_in_the_jaeger_export() {
     let sandbox = simulated();
     let report = sandbox.json(&["slow", RUN])["findings"].clone();
@@ -78,6 +80,7 @@ fn a_new_stage_is_in_the_svg_and_in_the_jaeger_export() {
 }
 
 #[test]
+#[ignore = "needs the feature example-rows: make test-new-rows"]
 fn a_span_without_a_row_is_no_stage() {
     let sandbox = simulated();
     write_with_child(&sandbox, "propose", "other_function");
@@ -88,6 +91,7 @@ fn a_span_without_a_row_is_no_stage() {
 }
 
 #[test]
+#[ignore = "needs the feature example-rows: make test-new-rows"]
 fn a_new_cause_is_in_every_output() {
     const LABEL: &str = "example_cause";
     const ADVICE: &str = "follow the example advice";
