@@ -26,6 +26,7 @@
 //!
 //! If that is all you need, depend on `raftlens-record` with the feature `recorder`, and on
 //! `raftlens-graph`. They have the same items, and compile neither the analysis nor the readers.
+//! `raftlens-chart` does all of this in one line.
 //!
 //! # Analyze, print, draw
 //!

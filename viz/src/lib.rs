@@ -18,7 +18,7 @@
 //! ```
 //!
 //! If that is all you need, depend on `raftlens-graph`. It has the same items, and compiles neither the
-//! analysis nor the readers.
+//! analysis nor the readers. To draw your own program with one line, use `raftlens-chart`.
 //!
 //! # Other graphs
 //!

@@ -4,6 +4,18 @@
 //! spans into trees. [`view`] abstracts over full spans and the compact records of a stream. [`WaitState`]
 //! and [`Happening`] name what delays a request or a node.
 //!
+//! ```
+//! use raftlens_model::assemble::Assembly;
+//! use raftlens_model::{Span, SpanId, TraceSet};
+//!
+//! let root = Span { span_id: SpanId(1), end_ns: 900, ..Span::default() };
+//! let child = Span { span_id: SpanId(2), parent_span_id: Some(SpanId(1)), end_ns: 600, ..Span::default() };
+//! let traces = TraceSet { resources: Vec::new(), spans: vec![root, child] };
+//!
+//! let assembly = Assembly::new(&traces);
+//! assert_eq!((assembly.children(0), assembly.self_ns(0)), (&[1][..], 300));
+//! ```
+//!
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.
 

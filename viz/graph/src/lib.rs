@@ -3,6 +3,22 @@
 //! [`FlowGraph::call_flow`] turns spans into a graph, and [`draw`] writes that as SVG or DOT. The crate
 //! `raftlens-record` supplies the spans of your own program.
 //!
+//! ```
+//! use raftlens_graph::{DrawOptions, FlowGraph, Format, draw};
+//! # let file = "checkout:pay: close time.busy=9ms time.idle=0ns\n\
+//! #     checkout: close time.busy=10ms time.idle=0ns\n".as_bytes();
+//!
+//! let spans = raftlens_formats::format::read(file)?.traces;
+//! let graph = FlowGraph::call_flow(&spans, &Default::default())?;
+//!
+//! let svg = draw(&graph, &DrawOptions::default())?;
+//! let dot = draw(&graph, &DrawOptions { format: Format::Dot, ..Default::default() })?;
+//! assert!(svg.contains(">pay<") && dot.starts_with("digraph"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! To draw your own program with one line, use `raftlens-chart`.
+//!
 //! This crate is the part of `raftlens-viz` that compiles no analysis and no reader of trace files.
 //! Items hidden from these docs serve that crate and may change in any release.
 //!

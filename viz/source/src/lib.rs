@@ -1,5 +1,11 @@
 //! Reads Rust source, and resolves its calls with types inferred from syntax. Nothing is compiled.
 //!
+//! ```
+//! let source = raftlens_source::read(&["src".into()], &Default::default())?;
+//! assert!(!source.functions.is_empty() && !source.calls.is_empty());
+//! # Ok::<(), raftlens_source::SourceError>(())
+//! ```
+//!
 //! This crate is part of `raftlens-viz`, whose module `from_source` is the interface and describes the
 //! accuracy. It knows nothing of charts, so it compiles in parallel with their layout. Items hidden
 //! from these docs serve `raftlens-graph`, and may change in any release.
