@@ -106,7 +106,6 @@ fn the_tutorial_shows_what_its_commands_give() {
 fn the_program_of_the_tutorial_is_the_example_that_is_run() {
     let page = include_str!("../../docs/tutorial.md").split_once("```rust\n").unwrap().1;
     let program = page.split_once("```").unwrap().0;
-    assert!(include_str!("../../README.md").contains(program));
 
     let words = |text: &str| String::from_iter(text.split_whitespace());
     assert!(

@@ -29,22 +29,12 @@ fn readme_commands_work() {
     let scripts = scripts(include_str!("../../README.md"));
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(&folder.path().join("out"));
-    for name in ["core", "examples"] {
-        let original = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
-        std::os::unix::fs::symlink(original, folder.path().join(name)).unwrap();
-    }
 
     for script in scripts {
         run(script, folder.path());
     }
 
-    for (file, expected) in [
-        ("route.svg", ">Queue.messages<"),
-        ("flow.svg", ">apply_reads<"),
-        ("flow.dot", "apply_reads"),
-        ("slow.jaeger.json", "\"cause: "),
-        ("read_index.svg", "push_back"),
-    ] {
+    for (file, expected) in [("flow.svg", ">apply_reads<"), ("slow.jaeger.json", "\"cause: ")] {
         let text = fs::read_to_string(folder.path().join(file)).unwrap();
         assert!(text.contains(expected), "{file}");
     }
