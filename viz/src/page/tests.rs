@@ -362,11 +362,14 @@ fn the_first_requests_of_a_stream_are_slow_once_that_is_known() {
     let mut later = shop(100);
     let first =
         TraceSet { resources: later.resources.clone(), spans: later.spans.drain(6..8).collect() };
+    let id = first.spans[0].trace_id.to_string();
     let mut page = Page::live("shop");
     page.add(first);
-    assert!(!page.content().requests[0].is_slow);
+    assert!(!page.content().find(&id).unwrap().is_slow);
+
     page.add(later);
-    assert!(page.content().requests[0].reason.is_some() && page.content().requests[0].is_kept);
+    assert!(page.content().find(&id).unwrap().reason.is_some());
+    assert!(page.content().find(&id).unwrap().is_kept);
     assert_eq!(parse(&page.overview())["live"]["slow"], 10);
 }
 
