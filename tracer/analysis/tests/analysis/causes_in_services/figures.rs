@@ -104,3 +104,28 @@ fn a_component_with_most_of_the_excess_time_is_a_finding_without_any_pattern() {
     assert_eq!(found[0].component.to_string(), "store SELECT crates");
     assert!(found.iter().map(|finding| finding.share).sum::<f64>() <= 1.0);
 }
+
+#[test]
+fn the_median_of_outliers_is_not_given_as_that_of_an_attribute() {
+    // Only SET calls fsync, and one in five of those stalls. The median of SET is that of a normal call.
+    let mut run = Run::new();
+    for number in 0..600 {
+        let (trace, at_us) = (u128::from(number) + 1, number * 100_000);
+        let is_set = number % 3 == 0;
+        let parsed_us = at_us + run.about(1_000);
+        let fsync_us = run.about(if number % 15 == 0 { 60_000 } else { 3_000 });
+        let end_us = if is_set { parsed_us + fsync_us } else { parsed_us };
+
+        let command = [("cmd", if is_set { "SET" } else { "GET" })];
+        let root =
+            run.span(trace, (0, "command", SpanKind::Server, None, (at_us, end_us)), &command);
+        if is_set {
+            run.span(trace, (0, "fsync", SpanKind::Internal, Some(root), (parsed_us, end_us)), &[]);
+        }
+    }
+
+    let found = run.findings();
+    let headline = &found[0].headline;
+    assert!(headline.contains("in 40 of 200 calls"), "{headline}");
+    assert!(headline.ends_with("associated with cmd=SET"), "{headline}");
+}

@@ -252,6 +252,17 @@ impl Text<'_> {
                             1 => " or 1 more value".to_owned(),
                             values => format!(" or {values} more values"),
                         };
+
+                        // Outliers take their attribute from a merged candidate, and keep their own figures.
+                        if candidate.basis == Basis::Outliers && effect.key != ComponentKey::REQUEST
+                        {
+                            let all = count + others;
+                            let text = format!(
+                                "{place} takes {after} in {count} of {all} calls, {before} in the others; associated with {predicate}{more}"
+                            );
+                            return (label, text);
+                        }
+
                         // If only some of those calls are slow, their median does not show it.
                         let [others_ns, own_ns] = effect.latency.map(|group| group.p50_ns as f64);
                         let change = match own_ns - others_ns >= effect.shift_ns / 2.0 {
