@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::json;
 
-/// What a subcommand wrote, each without line breaks and alignment.
+/// The outputs of a subcommand, each without line breaks and alignment.
 struct Output {
     report: String,
     warnings: String,

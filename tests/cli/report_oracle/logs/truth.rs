@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 /// A pause of more than this ends a burst, as the manual says.
 const BURST_GAP_MS: u64 = 30_000;
 
-/// What was injected to delay a request. Requests with one delay are one finding.
+/// The fault that was injected to delay a request. Requests with one delay are one finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Delay {
     /// The label of the cause, if the log shows one.

@@ -20,7 +20,7 @@ const STEPS: [[&str; 4]; 4] = [
     ["scout", "bait", "shake", "rehouse"],
 ];
 
-/// How the instrumentation tells the routes apart.
+/// The way in which the instrumentation records a request's route.
 #[derive(Clone, Copy, PartialEq)]
 enum Naming {
     /// The root span is named `GET /hives`.
@@ -43,7 +43,7 @@ pub(super) struct Step {
     has_failed: bool,
 }
 
-/// A request, which runs its steps one after another and does nothing else.
+/// A request, which runs its steps sequentially and does nothing else.
 pub(super) struct Request {
     pub(super) number: u64,
     route: &'static str,
@@ -184,7 +184,7 @@ struct Trace {
     spans: Vec<Value>,
 }
 
-/// What a span has besides its times.
+/// The properties of a span other than its times.
 struct Identity<'a> {
     service: &'a str,
     name: &'a str,

@@ -6,7 +6,7 @@ use crate::results::figures::{date, dated_time_range, time_of_day};
 
 const DAY_NS: u64 = 86_400_000_000_000;
 
-/// How much of a date the input states.
+/// The parts of a date that the input states.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateStyle {

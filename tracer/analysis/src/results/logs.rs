@@ -60,7 +60,7 @@ pub struct LogReport {
     pub(crate) clusters: Vec<MeasuredCluster>,
     /// Whether the logs have times, and none of them is in the selected period.
     pub(crate) is_period_empty: bool,
-    /// How much of their dates the logs state, if they have timestamps.
+    /// The parts of their dates that the logs state, if they have timestamps.
     pub(crate) date_style: DateStyle,
     /// Whether a dump counts slow or failed operations.
     pub(crate) has_troubled_dump: bool,

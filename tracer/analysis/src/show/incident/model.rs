@@ -18,7 +18,7 @@ pub struct Incident {
     pub subtitle: Vec<String>,
     /// The period that is drawn; empty for dumps, which have no timestamps.
     pub time_ns: Range<u64>,
-    /// How much of its date the input states.
+    /// The parts of its date that the input states.
     pub date_style: DateStyle,
     /// The requests of the finding, of other findings, and the rest, as far as there are any.
     pub requests: Vec<Requests>,

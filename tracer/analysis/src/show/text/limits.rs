@@ -25,7 +25,7 @@ pub(super) struct Limits {
     pub(super) has_budgets: bool,
     /// Findings that are named in a line each. The rest is counted.
     pub(super) other_findings: usize,
-    /// Whether a finding with a cause is told in full after a larger one without.
+    /// Whether a finding with a cause is reported in full after a larger finding without a cause.
     pub(super) has_second_finding: bool,
 }
 
