@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use std::process::{Command, Output};
 
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
+use raftlens_test_support::ports::reserved_address;
 use raftlens_test_support::prometheus::Prometheus;
 use raftlens_test_support::tikv_metrics::{self, HEALTHY, Store};
 use serde_json::Value;
@@ -197,7 +198,7 @@ fn a_partial_answer_is_reported_with_the_finding_on_tikv() {
     }
 
     // Nothing listens on the port of the remote storage.
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let closed = reserved_address();
     let config = format!("remote_read: [{{url: 'http://{closed}/read', read_recent: true}}]");
     let directory = tempfile::tempdir().unwrap();
     let server =

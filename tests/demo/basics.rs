@@ -5,6 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use raftlens_test_support::ports::reserved_address;
+
 use crate::shared_run::demo;
 
 /// Returns the command with its own temporary directory.
@@ -275,8 +277,7 @@ fn a_data_directory_with_other_files_is_rejected() {
 
 #[test]
 fn traces_are_drawn_when_the_collector_is_unreachable() {
-    // A port that was free a moment ago, and has no listener now.
-    let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = reserved_address();
     let folder = tempfile::tempdir().unwrap();
     let output = raftlens(folder.path())
         .args(["demo", "--out", "out", "--jaeger", &format!("http://{address}")])

@@ -3,10 +3,12 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+use raftlens_test_support::ports::reserved_address;
 
 use crate::proxy::Proxy;
 
@@ -95,20 +97,11 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts the members, and waits until they agree on a leader.
     pub(crate) fn start(edition: &Edition, folder: &Path, size: usize) -> io::Result<Cluster> {
-        // Keep these ports bound until the proxies have their own.
-        let held: io::Result<Vec<_>> =
-            (0..2 * size).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect();
-        let held = held?;
-        let ports: io::Result<Vec<_>> = held
-            .iter()
-            .map(|listener| listener.local_addr().map(|address| address.port()))
-            .collect();
-        let ports = ports?;
+        let ports: Vec<u16> = (0..2 * size).map(|_| reserved_address().port()).collect();
         let mut proxies = Vec::new();
         for port in &ports[..size] {
             proxies.push(Proxy::start(*port)?);
         }
-        drop(held);
         let url = |port: u16| format!("http://127.0.0.1:{port}");
         let peers: Vec<String> = proxies
             .iter()

@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use raftlens_test_support::ports::reserved_address;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::live::{JaegerQuery, LiveError};
 use raftlens_tracer::model::TraceSet;
@@ -151,10 +152,8 @@ fn exchange(port: u16, request: &str, body: &[u8]) -> Vec<u8> {
 
 impl Ports {
     fn free() -> Ports {
-        // Bind them all at once, so that they differ.
-        let held = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [otlp_grpc, otlp_http, query_http, query_grpc] =
-            held.map(|listener| listener.local_addr().unwrap().port());
+            [(); 4].map(|()| reserved_address().port());
         Ports { otlp_grpc, otlp_http, query_http, query_grpc }
     }
 

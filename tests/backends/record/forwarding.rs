@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use raftlens_test_support::ports::reserved_address;
+
 use super::encrypted::encrypted;
 use super::recorder::{Recorder, ids, post, post_json, post_spans, raftlens};
 use crate::spans::read;
@@ -11,7 +13,8 @@ use crate::spans::read;
 #[test]
 fn what_was_acknowledged_reaches_the_backend_through_kills() {
     let (near, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let mut backend = Recorder::start(far.path(), &[]);
+    let listen = format!("http={}", reserved_address());
+    let mut backend = Recorder::start(far.path(), &["--listen", &listen]);
     let to = format!("http://{}", backend.http);
     let mut sent = BTreeSet::new();
     for round in 0..4_u64 {
@@ -25,7 +28,6 @@ fn what_was_acknowledged_reaches_the_backend_through_kills() {
             backend.child.wait().unwrap();
         }
         if round == 2 {
-            let listen = format!("http={}", backend.http);
             backend = Recorder::start(far.path(), &["--listen", &listen]);
         }
         if round < 3 {

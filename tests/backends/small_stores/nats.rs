@@ -3,12 +3,12 @@
 
 use std::env;
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use raftlens_test_support::ports::reserved_address;
 use serde_json::Value;
 
 use crate::proxy::Proxy;
@@ -34,13 +34,10 @@ struct Cluster(Vec<Member>);
 
 impl Cluster {
     fn start(program: &Path, directory: &Path) -> Cluster {
-        // Keep these ports bound until the proxies have their own.
-        let held = [(); 6].map(|()| TcpListener::bind(("127.0.0.1", 0)).unwrap());
-        let ports = held.each_ref().map(|listener| listener.local_addr().unwrap().port());
+        let ports = [(); 6].map(|()| reserved_address().port());
         let proxies = [0, 1, 2].map(|at| Proxy::start(ports[at]).unwrap());
         let routes =
             proxies.each_ref().map(|proxy| format!("nats://127.0.0.1:{}", proxy.port)).join(",");
-        drop(held);
         fs::create_dir_all(directory).unwrap();
         let member = |(at, proxy): (usize, Proxy)| {
             let name = format!("n{}", at + 1);

@@ -2,12 +2,13 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use raftlens_test_support::ports::reserved_address;
 use serde_json::{Value, json};
 
 use crate::proxy::Proxy;
@@ -101,16 +102,9 @@ impl Servers {
         directory: &Path,
         is_json: bool,
     ) -> io::Result<Servers> {
-        // Keep these ports bound until the proxies have their own.
-        let held =
-            (0..9).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect::<io::Result<Vec<_>>>()?;
-        let ports = held
-            .iter()
-            .map(|held| Ok(held.local_addr()?.port()))
-            .collect::<io::Result<Vec<_>>>()?;
+        let ports = [(); 9].map(|()| reserved_address().port());
         let proxies =
             ports.chunks(3).map(|own| Proxy::start(own[1])).collect::<io::Result<Vec<_>>>()?;
-        drop(held);
         let mut servers = Servers {
             program,
             directory: directory.to_owned(),

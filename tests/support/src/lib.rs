@@ -4,6 +4,7 @@
 
 pub mod edge_case_traces;
 pub mod etcd_metrics;
+pub mod ports;
 pub mod prometheus;
 pub mod random_traces;
 pub mod realistic_spans;

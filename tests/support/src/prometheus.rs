@@ -2,10 +2,12 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+use crate::ports::reserved_address;
 
 /// A server, which ends when it is dropped. `prometheus` and `promtool` must be in `PATH`.
 pub struct Prometheus {
@@ -35,7 +37,7 @@ impl Prometheus {
         let imported = import.current_dir(directory).output().unwrap();
         assert!(imported.status.success(), "{}", String::from_utf8_lossy(&imported.stderr));
 
-        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let address = reserved_address();
         let mut command = Command::new("prometheus");
         command.args([
             "--config.file=prometheus.yml",

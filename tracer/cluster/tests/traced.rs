@@ -10,6 +10,7 @@ use raftlens_analysis::analysis::inputs::defects;
 use raftlens_analysis::analysis::{Analysis, Cause, Finding, Options, Place, Population};
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
 use raftlens_record::recorder::FlightRecorder;
+use raftlens_test_support::ports::reserved_address;
 use tempfile::TempDir;
 use tokio::sync::{Mutex, MutexGuard};
 use tracing::Instrument as _;
@@ -164,7 +165,7 @@ async fn a_stopped_leader_is_named_beside_a_logger() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recording_that_is_not_delivered_is_returned_and_saved() {
     let (_turn, data) = (TURN.lock().await, tempfile::tempdir().unwrap());
-    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let closed = reserved_address();
     let config = ClusterConfig::new(data.path(), Vec::new());
     let cluster =
         raftlens_cluster::start_with_otlp(config, &format!("http://{closed}")).await.unwrap();

@@ -1,11 +1,12 @@
 //! OTLP over gRPC out of programs of every kind: with no runtime, inside one of one thread, with a
 //! receiver that is not there, and with one that comes back.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::Path;
 
 use raftlens_net::receiver::{Listen, Receiver, Settings};
 use raftlens_record::{ExportError, InitError, init};
+use raftlens_test_support::ports::reserved_address;
 use tokio::runtime::{Builder, Runtime};
 use tracing::subscriber::{self, NoSubscriber};
 use tracing::{Dispatch, dispatcher};
@@ -28,13 +29,9 @@ fn any_port() -> SocketAddr {
     "127.0.0.1:0".parse().unwrap()
 }
 
-fn free_address() -> SocketAddr {
-    TcpListener::bind(any_port()).unwrap().local_addr().unwrap()
-}
-
 #[test]
 fn a_receiver_that_is_gone_costs_spans_and_not_the_program() {
-    let address = free_address();
+    let address = reserved_address();
     let (subscriber, guard) =
         init().memory().otlp_grpc(format!("http://{address}")).build().unwrap();
     dispatcher::with_default(&Dispatch::new(subscriber), || {

@@ -7,6 +7,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
 use raftlens_record::{ExportError, InitError, TraceContext, init};
+use raftlens_test_support::ports::reserved_address;
 use tracing::{Dispatch, dispatcher};
 
 /// Answers every request with 200 and passes on its path and body.
@@ -140,8 +141,7 @@ fn spans_arrive_with_their_service_and_hand_overs_without_a_parent() {
 
 #[test]
 fn a_receiver_that_is_gone_costs_spans_and_not_the_program() {
-    // A port that was free a moment ago, and that nobody listens on.
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = reserved_address();
     let (subscriber, guard) = init().memory().otlp(format!("http://{address}")).build().unwrap();
     dispatcher::with_default(&Dispatch::new(subscriber), || {
         (0..3).for_each(|_| tracing::info_span!("read").in_scope(|| {}));

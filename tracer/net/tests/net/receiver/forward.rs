@@ -12,7 +12,8 @@ use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
 use prost14::Message as _;
 use raftlens_model::Value;
 use raftlens_net::forward::{ForwardError, Forwarding, Relay, Signal, SignalCounts, StartError};
-use raftlens_net::receiver::{Receiver, Settings};
+use raftlens_net::receiver::Settings;
+use raftlens_test_support::ports::reserved_address;
 use tokio::runtime::Runtime;
 
 use super::client::{post, send};
@@ -123,10 +124,7 @@ fn both_protocols_bring_spans_to_a_backend_and_into_the_file() {
 #[test]
 fn undelivered_spans_are_queued_and_delivered_once() {
     let directory = tempfile::tempdir().unwrap();
-    let backend = Running::start(|_| {});
-    let (address, place) = (backend.http(), backend.directory.path().to_owned());
-    let Running { runtime: backends, receiver, directory: _kept } = backend;
-    backends.block_on(receiver.stop()).unwrap();
+    let address = reserved_address();
     let runtime = runtime();
     let to = format!("http://{address}");
     let relay = start(&runtime, directory.path(), &to).unwrap();
@@ -138,14 +136,13 @@ fn undelivered_spans_are_queued_and_delivered_once() {
     let relay = start(&runtime, directory.path(), &to).unwrap();
     assert_eq!(traces(&relay).waiting_spans, 2);
     assert_eq!(post_spans(&relay, &[3]), 200);
-    let mut again = settings(&place);
-    again.listen.http = Some(address);
-    let again = backends.block_on(Receiver::start(again)).unwrap();
+
+    let backend = Running::start(|settings| settings.listen.http = Some(address));
     let counts = wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!((counts.spans, counts.stopped_by), (3, None));
     runtime.block_on(relay.stop()).unwrap();
-    backends.block_on(again.stop()).unwrap();
-    assert_eq!(names(&read(&place.join("out.otlp.jsonl"))), ["span 1", "span 2", "span 3"]);
+    let (_, arrived) = backend.stop();
+    assert_eq!(names(&arrived), ["span 1", "span 2", "span 3"]);
 }
 
 #[test]
@@ -153,7 +150,7 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
     let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
     // Two requests wait while nobody listens, and then go together.
-    let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let nobody = reserved_address();
     let relay = start(&runtime, directory.path(), &format!("http://{nobody}")).unwrap();
     assert_eq!([post_spans(&relay, &[1]), post_spans(&relay, &[2, 3])], [200, 200]);
     wait_for(&relay, |counts| counts.stopped_by.is_some());
@@ -197,7 +194,7 @@ fn other_signals_go_on_as_they_came() {
 fn a_full_queue_applies_backpressure() {
     let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
-    let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let nobody = reserved_address();
     let to = format!("http://{nobody}");
     let room = 2 * request(&[1]).encoded_len() as u64;
     let relay = start_with(&runtime, directory.path(), &to, |_, it| it.most_queue_bytes = room);
@@ -244,7 +241,7 @@ fn a_queue_of_format_1_is_delivered() {
 #[test]
 fn a_recorder_does_not_forward_to_itself() {
     let directory = tempfile::tempdir().unwrap();
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let free = reserved_address();
     let to = format!("http://localhost:{}", free.port());
     let started = start_with(&runtime(), directory.path(), &to, |settings, _| {
         settings.listen.http = Some(free);

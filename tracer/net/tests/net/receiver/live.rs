@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use raftlens_net::live::{Api, Fetched, JaegerQuery, LiveError};
+use raftlens_test_support::ports::reserved_address;
 
 /// Answers each request by its path, and remembers what was asked.
 fn serve(answer: fn(&str) -> Option<(u16, &'static str)>) -> (String, Arc<Mutex<Vec<String>>>) {
@@ -96,7 +97,7 @@ fn a_timeout_and_a_refused_connection_are_distinguished() {
     let (address, _) = serve(|_| None);
     let error = fetch(&address, "?service=shop&timeout=1ms").unwrap_err();
     assert!(matches!(error, LiveError::Timeout { .. }), "{error}");
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let free = reserved_address();
     let error = fetch(&format!("jaeger:http://{free}"), "?service=shop").unwrap_err();
     assert!(matches!(error, LiveError::Unreachable { .. }), "{error}");
 }

@@ -25,6 +25,7 @@ use raftlens_formats::format::{self, Format};
 use raftlens_model::TraceSet;
 use raftlens_net::receiver::{Counts, Reason, Receiver, ReceiverError, Settings};
 use raftlens_record::{Init, TraceContext, init};
+use raftlens_test_support::ports::reserved_address;
 use tokio::runtime::Runtime;
 use tonic::codec::CompressionEncoding;
 use tonic_types::StatusExt as _;
@@ -401,4 +402,17 @@ fn a_browser_may_not_use_a_foreign_host_on_loopback() {
     assert_eq!(running.receiver.foreign_host_requests(), 2);
     running.receiver.allow_host("TEST:4318");
     assert_eq!(status(from_page), 200);
+}
+
+#[test]
+fn a_reserved_port_is_bound_only_by_its_number() {
+    // Without the reservation, Linux reuses one of 50 ports about once in 150 binds.
+    let reserved = [(); 50].map(|()| reserved_address());
+    for _ in 0..2_000 {
+        let other = TcpListener::bind("127.0.0.1:0").unwrap();
+        assert!(!reserved.contains(&other.local_addr().unwrap()));
+    }
+
+    let running = Running::start(|settings| settings.listen.http = Some(reserved[0]));
+    assert_eq!(running.http(), reserved[0]);
 }
