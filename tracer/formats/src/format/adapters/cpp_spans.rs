@@ -15,10 +15,10 @@
 //!
 //! [`flat`]: crate::format::generic
 
-use super::printed_lines::LineReader;
 use crate::format::builder::Builder;
 use crate::format::generic::add_span;
 use crate::format::parse::interner::Interner;
+use crate::format::printed_lines::LineReader;
 use crate::format::probe::prefix::InputPrefix;
 use raftlens_model::{Attribute, Value};
 

@@ -1,9 +1,9 @@
 //! Reads spans printed with one field per line, such as `span_id = 01` or `Span ID: 01`. A span
 //! ends at a line without letters, or when one of its fields repeats.
 
-use super::printed_lines::{LineReader, plain};
 use crate::format::builder::Builder;
 use crate::format::generic::add_span;
+use crate::format::printed_lines::{LineReader, plain};
 use crate::format::probe::prefix::InputPrefix;
 use raftlens_model::{Attribute, Value, find};
 

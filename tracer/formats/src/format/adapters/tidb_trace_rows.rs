@@ -11,11 +11,11 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::printed_lines::LineReader;
 use super::tidb_trace::{SERVICE, name_of};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
+use crate::format::printed_lines::LineReader;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::time::values::{duration_ns, timestamp};
 use raftlens_model::conventions::SERVICE_NAME;

@@ -24,14 +24,11 @@ use crate::format::adapters::printed_spans::PrintedSpans;
 use crate::format::adapters::ruby_spans::RubySpans;
 use crate::format::adapters::saved_metrics::SavedMetrics;
 use crate::format::adapters::slow_log::SlowLog;
-use crate::format::adapters::span_log::SpanLog;
-use crate::format::adapters::span_text_log::{self, SpanTextLog};
 use crate::format::adapters::tidb_trace::TidbTrace;
 use crate::format::adapters::tidb_trace_rows::TidbTraceRows;
-use crate::format::adapters::tracing_forest::{self, TracingForest};
 use crate::format::adapters::{
     app_map, cpp_spans, field_lines, graphql_tracing, har, logfmt, playwright, printed_spans,
-    ruby_spans, span_log, tidb_trace, tidb_trace_rows,
+    ruby_spans, tidb_trace, tidb_trace_rows,
 };
 use crate::format::chrome::ChromeJson;
 use crate::format::file_format::Format;
@@ -47,6 +44,10 @@ use crate::format::probe::protobuf::{Framing, framing_of};
 use crate::format::reader::Reader;
 use crate::format::sources::{Sample, Sources, has_span_sign};
 use crate::format::table::TableOfSpans;
+use crate::format::tracing_log;
+use crate::format::tracing_log::forest::TracingForest;
+use crate::format::tracing_log::json::SpanLog;
+use crate::format::tracing_log::text::SpanTextLog;
 use crate::format::zipkin::read::ZipkinJson;
 use crate::format::{mapped, table};
 use crate::logs::envelope::is_cluster_dump;
@@ -297,21 +298,21 @@ pub(crate) static KINDS: &[Kind] = &[
         id: "tracing-subscriber",
         name: "a tracing-subscriber log",
         format: Format::OtlpJson,
-        recognizes: span_log::recognizes,
+        recognizes: tracing_log::json::recognizes,
         reader: |_| Box::new(SpanLog::default()),
     },
     Kind {
         id: "tracing-subscriber",
         name: "a tracing-subscriber text log",
         format: Format::OtlpJson,
-        recognizes: span_text_log::recognizes,
+        recognizes: tracing_log::text::recognizes,
         reader: |_| Box::new(SpanTextLog::default()),
     },
     Kind {
         id: "tracing-forest",
         name: "tracing-forest output",
         format: Format::OtlpJson,
-        recognizes: tracing_forest::recognizes,
+        recognizes: tracing_log::forest::recognizes,
         reader: |_| Box::new(TracingForest::default()),
     },
     Kind {
@@ -451,7 +452,8 @@ fn span_reader(sample: &[u8]) -> Option<Box<dyn Reader>> {
 
     // The sample may begin with a line of JSON.
     let text = InputPrefix { lists: 1, keys: Vec::new(), ..InputPrefix::new(sample) };
-    span_text_log::recognizes(&text).then(|| Box::new(SpanTextLog::default()) as Box<dyn Reader>)
+    tracing_log::text::recognizes(&text)
+        .then(|| Box::new(SpanTextLog::default()) as Box<dyn Reader>)
 }
 
 /// Returns whether the input has spans or statements inside of the envelopes of a log.
@@ -462,7 +464,7 @@ fn has_enveloped_spans(input: &InputPrefix<'_>) -> bool {
     let sample = Sample::of(&normalized(input.text));
 
     // Times of day need one clock for all processes, which the reader of `tracing` keeps itself.
-    let needs_one_clock = !sample.has_dates && span_text_log::recognizes(input);
+    let needs_one_clock = !sample.has_dates && tracing_log::text::recognizes(input);
     sample.has_envelope && !needs_one_clock && span_reader(&sample.text).is_some()
 }
 

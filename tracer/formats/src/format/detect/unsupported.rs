@@ -1,13 +1,13 @@
 //! Formats that are recognized but unsupported, each with advice for the user.
 
 use super::PREFIX_BYTES;
-use crate::format::adapters::span_text_log::has_events_in_spans;
 use crate::format::error::{FormatError, RESOURCES, UNCLOSED_SPANS};
 use crate::format::generic::{MAX_DEPTH, can_be_spans};
 use crate::format::input::decompress::detect_compression;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::probe::protobuf::other_message;
 use crate::format::table::{SEPARATORS, lacks_header};
+use crate::format::tracing_log::text::has_events_in_spans;
 
 /// A recognized but unsupported format.
 struct Unsupported {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::span_scope::Path;
+use super::scope::Path;
 
 /// Maximum number of open spans on either side of a start that are compared with a closed one.
 const MAX_NEIGHBOURS: usize = 64;

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 
 use raftlens_model::{Span, TraceId};
 
-use super::span_scope::{Fields, Path, Scope};
+use super::scope::{Fields, Path, Scope};
 use crate::format::builder::Builder;
 use crate::format::parse::ids::fnv1a_128;
 

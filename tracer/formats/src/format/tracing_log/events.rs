@@ -11,8 +11,8 @@ use std::collections::HashMap;
 
 use raftlens_model::{ArcStr, Attribute, Span, SpanEvent, Status, Value};
 
-use super::span_scope::Path;
-use super::span_tree::{LOGGING_NS, earliest_ns};
+use super::scope::Path;
+use super::tree::{LOGGING_NS, earliest_ns};
 use crate::format::builder::Builder;
 
 /// Maximum number of later spans that are examined for one event. It bounds CPU time on crafted input.

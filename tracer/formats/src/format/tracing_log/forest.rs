@@ -9,11 +9,11 @@
 //! A duration is the time for which the span was entered, without the time that a future was idle.
 //! Children are therefore laid out sequentially, from the start of their parent.
 
-use super::printed_lines::LineReader;
-use super::tracing_line::{Line, Time, plain};
+use super::line::{Line, Time, plain};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
+use crate::format::printed_lines::LineReader;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::time::values::duration_ns;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value};

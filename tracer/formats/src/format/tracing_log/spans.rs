@@ -5,10 +5,10 @@ use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::conventions::{FILE, LINE};
 use raftlens_model::{Attribute, SpanKind, Value};
 
-use super::span_events::{Event, SpanEvents};
-use super::span_scope::Scope;
-use super::span_tree::{SpanTree, earliest_ns};
-use super::tracing_line::Time;
+use super::events::{Event, SpanEvents};
+use super::line::Time;
+use super::scope::Scope;
+use super::tree::{SpanTree, earliest_ns};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::ids::foreign_span_id;

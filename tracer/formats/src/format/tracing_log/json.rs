@@ -1,16 +1,16 @@
 //! Reads JSON logs of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`), which have
 //! each span's busy time and idle time.
 //!
-//! `span_ancestors.rs` recovers the ancestors that a text log states. From there on, both logs are
-//! read alike by `logged_spans.rs`.
+//! `ancestors.rs` recovers the ancestors that a text log states. From there on, both logs are
+//! read alike by `spans.rs`.
 
 use raftlens_model::{Attribute, SpanKind, Value, find};
 
-use super::logged_spans::{ClosedSpan, Location, LoggedSpans};
-use super::span_ancestors::{Ancestors, Context, Interval, Label};
-use super::span_events::{Event, Message};
-use super::span_scope::Path;
-use super::tracing_line::{Time, last_time};
+use super::ancestors::{Ancestors, Context, Interval, Label};
+use super::events::{Event, Message};
+use super::line::{Time, last_time};
+use super::scope::Path;
+use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
 use crate::fault::Parsed;
 use crate::format::builder::Builder;

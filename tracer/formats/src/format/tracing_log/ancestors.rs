@@ -15,8 +15,8 @@ use std::sync::Arc;
 
 use raftlens_model::{ArcStr, Attribute, Span};
 
-use super::span_scope::{Fields, Path, Scope, overwritten};
-use super::span_tree::{LOGGING_NS, MAX_PARENTS, earliest_ns, rounding_ns};
+use super::scope::{Fields, Path, Scope, overwritten};
+use super::tree::{LOGGING_NS, MAX_PARENTS, earliest_ns, rounding_ns};
 
 /// Maximum number of spans that stay candidates for one sighting. It bounds memory.
 const MAX_CANDIDATES: usize = 8;

@@ -10,16 +10,16 @@
 //!     in app::serve with uri: /menu
 //! ```
 //!
-//! `logged_spans.rs` turns the events into spans.
+//! `spans.rs` turns the events into spans.
 
 use std::collections::BTreeMap;
 
 use raftlens_model::{Attribute, SpanKind, Value};
 
-use super::logged_spans::{ClosedSpan, Location, LoggedSpans};
-use super::span_events::{Event, Message};
-use super::span_scope::{Fields, Path, Scope};
-use super::tracing_line::{Line, Time, plain, split_process};
+use super::events::{Event, Message};
+use super::line::{Line, Time, plain, split_process};
+use super::scope::{Fields, Path, Scope};
+use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
