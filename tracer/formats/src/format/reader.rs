@@ -81,3 +81,22 @@ pub(crate) trait Reader: Send {
         builder.take_batch()
     }
 }
+
+/// Implements [`Reader::advance`] for a format of lines: passes each complete line to `read_line`,
+/// without its line feed.
+pub(crate) fn advance_by_lines(
+    chunk: Chunk<'_>,
+    builder: &mut Builder,
+    max_spans: usize,
+    mut read_line: impl FnMut(&[u8], &mut Builder),
+) -> (usize, Parsed<()>) {
+    let mut at = 0;
+    while builder.traces.spans.len() < max_spans {
+        let Some(length) = memchr::memchr(b'\n', &chunk.bytes[at..]) else {
+            return (at, Err(Fault::cut(chunk.bytes.len())));
+        };
+        read_line(&chunk.bytes[at..at + length], builder);
+        at += length + 1;
+    }
+    (at, Ok(()))
+}

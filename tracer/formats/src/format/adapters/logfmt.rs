@@ -1,13 +1,13 @@
 //! Reads logfmt with one span per line, as Go programs write it:
 //! `trace_id=0a span_id=01 duration=5ms`. Other lines may be interleaved.
 
-use crate::fault::{Fault, Parsed};
+use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::generic::{names_id, take_line};
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::interner::Interner;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
+use crate::format::reader::{Reader, advance_by_lines};
 use raftlens_model::{Attribute, Value};
 
 /// Returns whether a line near the start of the input is a span.
@@ -30,17 +30,10 @@ impl Reader for Logfmt {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        while builder.traces.spans.len() < max_spans {
-            let Some(length) = memchr::memchr(b'\n', &chunk.bytes[at..]) else {
-                return (at, Err(Fault::cut(chunk.bytes.len())));
-            };
-            let line = &chunk.bytes[at..at + length];
+        advance_by_lines(chunk, builder, max_spans, |line, builder| {
             builder.notices.check_utf8(line);
             take(line, builder);
-            at += length + 1;
-        }
-        (at, Ok(()))
+        })
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {

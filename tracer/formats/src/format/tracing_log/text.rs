@@ -21,11 +21,11 @@ use super::line::{Line, Time, plain, split_process};
 use super::scope::{Fields, Path, Scope};
 use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
-use crate::fault::{Fault, Parsed};
+use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
+use crate::format::reader::{Reader, advance_by_lines};
 use crate::format::time::values::duration_ns;
 
 const CLOSE: &str = " close time.busy=";
@@ -321,12 +321,7 @@ impl Reader for SpanTextLog {
         builder: &mut Builder,
         _: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        while let Some(length) = memchr::memchr(b'\n', &chunk.bytes[at..]) {
-            self.line(&chunk.bytes[at..at + length], builder);
-            at += length + 1;
-        }
-        (at, Err(Fault::cut(chunk.bytes.len())))
+        advance_by_lines(chunk, builder, usize::MAX, |line, builder| self.line(line, builder))
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {

@@ -3,14 +3,14 @@
 
 use std::collections::HashMap;
 
-use crate::fault::{Fault, Parsed};
+use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
 use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
+use crate::format::reader::{Reader, advance_by_lines};
 use crate::format::time::Unit;
 use crate::format::time::values::timestamp;
 use raftlens_model::conventions::SERVICE_NAME;
@@ -43,15 +43,7 @@ impl Reader for GoTests {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        while builder.traces.spans.len() < max_spans {
-            let Some(length) = memchr::memchr(b'\n', &chunk.bytes[at..]) else {
-                return (at, Err(Fault::cut(chunk.bytes.len())));
-            };
-            self.line(&chunk.bytes[at..at + length], builder);
-            at += length + 1;
-        }
-        (at, Ok(()))
+        advance_by_lines(chunk, builder, max_spans, |line, builder| self.line(line, builder))
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {

@@ -2,11 +2,11 @@
 //! and end in milliseconds since the start of the build, and the file's mtime.
 
 use super::{Step, add_build};
-use crate::fault::{Fault, Parsed};
+use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
+use crate::format::reader::{Reader, advance_by_lines};
 
 const MILLI_NS: u64 = 1_000_000;
 
@@ -32,15 +32,7 @@ impl Reader for NinjaLog {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        while builder.traces.spans.len() < max_spans {
-            let Some(length) = memchr::memchr(b'\n', &chunk.bytes[at..]) else {
-                return (at, Err(Fault::cut(chunk.bytes.len())));
-            };
-            self.line(&chunk.bytes[at..at + length], builder);
-            at += length + 1;
-        }
-        (at, Ok(()))
+        advance_by_lines(chunk, builder, max_spans, |line, builder| self.line(line, builder))
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
