@@ -118,9 +118,24 @@ fn a_task_keeps_its_request_if_its_last_child_starts_with_another_task() {
 2026-04-02T08:00:00.051000Z  INFO job{id=2}: mill: close time.busy=27ms time.idle=0ns
 ";
 
-    let found = parents(&log.concat());
-    assert_eq!((found[1], found[3]), (Some(4), Some(5)));
-    assert_eq!(found, parents(text));
+    let expected = [Some(1), Some(4), Some(3), Some(5), None, None];
+    assert_eq!(parents(&log.concat()), expected);
+    assert_eq!(parents(text), expected);
+}
+
+#[test]
+fn a_distant_ancestor_decides_although_it_records_a_field_later() {
+    // By the times alone, `grind` would be the first call of job 2.
+    let log = [
+        close(25, 27, "grind", "job id=1/task/step"),
+        close(25, 30, "step", "job id=2/task"),
+        close(11, 35, "step", "job bags=4 id=1/task"),
+        close(24, 40, "task", "job id=2"),
+        close(11, 41, "task", "job bags=4 id=1"),
+        close(24, 50, "job id=2", ""),
+        close(10, 51, "job bags=4 id=1", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(2), Some(3), Some(4), Some(5), Some(6), None, None]);
 }
 
 #[test]

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use raftlens_model::{ArcStr, Attribute, Span};
 
-use super::scope::{Fields, Path, Scope, overwritten};
+use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, Scope, overwritten};
 use super::tree::{LOGGING_NS, MAX_PARENTS, earliest_ns, rounding_ns};
 
 /// Maximum number of spans that stay candidates for one sighting. It bounds memory.
@@ -277,8 +277,8 @@ impl Ancestors {
         first.is_some_and(|ns| *ns < time_ns)
     }
 
-    /// Returns the scope of the closed span at `index`, and that of its parent.
-    pub(super) fn scopes(&self, index: usize) -> (Scope, Option<Scope>) {
+    /// Returns the scope of the closed span at `index`, and its parent.
+    pub(super) fn scopes(&self, index: usize) -> (Scope, Option<Parent>) {
         let Closed { label, interval, parent, .. } = self.closed[index];
         let Label { name, fields } = &self.labels[label];
         let own =
@@ -286,7 +286,12 @@ impl Ancestors {
 
         let parent = parent.map(|context| {
             let (path, fields) = self.lasting(context, interval, index + 1);
-            Scope { path, fields: Fields::Json(fields) }
+            let mut ancestry = vec![Fields::Json(fields)];
+            let upwards = std::iter::successors(Some(context), |below| self.nodes[below.0].parent);
+            for ancestor in upwards.take(MAX_ANCESTORS).skip(1) {
+                ancestry.push(Fields::Json(self.label(ancestor).fields.clone()));
+            }
+            Parent { path, ancestry }
         });
         (own, parent)
     }

@@ -55,7 +55,17 @@ pub(super) fn overwritten(early: &[Attribute], later: &[Attribute]) -> Option<us
     early.iter().map(differs).sum()
 }
 
-/// A span as a line names it.
+/// Maximum number of ancestors whose fields are compared. It bounds memory on crafted input.
+pub(super) const MAX_ANCESTORS: usize = 32;
+
+/// The parent of a span, as the close event of that span names it.
+pub(super) struct Parent {
+    pub(super) path: Path,
+    /// The fields of the parent and of its ancestors, the nearest first.
+    pub(super) ancestry: Vec<Fields>,
+}
+
+/// A span as its close event names it.
 #[derive(Clone)]
 pub(super) struct Scope {
     pub(super) path: Path,

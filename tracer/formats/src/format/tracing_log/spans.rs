@@ -7,7 +7,7 @@ use raftlens_model::{Attribute, SpanKind, Value};
 
 use super::events::{Event, SpanEvents};
 use super::line::Time;
-use super::scope::Scope;
+use super::scope::{Parent, Scope};
 use super::tree::{SpanTree, earliest_ns};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
@@ -123,12 +123,12 @@ impl LoggedSpans {
         index
     }
 
-    /// Puts the span at `index` into the tree, below a span with the scope `parent`.
+    /// Puts the span at `index` into the tree, below the span that `parent` names.
     pub(super) fn link(
         &mut self,
         index: usize,
         own: Scope,
-        parent: Option<Scope>,
+        parent: Option<Parent>,
         builder: &mut Builder,
     ) {
         let spans = &mut builder.traces.spans;

@@ -18,7 +18,7 @@ use raftlens_model::{Attribute, SpanKind, Value};
 
 use super::events::{Event, Message};
 use super::line::{Line, Time, plain, split_process};
-use super::scope::{Fields, Path, Scope};
+use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, Scope};
 use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
 use crate::fault::Parsed;
@@ -480,14 +480,17 @@ impl SpanTextLog {
         };
         let index = self.spans.push(closed, builder);
 
-        let scope = |path, fields: &str| Scope { path, fields: Fields::Text(fields.into()) };
         let path = path(close.process.1, ancestors);
-        let parent = ancestors.last().map(|(_, fields)| scope(path, fields));
+        let own = Scope { path: path.child(name), fields: Fields::Text((*own_fields).into()) };
         if !self.unclosed.is_empty() {
             let start_ns = builder.traces.spans[index].start_ns;
-            self.unclosed.close(path.child(name), start_ns, &format!("{:?}", close.scope));
+            self.unclosed.close(own.path, start_ns, &format!("{:?}", close.scope));
         }
-        self.spans.link(index, scope(path.child(name), own_fields), parent, builder);
+
+        let upwards = ancestors.iter().rev().take(MAX_ANCESTORS);
+        let ancestry = upwards.map(|&(_, fields)| Fields::Text(fields.into())).collect();
+        let parent = if ancestors.is_empty() { None } else { Some(Parent { path, ancestry }) };
+        self.spans.link(index, own, parent, builder);
     }
 }
 

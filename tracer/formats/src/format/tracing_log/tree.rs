@@ -1,16 +1,16 @@
 //! Rebuilds the span trees of a `tracing` log, whose close events name their ancestors but have no IDs.
 //!
 //! A span's parent is the next span to close that has the logged names and fields and encloses it.
-//! Where several do, as overlapping requests without fields do, the times decide: a child starts when
-//! its parent starts or its previous sibling ends. Children are assigned greedily in order of their
-//! start. Later passes also use the order of calls that the previous pass found, which is hard EM
-//! over a bigram model.
+//! Where several do, the fields of their ancestors decide. If those agree too, as they do for overlapping
+//! requests without fields, the times decide: a child starts when its parent starts or its previous
+//! sibling ends. Children are assigned greedily in order of their start. Later passes also use the
+//! order of calls that the previous pass found, which is hard EM over a bigram model.
 
 use std::collections::HashMap;
 
 use raftlens_model::{Span, TraceId};
 
-use super::scope::{Fields, Path, Scope};
+use super::scope::{Fields, Parent, Path, Scope};
 use crate::format::builder::Builder;
 use crate::format::parse::ids::fnv1a_128;
 
@@ -32,15 +32,22 @@ const PASSES: usize = 3;
 struct Closed {
     path: usize,
     fields: Fields,
-    /// The fields that its line showed for the parent, which may record more before it closes.
-    parent_fields: Option<Fields>,
+    /// The fields that its line showed for its ancestors, the parent first. They may record more later.
+    ancestry: Vec<Fields>,
     parent: Option<usize>,
     is_dated: bool,
 }
 
 impl Closed {
     fn may_be_child_of(&self, fields: &Fields) -> bool {
-        self.parent_fields.as_ref().is_some_and(|early| early.may_become(fields))
+        self.ancestry.first().is_some_and(|early| early.may_become(fields))
+    }
+
+    /// Returns whether this span's ancestors above its parent can be the ancestors of `parent`.
+    fn shares_ancestors(&self, parent: &Closed) -> bool {
+        // In a JSON log, the ancestors of a task may come from a line before or after that of its child.
+        let mut pairs = self.ancestry.iter().skip(1).zip(&parent.ancestry);
+        pairs.all(|(own, other)| own.may_become(other) || other.may_become(own))
     }
 }
 
@@ -69,7 +76,7 @@ impl SpanTree {
     pub(super) fn add(
         &mut self,
         own: Scope,
-        parent: Option<Scope>,
+        parent: Option<Parent>,
         earliest_ns: Option<u64>,
         spans: &[Span],
     ) -> Option<u64> {
@@ -97,7 +104,7 @@ impl SpanTree {
         self.closed.push(Closed {
             path,
             fields: own.fields,
-            parent_fields: parent.map(|parent| parent.fields),
+            ancestry: parent.map(|parent| parent.ancestry).unwrap_or_default(),
             parent: None,
             is_dated: earliest_ns.is_some(),
         });
@@ -155,6 +162,16 @@ impl SpanTree {
         if choices.iter().all(|(_, parents)| parents.len() < 2) {
             return Vec::new();
         }
+
+        // No candidate agrees if an ancestor has replaced a value. The times then decide among all.
+        for (child, parents) in &mut choices {
+            let agrees =
+                |parent: &usize| self.closed[*child].shares_ancestors(&self.closed[*parent]);
+            if parents.iter().any(agrees) {
+                parents.retain(agrees);
+            }
+        }
+
         choices.sort_by_key(|(child, _)| spans[*child].start_ns);
         choices
     }
