@@ -21,6 +21,7 @@ use foldhash::fast::RandomState;
 use crate::adoption::{self, Adopted};
 use crate::assemble::Assembly;
 use crate::conventions::LINK_KIND;
+use crate::fingerprint::Fingerprinter;
 use crate::operation_names::shape;
 pub use crate::slices::{CATEGORY, TASK, THREAD, lane_of, may_be_poll, module_of};
 use crate::view::recorded::BUSY;
@@ -245,11 +246,12 @@ fn are_requests(assembly: &Assembly<'_>, roots: &[usize]) -> bool {
 /// Returns the root spans of each process, by start time. Batches repeat their resources.
 fn roots_by_process(assembly: &Assembly<'_>) -> Vec<Vec<usize>> {
     let TraceSet { resources, spans } = assembly.traces();
-    let mut known: HashMap<String, usize> = HashMap::new();
+    let fingerprints = Fingerprinter::default();
+    let mut known: HashMap<u64, usize> = HashMap::new();
     let mut process_of = Vec::with_capacity(resources.len());
     for resource in resources {
         let next = known.len();
-        process_of.push(*known.entry(format!("{resource:?}")).or_insert(next));
+        process_of.push(*known.entry(fingerprints.of(resource)).or_insert(next));
     }
 
     let mut processes: BTreeMap<Option<usize>, Vec<usize>> = BTreeMap::new();
