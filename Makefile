@@ -128,9 +128,7 @@ test-prost: setup
 ## Model-check the leader lease and the flight recorder's blocks with loom.
 loom: setup
 	CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/loom" RUSTFLAGS="--cfg loom" \
-		$(CARGO) run $(RELEASE) --manifest-path tracer/loom/Cargo.toml
-	CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/loom" RUSTFLAGS="--cfg loom" \
-		$(CARGO) run $(RELEASE) --manifest-path core/loom/Cargo.toml
+		$(CARGO) run $(RELEASE) --manifest-path tests/loom/Cargo.toml
 
 # Cargo builds the CLI for any integration test of its package.
 test-cli: setup
@@ -216,7 +214,7 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/loom core/prost tests/api-pins tests/oldest-deps tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/chart/bench viz/graph/fuzz viz/graph/fuzz-layout; do \
+	for package in core/prost tests/api-pins tests/oldest-deps tracer/fuzz tracer/host-tests tests/loom tracer/openraft viz/chart/bench viz/graph/fuzz viz/graph/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
 	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings

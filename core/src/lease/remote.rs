@@ -4,7 +4,7 @@
 //! final, and a lease that becomes valid again gets a new `RemoteLease` (rule L10). A later renewal
 //! therefore never admits a reader that still holds the old lease with a stale epoch.
 
-// `core/loom` compiles this file with loom's atomics and explores every interleaving.
+// `tests/loom` compiles this file with loom's atomics and explores every interleaving.
 #[cfg(loom)]
 use loom::sync::{
     Arc,

@@ -15,7 +15,7 @@
 //!
 //! Every word is atomic, so a reader of an open trace sees old or new words, never undefined
 //! behaviour. It compares generations to discard torn reads. There is no `unsafe` here, and
-//! `tracer/loom` model-checks every interleaving of this file.
+//! `tests/loom` model-checks every interleaving of this file.
 
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::entry::{Kind, Tag};

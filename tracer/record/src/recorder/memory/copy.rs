@@ -4,7 +4,7 @@
 //! and have its blocks reused. As with a seqlock, the copy is valid only if the generation is the
 //! same before and after. The generation changes before any word of a later trace is written
 //! ([`Block::open`](crate::recorder::memory::block::Block::open) has the matching release fence),
-//! so a torn copy is detected. `tracer/loom` model-checks this.
+//! so a torn copy is detected. `tests/loom` model-checks this.
 
 use std::collections::BTreeMap;
 

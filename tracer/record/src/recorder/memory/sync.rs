@@ -1,4 +1,4 @@
-//! The recorder's atomics: those of `std`, or loom's for model checking (`tracer/loom`).
+//! The recorder's atomics: those of `std`, or loom's for model checking (`tests/loom`).
 
 #[cfg(loom)]
 pub(crate) use loom::sync::atomic::{AtomicU64, Ordering, fence};

@@ -1,9 +1,5 @@
-//! The loom models, and a runner that prints each one's interleavings and result.
+//! The models of the leader lease: what a reader may conclude from what it sees.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process::ExitCode;
-use std::sync::Arc as StdArc;
-use std::sync::atomic::{AtomicUsize, Ordering as StdOrdering};
 use std::time::Duration;
 
 use loom::sync::Arc;
@@ -14,6 +10,7 @@ use crate::clock::Instant;
 use crate::lease::Lease;
 use crate::lease::remote::RemoteLease;
 use crate::lease::state::{LeaseState, RenewedBy};
+use crate::runner::{Expected, Model};
 
 const LEASE: Duration = Duration::from_nanos(900);
 /// Within the first lease, which is renewed at zero.
@@ -24,53 +21,16 @@ const LATER: Instant = Instant::from_ns(1000);
 /// A data version that only another leader, or the peer's removal, can have written.
 const FOREIGN: u64 = 2;
 
-/// The expected result of a model.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Expected {
-    Holds,
-    /// The model has a deliberately wrong order and must fail.
-    Fails,
-}
-
-pub(crate) fn run() -> ExitCode {
-    let models: [(&str, Expected, fn()); 8] = [
-        ("an ended lease lets no later reader through", Expected::Holds, ended_before_written),
-        ("  if it ends after the write", Expected::Fails, ended_after_written),
-        ("a suspect lease lets no later reader through", Expected::Holds, suspected_before_sent),
-        ("a renewal revives no lease that was ended", Expected::Holds, renewed_after_split),
-        ("  if readers keep the same lease", Expected::Fails, revived_after_split),
-        ("a reader sees one bound or the next", Expected::Holds, renewed_while_inspected),
-        ("one reader asks for a renewal", Expected::Holds, one_claim),
-        ("a renewal is asked for again", Expected::Holds, claim_after_renewal),
-    ];
-    let mut is_sound = true;
-    // Models that must fail report that themselves.
-    std::panic::set_hook(Box::new(|_| {}));
-    for (name, expected, model) in models {
-        let count = StdArc::new(AtomicUsize::new(0));
-        let counter = StdArc::clone(&count);
-        let ended = catch_unwind(AssertUnwindSafe(|| {
-            loom::model(move || {
-                counter.fetch_add(1, StdOrdering::Relaxed);
-                model();
-            });
-        }));
-        let count = count.load(StdOrdering::Relaxed);
-        let words = match (expected, &ended) {
-            (Expected::Holds, Ok(())) => "holds",
-            (Expected::Fails, Err(_)) => "is found out",
-            (Expected::Holds, Err(_)) => "FAILS",
-            (Expected::Fails, Ok(())) => "is NOT found out",
-        };
-        is_sound &= (expected == Expected::Holds) == ended.is_ok();
-        println!("{name:<48} {count:>8} interleavings  {words}");
-        if let (Expected::Holds, Err(panic)) = (expected, ended) {
-            let text = panic.downcast_ref::<String>().map(String::as_str);
-            println!("    {}", text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("?"));
-        }
-    }
-    if is_sound { ExitCode::SUCCESS } else { ExitCode::FAILURE }
-}
+pub(crate) const MODELS: [Model; 8] = [
+    ("an ended lease lets no later reader through", Expected::Holds, ended_before_written),
+    ("  if it ends after the write", Expected::Fails, ended_after_written),
+    ("a suspect lease lets no later reader through", Expected::Holds, suspected_before_sent),
+    ("a renewal revives no lease that was ended", Expected::Holds, renewed_after_split),
+    ("  if readers keep the same lease", Expected::Fails, revived_after_split),
+    ("a reader sees one bound or the next", Expected::Holds, renewed_while_inspected),
+    ("one reader asks for a renewal", Expected::Holds, one_claim),
+    ("a renewal is asked for again", Expected::Holds, claim_after_renewal),
+];
 
 /// A valid lease and its remote copy.
 fn leased() -> (Lease, RemoteLease) {

@@ -1,11 +1,11 @@
 //! Includes the recorder's source files that access blocks, unchanged.
 
-#[path = "../../record/src/recorder/memory/mod.rs"]
+#[path = "../../../tracer/record/src/recorder/memory/mod.rs"]
 mod memory;
-#[path = "../../record/src/recorder/rules"]
+#[path = "../../../tracer/record/src/recorder/rules"]
 mod rules {
     pub(crate) mod parked;
 }
 
-#[path = "models.rs"]
+#[path = "recorder_models.rs"]
 pub(crate) mod models;

@@ -1,9 +1,4 @@
-//! The loom models, and a runner that prints the interleaving count and result of each.
-
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process::ExitCode;
-use std::sync::Arc as StdArc;
-use std::sync::atomic::{AtomicUsize, Ordering as StdOrdering};
+//! The models of the flight recorder's block protocol, with tiny blocks.
 
 use loom::sync::Arc;
 use loom::sync::atomic::{AtomicU64, AtomicUsize as LoomUsize, Ordering};
@@ -17,61 +12,22 @@ use super::memory::entry::{Kind, Tag};
 use super::memory::pool::{Pool, TraceEndHandler};
 use super::memory::thread::Thread;
 use super::rules::parked::Parked;
+use crate::runner::{Expected, Model};
 
-/// The expected result of a model.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Expected {
-    Holds,
-    /// The model has a deliberate bug, which loom must find.
-    Fails,
-}
-
-pub(crate) fn run() -> ExitCode {
-    let models: [(&str, Expected, fn()); 12] = [
-        ("a trace ends once, with all its entries", Expected::Holds, child_against_end),
-        ("  with a non-atomic release", Expected::Fails, non_atomic_release),
-        ("a late writer never writes to another trace", Expected::Holds, late_writer_against_reuse),
-        ("  without the generation recheck", Expected::Fails, late_writer_without_recheck),
-        ("two threads get different cells", Expected::Holds, two_claims),
-        ("racing writers add one continuation block", Expected::Holds, concurrent_continuation),
-        ("a lease keeps the trace alive, and is returned", Expected::Holds, lease_against_end),
-        ("a free block is allocated once", Expected::Holds, concurrent_allocation),
-        ("a finished trace is kept or evicted, not both", Expected::Holds, parked_once),
-        ("a copy of an open trace is never torn", Expected::Holds, copied_until_it_ends),
-        ("  without validation after the copy", Expected::Fails, copied_unchecked),
-        ("a copy has only complete entries", Expected::Holds, copied_while_it_grows),
-    ];
-    let mut is_sound = true;
-    let only = std::env::args().nth(1).unwrap_or_default();
-    // Silence the panics of the models that must fail.
-    if std::env::var_os("RAFTLENS_LOOM_LOUD").is_none() {
-        std::panic::set_hook(Box::new(|_| {}));
-    }
-    for (name, expected, model) in models.into_iter().filter(|(name, ..)| name.contains(&only)) {
-        let count = StdArc::new(AtomicUsize::new(0));
-        let counter = StdArc::clone(&count);
-        let ended = catch_unwind(AssertUnwindSafe(|| {
-            let mut builder = loom::model::Builder::new();
-            // Bound the preemptions. Most concurrency bugs need fewer than three
-            // (Musuvathi and Qadeer, PLDI 2007).
-            builder.preemption_bound = Some(3);
-            builder.check(move || {
-                counter.fetch_add(1, StdOrdering::Relaxed);
-                model();
-            });
-        }));
-        let count = count.load(StdOrdering::Relaxed);
-        let words = match (expected, &ended) {
-            (Expected::Holds, Ok(())) => "holds",
-            (Expected::Fails, Err(_)) => "fails as expected",
-            (Expected::Holds, Err(_)) => "DOES NOT HOLD",
-            (Expected::Fails, Ok(())) => "DID NOT FAIL",
-        };
-        println!("{name:<48} {count:>8} interleavings: {words}");
-        is_sound &= (expected == Expected::Holds) == ended.is_ok();
-    }
-    if is_sound { ExitCode::SUCCESS } else { ExitCode::FAILURE }
-}
+pub(crate) const MODELS: [Model; 12] = [
+    ("a trace ends once, with all its entries", Expected::Holds, child_against_end),
+    ("  with a non-atomic release", Expected::Fails, non_atomic_release),
+    ("a late writer never writes to another trace", Expected::Holds, late_writer_against_reuse),
+    ("  without the generation recheck", Expected::Fails, late_writer_without_recheck),
+    ("two threads get different cells", Expected::Holds, two_claims),
+    ("racing writers add one continuation block", Expected::Holds, concurrent_continuation),
+    ("a lease keeps the trace alive, and is returned", Expected::Holds, lease_against_end),
+    ("a free block is allocated once", Expected::Holds, concurrent_allocation),
+    ("a finished trace is kept or evicted, not both", Expected::Holds, parked_once),
+    ("a copy of an open trace is never torn", Expected::Holds, copied_until_it_ends),
+    ("  without validation after the copy", Expected::Fails, copied_unchecked),
+    ("a copy has only complete entries", Expected::Holds, copied_while_it_grows),
+];
 
 /// The payload of the entries of a trace, and of the next trace in its block.
 const VALUE: u64 = 7;
