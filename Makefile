@@ -199,22 +199,20 @@ soak: setup
 	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --features sim --test stores soak:: -- --nocapture
 	$(BUILD) test $(RELEASE) -p raftlens-store --features sim --test sim seeds::fresh -- --ignored
 
-## Fuzz each reader and the layout for a minute. Needs nightly Rust and cargo-fuzz.
+## Fuzz each reader and the layout for a minute. Needs cargo-fuzz.
 ## `cfg(fuzzing)` is off, because proc-macro2 drops line numbers under it.
 fuzz: setup
-	for crate in tracer viz/graph; do cd $$crate && for target in $$($(CARGO) +nightly fuzz list); do \
+	cd tests && for target in $$(ls fuzz/seeds); do \
 		mkdir -p fuzz/corpus/$$target; \
-		CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/fuzz" $(CARGO) +nightly fuzz run --no-cfg-fuzzing --sanitizer none \
-			$$target fuzz/corpus/$$target fuzz/seeds/$$target -- -max_total_time=60 || exit 1; \
-	done; cd "$(CURDIR)"; done
-	cd viz/graph && mkdir -p fuzz-layout/corpus/place && \
-		CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/fuzz" $(CARGO) +nightly fuzz run --no-cfg-fuzzing --fuzz-dir fuzz-layout \
-			--sanitizer none place fuzz-layout/corpus/place fuzz-layout/seeds/place -- -max_total_time=60
+		RAFTLENS_FUZZ=$$target CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/fuzz" \
+			$(CARGO) fuzz run --no-cfg-fuzzing --sanitizer none --fuzz-dir "$$PWD/fuzz" \
+			fuzz fuzz/corpus/$$target fuzz/seeds/$$target -- -max_total_time=60 $(ARGS) || exit 1; \
+	done
 
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/prost tests/api-pins tests/oldest-deps tracer/fuzz tracer/host-tests tests/loom tracer/openraft viz/chart/bench viz/graph/fuzz viz/graph/fuzz-layout; do \
+	for package in core/prost tests/api-pins tests/fuzz tests/loom tests/oldest-deps tracer/host-tests tracer/openraft viz/chart/bench; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
 	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings

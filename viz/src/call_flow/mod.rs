@@ -135,7 +135,7 @@ pub enum Drawn {
 /// ```
 /// use raftlens_tracer::analysis::{Options, analyze};
 ///
-/// # let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../tracer/fuzz/seeds/otlp_lines/three.jsonl");
+/// # let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/fuzz/seeds/otlp_lines/three.jsonl");
 /// let analysis = analyze([path], &Options::default())?;
 /// println!("{analysis}");
 /// let svg = raftlens_viz::call_flow(&analysis)?;

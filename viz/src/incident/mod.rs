@@ -37,7 +37,7 @@ const CLOCK_STEPS: [u64; 15] =
 /// ```
 /// use raftlens_tracer::analysis::{Options, Retain, analyze};
 ///
-/// # let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../tracer/fuzz/seeds/otlp_lines/three.jsonl");
+/// # let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/fuzz/seeds/otlp_lines/three.jsonl");
 /// let mut options = Options::default();
 /// options.retain = Retain::Requests;
 /// let svg = raftlens_viz::incident_timeline(&analyze([path], &options)?);

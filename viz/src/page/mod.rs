@@ -3,7 +3,7 @@
 //!
 //! ```
 //! use raftlens_viz::page::Page;
-//! # let file = include_bytes!("../../../tracer/fuzz/seeds/otlp_lines/three.jsonl");
+//! # let file = include_bytes!("../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
 //! let mut page = Page::new("three.jsonl");
 //! page.add(raftlens_tracer::format::read(&file[..])?.traces);
 //! let report = page.file(5 << 20)?;

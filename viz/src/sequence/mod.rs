@@ -2,7 +2,7 @@
 //!
 //! ```
 //! use raftlens_viz::sequence::{self, Sequence};
-//! # let file = include_bytes!("../../../tracer/fuzz/seeds/otlp_lines/three.jsonl");
+//! # let file = include_bytes!("../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
 //!
 //! let traces = raftlens_tracer::format::read(&file[..])?.traces;
 //! let diagram = Sequence::from_trace(&traces, traces.spans[0].trace_id).ok_or("no such trace")?;

@@ -71,7 +71,7 @@ impl From<&Settings> for Options {
 /// ```
 /// # mod raftlens_tracer { pub use {raftlens_analysis::explain, raftlens_formats::format}; }
 /// # use raftlens_tracer::explain::{Explainer, Settings};
-/// # let file = include_bytes!("../../../fuzz/seeds/otlp_lines/three.jsonl");
+/// # let file = include_bytes!("../../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
 /// let mut explainer = Explainer::new(Settings::default());
 /// for batch in raftlens_tracer::format::stream(&file[..])? {
 ///     explainer.add(batch?);

@@ -171,7 +171,7 @@ fn an_inferred_mapping_gives_the_same_spans_for_every_fixture() {
         path.extension().is_none_or(|extension| extension != "rs")
             && fs::metadata(path).unwrap().len() < 64 << 10
     };
-    let all = [files("tests"), files("../tests"), files("../fuzz/seeds")].concat();
+    let all = [files("tests"), files("../tests"), files("../../tests/fuzz/seeds")].concat();
     let inferred = all.iter().filter(is_small_data);
     assert!(inferred.filter(|path| check_round_trip(&fs::read(path).unwrap())).count() > 10);
 }

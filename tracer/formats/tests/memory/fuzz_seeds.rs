@@ -2,7 +2,7 @@
 //! input may make a reader panic, name a place outside of it, or take memory out of proportion.
 #![allow(clippy::print_stderr, reason = "a test says what made it fail")]
 
-#[path = "../../../fuzz/src/lib.rs"]
+#[path = "../../../../tests/fuzz/src/traces.rs"]
 #[allow(dead_code, unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
 mod targets;
 
@@ -28,7 +28,7 @@ const BYTES_A_PROTO_BYTE: usize = 200;
 const BYTES_A_COMPRESSED_BYTE: usize = 1_000 * BYTES_A_PROTO_BYTE;
 
 fn seeds(name: &str) -> Vec<Vec<u8>> {
-    let directory = Path::new(".").join("../fuzz/seeds").join(name);
+    let directory = Path::new(".").join("../../tests/fuzz/seeds").join(name);
     let mut paths: Vec<_> =
         fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();

@@ -1,7 +1,7 @@
 //! Runs the layout fuzz target on its seeds and on seeded random bytes, without a fuzzer. Every
 //! graph must give a typed error or a layout without violations.
 
-#[path = "../../fuzz-layout/src/lib.rs"]
+#[path = "../../../../tests/fuzz/src/layout.rs"]
 #[allow(dead_code, unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
 mod target;
 
@@ -19,7 +19,7 @@ fn bytes(seed: u64) -> Vec<u8> {
 
 #[test]
 fn fuzz_seeds_pass() {
-    let dir = std::path::Path::new(".").join("fuzz-layout/seeds/place");
+    let dir = std::path::Path::new("../../tests/fuzz/seeds/place");
     let files = std::fs::read_dir(dir).expect("seeds").map(|item| item.expect("a seed").path());
     let count = files.map(|path| target::run(&std::fs::read(path).expect("a seed"))).count();
     assert!(count >= 7, "{count} seeds");

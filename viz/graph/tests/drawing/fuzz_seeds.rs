@@ -1,7 +1,7 @@
 //! Runs the DOT fuzz targets on their seeds and on seeded mutations, without a fuzzer. The parser
 //! must not panic, report a position outside the input, or write DOT that it cannot read.
 
-#[path = "../../fuzz/src/lib.rs"]
+#[path = "../../../../tests/fuzz/src/dot.rs"]
 #[allow(unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
 mod targets;
 

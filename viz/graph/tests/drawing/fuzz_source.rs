@@ -1,7 +1,7 @@
 //! Runs the source fuzz target on its seeds and on seeded mutations, without a fuzzer. The reader
 //! must not panic, report a position outside the file, or be nondeterministic.
 
-#[path = "../../fuzz/src/source.rs"]
+#[path = "../../../../tests/fuzz/src/source.rs"]
 #[allow(unreachable_pub, reason = "it is part of a crate of its own for the fuzzer")]
 mod source;
 

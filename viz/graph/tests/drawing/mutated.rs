@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 
 /// The seeds of target `name`, in the order of their names.
 fn seeds(name: &str) -> Vec<Vec<u8>> {
-    let dir = Path::new(".").join("fuzz/seeds").join(name);
+    let dir = Path::new("../../tests/fuzz/seeds").join(name);
     let mut paths: Vec<_> = fs::read_dir(dir).unwrap().map(|item| item.unwrap().path()).collect();
     paths.sort();
     assert!(!paths.is_empty());

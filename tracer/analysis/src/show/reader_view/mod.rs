@@ -94,7 +94,7 @@ impl ReaderView {
 /// Analyzes recorded traces, and builds their reader's view.
 ///
 /// ```
-/// # let file = include_bytes!("../../../../fuzz/seeds/otlp_lines/three.jsonl");
+/// # let file = include_bytes!("../../../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
 /// # mod raftlens_tracer { pub use {raftlens_analysis::show::*, raftlens_formats::format}; }
 /// use raftlens_tracer::{format, reader_view::reader_view, viewer};
 ///

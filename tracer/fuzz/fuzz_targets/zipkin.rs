@@ -1,8 +1,0 @@
-//! Any bytes as Zipkin JSON.
-#![no_main]
-
-use libfuzzer_sys::fuzz_target;
-use raftlens_formats::format::Format;
-use raftlens_tracer_fuzz::Target;
-
-fuzz_target!(|bytes: &[u8]| Target::As(Format::ZipkinJson).run(bytes));
