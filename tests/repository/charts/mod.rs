@@ -20,7 +20,7 @@ use std::process::{Command, Stdio};
 use compare::compare;
 use coverage::{Call, coverage, documented, is_enough, measured};
 use raftlens_viz::{Chart, ChartNode, FlowGraph, NodeKind, Options};
-use recorded::Recorded;
+use recorded::{Recorded, core_records};
 use tables::{Difference, Element, differences, in_no_chart, names_in_code};
 
 const NOTES: &str = include_str!("notes.txt");
@@ -68,10 +68,6 @@ fn all_charts() -> Vec<Named> {
 
 fn root() -> &'static Path {
     Path::new(".")
-}
-
-fn core_records() -> BTreeSet<Recorded> {
-    recorded::in_dir(&root().join("core/src"))
 }
 
 /// Panics with one error per line, if there are any.

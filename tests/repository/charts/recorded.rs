@@ -2,11 +2,12 @@
 //!
 //! It scans for calls of the macros in `core/src/trace/spans.rs` and of `tracing::info_span!`.
 
-use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
-use super::source::{Token, tokens};
+use proc_macro2::{TokenStream, TokenTree};
+
+use crate::tidy::rust_files;
 
 /// A span or event in the source.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,129 +25,94 @@ const SPANS: [&str; 5] =
 const TRACING_SPANS: [&str; 2] = ["info_span", "trace_span"];
 const EVENTS: [&str; 3] = ["case", "variable", "record"];
 
-/// Returns everything that the sources under `dir` record.
-pub(crate) fn in_dir(dir: &Path) -> BTreeSet<Recorded> {
+/// Returns everything that the sources of `core` record.
+pub(crate) fn core_records() -> BTreeSet<Recorded> {
+    let mut files = rust_files();
+    files.retain(|(name, _)| name.starts_with("core/src/"));
+
+    // A type may be defined next to the file that records it.
+    let mut by_directory: BTreeMap<_, Vec<String>> = BTreeMap::new();
+    for (name, source) in &files {
+        by_directory.entry(Path::new(name).parent()).or_default().extend(titles(source));
+    }
+
+    // The macros themselves record nothing.
     let mut found = BTreeSet::new();
-    for path in rust_files(dir) {
-        // The macros themselves record nothing.
-        if path.file_name().is_some_and(|name| name != "spans.rs") {
-            found.extend(in_source(&fs::read_to_string(&path).unwrap(), &titles_beside(&path)));
-        }
+    for (name, source) in files.iter().filter(|(name, _)| !name.ends_with("/spans.rs")) {
+        found.extend(in_source(source, &by_directory[&Path::new(name).parent()]));
     }
     found
-}
-
-/// Returns the strings that the `title` functions in a file's directory can return. A type may be
-/// defined next to the file that records it.
-fn titles_beside(path: &Path) -> Vec<String> {
-    let files = fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path());
-    let sources = files.filter(|file| file.extension().is_some_and(|ending| ending == "rs"));
-    sources.flat_map(|file| titles(&tokens(&fs::read_to_string(file).unwrap()))).collect()
-}
-
-/// All `.rs` files below `dir`, in the order of their paths.
-pub(crate) fn rust_files(dir: &Path) -> Vec<PathBuf> {
-    let mut paths: Vec<PathBuf> =
-        fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
-    paths.sort();
-    let files = paths.into_iter().flat_map(|path| match path.is_dir() {
-        true => rust_files(&path),
-        false => vec![path],
-    });
-    files.filter(|path| path.extension().is_some_and(|ending| ending == "rs")).collect()
 }
 
 /// Returns what one file records. Computed titles come from the file itself or, if it has none,
 /// from its siblings.
-pub(crate) fn in_source(source: &str, beside: &[String]) -> Vec<Recorded> {
-    let tokens = tokens(source);
-    let mut titles = titles(&tokens);
-    if titles.is_empty() {
-        titles = beside.to_vec();
-    }
+fn in_source(source: &str, beside: &[String]) -> Vec<Recorded> {
+    let own = titles(source);
+    let titles = if own.is_empty() { beside } else { &own };
+
     let mut found = Vec::new();
-    for (at, window) in tokens.windows(3).enumerate() {
-        let [Token::Word(name), Token::Punct("!"), Token::Punct("(")] = window else { continue };
-        let arguments = &tokens[at + 3..][..arguments_end(&tokens[at + 3..])];
+    for window in flattened(source.parse().unwrap()).windows(3) {
+        let [name, TokenTree::Punct(mark), TokenTree::Group(group)] = window else { continue };
+        if mark.as_char() != '!' {
+            continue;
+        }
+
+        let (name, arguments) = (name.to_string(), flattened(group.stream()));
+        let texts: Vec<String> = arguments.iter().filter_map(text).collect();
         if SPANS.contains(&name.as_str()) {
-            let texts = texts(arguments);
-            assert!(texts.len() >= 3, "{name}! without name, owner and function: {arguments:?}");
-            found.push(recorded(texts[2], texts[1], true));
+            assert!(texts.len() >= 3, "{name}! without name, owner and function: {group}");
+            found.push(recorded(&texts[2], &texts[1], true));
         } else if TRACING_SPANS.contains(&name.as_str()) {
-            let field = |key| field(arguments, key);
-            if let (Some(owner), Some(identity)) = (field("owner"), field("name")) {
-                found.push(recorded(identity, owner, true));
-            }
+            let fields = field(&arguments, "name").zip(field(&arguments, "owner"));
+            found.extend(fields.map(|(identity, owner)| recorded(&identity, &owner, true)));
         } else if EVENTS.contains(&name.as_str()) {
-            found.extend(event(arguments, &titles));
+            match text(&arguments[0]) {
+                Some(title) => found.push(recorded(&title, &texts[1], false)),
+                None => found.extend(titles.iter().map(|title| recorded(title, &texts[0], false))),
+            }
         }
     }
     found
-}
-
-/// Returns the node of an event, or several if a `title` function computes its title.
-fn event(arguments: &[Token], titles: &[String]) -> Vec<Recorded> {
-    let texts = texts(arguments);
-    match arguments.first() {
-        Some(Token::Text(title)) => vec![recorded(title, texts[1], false)],
-        _ => titles.iter().map(|title| recorded(title, texts[0], false)).collect(),
-    }
 }
 
 fn recorded(identity: &str, owner: &str, is_span: bool) -> Recorded {
     Recorded { identity: identity.to_owned(), owner: owner.to_owned(), is_span }
 }
 
-/// Returns the number of tokens before a call's closing parenthesis.
-fn arguments_end(tokens: &[Token]) -> usize {
-    let mut depth = 0usize;
-    for (at, token) in tokens.iter().enumerate() {
-        match token {
-            Token::Punct("(") => depth += 1,
-            Token::Punct(")") if depth == 0 => return at,
-            Token::Punct(")") => depth -= 1,
-            Token::Word(_) | Token::Text(_) | Token::Punct(_) => {}
+/// Returns all tokens in source order, each group before its contents.
+fn flattened(stream: TokenStream) -> Vec<TokenTree> {
+    let mut tokens = Vec::new();
+    for token in stream {
+        tokens.push(token.clone());
+        if let TokenTree::Group(group) = token {
+            tokens.extend(flattened(group.stream()));
         }
     }
-    tokens.len()
+    tokens
 }
 
-/// All strings in a call, in their order.
-fn texts(arguments: &[Token]) -> Vec<&str> {
-    arguments.iter().filter_map(text).collect()
+/// Returns the value of a string literal.
+fn text(token: &TokenTree) -> Option<String> {
+    syn::parse2::<syn::LitStr>(token.clone().into()).ok().map(|literal| literal.value())
 }
 
-fn text(token: &Token) -> Option<&str> {
-    match token {
-        Token::Text(text) => Some(text),
-        Token::Word(_) | Token::Punct(_) => None,
-    }
-}
-
-/// The string given to a field: `key = "..."`, or `... .key = "..."`.
-fn field<'a>(arguments: &'a [Token], key: &str) -> Option<&'a str> {
+/// Returns the string given to a field: `key = "..."`, or `... .key = "..."`.
+fn field(arguments: &[TokenTree], key: &str) -> Option<String> {
     arguments.windows(3).find_map(|window| match window {
-        [Token::Word(name), Token::Punct("="), Token::Text(value)] if name == key => {
-            Some(value.as_str())
-        }
+        [TokenTree::Ident(name), TokenTree::Punct(_), value] if name == key => text(value),
         _ => None,
     })
 }
 
 /// Returns the strings that a file's `title` functions can return.
-fn titles(tokens: &[Token]) -> Vec<String> {
-    let begins = |window: &[Token]| matches!(window, [Token::Word(kind), Token::Word(name)] if kind == "fn" && name == "title");
+fn titles(source: &str) -> Vec<String> {
+    let tokens = flattened(source.parse().unwrap());
     let mut found = Vec::new();
-    for (at, _) in tokens.windows(2).enumerate().filter(|(_, window)| begins(window)) {
-        let mut depth = 0usize;
-        for token in &tokens[at..] {
-            match token {
-                Token::Punct("{") => depth += 1,
-                Token::Punct("}") if depth == 1 => break,
-                Token::Punct("}") => depth -= 1,
-                Token::Text(title) => found.push(title.clone()),
-                Token::Word(_) | Token::Punct(_) => {}
-            }
+    for (at, pair) in tokens.windows(2).enumerate() {
+        let [TokenTree::Ident(keyword), TokenTree::Ident(name)] = pair else { continue };
+        if keyword == "fn" && name == "title" {
+            let body = tokens[at..].iter().find(|token| token.to_string().starts_with('{'));
+            found.extend(flattened(body.unwrap().clone().into()).iter().filter_map(text));
         }
     }
     found
