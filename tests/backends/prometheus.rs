@@ -11,11 +11,12 @@ use raftlens_test_support::prometheus::Prometheus;
 use raftlens_test_support::tikv_metrics::{self, HEALTHY, Store};
 use serde_json::Value;
 
+use crate::program;
+
 const RANGE: [&str; 4] = ["--since", "2026-03-01T14:00:00Z", "--until", "14:30"];
 
 fn slow(input: &str, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(["slow", "--json", input]).args(arguments).output().unwrap()
+    program::command(".").args(["slow", "--json", input]).args(arguments).output().unwrap()
 }
 
 fn report(input: &str, arguments: &[&str]) -> Value {

@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+
+use crate::program;
 
 const CLIENT_TRACE: &str = r#"I0506 08:00:35.000000       1 trace.go:236] Trace[5]: "Reflector ListAndWatch" name:informers/factory.go:150 (06-May-2025 08:00:05.000) (total time: 30000ms):
 Trace[5]: [30.0s] [30.0s] END
@@ -47,9 +48,7 @@ fn directory(files: &[(&str, &str)]) -> TempDir {
 
 /// Returns the output of `slow`, with single spaces in place of line breaks and padding.
 fn slow(directory: &Path, arguments: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.current_dir(directory).arg("slow").args(arguments).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = program::succeed(program::command(directory).arg("slow").args(arguments));
     String::from_utf8(output.stdout).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 

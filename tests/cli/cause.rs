@@ -1,23 +1,13 @@
 //! `raftlens cause`, and the line of a report that points to it.
 
 use std::path::Path;
-use std::process::{Command, Output};
 
-fn raftlens(directory: &Path, words: &str) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(words.split_whitespace()).current_dir(directory).output().unwrap()
-}
-
-fn stdout(directory: &Path, words: &str) -> String {
-    let output = raftlens(directory, words);
-    assert!(output.status.success(), "{words}: {output:?}");
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::program;
 
 #[test]
 fn the_command_in_a_report_shows_the_entry_with_the_advice_of_that_report() {
     let directory = tempfile::tempdir().unwrap();
-    let run = |words: &str| stdout(directory.path(), words);
+    let run = |words: &str| program::stdout_of_line(directory.path(), words);
     run("sim --inject disk_sync --conditions none --seeds 3 -o run");
 
     for subcommand in ["slow", "explain"] {
@@ -35,14 +25,18 @@ fn the_command_in_a_report_shows_the_entry_with_the_advice_of_that_report() {
 #[test]
 fn every_listed_label_can_be_looked_up_without_quotes() {
     let here = Path::new(".");
-    let all: serde_json::Value = serde_json::from_str(&stdout(here, "cause --json")).unwrap();
-    let list = stdout(here, "cause");
+    let all: serde_json::Value =
+        serde_json::from_str(&program::stdout_of_line(here, "cause --json")).unwrap();
+    let list = program::stdout_of_line(here, "cause");
 
     let entries = all.as_array().unwrap();
     assert!(entries.len() > 60, "{all}");
     for label in entries.iter().map(|entry| entry["label"].as_str().unwrap()) {
         assert!(list.contains(&format!("\n  {label}  ")), "{label}: {list}");
-        assert!(stdout(here, &format!("cause {label}")).starts_with(&format!("{label}: ")));
+        assert!(
+            program::stdout_of_line(here, &format!("cause {label}"))
+                .starts_with(&format!("{label}: "))
+        );
     }
 }
 
@@ -55,24 +49,24 @@ fn a_word_finds_its_entry_and_one_that_no_entry_has_is_a_usage_error() {
         ("NOSPACE", "out_of_space"),
         ("throttling", "runtime_stall"),
     ] {
-        let entry = stdout(here, &format!("cause {word}"));
+        let entry = program::stdout_of_line(here, &format!("cause {word}"));
         assert!(entry.starts_with(&format!("{label}: ")), "{word}: {entry}");
     }
-    assert_eq!(raftlens(here, "cause gremlins").status.code(), Some(2));
+    assert_eq!(program::run_line(here, "cause gremlins").status.code(), Some(2));
 }
 
 #[test]
 fn the_entry_for_a_store_has_only_its_advice() {
     let here = Path::new(".");
-    assert!(stdout(here, "cause runtime_stall").contains("spawn_blocking"));
+    assert!(program::stdout_of_line(here, "cause runtime_stall").contains("spawn_blocking"));
 
-    let entry = stdout(here, "cause runtime_stall --store etcd");
+    let entry = program::stdout_of_line(here, "cause runtime_stall --store etcd");
     assert!(entry.contains("CPU limit") && !entry.contains("spawn_blocking"), "{entry}");
 }
 
 #[test]
 fn explain_points_to_the_catalog_if_it_is_given_a_label() {
-    let output = raftlens(Path::new("."), "explain disk_sync");
+    let output = program::run_line(Path::new("."), "explain disk_sync");
 
     assert!(String::from_utf8_lossy(&output.stderr).contains("`raftlens cause disk_sync`"));
 }

@@ -4,9 +4,10 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::Value;
+
+use crate::program;
 
 const MS: u64 = 1_000_000;
 /// 2026-03-01T14:00:00Z.
@@ -151,8 +152,7 @@ impl Shop {
 }
 
 fn raftlens(arguments: &[&str], directory: &Path) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.args(arguments).current_dir(directory).output().unwrap();
+    let output = program::command(directory).args(arguments).output().unwrap();
     assert_ne!(output.status.code(), Some(2), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }

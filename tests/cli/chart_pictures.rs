@@ -5,9 +5,10 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use raftlens_viz::{DotOptions, Embedded, FlowGraph, Layout as _, layout_violations, sized};
+
+use crate::program;
 
 /// Returns the files in `dot/` with this extension.
 fn files(ending: &str) -> Vec<PathBuf> {
@@ -21,9 +22,7 @@ fn files(ending: &str) -> Vec<PathBuf> {
 }
 
 fn drawn(chart: &Path) -> String {
-    let output =
-        Command::new(env!("CARGO_BIN_EXE_raftlens")).arg("draw").arg(chart).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = program::succeed(program::command(".").arg("draw").arg(chart));
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -40,9 +39,7 @@ fn assert_is_current(picture: &Path, drawn: &str) {
 fn only_the_call_flow_of_slow_has_the_diagnosis() {
     let directory = tempfile::tempdir().unwrap();
     let raftlens = |line: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-        let output = command.current_dir(directory.path()).args(line.split(' ')).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let output = program::succeed(program::command(directory.path()).args(line.split(' ')));
         String::from_utf8(output.stdout).unwrap()
     };
     raftlens("sim --inject quorum_network,apply_lag_replica --seeds 1 -o run");

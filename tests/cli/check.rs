@@ -2,15 +2,16 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
+
+use crate::program;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 fn check(directory: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(directory).arg("check").args(args).output().unwrap()
+    program::command(directory).arg("check").args(args).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -143,8 +144,7 @@ fn a_chart_of_same_named_types_passes() {
          pub fn read() {}\npub fn clear() {}\n",
     )
     .unwrap();
-    let drawn = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .current_dir(directory.path())
+    let drawn = program::command(directory.path())
         .args(["draw", "--source", ".", "-o", "chart.dot"])
         .output()
         .unwrap();

@@ -8,6 +8,8 @@ use raftlens_tracer::format::{Format, read};
 use raftlens_tracer::model::TraceSet;
 use serde_json::Value as Json;
 
+use crate::program;
+
 /// Two spans of one trace: a link with an attribute, a nested value, nanoseconds.
 const TRACE: &str = r#"{"resourceSpans":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"kv"}}]},"scopeSpans":[{"spans":[
 {"traceId":"000000000000000000000000000000aa","spanId":"0000000000000001","name":"read","startTimeUnixNano":"1790000000000000001","endTimeUnixNano":"1790000000000009001",
@@ -17,8 +19,7 @@ const TRACE: &str = r#"{"resourceSpans":[{"resource":{"attributes":[{"key":"serv
 "#;
 
 fn convert(directory: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.arg("convert").args(args).current_dir(directory).output().unwrap()
+    program::command(directory).arg("convert").args(args).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {

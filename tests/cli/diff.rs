@@ -6,9 +6,10 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use crate::program;
+
 fn diff(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.arg("diff").args(arguments).current_dir(directory).output().unwrap()
+    program::command(directory).arg("diff").args(arguments).output().unwrap()
 }
 
 /// A run in which `a` calls `b` thirty times, for `micros` each, and `more` once if it is given.

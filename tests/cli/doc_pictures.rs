@@ -4,8 +4,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use crate::program;
 use crate::recipes::texts;
 
 /// The pictures that other tests draw: those of recipes, of scripts, and of the library's example.
@@ -55,8 +55,7 @@ fn drawn(commands: &[String]) -> String {
     }
 
     for line in commands {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-        let output = command.args(line.split(' ')).current_dir(clone.path()).output().unwrap();
+        let output = program::command(clone.path()).args(line.split(' ')).output().unwrap();
         assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
     }
     let (_, file) = commands[commands.len() - 1].rsplit_once(" -o ").unwrap();

@@ -5,7 +5,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use crate::program;
 
 /// The arguments of a command, and the lines shown after it.
 struct Example<'a> {
@@ -50,11 +51,7 @@ fn assert_output(page: &Path, example: &Example<'_>, directory: &Path) {
         fs::create_dir_all(copy.parent().unwrap()).unwrap();
         fs::copy(input, copy).unwrap();
     }
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .args(&example.arguments)
-        .current_dir(directory)
-        .output()
-        .unwrap();
+    let output = program::command(directory).args(&example.arguments).output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(
         output.status.success() && matches(&example.shown, &printed.lines().collect::<Vec<_>>()),

@@ -1,11 +1,12 @@
 //! `raftlens draw` on DOT files: macros, includes and error positions.
 
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Output;
+
+use crate::program;
 
 fn draw(directory: &std::path::Path, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(directory).arg("draw").args(args).output().unwrap()
+    program::command(directory).arg("draw").args(args).output().unwrap()
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use crate::program;
+
 /// One service that calls another one, as Zipkin v2.
 const TRACE: &str = r#"[
   {"traceId":"1","id":"1","name":"order","timestamp":1000,"duration":900,
@@ -12,8 +14,7 @@ const TRACE: &str = r#"[
    "localEndpoint":{"serviceName":"bank"}}]"#;
 
 fn draw(directory: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(directory).arg("draw").args(args).output().unwrap()
+    program::command(directory).arg("draw").args(args).output().unwrap()
 }
 
 /// A directory with a trace and a chart.

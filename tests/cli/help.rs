@@ -1,18 +1,12 @@
 //! Help, shell completions and man pages.
 
 use std::fs;
-use std::process::Command;
 
-fn raftlens(words: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens")).args(words).output().unwrap();
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{words:?}: {error}");
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::program;
 
 /// Returns the subcommands that `--help` lists: indented, and followed by two spaces.
 fn subcommands() -> Vec<String> {
-    let help = raftlens(&["--help"]);
+    let help = program::stdout(".", &["--help"]);
     let subcommand = |line: &str| {
         let word = line.strip_prefix("  ")?.split_whitespace().next()?.to_owned();
         word.chars().all(|character| character.is_ascii_lowercase()).then_some(word)
@@ -22,7 +16,7 @@ fn subcommands() -> Vec<String> {
 
 #[test]
 fn help_is_short_and_has_an_example_for_each_subcommand() {
-    let help = raftlens(&["--help"]);
+    let help = program::stdout(".", &["--help"]);
     assert!(help.lines().count() < 50, "{help}");
     assert!(!help.contains("More:"), "a subcommand is in no group of src/args/help.rs:\n{help}");
     let subcommands = subcommands();
@@ -30,11 +24,11 @@ fn help_is_short_and_has_an_example_for_each_subcommand() {
         assert!(subcommands.iter().any(|known| known == subcommand), "{subcommand}: {help}");
     }
     for subcommand in subcommands {
-        let help = raftlens(&[&subcommand, "--help"]);
+        let help = program::stdout(".", &[&subcommand, "--help"]);
         assert!(help.contains(&format!("\n  raftlens {subcommand} ")), "no example: {help}");
         assert!(help.lines().count() < 90, "{help}");
 
-        let short = raftlens(&[&subcommand, "-h"]);
+        let short = program::stdout(".", &[&subcommand, "-h"]);
         assert!(short.contains(&format!("\n  raftlens {subcommand} ")), "no example: {short}");
         assert!(short.lines().count() <= 30, "{short}");
     }
@@ -45,7 +39,7 @@ fn only_the_long_help_has_rare_options() {
     for (subcommand, common, rare) in
         [("slow", "--baseline", "--mask-sql"), ("draw", "--root", "--aspect")]
     {
-        let [short, long] = ["-h", "--help"].map(|flag| raftlens(&[subcommand, flag]));
+        let [short, long] = ["-h", "--help"].map(|flag| program::stdout(".", &[subcommand, flag]));
         assert!(short.contains(common) && !short.contains(rare), "{short}");
         assert!(long.contains(common) && long.contains(rare), "{long}");
     }
@@ -55,9 +49,10 @@ fn only_the_long_help_has_rare_options() {
 fn completions_and_man_pages_cover_every_subcommand() {
     let directory = tempfile::tempdir().unwrap();
     let pages = directory.path().join("man1");
-    raftlens(&["man", pages.to_str().unwrap()]);
+    program::stdout(".", &["man", pages.to_str().unwrap()]);
     assert!(fs::read_to_string(pages.join("raftlens.1")).unwrap().contains(".TH raftlens 1"));
-    let scripts = ["bash", "zsh", "fish"].map(|shell| raftlens(&["completions", shell]));
+    let scripts =
+        ["bash", "zsh", "fish"].map(|shell| program::stdout(".", &["completions", shell]));
     for subcommand in subcommands() {
         let page = fs::read_to_string(pages.join(format!("raftlens-{subcommand}.1"))).unwrap();
         assert!(page.contains("SYNOPSIS"), "{page}");

@@ -5,21 +5,10 @@
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::process::Command;
 
 use serde_json::Value;
 
-fn raftlens(arguments: &[&str], directory: &Path) -> Value {
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .current_dir(directory)
-        .args(arguments)
-        .arg("--json")
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).unwrap()
-}
+use crate::program;
 
 /// The number of runs of each kind, and of those with the right verdict.
 #[derive(Default)]
@@ -58,10 +47,12 @@ fn injected_causes_are_found_in_five_hundred_runs() {
     for first in (1..=500).step_by(50) {
         let directory = tempfile::tempdir().unwrap();
         let seeds = format!("{first}..{}", first + 49);
-        let written =
-            raftlens(&["sim", "--plant", "random", "--seeds", &seeds, "-o", "."], directory.path());
+        let written = program::json(
+            directory.path(),
+            &["sim", "--plant", "random", "--seeds", &seeds, "-o", "."],
+        );
         assert_eq!(written["runs"], 50);
-        let score = raftlens(&["slow", ".", "--score", "truth.json"], directory.path());
+        let score = program::json(directory.path(), &["slow", ".", "--score", "truth.json"]);
         tally.add(&serde_json::from_value(score["matrix"].clone()).unwrap());
     }
     println!("clean {:?}, one {:?}, two {:?}", tally.clean, tally.single, tally.double);
@@ -101,14 +92,17 @@ fn each_cause_can_be_injected_by_name() {
     let mut right = 0;
     for cause in causes {
         let directory = tempfile::tempdir().unwrap();
-        raftlens(&["sim", "--plant", cause, "--seeds", "901..902", "-o", "."], directory.path());
+        program::json(
+            directory.path(),
+            &["sim", "--plant", cause, "--seeds", "901..902", "-o", "."],
+        );
         let truth: Value =
             serde_json::from_slice(&std::fs::read(directory.path().join("truth.json")).unwrap())
                 .unwrap();
         assert_eq!(truth["runs"][0]["causes"], serde_json::json!([cause]));
         let planted = &truth["runs"][0]["planted"][0];
         assert!(planted["to_ns"].as_u64() > planted["from_ns"].as_u64(), "{planted}");
-        let score = raftlens(&["slow", ".", "--score", "truth.json"], directory.path());
+        let score = program::json(directory.path(), &["slow", ".", "--score", "truth.json"]);
         assert_eq!(score["runs"], 2);
         right += score["right"].as_u64().unwrap();
     }
@@ -121,7 +115,7 @@ fn a_seed_is_one_run() {
     let write = |seeds: &str, jobs: &str| {
         let directory = tempfile::tempdir().unwrap();
         let arguments = ["sim", "--plant", "random", "--seeds", seeds, "-o", ".", "--jobs", jobs];
-        raftlens(&arguments, directory.path());
+        program::json(directory.path(), &arguments);
         directory
     };
     let read = |directory: &tempfile::TempDir, seed: u64| {
@@ -136,7 +130,10 @@ fn a_seed_is_one_run() {
 #[test]
 fn shares_sum_to_the_whole_and_little_is_unattributed() {
     let directory = tempfile::tempdir().unwrap();
-    raftlens(&["sim", "--plant", "random", "--seeds", "601..620", "-o", "."], directory.path());
+    program::json(
+        directory.path(),
+        &["sim", "--plant", "random", "--seeds", "601..620", "-o", "."],
+    );
     let mut unattributed = Vec::new();
     for seed in 601..=620 {
         let path = directory.path().join(format!("seed-{seed}.otlp.jsonl"));

@@ -9,7 +9,7 @@ use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::sequence::stdout;
+use crate::program::stdout_of_line;
 
 const START_US: u64 = 1_780_000_000_000_000;
 
@@ -31,7 +31,7 @@ fn input(spans: &[Value]) -> TempDir {
 }
 
 fn json_of(directory: &Path, command: &str) -> Value {
-    serde_json::from_str(&stdout(directory, &format!("{command} --json"))).unwrap()
+    serde_json::from_str(&stdout_of_line(directory, &format!("{command} --json"))).unwrap()
 }
 
 fn one_line(text: &str) -> String {
@@ -63,7 +63,7 @@ fn all_outputs_print_the_figure_of_the_largest_row() {
         let sentence = explained["reasons"][0]["sentence"].as_str().unwrap();
         assert!(sentence.contains(&label) && sentence.contains(&time), "seed {seed}: {sentence}");
 
-        let text = one_line(&stdout(path, "explain in"));
+        let text = one_line(&stdout_of_line(path, "explain in"));
         let (_, table) = text.split_once("time share calls").unwrap();
         assert!(
             text.contains(sentence) && table.contains(&format!("{} {label}", row["calls"])),
@@ -71,11 +71,11 @@ fn all_outputs_print_the_figure_of_the_largest_row() {
         );
         assert!(table.contains(&time), "seed {seed}: {text}");
 
-        let waterfall = words(&stdout(path, "explain in -f svg --picture waterfall"));
+        let waterfall = words(&stdout_of_line(path, "explain in -f svg --picture waterfall"));
         assert!(waterfall.contains(&format!("largest row: {time}")), "seed {seed}: {waterfall}");
 
         // The legend of a sequence diagram has a figure of its title.
-        let diagram = words(&stdout(path, "explain in -f svg --picture sequence"));
+        let diagram = words(&stdout_of_line(path, "explain in -f svg --picture sequence"));
         if let Some((before, legend)) = diagram.rsplit_once("cause: ") {
             let figure: Vec<&str> = legend.split(' ').take(2).collect();
             let (title, _) = before.split_once(" took ").unwrap();
@@ -122,8 +122,8 @@ fn text_json_and_picture_show_the_same_request_and_say_why() {
             (&json!(reason), reason == "outlier")
         );
 
-        let text = one_line(&stdout(directory.path(), "explain in"));
-        let picture = words(&stdout(directory.path(), "explain in -f svg"));
+        let text = one_line(&stdout_of_line(directory.path(), "explain in"));
+        let picture = words(&stdout_of_line(directory.path(), "explain in -f svg"));
         for output in [&text, &picture] {
             assert!(output.contains(&format!("{id:0>8}")) && output.contains(why), "{output}");
         }
@@ -147,7 +147,7 @@ fn the_tree_reaches_a_deep_span_and_counts_what_it_hides() {
     }
     spans.push(span(7, (41, 40), "unpack", (5_000, 880_000)));
 
-    let text = stdout(input(&spans).path(), "explain in");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
     let rows: Vec<&str> = text.lines().filter(|line| line.contains("└─")).collect();
     assert!(rows.len() < 16 && rows[rows.len() - 1].contains("unpack"), "{text}");
 
@@ -162,7 +162,7 @@ fn stray_roots_get_one_line() {
     let mut spans = vec![span(7, (1, 0), "checkout", (0, 300_000))];
     spans.extend((2..6).map(|id| span(7, (id, 0), "ping", (id * 9_000, 40))));
 
-    let text = stdout(input(&spans).path(), "explain in");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
     assert!(text.contains("has 5 root spans; not shown: 4 of up to 40.0 µs"), "{text}");
     assert!(!text.contains("ping"), "{text}");
 }
@@ -172,7 +172,7 @@ fn a_trace_without_its_root_begins_with_the_rows_of_all_its_parts() {
     let mut spans = vec![span(7, (1, 99), "plan", (0, 30_000))];
     spans.extend((2..12).map(|id| span(7, (id, 99), "upload", (id * 21_000, 20_000))));
 
-    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
     assert!(text.starts_with("the trace has 11 root spans, which add up to 230 ms"), "{text}");
     assert!(text.contains("operation 200 ms 87% 10 app upload 30.0 ms"), "{text}");
 }
@@ -182,7 +182,7 @@ fn a_gap_between_two_roots_is_named_before_the_rows() {
     let spans =
         [span(7, (1, 0), "publish", (0, 9_000)), span(7, (2, 99), "settle", (2_009_000, 500))];
 
-    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
     let (before, _) = text.split_once("time share").unwrap();
     assert!(before.contains("gap is 2.00 s, from app publish to app settle"), "{text}");
 }
@@ -191,7 +191,7 @@ fn a_gap_between_two_roots_is_named_before_the_rows() {
 fn a_trace_within_one_service_is_a_waterfall_unless_a_sequence_is_asked_for() {
     let mut spans = vec![span(7, (1, 0), "job", (0, 9_000)), span(7, (2, 1), "sort", (10, 8_000))];
     let picture = |spans: &[Value], options: &str| {
-        stdout(input(spans).path(), &format!("explain in {options}"))
+        stdout_of_line(input(spans).path(), &format!("explain in {options}"))
     };
 
     assert!(picture(&spans, "-f svg").contains("raftlens-waterfall"));
@@ -209,7 +209,7 @@ fn a_failed_request_begins_with_its_message_as_it_was_written() {
     spans[0]["tags"] = json!({"error": "true"});
     spans[1]["tags"] = json!({"error": "no row 31"});
 
-    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
     let (head, _) = text.split_once("time share").unwrap();
     assert!(head.contains("failed after 40.0 ms"), "{text}");
     assert!(head.contains("app seat failed: no row 31"), "{text}");
@@ -227,7 +227,7 @@ fn the_only_service_gives_way_to_the_words_that_tell_rows_apart() {
         span["localEndpoint"]["serviceName"] = json!("photo-library-maintenance-worker-eu-west");
     }
 
-    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
     assert!(text.contains("56% 1 copy ") && text.contains("43% 1 verify "), "{text}");
 }
 
@@ -239,6 +239,6 @@ fn the_steps_of_an_open_job_do_not_displace_a_slower_whole_request() {
         spans.push(span(2, (10 + step, 999), "scrub", (step * 500_000, length)));
     }
 
-    let text = one_line(&stdout(input(&spans).path(), "explain in"));
+    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
     assert!(text.contains("app upload 2.00 s") && !text.contains("60 root spans"), "{text}");
 }

@@ -3,11 +3,12 @@
 //! The inputs were written for this test, after the sources of etcd, PD, TiKV, TiDB and gRPC.
 
 use std::fs;
-use std::process::Command;
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
+
+use crate::program;
 
 /// A file with its name.
 type File = (String, String);
@@ -22,10 +23,7 @@ fn slow(files: &[File], options: &[&str]) -> String {
         fs::write(directory.path().join(name), text).unwrap();
     }
 
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output =
-        command.current_dir(&directory).args(["slow", "."]).args(options).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = program::succeed(program::command(&directory).args(["slow", "."]).args(options));
     String::from_utf8(output.stdout).unwrap()
 }
 

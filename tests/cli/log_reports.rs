@@ -3,17 +3,16 @@
 //! `UPDATE_GOLDENFILES=1 cargo test --test cli log_reports::` rewrites them.
 
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use serde_json::Value;
+
+use crate::program;
 
 const DIRECTORY: &str = "tests/cli/logs";
 
 fn run(directory: &str, arguments: &str) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.current_dir(directory).args(arguments.split(' ')).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    output
+    program::succeed(program::command(directory).args(arguments.split(' ')))
 }
 
 #[test]

@@ -1,6 +1,9 @@
 //! The subcommands, run on files, simulations and mock servers.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
+#[path = "../support/program.rs"]
+mod program;
+
 mod bundles;
 mod cause;
 mod changes;

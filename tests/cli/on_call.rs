@@ -8,6 +8,8 @@ use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::program;
+
 /// Returns a directory with `day.txt`: a long slow disk from 14:04, a member down from 14:14, and
 /// throttling from 14:28 until the end.
 fn day() -> TempDir {
@@ -22,8 +24,7 @@ fn day() -> TempDir {
 }
 
 fn run(directory: &TempDir, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(directory).arg("slow").args(arguments).output().unwrap()
+    program::command(directory).arg("slow").args(arguments).output().unwrap()
 }
 
 fn stdout(directory: &TempDir, arguments: &[&str]) -> String {

@@ -8,12 +8,12 @@ use std::process::Command;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
 
+use crate::program;
 use crate::replays::{assert_no_jaeger_warning, first_finding, read_paths};
 
 /// Returns standard output and standard error together.
 pub(crate) fn raftlens(directory: &Path, arguments: &str) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.args(arguments.split(' ')).current_dir(directory).output().unwrap();
+    let output = program::command(directory).args(arguments.split(' ')).output().unwrap();
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{arguments}: {text}");
     text

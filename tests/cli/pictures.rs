@@ -18,7 +18,8 @@ use raftlens_viz::{call_flow, incident_timeline, sequence};
 use roxmltree::{Document, Node};
 
 use crate::production::{Run, seeds};
-use crate::sequence::{accented, assert_legible, stdout};
+use crate::program::stdout_of_line;
+use crate::sequence::{accented, assert_legible};
 
 const MS: u64 = 1_000_000;
 
@@ -267,11 +268,11 @@ fn a_small_window_draws_the_same_lanes() {
     for command in
         page.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("raftlens "))
     {
-        stdout(directory.path(), command);
+        stdout_of_line(directory.path(), command);
     }
 
     let drawn = |name: &str| fs::read_to_string(directory.path().join(name)).unwrap();
-    stdout(directory.path(), "slow run/seed-3.otlp.jsonl --window 1MiB -o streamed.svg");
+    stdout_of_line(directory.path(), "slow run/seed-3.otlp.jsonl --window 1MiB -o streamed.svg");
     assert_eq!(accented(&drawn("streamed.svg")), accented(&drawn("timeline.svg")));
 }
 

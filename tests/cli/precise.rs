@@ -2,27 +2,19 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+
+use crate::program;
 
 fn shop() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("viz/graph/tests/precise/shop")
 }
 
-fn raftlens(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(arguments).current_dir(directory).output().unwrap()
-}
-
-fn printed(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
-}
-
 /// Draws a function's callees as DOT, and returns stdout and stderr.
 fn drawn(more: &[&str]) -> (String, String) {
     let root = ["draw", "--source", ".", "--root", "several_have_the_name", "-f", "dot"];
-    let output = raftlens(&[&root, more].concat(), &shop());
-    assert!(output.status.success(), "{}", printed(&output));
-    (String::from_utf8(output.stdout.clone()).unwrap(), printed(&output))
+    let output = program::run(shop(), &[&root, more].concat());
+    assert!(output.status.success(), "{}", program::stderr(&output));
+    (String::from_utf8(output.stdout.clone()).unwrap(), program::stderr(&output))
 }
 
 #[test]
@@ -47,10 +39,10 @@ fn check_with_an_index_finds_calls_that_syntax_misses() {
     let (source, index) = (shop(), shop().join("index.scip"));
     let (source, index) = (source.to_str().unwrap(), index.to_str().unwrap());
     let check = ["check", "c.dot", "--source", source];
-    let by_syntax = raftlens(&check, directory.path());
-    let corrected = raftlens(&[&check[..], &["--precise", index]].concat(), directory.path());
-    assert_eq!(by_syntax.status.code(), Some(1), "{}", printed(&by_syntax));
-    assert_eq!(corrected.status.code(), Some(0), "{}", printed(&corrected));
+    let by_syntax = program::run(directory.path(), &check);
+    let corrected = program::run(directory.path(), &[&check[..], &["--precise", index]].concat());
+    assert_eq!(by_syntax.status.code(), Some(1), "{}", program::stderr(&by_syntax));
+    assert_eq!(corrected.status.code(), Some(0), "{}", program::stderr(&corrected));
 }
 
 #[test]
@@ -61,14 +53,18 @@ fn an_invalid_or_unrelated_index_is_reported() {
     let index = shop().join("index.scip");
     let draw = |index: &str| {
         let arguments = ["draw", "--source", ".", "--precise", index, "-f", "dot"];
-        raftlens(&arguments, directory.path())
+        program::run(directory.path(), &arguments)
     };
     let foreign = draw(index.to_str().unwrap());
     assert!(foreign.status.success());
-    assert!(printed(&foreign).contains("covers no file of this source"), "{}", printed(&foreign));
+    assert!(
+        program::stderr(&foreign).contains("covers no file of this source"),
+        "{}",
+        program::stderr(&foreign)
+    );
     for wrong in ["broken.scip", "none.scip"] {
         let output = draw(wrong);
-        assert_eq!(output.status.code(), Some(1), "{}", printed(&output));
-        assert!(printed(&output).contains(wrong), "{}", printed(&output));
+        assert_eq!(output.status.code(), Some(1), "{}", program::stderr(&output));
+        assert!(program::stderr(&output).contains(wrong), "{}", program::stderr(&output));
     }
 }

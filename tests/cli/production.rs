@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::Command;
 
 use raftlens_test_support::sweep;
 use raftlens_tracer::analysis::{
@@ -19,6 +18,7 @@ use rand::{Rng as _, SeedableRng as _};
 use serde_json::Value;
 
 use crate::invariants::command::Sandbox;
+use crate::program;
 
 const MS: u64 = 1_000_000;
 
@@ -41,12 +41,7 @@ impl Run {
             &seed.to_string(),
             "-o",
         ];
-        let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-            .args(arguments)
-            .arg(directory.path())
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        program::succeed(program::command(".").args(arguments).arg(directory.path()));
 
         let read = |name: &str| std::fs::read(Path::join(directory.path(), name)).unwrap();
         let truth = serde_json::from_slice::<Value>(&read("truth.json")).unwrap()["runs"][0].take();

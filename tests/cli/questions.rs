@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use crate::program;
 
 fn kept() -> PathBuf {
     Path::new(".").join("dot/questions")
@@ -19,12 +20,9 @@ fn files(directory: &Path) -> BTreeMap<String, String> {
 
 fn drawn() -> BTreeMap<String, String> {
     let directory = tempfile::tempdir().unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .args(["sim", "--question", "all", "-o"])
-        .arg(directory.path())
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    program::succeed(
+        program::command(".").args(["sim", "--question", "all", "-o"]).arg(directory.path()),
+    );
     files(directory.path())
 }
 
@@ -65,10 +63,7 @@ fn every_diagram_is_on_the_page_and_violations_are_red() {
 
 #[test]
 fn an_unknown_question_is_refused_with_the_known_ones() {
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .args(["sim", "--question", "why"])
-        .output()
-        .unwrap();
+    let output = program::command(".").args(["sim", "--question", "why"]).output().unwrap();
     let message = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{message}");
     assert!(message.contains("why") && message.contains("max_drift"), "{message}");

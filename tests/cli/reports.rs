@@ -3,7 +3,6 @@
 //! `UPDATE_GOLDENFILES=1` rewrites them. Other tests assert on JSON fields.
 
 use std::path::Path;
-use std::process::Command;
 use std::{env, fs};
 
 use raftlens_tracer::format::{self, Format};
@@ -13,16 +12,11 @@ use raftlens_tracer::model::{
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 
+use crate::program;
+
 const US: u64 = 1_000;
 const MS: u64 = 1_000_000;
 const REQUESTS: u64 = 400;
-
-fn raftlens(directory: &Path, arguments: &str) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.args(arguments.split(' ')).current_dir(directory).output().unwrap();
-    assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
-}
 
 #[track_caller]
 fn assert_golden(name: &str, report: &str) {
@@ -97,24 +91,27 @@ fn shop(fault: impl Fn(u64) -> (&'static str, u64)) -> tempfile::TempDir {
 /// Runs the first command that a report suggests.
 fn example(directory: &Path, report: &str) -> String {
     let line = report.lines().find_map(|line| line.split_once("example: raftlens ")).unwrap();
-    raftlens(directory, line.1)
+    program::stdout_of_line(directory, line.1)
 }
 
 #[test]
 fn slow_after_a_deploy() {
     let shop = shop(|number| (if number < REQUESTS * 2 / 3 { "1.4.0" } else { "1.5.0" }, 1));
-    let report = raftlens(shop.path(), "slow traces.jsonl");
+    let report = program::stdout_of_line(shop.path(), "slow traces.jsonl");
     assert_golden("deploy.txt", &report);
-    assert_golden("deploy.md", &raftlens(shop.path(), "slow traces.jsonl --format markdown"));
+    assert_golden(
+        "deploy.md",
+        &program::stdout_of_line(shop.path(), "slow traces.jsonl --format markdown"),
+    );
     assert!(example(shop.path(), &report).contains("1.5.0"));
-    let colored = raftlens(shop.path(), "slow traces.jsonl --color always");
+    let colored = program::stdout_of_line(shop.path(), "slow traces.jsonl --color always");
     assert!(colored.contains("\x1b[1;31m") && !report.contains('\x1b'));
 }
 
 #[test]
 fn explain_an_n_plus_one() {
     let shop = shop(|number| ("1.4.0", if number % 8 == 5 { 40 } else { 1 }));
-    let report = raftlens(shop.path(), "slow traces.jsonl");
+    let report = program::stdout_of_line(shop.path(), "slow traces.jsonl");
     assert_golden("n_plus_one.txt", &example(shop.path(), &report));
 }
 
@@ -122,13 +119,16 @@ fn explain_an_n_plus_one() {
 fn slow_and_explain_on_raft_reads() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
-    raftlens(directory, "sim --inject quorum_network,apply_lag_replica --seeds 1 -o .");
+    program::stdout_of_line(
+        directory,
+        "sim --inject quorum_network,apply_lag_replica --seeds 1 -o .",
+    );
     let files = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let traces = files
         .into_iter()
         .find(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
     fs::rename(traces.unwrap(), directory.join("reads.jsonl")).unwrap();
-    let report = raftlens(directory, "slow reads.jsonl");
+    let report = program::stdout_of_line(directory, "slow reads.jsonl");
     assert!(report.lines().count() <= 24, "{report}");
     assert_golden("reads.txt", &report);
     assert_golden("read.txt", &example(directory, &report));

@@ -5,7 +5,6 @@
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
-use std::process::{Command, Output};
 
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
@@ -13,18 +12,9 @@ use raftlens_tracer::model::{
 use raftlens_tracer::sequence::{ActivationKind, Emphasis, Sequence};
 use raftlens_viz::sequence::{mermaid, svg};
 
+use crate::program;
+
 const US: u64 = 1_000;
-
-fn raftlens(directory: &Path, command: &str) -> Output {
-    let mut raftlens = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    raftlens.current_dir(directory).args(command.split(' ')).output().unwrap()
-}
-
-pub(crate) fn stdout(directory: &Path, command: &str) -> String {
-    let output = raftlens(directory, command);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
-}
 
 /// Returns the visible text within the elements of the class `finding`.
 pub(crate) fn accented(svg: &str) -> String {
@@ -286,8 +276,8 @@ fn each_injected_fault_is_marked_legibly() {
     ];
     for (fault, label) in faults {
         let directory = tempfile::tempdir().unwrap();
-        stdout(directory.path(), &format!("sim --inject {fault} --seeds 2 -o ."));
-        let svg = stdout(directory.path(), "explain seed-2.otlp.jsonl -f svg");
+        program::stdout_of_line(directory.path(), &format!("sim --inject {fault} --seeds 2 -o ."));
+        let svg = program::stdout_of_line(directory.path(), "explain seed-2.otlp.jsonl -f svg");
         assert!(accented(&svg).contains(label), "{fault}: {}", accented(&svg));
         assert_legible(&svg);
     }
@@ -295,7 +285,7 @@ fn each_injected_fault_is_marked_legibly() {
 
 #[test]
 fn a_logged_request_has_a_lifeline_for_each_node() {
-    let svg = stdout(
+    let svg = program::stdout_of_line(
         Path::new("tracer/tests/store_logs/3.6-slow-disk"),
         "explain n1.log n2.log n3.log -f svg",
     );
@@ -306,7 +296,7 @@ fn a_logged_request_has_a_lifeline_for_each_node() {
 #[test]
 fn explain_and_draw_give_the_same_sequence() {
     let directory = tempfile::tempdir().unwrap();
-    let run = |command: &str| stdout(directory.path(), command);
+    let run = |command: &str| program::stdout_of_line(directory.path(), command);
     run("sim --inject disk_sync --seeds 7 -o .");
     assert!(run("explain seed-7.otlp.jsonl -o why.svg").contains("cause[disk_sync]"));
     let drawn = fs::read_to_string(directory.path().join("why.svg")).unwrap();
@@ -317,7 +307,7 @@ fn explain_and_draw_give_the_same_sequence() {
         let bytes = fs::read(directory.path().join(name)).unwrap();
         assert!(String::from_utf8_lossy(&bytes).starts_with(start), "{name}");
     }
-    let refused = raftlens(directory.path(), "explain missing.jsonl -o why.dot");
+    let refused = program::run_line(directory.path(), "explain missing.jsonl -o why.dot");
     assert_eq!(refused.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&refused.stderr).contains(".svg, .png, .pdf or .mmd"));
 }
@@ -339,8 +329,8 @@ fn concurrent_work_in_one_process_has_a_lifeline_per_task() {
 #[test]
 fn our_read_names_its_stages_and_mermaid_overlaps_its_waits() {
     let directory = tempfile::tempdir().unwrap();
-    stdout(directory.path(), "sim --inject disk_sync --seeds 7 -o .");
-    let text = stdout(directory.path(), "explain seed-7.otlp.jsonl -f mermaid");
+    program::stdout_of_line(directory.path(), "sim --inject disk_sync --seeds 7 -o .");
+    let text = program::stdout_of_line(directory.path(), "explain seed-7.otlp.jsonl -f mermaid");
 
     for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
         assert!(text.contains(stage), "{stage}: {text}");

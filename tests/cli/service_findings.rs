@@ -7,7 +7,8 @@ use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::sequence::{accented, stdout};
+use crate::program::stdout_of_line;
+use crate::sequence::accented;
 
 const START_US: u64 = 1_780_000_000_000_000;
 
@@ -63,7 +64,7 @@ fn tenants_with(usual_us: u64, added_us: u64) -> String {
 fn a_difference_within_the_ordinary_latency_is_listed_below_the_findings() {
     let report = |usual_us: u64, added_us: u64, options: &str| -> Value {
         let directory = input(&tenants_with(usual_us, added_us));
-        serde_json::from_str(&stdout(directory.path(), &format!("slow in --json{options}")))
+        serde_json::from_str(&stdout_of_line(directory.path(), &format!("slow in --json{options}")))
             .unwrap()
     };
     let subset = |report: &Value| {
@@ -82,7 +83,7 @@ fn a_difference_within_the_ordinary_latency_is_listed_below_the_findings() {
 #[test]
 fn a_finding_on_self_time_is_plotted_as_self_time() {
     let directory = input(&tenants(60_000));
-    stdout(directory.path(), "slow in -o why.svg");
+    stdout_of_line(directory.path(), "slow in -o why.svg");
 
     let svg = fs::read_to_string(directory.path().join("why.svg")).unwrap();
     assert!(svg.contains("self time of api authorize"), "{svg}");
@@ -107,7 +108,9 @@ fn a_general_slowdown_is_drawn_on_every_service() {
     }
 
     let directory = input(&json!(spans).to_string());
-    assert!(stdout(directory.path(), "slow in -o why.svg").contains("everything is slower"));
+    assert!(
+        stdout_of_line(directory.path(), "slow in -o why.svg").contains("everything is slower")
+    );
     let marked = accented(&fs::read_to_string(directory.path().join("why.svg")).unwrap());
     assert!(services.iter().all(|service| marked.lines().any(|line| line == *service)), "{marked}");
 }
@@ -126,7 +129,7 @@ fn the_phases_of_a_profile_are_no_traffic_mix() {
         }
     }
 
-    let text = stdout(input(&json!(events).to_string()).path(), "slow in");
+    let text = stdout_of_line(input(&json!(events).to_string()).path(), "slow in");
     assert!(text.contains("540 ms with unit=lib/u31.c") && !text.contains("traffic mix"), "{text}");
 }
 
@@ -145,7 +148,7 @@ fn a_call_that_only_the_slow_frames_of_a_profile_make_is_the_first_finding() {
         }
     }
 
-    let text = stdout(input(&json!(events).to_string()).path(), "slow in");
+    let text = stdout_of_line(input(&json!(events).to_string()).path(), "slow in");
     let extra_call = text.find("pathfind is called by 10 of 200").expect(&text);
     assert!(!text[..extra_call].contains("of self time"), "{text}");
 }
@@ -160,7 +163,7 @@ fn a_wait_is_shown_between_the_events_of_its_own_request() {
 2026-05-01T10:00:00.900000Z  INFO job{id=1 sent=3}: app::mail: close time.busy=2ms time.idle=898ms
 ";
 
-    let text = stdout(input(log).path(), "explain in");
+    let text = stdout_of_line(input(log).path(), "explain in");
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(text.contains("connecting to the relay") && text.contains("relay answered"), "{text}");
     assert!(text.contains("894 ms") && !text.contains("nothing to send"), "{text}");

@@ -1,21 +1,15 @@
 //! Slow and failed writes of the simulated store get the injected cause, in one finding with the reads.
 
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::Value;
 
-fn raftlens(directory: &Path, command: &str) -> String {
-    let mut raftlens = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = raftlens.current_dir(directory).args(command.split(' ')).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::program;
 
 /// Simulates a fault in `directory`, and returns the report of `slow`.
 fn report(directory: &Path, fault: &str, seed: u64) -> Value {
-    raftlens(directory, &format!("sim --inject {fault} --seeds {seed} -o ."));
-    let report = raftlens(directory, &format!("slow seed-{seed}.otlp.jsonl --json"));
+    program::stdout_of_line(directory, &format!("sim --inject {fault} --seeds {seed} -o ."));
+    let report = program::stdout_of_line(directory, &format!("slow seed-{seed}.otlp.jsonl --json"));
     serde_json::from_str(&report).unwrap()
 }
 
@@ -81,7 +75,7 @@ fn a_run_without_a_fault_has_writes_and_no_finding() {
 #[test]
 fn a_slow_write_has_a_sequence_diagram_and_a_jaeger_view() {
     let directory = tempfile::tempdir().unwrap();
-    let run = |command: &str| raftlens(directory.path(), command);
+    let run = |command: &str| program::stdout_of_line(directory.path(), command);
     let report = report(directory.path(), "disk_sync", 11);
     let trace = report["findings"][0]["examples"][0].as_str().unwrap();
     let diagram = run(&format!("explain seed-11.otlp.jsonl {trace} -f svg"));

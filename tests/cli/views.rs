@@ -2,7 +2,9 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
+
+use crate::program;
 
 const CHART: &str = r#"digraph c { label="Two of them";
     a [id="Peer::propose", label="propose", class="function"];
@@ -28,8 +30,7 @@ const RUN: &str = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[
  "startTimeUnixNano":"2000","endTimeUnixNano":"3000"}]}]}]}"#;
 
 fn draw(arguments: &[&str], directory: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.arg("draw").args(arguments).current_dir(directory).output().unwrap()
+    program::command(directory).arg("draw").args(arguments).output().unwrap()
 }
 
 fn directory() -> tempfile::TempDir {

@@ -2,33 +2,21 @@
 //! so nothing is asserted about rates or speed.
 
 use std::path::Path;
-use std::process::{Command, Output};
 
 use serde_json::Value;
 
-fn raftlens(arguments: &[&str], folder: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .current_dir(folder)
-        .args(arguments)
-        .output()
-        .unwrap()
-}
-
-fn json(arguments: &[&str], folder: &Path) -> Value {
-    let output = raftlens(&[arguments, &["--json"]].concat(), folder);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).unwrap()
-}
+use crate::program;
 
 /// Runs a cluster with a fault, and returns its report. A run in which a busy machine kept the Raft
 /// threads off the CPU has another cause, and is repeated up to four times.
 fn inject(cause: &str, folder: &Path) -> Value {
     let mut found = Value::Null;
     for _ in 0..5 {
-        let written = json(&["sim", "--plant", cause, "--real", "--seeds", "1", "-o", "."], folder);
+        let written =
+            program::json(folder, &["sim", "--plant", cause, "--real", "--seeds", "1", "-o", "."]);
         assert_eq!(written["runs"], 1);
 
-        found = json(&["slow", ".", "--top", "100"], folder);
+        found = program::json(folder, &["slow", ".", "--top", "100"]);
         let has = |name: &str| {
             found["groups"].as_array().unwrap().iter().any(|group| group["name"] == name)
         };
@@ -59,7 +47,7 @@ fn a_cause_that_is_planted_is_among_those_named() {
         let named = named.unwrap_or_else(|| panic!("{cause} is not among {groups:#?}"));
         let evidence = named["slowest"][0]["evidence"].as_array().unwrap();
         assert!(!evidence.is_empty(), "{named}");
-        let score = json(&["slow", ".", "--score", "truth.json"], folder);
+        let score = program::json(folder, &["slow", ".", "--score", "truth.json"]);
         assert_eq!(score["runs"], 1);
     }
 }
@@ -69,13 +57,13 @@ fn a_cause_that_is_planted_is_among_those_named() {
 fn runs_follow_one_another_in_one_process() {
     let folder = tempfile::tempdir().unwrap();
     let arguments = ["sim", "--plant", "none", "--real", "--seeds", "1..2", "-o", "."];
-    assert_eq!(json(&arguments, folder.path())["runs"], 2);
+    assert_eq!(program::json(folder.path(), &arguments)["runs"], 2);
     let truth = std::fs::read(folder.path().join("truth.json")).unwrap();
     let truth: Value = serde_json::from_slice(&truth).unwrap();
     for (run, seed) in [(0, 1), (1, 2)] {
         let run = &truth["runs"][run];
         assert_eq!((&run["seed"], &run["causes"]), (&seed.into(), &serde_json::json!([])));
-        let found = json(&["slow", run["trace"].as_str().unwrap()], folder.path());
+        let found = program::json(folder.path(), &["slow", run["trace"].as_str().unwrap()]);
         assert!(found["reads"].as_u64().unwrap() > 100, "{found}");
     }
 }
@@ -85,12 +73,12 @@ fn runs_follow_one_another_in_one_process() {
 fn what_cannot_be_planted_for_real_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     for cause in ["engine_snapshot", "deadline,new_leader", "nonsense"] {
-        let output = raftlens(&["sim", "--plant", cause, "--real", "-o", "."], folder.path());
+        let output = program::run(folder.path(), &["sim", "--plant", cause, "--real", "-o", "."]);
         assert_eq!(output.status.code(), Some(2), "{cause}");
         let told = String::from_utf8_lossy(&output.stderr);
         assert!(told.contains("read_index_late"), "{told}");
         assert!(!folder.path().join("truth.json").exists());
     }
-    let alone = raftlens(&["sim", "--real"], folder.path());
+    let alone = program::run(folder.path(), &["sim", "--real"]);
     assert_eq!(alone.status.code(), Some(2), "--real needs --plant");
 }

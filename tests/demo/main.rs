@@ -2,6 +2,9 @@
 //! do not disturb them.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
+#[path = "../support/program.rs"]
+mod program;
+
 mod basics;
 mod examples;
 mod injected_real;

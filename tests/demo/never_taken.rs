@@ -2,8 +2,8 @@
 //! execute.
 
 use std::path::Path;
-use std::process::Command;
 
+use crate::program;
 use crate::shared_run::copy_demo_output;
 
 const CHARTS: [&str; 6] = [
@@ -28,12 +28,7 @@ fn every_unexecuted_element_is_explained() {
     let project = Path::new(".").canonicalize().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let raftlens = |arguments: &[&str]| {
-        let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-            .current_dir(folder.path())
-            .args(arguments)
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        program::succeed(program::command(folder.path()).args(arguments));
     };
     copy_demo_output(&folder.path().join("out"));
     let page = std::fs::read_to_string(project.join("tests/never_taken.md")).unwrap();

@@ -14,18 +14,15 @@ use raftlens_tracer::view::SpanView as _;
 use raftlens_tracer::viewer;
 use serde_json::Value;
 
+use crate::program;
 use crate::shared_run::copy_demo_output;
 
 fn raftlens(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.env_remove("OTEL_EXPORTER_OTLP_ENDPOINT").current_dir(folder).args(arguments);
     let output = command.output().unwrap();
-    assert!(output.status.success(), "{arguments:?}: {}", said(&output));
+    assert!(output.status.success(), "{arguments:?}: {}", program::stderr(&output));
     output
-}
-
-fn said(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
 /// Returns the output directory of the demo, which runs once.
@@ -188,7 +185,7 @@ fn two_reads_are_compared_by_their_waits() {
     let files = ["diff", "quick.otlp.jsonl", "slow.otlp.jsonl"];
     let output = command.args(files).current_dir(folder).output().unwrap();
     let told = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "they differ: {}", said(&output));
+    assert_eq!(output.status.code(), Some(1), "they differ: {}", program::stderr(&output));
     assert!(told.starts_with("the second read took"), "{told}");
     assert!(told.contains("wait state"), "{told}");
 }
@@ -200,7 +197,7 @@ fn convert_filters_traces() {
         let arguments = [&["convert", "traces.otlp.jsonl", "--json"][..], arguments].concat();
         let output = raftlens(folder, &arguments);
         let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
-        (summary["traces"].as_u64().unwrap(), said(&output))
+        (summary["traces"].as_u64().unwrap(), program::stderr(&output))
     };
     let (all, told) = convert(&["-o", "a.jaeger.json", "-v"]);
     assert!(told.contains("embedded for raftlens") && told.contains("--full-record"), "{told}");
@@ -247,7 +244,8 @@ fn viewer_limitations_are_reported() {
     }] }] });
     fs::write(folder.path().join("ring.json"), ring.to_string()).unwrap();
     for output in ["out.jaeger.json", "out.otlp.json"] {
-        let told = said(&raftlens(folder.path(), &["convert", "ring.json", "-o", output]));
+        let told =
+            program::stderr(&raftlens(folder.path(), &["convert", "ring.json", "-o", output]));
         assert!(told.contains("1 trace has no root") && told.contains("aa"), "{told}");
     }
 }

@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 use std::sync::OnceLock;
+
+use crate::program;
 
 /// A finished run. Its files are in `out` below `folder`, and its temporary directory is `tmp`.
 pub(crate) struct Demo {
@@ -19,7 +21,7 @@ pub(crate) fn demo() -> &'static Demo {
         let temporary = folder.path().join("tmp");
         fs::create_dir(&temporary).unwrap();
 
-        let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
+        let output = program::command(".")
             .env("TMPDIR", temporary)
             .env_remove("OTEL_EXPORTER_OTLP_ENDPOINT")
             .args(["demo", "-v", "--out"])

@@ -1,17 +1,12 @@
 //! `raftlens slow` and `raftlens explain` on the demo's trace and on traces without Raft.
 
 use std::fs;
-use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 
+use crate::program;
 use crate::shared_run::copy_demo_output;
-
-fn raftlens(arguments: &[&str], folder: &Path) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(arguments).current_dir(folder).output().unwrap()
-}
 
 fn text(output: &Output) -> String {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -27,9 +22,10 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(folder.path());
     let trace = "traces.otlp.jsonl";
-    let found = json_of(&raftlens(&["slow", trace, "--threshold", "2ms", "--json"], folder.path()));
+    let found =
+        json_of(&program::run(folder.path(), &["slow", trace, "--threshold", "2ms", "--json"]));
     let alone = ["slow", trace, "--threshold", "2ms", "--json", "--threads", "1"];
-    assert_eq!(json_of(&raftlens(&alone, folder.path())), found);
+    assert_eq!(json_of(&program::run(folder.path(), &alone)), found);
     // All of it is the work of stores, so there is no second report.
     assert!(found["requests"].is_null(), "{}", found["operations"]);
     let reads = found["reads"].as_u64().unwrap();
@@ -48,10 +44,10 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     // The demo cuts a follower off, so its read times out.
     let lost = groups.iter().find(|group| group["name"] == "partition").unwrap();
     let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
-    let story = text(&raftlens(&["explain", trace, id], folder.path()));
+    let story = text(&program::run(folder.path(), &["explain", trace, id]));
     assert!(story.contains("cause[partition]") && story.contains("ms  ReadIndex wait"), "{story}");
     assert!(!story.contains("none recorded"), "{story}");
-    let story = json_of(&raftlens(&["explain", trace, id, "--json"], folder.path()));
+    let story = json_of(&program::run(folder.path(), &["explain", trace, id, "--json"]));
     let told = story.to_string();
     assert!(told.contains(id) && told.contains("partition"), "{told}");
 
@@ -63,9 +59,9 @@ fn the_slow_reads_of_the_demonstration_say_why() {
         fs::write(folder.path().join(format!("half-{half}.jsonl")), lines).unwrap();
     }
     let halves = ["explain", id, "half-0.jsonl", "half-1.jsonl", "--json"];
-    assert_eq!(json_of(&raftlens(&halves, folder.path())), story);
+    assert_eq!(json_of(&program::run(folder.path(), &halves)), story);
 
-    let drawn = raftlens(&["slow", trace, "--threshold", "2ms", "-o", "charts"], folder.path());
+    let drawn = program::run(folder.path(), &["slow", trace, "--threshold", "2ms", "-o", "charts"]);
     assert!(text(&drawn).contains("cause["));
     let chart = fs::read_to_string(folder.path().join("charts/partition.svg")).unwrap();
     assert!(chart.contains(">partition: ") && chart.contains(" wait"), "{chart}");
@@ -90,10 +86,10 @@ const STAGES: &str = r#"{"resourceSpans":[{"resource":{"attributes":[
 fn a_service_without_raft_gets_its_critical_path() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
-    let told = text(&raftlens(&["slow", "stages.json"], folder.path()));
+    let told = text(&program::run(folder.path(), &["slow", "stages.json"]));
     assert!(told.starts_with("1 request"), "{told}");
     // One request alone is explained by its own spans. Different stages may depend on each other.
-    let found = json_of(&raftlens(&["slow", "stages.json", "--json"], folder.path()));
+    let found = json_of(&program::run(folder.path(), &["slow", "stages.json", "--json"]));
     assert_eq!(found["reasons"][0]["kind"], "slow_operation");
     for line in ["50%      50.0 µs  shop two", "30%      30.0 µs  shop three"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
@@ -130,7 +126,7 @@ fn two_files_in_two_formats_are_one_input() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("front.json"), STAGES).unwrap();
     fs::write(folder.path().join("back.json"), SERVER).unwrap();
-    let output = raftlens(&["slow", "front.json", "back.json"], folder.path());
+    let output = program::run(folder.path(), &["slow", "front.json", "back.json"]);
     let told = text(&output);
     // The stage called `three` waited 10 of its 30 microseconds for the server.
     for line in ["1 request", "p50 100 µs", "10%      10.0 µs  back work"] {
@@ -138,7 +134,7 @@ fn two_files_in_two_formats_are_one_input() {
     }
     assert_eq!(warnings(&output), "");
     // The server half alone is reported as incomplete.
-    let output = raftlens(&["slow", "back.json"], folder.path());
+    let output = program::run(folder.path(), &["slow", "back.json"]);
     assert!(warnings(&output).contains("the input may be incomplete"));
     assert!(text(&output).contains("work"));
 }
@@ -147,15 +143,16 @@ fn two_files_in_two_formats_are_one_input() {
 fn what_if_says_what_would_be() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
-    let told = text(&raftlens(&["slow", "stages.json", "--what-if", "two=-20us"], folder.path()));
+    let told =
+        text(&program::run(folder.path(), &["slow", "stages.json", "--what-if", "two=-20us"]));
     assert!(told.contains("if two took 20.0 µs less (1 of 1 request affected)"), "{told}");
     assert!(told.contains("p99 100 µs -> 80.0 µs (-20%)"), "{told}");
     let asked = ["slow", "stages.json", "--what-if", "two=-20us", "--json"];
-    let found = json_of(&raftlens(&asked, folder.path()));
+    let found = json_of(&program::run(folder.path(), &asked));
     assert_eq!(found["what_if"][0]["after"]["p99_ns"], 80_000);
-    let output = raftlens(&["slow", "stages.json", "--what-if", "five=-50%"], folder.path());
+    let output = program::run(folder.path(), &["slow", "stages.json", "--what-if", "five=-50%"]);
     assert!(warnings(&output).contains("--what-if five: no such operation"));
-    let output = raftlens(&["slow", "stages.json", "--what-if", "five"], folder.path());
+    let output = program::run(folder.path(), &["slow", "stages.json", "--what-if", "five"]);
     assert_eq!(output.status.code(), Some(2));
 }
 
@@ -164,13 +161,14 @@ fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts() {
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(folder.path());
     let trace = "traces.otlp.jsonl";
-    let whole = json_of(&raftlens(&["slow", trace, "--json"], folder.path()));
-    let output = raftlens(&["slow", trace, "--json", "--window-bytes", "1"], folder.path());
+    let whole = json_of(&program::run(folder.path(), &["slow", trace, "--json"]));
+    let output = program::run(folder.path(), &["slow", trace, "--json", "--window-bytes", "1"]);
     let narrow = json_of(&output);
     assert_eq!(narrow["spans"], whole["spans"]);
     assert_eq!(narrow["reads"], whole["reads"]);
     assert!(narrow["judged"].as_u64().unwrap() > 0);
-    let drawn = raftlens(&["slow", trace, "--window-bytes", "1", "-o", "charts"], folder.path());
+    let drawn =
+        program::run(folder.path(), &["slow", trace, "--window-bytes", "1", "-o", "charts"]);
     warnings(&drawn);
     assert!(fs::read_dir(folder.path().join("charts")).unwrap().count() > 0);
 }
@@ -180,7 +178,7 @@ fn the_time_of_all_reads_is_told_when_asked() {
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(folder.path());
     let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
-    let told = text(&raftlens(&arguments, folder.path()));
+    let told = text(&program::run(folder.path(), &arguments));
     assert!(told.contains("time of all reads, by wait state"), "{told}");
     assert!(told.contains("if quorum took 100% less"), "{told}");
 }
@@ -193,7 +191,7 @@ fn verdicts_are_scored_against_what_was_planted() {
                                 {"trace": "run.json", "causes": ["quorum_slow"]}]});
     fs::write(folder.path().join("truth.json"), truth.to_string()).unwrap();
     let score =
-        json_of(&raftlens(&["slow", ".", "--score", "truth.json", "--json"], folder.path()));
+        json_of(&program::run(folder.path(), &["slow", ".", "--score", "truth.json", "--json"]));
     assert_eq!(
         (&score["runs"], &score["right"], &score["clean_runs"], &score["clean_right"]),
         (&json!(1), &json!(0), &json!(1), &json!(1)),
@@ -206,7 +204,7 @@ fn verdicts_are_scored_against_what_was_planted() {
         (json!({"runs": [{"causes": []}]}), "missing string `trace`"),
     ] {
         fs::write(folder.path().join("truth.json"), truth.to_string()).unwrap();
-        let output = raftlens(&["slow", ".", "--score", "truth.json"], folder.path());
+        let output = program::run(folder.path(), &["slow", ".", "--score", "truth.json"]);
         let said = String::from_utf8(output.stderr).unwrap();
         assert!(!output.status.success() && said.contains(message), "{said}");
     }
@@ -225,7 +223,7 @@ fn what_is_not_there_is_said() {
         (&["explain", "none.json"], 1, "cannot open none.json"),
     ];
     for (arguments, code, message) in cases {
-        let output = raftlens(arguments, folder.path());
+        let output = program::run(folder.path(), arguments);
         let said = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(code), "{said}");
         assert!(said.contains(message), "{said}");
@@ -254,15 +252,15 @@ fn a_trace_need_not_be_named_in_full() {
     let [one, other] = [0x4bf9_2f35_u128 << 96, 0x4bff_u128 << 112];
     let spans = [(one, 1, 0, "GET /cart", 0, 300), (other, 1, 0, "POST /order", 0, 900)];
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
-    let alone = text(&raftlens(&["explain", "trace.json", "--verbose"], folder.path()));
+    let alone = text(&program::run(folder.path(), &["explain", "trace.json", "--verbose"]));
     assert!(alone.starts_with("trace 4bff"), "{alone}");
     assert!(alone.contains("the slowest of 2 traces") && alone.contains("GET /cart"), "{alone}");
-    let short = text(&raftlens(&["explain", "trace.json", "4bf92f35"], folder.path()));
+    let short = text(&program::run(folder.path(), &["explain", "trace.json", "4bf92f35"]));
     assert!(short.starts_with("trace 4bf92f35") && !short.contains("slowest of"), "{short}");
-    let output = raftlens(&["explain", "trace.json", "4bf"], folder.path());
+    let output = program::run(folder.path(), &["explain", "trace.json", "4bf"]);
     let said = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.code() == Some(2) && said.contains("2 traces match"), "{said}");
-    let drawn = text(&raftlens(&["draw", "trace.json", "--trace-id", "4bff"], folder.path()));
+    let drawn = text(&program::run(folder.path(), &["draw", "trace.json", "--trace-id", "4bff"]));
     assert!(drawn.contains("POST /order") && !drawn.contains("GET /cart"), "{drawn}");
 }
 
@@ -271,7 +269,7 @@ fn a_trace_with_two_beginnings_is_told_whole() {
     let folder = tempfile::tempdir().unwrap();
     let spans = [(7, 1, 0, "GET /cart", 0, 5_000), (7, 3, 99, "POST bank", 6_000, 894_000)];
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
-    let told = text(&raftlens(&["explain", "trace.json"], folder.path()));
+    let told = text(&program::run(folder.path(), &["explain", "trace.json"]));
     for words in [
         "the trace took 900 ms and has 2 root spans",
         "POST bank is an orphan span",
@@ -287,16 +285,16 @@ fn work_behind_the_end_of_its_root_is_followed_or_said() {
     let folder = tempfile::tempdir().unwrap();
     let begun = [(7, 1, 0, "accept", 0, 1), (7, 2, 1, "process", 10, 3_000_000)];
     fs::write(folder.path().join("begun.json"), zipkin(&begun)).unwrap();
-    let told = text(&raftlens(&["explain", "begun.json"], folder.path()));
+    let told = text(&program::run(folder.path(), &["explain", "begun.json"]));
     assert!(told.contains("accept   3.00 s") && told.contains("it started is included"), "{told}");
-    let told = text(&raftlens(&["slow", "begun.json"], folder.path()));
+    let told = text(&program::run(folder.path(), &["slow", "begun.json"]));
     assert!(told.starts_with("1 request") && told.contains("p50 3.00 s"), "{told}");
 
     let outlasted = [(7, 1, 0, "GET /", 0, 5_000), (7, 2, 1, "mail", 4_000, 41_000)];
     fs::write(folder.path().join("outlasted.json"), zipkin(&outlasted)).unwrap();
-    let told = text(&raftlens(&["explain", "outlasted.json"], folder.path()));
+    let told = text(&program::run(folder.path(), &["explain", "outlasted.json"]));
     assert!(told.contains("GET /   5.00 ms") && told.contains("continued for 40.0 ms"), "{told}");
-    let output = raftlens(&["slow", "outlasted.json"], folder.path());
+    let output = program::run(folder.path(), &["slow", "outlasted.json"]);
     assert!(warnings(&output).contains("async work after the response (40.0 ms total"));
 }
 
@@ -322,7 +320,7 @@ fn a_slower_run_ends_with_a_code_of_its_own() {
         ("few.json", &[], 1, "no root operation has 20 requests"),
         ("same.json", &["--tolerance", "much"], 2, "10%"),
     ] {
-        let output = raftlens(&[&["slow", input], &gate[..], more].concat(), folder.path());
+        let output = program::run(folder.path(), &[&["slow", input], &gate[..], more].concat());
         let said = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(code), "{input} {more:?}: {said}");
         assert!(said.contains(words) && said.is_empty() == words.is_empty(), "{said}");
@@ -395,7 +393,7 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
     let folder = tempfile::tempdir().unwrap();
     for (trace, expected) in traces {
         fs::write(folder.path().join("one.json"), trace).unwrap();
-        let found = json_of(&raftlens(&["slow", "one.json", "--json"], folder.path()));
+        let found = json_of(&program::run(folder.path(), &["slow", "one.json", "--json"]));
         let first = found["reasons"][0]["sentence"].as_str().unwrap();
         assert!(first.contains(expected), "{first}");
     }

@@ -13,6 +13,7 @@ use raftlens_viz::from_source::recipe::{self, Recipe};
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, SpanSource, draw};
 use serde_json::{Value, json};
 
+use crate::program;
 use crate::shared_run::demo;
 
 const EMBEDDED: &str = "src/cmd/demo/stage_charts.json";
@@ -93,9 +94,8 @@ fn the_charts_of_the_manual_match_the_store() {
     std::os::unix::fs::symlink(demo().folder.path().join("out"), folder.path().join("out"))
         .unwrap();
 
-    let mut check = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     let output =
-        check.args(["check", "docs", "--json"]).current_dir(folder.path()).output().unwrap();
+        program::command(folder.path()).args(["check", "docs", "--json"]).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(output.status.success(), "`make manual-charts` draws them again: {report:#}");
 

@@ -4,22 +4,12 @@
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
 use raftlens_test_support::sweep;
 use serde_json::Value;
 
-fn raftlens(arguments: &[&str], folder: &Path) -> Value {
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .current_dir(folder)
-        .args(arguments)
-        .arg("--json")
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).unwrap()
-}
+use crate::program;
 
 /// A run with one injected cause.
 struct Planted {
@@ -36,7 +26,7 @@ impl Planted {
     fn of_seed(cause: &str, seed: u64) -> Planted {
         let folder = tempfile::tempdir().unwrap();
         let seeds = seed.to_string();
-        raftlens(&["sim", "--plant", cause, "--seeds", &seeds, "-o", "."], folder.path());
+        program::json(folder.path(), &["sim", "--plant", cause, "--seeds", &seeds, "-o", "."]);
         let truth = std::fs::read(folder.path().join("truth.json")).unwrap();
         let truth: Value = serde_json::from_slice(&truth).unwrap();
         let what = truth["runs"][0]["planted"][0].clone();
@@ -47,7 +37,7 @@ impl Planted {
     /// The slow reads with a cause, as `raftlens slow` lists them.
     fn slow_reads(&self, cause: &str) -> Vec<String> {
         let traces = self.traces.to_str().unwrap();
-        let slow = raftlens(&["slow", traces, "--top", "100"], self.folder.path());
+        let slow = program::json(self.folder.path(), &["slow", traces, "--top", "100"]);
         let groups = slow["groups"].as_array().unwrap();
 
         // Reads are grouped by the fault with which the injector brings their cause about.
@@ -75,7 +65,7 @@ impl Planted {
         let traces = self.traces.to_str().unwrap();
         let mut answers = Vec::new();
         for id in sweep(6, self.slow_reads(cause)).take(30) {
-            let told = raftlens(&["explain", traces, &id], self.folder.path());
+            let told = program::json(self.folder.path(), &["explain", traces, &id]);
             for answer in told["reads"][0]["answers"].as_array().unwrap() {
                 if answer["what"] == question {
                     answers.push(answer["answer"].as_str().unwrap().to_owned());
@@ -154,7 +144,7 @@ fn five_the_carrier_of_a_read_that_joined_another_one() {
 fn five_a_read_that_joined_a_renewal_of_the_lease_says_so_and_who_acknowledged_it() {
     let run = Planted::of_seed("quorum_network", 8);
     let traces = run.traces.to_str().unwrap();
-    let slow = raftlens(&["slow", traces, "--top", "100"], run.folder.path());
+    let slow = program::json(run.folder.path(), &["slow", traces, "--top", "100"]);
     let groups = slow["groups"].as_array().unwrap().iter();
     let reads = groups.flat_map(|group| group["slowest"].as_array().unwrap());
     let has_joined = |read: &&Value| {
@@ -162,7 +152,8 @@ fn five_a_read_that_joined_a_renewal_of_the_lease_says_so_and_who_acknowledged_i
         evidence.iter().any(|it| it.as_str().unwrap().contains("in-flight lease renewal"))
     };
     let id = reads.clone().find(has_joined).unwrap_or_else(|| panic!("none joined one: {slow:#}"));
-    let told = raftlens(&["explain", traces, id["trace_id"].as_str().unwrap()], run.folder.path());
+    let told =
+        program::json(run.folder.path(), &["explain", traces, id["trace_id"].as_str().unwrap()]);
     let answers = told["reads"][0]["answers"].as_array().unwrap();
     let answer = |what: &str| {
         let found = answers.iter().find(|answer| answer["what"] == what).unwrap();

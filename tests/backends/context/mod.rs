@@ -3,8 +3,6 @@
 pub(crate) mod cluster;
 pub(crate) mod server;
 
-use std::process::{Command, Output};
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use cluster::{SLOW_WRITE, slow_follower_disks};
@@ -12,18 +10,10 @@ use flate2::read::GzDecoder;
 use serde_json::Value;
 use server::{Server, response};
 
-fn run(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_raftlens")).args(arguments).output().unwrap()
-}
-
-fn stdout(arguments: &[&str]) -> String {
-    let output = run(arguments);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::program;
 
 pub(crate) fn json(arguments: &[&str]) -> Value {
-    serde_json::from_str(&stdout(&[arguments, &["--json"]].concat())).unwrap()
+    serde_json::from_str(&program::stdout(".", &[arguments, &["--json"]].concat())).unwrap()
 }
 
 /// Returns the cause and the places of a finding or a verdict.
@@ -56,8 +46,9 @@ fn a_link_is_explained_by_the_fsyncs_of_other_stores() {
     assert_eq!((report["trace_url"].as_str(), server.requests()), (Some(&*link), 4));
     assert!(!is_partial(&report));
 
-    assert!(stdout(&["explain", &link, "-f", "svg"]).contains("fsync"));
-    let comparison = run(&["diff", &format!("{}/ui/trace/7...{SLOW_WRITE}", server.url)]);
+    assert!(program::stdout(".", &["explain", &link, "-f", "svg"]).contains("fsync"));
+    let comparison =
+        program::run(".", &["diff", &format!("{}/ui/trace/7...{SLOW_WRITE}", server.url)]);
     assert!(String::from_utf8_lossy(&comparison.stdout).contains("40.7 ms"), "{comparison:?}");
 }
 
@@ -71,13 +62,13 @@ fn a_search_for_slow_requests_gets_typical_ones_and_links_back() {
     assert_eq!(report["scope"], "selection");
 
     let link = report["findings"][0]["example_urls"][0].as_str().unwrap();
-    assert!(stdout(&["slow", &search]).contains(&format!("trace: {link}\n")));
+    assert!(program::stdout(".", &["slow", &search]).contains(&format!("trace: {link}\n")));
 }
 
 #[test]
 fn the_page_links_back() {
     let traces = format!("{}/ui/trace/", jaeger(220, 600).url);
-    let page = stdout(&["view", &format!("{traces}{SLOW_WRITE}"), "-o", "-"]);
+    let page = program::stdout(".", &["view", &format!("{traces}{SLOW_WRITE}"), "-o", "-"]);
 
     let element = page.split("<script type=\"text/plain\"").nth(1).unwrap();
     let packed = STANDARD.decode(element.split(['>', '<']).nth(1).unwrap()).unwrap();
@@ -117,7 +108,7 @@ fn a_redirect_to_another_host_is_refused() {
     let moved = format!("302 Found\r\nLocation: {}", other.url.replace("127.0.0.1", "localhost"));
     let server = Server::start(move |_, _| response(&moved, ""));
 
-    let output = run(&["explain", &format!("{}/trace/1", server.url)]);
+    let output = program::run(".", &["explain", &format!("{}/trace/1", server.url)]);
     assert!(String::from_utf8_lossy(&output.stderr).contains("redirected to"), "{output:?}");
     assert_eq!(other.requests(), 0);
 }
@@ -125,7 +116,7 @@ fn a_redirect_to_another_host_is_refused() {
 #[test]
 fn the_jaeger_view_has_the_blocking_fsync_and_names_its_stores() {
     let search = format!("{}/ui/search?service=store-1", jaeger(400, 600).url);
-    let view = stdout(&["convert", &search, "--slow", "-f", "jaeger"]);
+    let view = program::stdout(".", &["convert", &search, "--slow", "-f", "jaeger"]);
 
     assert_eq!(view.matches("\"cause: slow disk (fsync)\"").count(), 20);
     assert_eq!(view.matches("\"blocked by Raft log fsync\"").count(), 20);

@@ -17,12 +17,13 @@ use std::fmt;
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use cluster::{Cluster, Edition};
 use fault::{Draw, Fault, Planted, missing_tool, plant};
 use serde_json::Value;
+
+use crate::program;
 
 /// Minimum share of the runs whose injected cause is reported first or as one of two alternatives.
 const RIGHT_MIN: f64 = 0.95;
@@ -102,9 +103,7 @@ impl fmt::Display for Verdict {
 /// Returns the first finding; `None` if nothing was slow.
 fn verdict(folder: &Path, with_metrics: bool) -> Option<Verdict> {
     let logs = files(folder).into_iter().filter(|name| with_metrics || name.ends_with(".log"));
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.args(["slow", "--json"]).args(logs).current_dir(folder).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = program::succeed(program::command(folder).args(["slow", "--json"]).args(logs));
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
     let group = found["groups"].as_array()?.first()?;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

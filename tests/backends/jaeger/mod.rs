@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::program;
 use crate::spans::{assert_same, read};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::live::{Api, Fetched, JaegerQuery, LiveError};
@@ -21,11 +22,8 @@ use server::Jaeger;
 const LIMIT: &str = "limit=90000";
 
 fn raftlens(temporary: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let mut command = program::command(".");
     command.env("TMPDIR", temporary);
-    for variable in ["ENDPOINT", "PROTOCOL", "TRACES_ENDPOINT", "TRACES_PROTOCOL"] {
-        command.env_remove(format!("OTEL_EXPORTER_OTLP_{variable}"));
-    }
     command
 }
 

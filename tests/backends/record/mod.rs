@@ -9,27 +9,22 @@ use std::fs::{self, File};
 use std::io::{BufReader, Write as _};
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
 use raftlens_tracer::format::{self, Format};
 use recorder::{Recorder, ids, post, raftlens};
 
+use crate::program;
 use crate::spans::{assert_same, read};
-
-fn succeed(command: &mut Command) -> Output {
-    let output = command.output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    output
-}
 
 /// Runs the demo with a file and a network exporter.
 fn demonstrate(folder: &Path, protocol: &str, address: SocketAddr) {
     let mut command = raftlens(folder);
     command.env("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{address}"));
     command.env("OTEL_EXPORTER_OTLP_PROTOCOL", protocol);
-    succeed(command.args(["demo", "--out", "demo"]));
+    program::succeed(command.args(["demo", "--out", "demo"]));
 }
 
 fn records_what_is_sent(protocol: &str, address: fn(&Recorder) -> SocketAddr) {
@@ -49,7 +44,7 @@ fn records_what_is_sent(protocol: &str, address: fn(&Recorder) -> SocketAddr) {
     assert!(words.contains("out.otlp.jsonl"), "{words}");
     // The received spans give the same chart as the original ones.
     let chart = |input: &str| {
-        succeed(raftlens(folder.path()).args(["draw", input, "--title", "reads"])).stdout
+        program::succeed(raftlens(folder.path()).args(["draw", input, "--title", "reads"])).stdout
     };
     assert!(chart("out.otlp.jsonl") == chart("demo/traces.otlp.jsonl"), "the charts differ");
 }

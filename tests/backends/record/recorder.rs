@@ -8,12 +8,11 @@ use std::process::{Child, ChildStderr, Command, Stdio};
 
 use raftlens_tracer::model::TraceSet;
 
+use crate::program;
+
 pub(crate) fn raftlens(folder: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(folder).env("TMPDIR", folder);
-    for variable in ["ENDPOINT", "PROTOCOL", "TRACES_ENDPOINT", "TRACES_PROTOCOL"] {
-        command.env_remove(format!("OTEL_EXPORTER_OTLP_{variable}"));
-    }
+    let mut command = program::command(folder);
+    command.env("TMPDIR", folder);
     command
 }
 

@@ -11,6 +11,7 @@ use std::{env, fs};
 use serde_json::Value;
 
 use super::servers::{Program, Servers};
+use crate::program;
 
 /// The duration of a fault: more than the longest heartbeat timeout, 10 s.
 const FAULT: Duration = Duration::from_secs(13);
@@ -120,8 +121,7 @@ fn is_found(
     let kept = env::var_os("RAFTLENS_STORES_KEEP").map(|kept| Path::new(&kept).join(&name));
     let directory = kept.as_deref().unwrap_or(temporary.path());
     let member = run(&Servers::start(program, binary, directory, is_json).unwrap(), fault, target);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.args(["slow", "--json", "."]).current_dir(directory).output().unwrap();
+    let output = program::command(directory).args(["slow", "--json", "."]).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let first = &report["findings"][0];
     let is_right = first["cause"].as_str() == expected

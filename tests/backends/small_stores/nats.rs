@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use raftlens_test_support::ports::reserved_address;
 use serde_json::Value;
 
+use crate::program;
 use crate::proxy::Proxy;
 
 /// The duration of a fault: more than the election timeout.
@@ -116,10 +117,8 @@ fn faults_in_nats_are_found() {
             .map(|kept| Path::new(&kept).join(format!("Nats-{fault:?}")));
         let directory = kept.as_deref().unwrap_or(temporary.path());
         Cluster::start(Path::new(&program), directory).inject(fault);
-        let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-        let output = command
+        let output = program::command(directory)
             .args(["slow", "--json", "n1.log", "n2.log", "n3.log"])
-            .current_dir(directory)
             .output()
             .unwrap();
         let report: Value = serde_json::from_slice(&output.stdout).unwrap();

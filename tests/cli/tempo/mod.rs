@@ -4,11 +4,12 @@
 mod server;
 mod trace_ql;
 
-use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use server::{Behaviour, serve, serve_with};
 use trace_ql::Span;
+
+use crate::program;
 
 /// Generates 50 minutes of a ticket office's requests. In the second half, every tenth calls the
 /// slow hall `opera`, in two spans. Visitor 77 always waits, and every fourth request is to
@@ -45,7 +46,7 @@ fn office(requests: u64) -> Vec<Vec<Span>> {
 
 /// Returns the standard output and standard error of a command that must succeed.
 fn raftlens(arguments: &[&str]) -> [String; 2] {
-    let output = Command::new(env!("CARGO_BIN_EXE_raftlens")).args(arguments).output().unwrap();
+    let output = program::command(".").args(arguments).output().unwrap();
     let both = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert!(output.status.success(), "{}", both[1]);
     both
