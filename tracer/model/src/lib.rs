@@ -62,6 +62,8 @@ pub mod static_interner;
 mod store_step;
 #[doc(hidden)]
 pub mod stored_verdicts;
+#[doc(hidden)]
+pub mod text;
 pub mod threads;
 #[doc(hidden)]
 pub mod union_find;

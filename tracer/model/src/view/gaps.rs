@@ -2,6 +2,7 @@
 
 use crate::conventions::{EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE};
 use crate::operation_names::ID;
+use crate::text::truncated;
 use crate::{ArcStr, Span, SpanEvent, Value, find};
 
 /// Maximum message length. The start of a message is the informative part.
@@ -143,10 +144,7 @@ fn message_text(event: &SpanEvent) -> ArcStr {
     if summary.len() == event.name.len() && summary.len() <= MAX_LENGTH {
         return event.name.clone();
     }
-    match summary.char_indices().nth(MAX_LENGTH) {
-        Some((at, _)) => format!("{}...", &summary[..at]).into(),
-        None => summary.into(),
-    }
+    truncated(summary, MAX_LENGTH, "...").into()
 }
 
 /// Whether the name of an event says nothing. `tracing` names one by its source line.

@@ -1,5 +1,7 @@
 //! Label and tooltip text for nodes and edges, shared by all output formats.
 
+use raftlens_model::text::truncated;
+
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::provenance::{Presence, Provenance};
@@ -190,10 +192,7 @@ fn latency_line(count: u64, verb: &str, latency: &crate::graph::latency::Latency
 
 /// Truncates overlong `text` and removes bidirectional control characters.
 pub(crate) fn truncate(text: &str) -> String {
-    match text.char_indices().nth(MAX_LENGTH) {
-        Some((at, _)) => format!("{}…", printable(&text[..at])),
-        None => printable(text),
-    }
+    printable(&truncated(text, MAX_LENGTH, "…"))
 }
 
 /// Like [`truncate`], and isolates a right-to-left name from the surrounding text.

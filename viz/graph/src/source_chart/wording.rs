@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use raftlens_model::text::truncated;
 use raftlens_source::outline::{BlockKind, Exit, Jump, ShortCircuit, TextRange};
 
 use super::comments::{is_one_term, negated_group, negation};
@@ -77,7 +78,7 @@ impl<'a, 'm> Wording<'a, 'm> {
         // The operands in the body of a macro have no text.
         Some(match terms.is_empty() {
             true => format!("may be skipped by {operator}"),
-            false => format!("only if {}", shortened(&conjunction(&terms), MAX_GUARD_CHARS)),
+            false => format!("only if {}", truncated(&conjunction(&terms), MAX_GUARD_CHARS, "…")),
         })
     }
 
@@ -178,7 +179,7 @@ impl<'a, 'm> Wording<'a, 'm> {
         }
 
         let subject = self.code_in(function, self.program.outline(function).blocks[block].subject?);
-        (!subject.is_empty()).then(|| shortened(&subject, MAX_SUBJECT_CHARS))
+        (!subject.is_empty()).then(|| truncated(&subject, MAX_SUBJECT_CHARS, "…"))
     }
 
     /// Returns the patterns of the earlier arms that may take a value from this one, without those `drawn`.
@@ -248,12 +249,12 @@ impl<'a, 'm> Wording<'a, 'm> {
         {
             return format!(
                 "only if {} (else {action})",
-                shortened(&as_statement(&positive), MAX_GUARD_CHARS)
+                truncated(&as_statement(&positive), MAX_GUARD_CHARS, "…")
             );
         }
 
         let terms: Vec<String> = terms.iter().map(|term| as_statement(term)).collect();
-        match (shortened(&conjunction(&terms), MAX_GUARD_CHARS), is_in_loop) {
+        match (truncated(&conjunction(&terms), MAX_GUARD_CHARS, "…"), is_in_loop) {
             (condition, false) if condition.is_empty() => format!("unreachable (after {action})"),
             (condition, true) if condition.is_empty() => {
                 format!("unless an earlier loop leaves ({action})")
@@ -338,7 +339,7 @@ fn edge_label(terms: &[String], is_negated: bool) -> String {
 /// Returns the label of an edge without the long arguments in it.
 pub(super) fn abridged(label: &str) -> String {
     let (keyword, code) = label.split_once(' ').unwrap_or((label, ""));
-    format!("{keyword} {}", shortened(&without_arguments(code), MAX_GUARD_CHARS))
+    format!("{keyword} {}", truncated(&without_arguments(code), MAX_GUARD_CHARS, "…"))
 }
 
 /// Replaces the long arguments of calls and patterns by an ellipsis, if the code is long too.
@@ -407,11 +408,4 @@ fn conjunction(terms: &[String]) -> String {
             false => term.clone(),
         });
     enclosed.collect::<Vec<_>>().join(" && ")
-}
-
-fn shortened(code: &str, max_chars: usize) -> String {
-    match code.char_indices().nth(max_chars) {
-        Some((end, _)) => format!("{}…", &code[..end]),
-        None => code.to_owned(),
-    }
 }

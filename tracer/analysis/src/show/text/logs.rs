@@ -7,6 +7,7 @@ use std::slice;
 use raftlens_formats::logs::KUBERNETES_CLIENT;
 use raftlens_model::WaitState;
 use raftlens_model::sketch::Sketch;
+use raftlens_model::text::truncated;
 
 use crate::account::logs::is_client;
 use crate::analysis::figures::{
@@ -533,10 +534,7 @@ fn max_chars(document: &Document) -> usize {
 
 fn shortened(text: &str, max_chars: usize) -> String {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    match text.char_indices().nth(max_chars) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text,
-    }
+    truncated(&text, max_chars, "...")
 }
 
 /// Lists the events that can delay requests, for a log without findings.

@@ -13,6 +13,7 @@ use crate::logs::messages::template::Values;
 use crate::logs::syntax::time::parse_duration;
 use raftlens_model::Happening;
 use raftlens_model::TraceSet;
+use raftlens_model::text::truncated;
 
 /// The tag of a message that times a loop, around a request that may have a line of its own.
 const ENCLOSES: &str = "encloses";
@@ -120,10 +121,7 @@ impl NodeEvent {
 /// Shortens a message for a quotation.
 fn quoted(message: &str) -> String {
     let message = message.trim();
-    match message.char_indices().nth(QUOTE_CHARS_MAX) {
-        Some((end, _)) => format!("{}...", &message[..end]),
-        None => message.to_owned(),
-    }
+    truncated(message, QUOTE_CHARS_MAX, "...")
 }
 
 /// Returns the region id of a message, from its fields or its error text.

@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use raftlens_model::text::truncated;
+
 use super::document::{Attributes, DefaultsTarget, Document, EdgeEnd, Value};
 use super::error::DotErrorKind;
 use super::lexer::{Lexer, OffsetError, Token};
@@ -336,8 +338,5 @@ fn ends(document: &Document, group: Endpoint) -> Vec<EdgeEnd> {
 fn truncate(text: &str) -> String {
     const MAX_LENGTH: usize = 40;
     let line = text.lines().next().unwrap_or("");
-    match line.char_indices().nth(MAX_LENGTH) {
-        Some((at, _)) => format!("{}…", &line[..at]),
-        None => line.to_owned(),
-    }
+    truncated(line, MAX_LENGTH, "…")
 }

@@ -1,6 +1,8 @@
 //! Normalizes database statements, so that calls which differ only in their literals are one
 //! operation. This is the fingerprint of `pt-query-digest` and `pg_stat_statements`, without a parser.
 
+use raftlens_model::text::truncated;
+
 /// The attributes that hold a statement: the semantic conventions, new and old, and OpenCensus.
 pub(super) const KEYS: [&str; 3] = ["db.query.text", "db.statement", "sql.query"];
 /// The first words of SQL statements.
@@ -72,10 +74,7 @@ pub(super) fn abbreviate(fingerprint: &str) -> String {
     if let Some((from, to)) = columns.filter(|(from, to)| to - from > COLUMNS_BYTES_MAX) {
         short.replace_range(from..to, " ...");
     }
-    match short.char_indices().nth(4 * COLUMNS_BYTES_MAX) {
-        Some((at, _)) => format!("{}...", &short[..at]),
-        None => short,
-    }
+    truncated(&short, 4 * COLUMNS_BYTES_MAX, "...")
 }
 
 #[cfg(test)]
