@@ -1,5 +1,6 @@
 //! Generates trace sets of every shape that the model allows, mostly edge cases, from a seed.
 
+use raftlens_formats::format::{Format, write};
 use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
     TraceSet, Value,
@@ -12,6 +13,7 @@ pub struct Maker {
     random: SmallRng,
     /// Whether to make what formats are known to lose.
     pub is_lossy: bool,
+    is_comparable: bool,
 }
 
 const TIMES: [u64; 9] = [
@@ -54,7 +56,13 @@ const KEYS: [&str; 22] = [
 impl Maker {
     /// A generator whose output the seed determines.
     pub fn new(seed: u64) -> Self {
-        Maker { random: SmallRng::seed_from_u64(seed), is_lossy: false }
+        Maker { random: SmallRng::seed_from_u64(seed), is_lossy: false, is_comparable: false }
+    }
+
+    /// A generator of small sets that [`content`] can compare: without NaN or repeated span IDs, and with
+    /// a service of its own for each resource, because readers merge equal ones.
+    pub fn comparable(seed: u64) -> Self {
+        Maker { is_comparable: true, ..Maker::new(seed) }
     }
 
     fn one_in(&mut self, number: u32) -> bool {
@@ -74,7 +82,7 @@ impl Maker {
     }
 
     fn text(&mut self) -> ArcStr {
-        if self.one_in(400) {
+        if self.one_in(400) && !self.is_comparable {
             return "线🦀\n".repeat(self.random.random_range(1..9_000)).into();
         }
         self.pick(&KEYS).into()
@@ -92,7 +100,7 @@ impl Maker {
                     [f64::NAN, f64::INFINITY, -f64::INFINITY, -0.0, 2.0, f64::MIN_POSITIVE];
                 // Not any NaN: no text tells one from another.
                 let any = f64::from_bits(bits);
-                let special = self.pick(&special);
+                let special = self.pick(if self.is_comparable { &special[1..] } else { &special });
                 Value::Double(if any.is_nan() || self.one_in(2) { special } else { any })
             }
             5 => (0..self.count(5)).map(|_| self.random.random()).collect::<Vec<u8>>().into(),
@@ -128,7 +136,8 @@ impl Maker {
         SpanId(self.pick(&[1, 2, 3, 4, 5, 6, 7, u64::MAX]))
     }
 
-    fn link(&mut self) -> Link {
+    /// Returns the next span link.
+    pub fn link(&mut self) -> Link {
         Link {
             trace_id: self.trace_id(),
             span_id: self.span_id(),
@@ -188,9 +197,12 @@ impl Maker {
         }
     }
 
-    fn resource(&mut self) -> Resource {
+    fn resource(&mut self, number: u32) -> Resource {
         let mut attributes = self.attributes(2);
-        if self.one_in(2) {
+        if self.is_comparable {
+            let value = Value::Str(format!("store-{number}").into());
+            attributes.insert(0, Attribute { key: "service.name".into(), value });
+        } else if self.one_in(2) {
             let name = self.pick(&["kv", "kv", "магазин"]);
             let service = Attribute { key: "service.name".into(), value: Value::Str(name.into()) };
             let place = self.count(attributes.len());
@@ -202,11 +214,16 @@ impl Maker {
     /// A set.
     pub fn set(&mut self) -> TraceSet {
         let count = 1 + self.count(2) as u32;
-        let resources = (0..count).map(|_| self.resource()).collect();
+        let resources = (0..count).map(|number| self.resource(number)).collect();
         let mut spans: Vec<_> = (0..1 + self.count(11)).map(|_| self.span(count)).collect();
         // Every resource has a span.
         for resource in 0..count {
             spans.push(Span { resource, ..self.span(count) });
+        }
+        if self.is_comparable {
+            for (span, id) in spans.iter_mut().zip(1..) {
+                span.span_id = SpanId(id);
+            }
         }
         // A server that shares its id with another span gets one of its own when it is read.
         let ids: Vec<_> = spans.iter().map(|span| (span.trace_id, span.span_id)).collect();
@@ -236,4 +253,25 @@ impl Maker {
             _ => {}
         }
     }
+}
+
+/// The content of a set: spans by id, each with its resource's attributes in place of an index.
+pub fn content(set: &TraceSet) -> Vec<(Vec<Attribute>, Span)> {
+    let mut spans: Vec<_> = set
+        .spans
+        .iter()
+        .map(|span| {
+            let resource = set.resources[span.resource as usize].attributes.clone();
+            (resource, Span { resource: 0, ..span.clone() })
+        })
+        .collect();
+    spans.sort_by_key(|(_, span)| (span.trace_id, span.span_id));
+    spans
+}
+
+/// Serializes `set` in `format`.
+pub fn written(set: &TraceSet, format: Format) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    write(set, &mut bytes, format).unwrap();
+    bytes
 }

@@ -6,7 +6,6 @@ pub mod edge_case_traces;
 pub mod etcd_metrics;
 pub mod ports;
 pub mod prometheus;
-pub mod random_traces;
 pub mod realistic_spans;
 pub mod runner;
 pub mod synthetic_reads;

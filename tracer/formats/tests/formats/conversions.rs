@@ -2,10 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_formats::format::{Detail, Fate, Format, losses, read, write};
+use raftlens_formats::format::{Detail, Fate, Format, losses, read};
 use raftlens_model::parents::Parents;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
-use raftlens_test_support::edge_case_traces::Maker;
+use raftlens_test_support::edge_case_traces::{Maker, written};
 use raftlens_test_support::sweep;
 
 /// The writable formats.
@@ -16,12 +16,6 @@ const WRITTEN: [Format; 5] = [
     Format::JaegerJson,
     Format::ChromeJson,
 ];
-
-fn written(set: &TraceSet, format: Format) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    write(set, &mut bytes, format).unwrap();
-    bytes
-}
 
 fn through(set: &TraceSet, format: Format) -> TraceSet {
     let bytes = written(set, format);

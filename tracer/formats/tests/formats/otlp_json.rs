@@ -4,11 +4,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftlens_formats::format::{Format, FormatError, read, read_partial, stream};
 use raftlens_model::{SpanId, SpanKind, Status, TraceId};
-use raftlens_test_support::random_traces::{Maker, content, written};
+use raftlens_test_support::edge_case_traces::{Maker, content, written};
 
 /// A request on one line.
 fn request(seed: u64) -> String {
-    let mut set = Maker::new(seed).set();
+    let mut set = Maker::comparable(seed).set();
     for span in &mut set.spans {
         span.span_id.0 += seed * 100;
     }
@@ -119,7 +119,7 @@ fn json_is_read_strictly() {
 
 #[test]
 fn a_truncated_array_yields_its_complete_spans() {
-    let set = Maker::new(5).set();
+    let set = Maker::comparable(5).set();
     let text = format!("[{}]", request(5));
     for cut in 60..text.len() {
         let report = read_partial(&text.as_bytes()[..cut]);

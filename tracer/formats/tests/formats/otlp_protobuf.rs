@@ -4,7 +4,7 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
 use raftlens_formats::format::{Format, FormatError, detect, read, read_as, read_partial, write};
 use raftlens_model::{Status, TraceSet};
-use raftlens_test_support::random_traces::{Maker, content, written};
+use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -36,7 +36,7 @@ fn both_forms_that_opentelemetry_proto_writes_are_the_same_spans() {
 #[test]
 fn random_sets_round_trip() {
     for seed in 0..400 {
-        let set = Maker::new(seed).set();
+        let set = Maker::comparable(seed).set();
         let bytes = written(&set, Format::OtlpProtobuf);
         assert_eq!(detect(&bytes).unwrap(), Format::OtlpProtobuf, "seed {seed}");
         let report = read(&bytes[..]).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
@@ -50,7 +50,7 @@ fn random_sets_round_trip() {
 #[test]
 fn prost_decodes_the_same_spans() {
     for seed in 0..100 {
-        let set = Maker::new(seed).set();
+        let set = Maker::comparable(seed).set();
         let bytes = written(&set, Format::OtlpProtobuf);
         let request = ExportTraceServiceRequest::decode(&bytes[..]).unwrap();
         // Sorted fields and minimal lengths make the encoding canonical.
@@ -68,7 +68,9 @@ fn prost_decodes_the_same_spans() {
 
 #[test]
 fn requests_may_follow_one_another_with_and_without_lengths() {
-    let (first, second) = (Maker::new(1).set(), Maker::new(2).set());
+    // A server span that shares its ID with a client span would get a new one.
+    let (first, mut second) = (Maker::comparable(1).set(), Maker::comparable(2).set());
+    second.spans.iter_mut().for_each(|span| span.span_id.0 += 100);
     let mut both = [content(&first), content(&second)].concat();
     both.sort_by_key(|(_, span)| (span.trace_id, span.span_id));
     let parts = [written(&first, Format::OtlpProtobuf), written(&second, Format::OtlpProtobuf)];
@@ -99,7 +101,7 @@ fn requests_may_follow_one_another_with_and_without_lengths() {
 
 #[test]
 fn a_truncated_file_yields_its_complete_spans() {
-    let mut set = Maker::new(3).set();
+    let mut set = Maker::comparable(3).set();
     set.spans.truncate(5);
     let bytes = written(&set, Format::OtlpProtobuf);
     let mut most = 0;
@@ -131,7 +133,7 @@ fn a_truncated_file_yields_its_complete_spans() {
 fn corruption_is_located_and_never_panics() {
     let mut random = SmallRng::seed_from_u64(11);
     for seed in 0..60 {
-        let bytes = written(&Maker::new(seed).set(), Format::OtlpProtobuf);
+        let bytes = written(&Maker::comparable(seed).set(), Format::OtlpProtobuf);
         let mut damaged = bytes.clone();
         for _ in 0..40 {
             let at = random.random_range(0..damaged.len());
@@ -149,7 +151,7 @@ fn corruption_is_located_and_never_panics() {
 
 #[test]
 fn invalid_values_are_reported_with_their_position() {
-    let mut set = Maker::new(1).set();
+    let mut set = Maker::comparable(1).set();
     set.spans.truncate(1);
     set.spans[0].name = "the-name".into();
     let bytes = written(&set, Format::OtlpProtobuf);

@@ -1,8 +1,8 @@
 //! Random trace sets round-trip through every format, and the output meets the needs of other tools.
 
-use raftlens_formats::format::{Format, FormatError, OtlpLines, detect, read, read_partial, write};
+use raftlens_formats::format::{Format, FormatError, OtlpLines, detect, read, read_partial};
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceSet, Value};
-use raftlens_test_support::random_traces::{Maker, content};
+use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use raftlens_test_support::sweep;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -12,15 +12,13 @@ const WRITTEN: [Format; 4] =
     [Format::OtlpJsonLines, Format::OtlpJson, Format::JaegerJson, Format::ChromeJson];
 
 fn text(set: &TraceSet, format: Format) -> String {
-    let mut bytes = Vec::new();
-    write(set, &mut bytes, format).unwrap();
-    String::from_utf8(bytes).unwrap()
+    String::from_utf8(written(set, format)).unwrap()
 }
 
 #[test]
 fn random_sets_survive_every_format() {
     for seed in 0..400 {
-        let set = Maker(SmallRng::seed_from_u64(seed)).set();
+        let set = Maker::comparable(seed).set();
         for format in WRITTEN {
             let written = text(&set, format);
             let report = read(written.as_bytes())
@@ -38,7 +36,7 @@ fn random_sets_survive_every_format() {
 
 #[test]
 fn a_nan_survives() {
-    let mut set = Maker(SmallRng::seed_from_u64(1)).set();
+    let mut set = Maker::comparable(1).set();
     set.spans.truncate(1);
     set.spans[0].attributes = vec![Attribute { key: "x".into(), value: Value::Double(f64::NAN) }];
     for format in WRITTEN {
@@ -54,7 +52,7 @@ fn a_nan_survives() {
 #[test]
 fn a_truncated_file_yields_its_complete_spans() {
     for seed in sweep(1, 0..3) {
-        let mut set = Maker(SmallRng::seed_from_u64(seed)).set();
+        let mut set = Maker::comparable(seed).set();
         set.spans.truncate(5);
         let whole = content(&set);
         for format in WRITTEN {
@@ -100,7 +98,7 @@ fn a_truncated_file_yields_its_complete_spans() {
 fn damaged_bytes_never_panic() {
     let mut random = SmallRng::seed_from_u64(9);
     for seed in 0..60 {
-        let set = Maker(SmallRng::seed_from_u64(seed)).set();
+        let set = Maker::comparable(seed).set();
         for format in WRITTEN {
             let mut bytes = text(&set, format).into_bytes();
             for _ in 0..30 {
@@ -119,7 +117,7 @@ fn damaged_bytes_never_panic() {
 fn jaeger_keeps_children_inside_their_parents() {
     // 1,999 ns and 2,001 ns apart from a microsecond: truncating start and duration separately
     // would end the parent one microsecond before its child.
-    let mut set = Maker(SmallRng::seed_from_u64(3)).set();
+    let mut set = Maker::comparable(3).set();
     let mut parent = set.spans[0].clone();
     (parent.start_ns, parent.end_ns) = (10_999, 13_001);
     let child = Span { start_ns: 11_001, end_ns: 13_000, span_id: SpanId(99), ..parent.clone() };
@@ -134,10 +132,10 @@ fn jaeger_keeps_children_inside_their_parents() {
 
 #[test]
 fn jaeger_puts_the_parent_first_and_links_after() {
-    let mut set = Maker(SmallRng::seed_from_u64(4)).set();
+    let mut set = Maker::comparable(4).set();
     set.spans.truncate(1);
     // Elsewhere: a viewer would take one into the trace for the parent, as it lacks the real one.
-    let link = Maker(SmallRng::seed_from_u64(5)).link();
+    let link = Maker::comparable(5).link();
     let link = Link { attributes: Vec::new(), span_id: SpanId(0xcd), ..link };
     set.spans[0].parent_span_id = Some(SpanId(0xab));
     set.spans[0].links = vec![link];
@@ -150,7 +148,7 @@ fn jaeger_puts_the_parent_first_and_links_after() {
 
 #[test]
 fn changed_microseconds_win_over_old_nanoseconds() {
-    let mut set = Maker(SmallRng::seed_from_u64(6)).set();
+    let mut set = Maker::comparable(6).set();
     set.spans.truncate(1);
     (set.spans[0].start_ns, set.spans[0].end_ns) = (5_000_123, 7_000_456);
     let written = text(&set, Format::JaegerJson);
@@ -162,7 +160,7 @@ fn changed_microseconds_win_over_old_nanoseconds() {
 
 #[test]
 fn lines_are_read_one_at_a_time() {
-    let set = Maker(SmallRng::seed_from_u64(7)).set();
+    let set = Maker::comparable(7).set();
     let line = text(&set, Format::OtlpJson);
     let input = format!("{line}\r\n\n{line}{line}");
     let batches: Vec<_> = OtlpLines::new(input.as_bytes()).map(Result::unwrap).collect();

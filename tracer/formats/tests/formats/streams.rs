@@ -11,7 +11,7 @@ use raftlens_formats::format::{
     stream_with,
 };
 use raftlens_model::TraceSet;
-use raftlens_test_support::random_traces::{Maker, content, written};
+use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -47,7 +47,7 @@ fn joined(sets: impl IntoIterator<Item = TraceSet>) -> TraceSet {
 
 /// Many spans with ids of their own.
 fn large(seed: u64, sets: usize) -> TraceSet {
-    let mut all = joined((0..sets as u64).map(|set| Maker::new(seed * 1000 + set).set()));
+    let mut all = joined((0..sets as u64).map(|set| Maker::comparable(seed * 1000 + set).set()));
     for (number, span) in all.spans.iter_mut().enumerate() {
         span.span_id.0 = number as u64 + 1;
     }
@@ -372,7 +372,7 @@ fn damage_never_panics_in_a_stream() {
     let mut random = SmallRng::seed_from_u64(12);
     let options = ReadOptions { batch_spans: 2, ..ReadOptions::default() };
     for seed in 0..40 {
-        let set = Maker::new(seed).set();
+        let set = Maker::comparable(seed).set();
         for format in STREAMED {
             let mut bytes = written(&set, format);
             for _ in 0..20 {

@@ -3,7 +3,7 @@
 use std::io::{self, BufReader, Read};
 
 use raftlens_formats::format::{Format, stream};
-use raftlens_test_support::random_traces::{Maker, written};
+use raftlens_test_support::edge_case_traces::{Maker, written};
 
 use crate::{ALLOCATOR, lock_allocator};
 
@@ -113,7 +113,7 @@ fn profiled(number: usize) -> String {
 #[test]
 fn memory_does_not_grow_with_the_stream() {
     let _alone = lock_allocator();
-    let set = Maker::new(1).set();
+    let set = Maker::comparable(1).set();
     let line = written(&set, Format::OtlpJson);
     let group = line.trim_ascii_end().strip_prefix(b"{\"resourceSpans\":[").unwrap();
     let group = [group.strip_suffix(b"]}").unwrap(), b","].concat();
