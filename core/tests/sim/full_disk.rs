@@ -1,13 +1,11 @@
 //! A full disk loses no acknowledged write, fails others with a typed error, and the store restarts
 //! once space is free. Node 1 starts as the leader, and `k` is `v1` everywhere.
 
-use std::time::Duration;
-
 use raftlens_core::Error;
 use raftlens_core::sim::{AskRead, OpResult, Room, SimConfig, World};
 
-const MS: Duration = Duration::from_millis(1);
-const KEY: &[u8] = b"k";
+use crate::assert_sound;
+use crate::rules::{KEY, MS};
 
 fn world() -> World {
     let mut world = World::new(SimConfig::scripted(7)).expect("a world");
@@ -25,11 +23,6 @@ fn value(world: &mut World, node: u64, ask: AskRead) -> OpResult {
 
 fn is_disk_full(result: &OpResult) -> bool {
     matches!(result, OpResult::Failed(Error::DiskFull(_)))
-}
-
-fn assert_sound(world: &mut World) {
-    assert!(world.check_history(), "{:#?}", world.violations());
-    assert!(world.violations().is_empty(), "{:#?}", world.violations());
 }
 
 #[test]

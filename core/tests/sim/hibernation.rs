@@ -3,17 +3,14 @@
 
 use std::time::Duration;
 
-use raftlens_core::sim::{AskRead, MessagePattern, OpResult, SimConfig, World};
+use raftlens_core::sim::{AskRead, OpResult, SimConfig, World};
 use raftlens_core::{Error, ReadMode};
 
-const MS: Duration = Duration::from_millis(1);
-const KEY: &[u8] = b"k";
+use crate::assert_sound;
+use crate::rules::{KEY, MS, messages};
+
 /// Ten ticks of 10 ms.
 const ELECTION: Duration = Duration::from_millis(100);
-
-fn messages(name: &str) -> MessagePattern {
-    MessagePattern::parse(name).expect("a type of message")
-}
 
 /// A world whose regions hibernate after five idle ticks.
 fn world() -> World {
@@ -36,11 +33,6 @@ fn sleeping_world() -> World {
     let mut world = world();
     assert!(world.run_while(1000 * MS, |world| asleep(world) == [1, 2, 3]), "{world:?}");
     world
-}
-
-fn assert_sound(world: &mut World) {
-    assert!(world.check_history(), "{:#?}", world.violations());
-    assert!(world.violations().is_empty(), "{:#?}", world.violations());
 }
 
 fn sent(world: &World, node: u64, kind: &str) -> bool {

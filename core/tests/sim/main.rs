@@ -36,6 +36,12 @@ fn describe(report: &Report) -> String {
     text
 }
 
+#[track_caller]
+fn assert_sound(world: &mut World) {
+    assert!(world.check_history(), "{:#?}", world.violations());
+    assert!(world.violations().is_empty(), "{:#?}", world.violations());
+}
+
 fn assert_clean(seeds: std::ops::RangeInclusive<u64>, config: &RunConfig) {
     for seed in seeds {
         let report = run(seed, config).expect("a world");

@@ -6,6 +6,8 @@ use std::time::Duration;
 use raftlens_core::sim::{AskRead, Invariant, MessagePattern, OpResult, SimConfig, World};
 use raftlens_core::{Consistency, Error, LeaseState, Region, Rule, Rules};
 
+use crate::rules::regions::{leads, settle};
+
 const MS: Duration = Duration::from_millis(1);
 const KEY: &[u8] = b"m";
 const SEED: u64 = 7;
@@ -45,10 +47,6 @@ fn value(result: &OpResult) -> Option<Vec<u8>> {
     }
 }
 
-fn leads(world: &World, node: u64, region: u64) -> bool {
-    world.replica(node, region).is_some_and(|replica| replica.is_leader)
-}
-
 /// Runs until n2 or n3 leads a region.
 fn elected_elsewhere(world: &mut World, region: u64) -> u64 {
     let leader = |world: &World| [2, 3].into_iter().find(|node| leads(world, *node, region));
@@ -60,20 +58,8 @@ fn split(world: &mut World, key: &[u8]) -> u64 {
     let region = world.region_for(key);
     let (new, op) = world.split(region, key);
     assert_eq!(world.wait(op, 20 * MS), OpResult::Written);
-    settle(world, new);
+    settle(world, new, 3);
     new
-}
-
-/// Waits until all nodes have caught up in a new region. A node that hears of it before applying
-/// the split may first be offered a snapshot, which it rejects.
-fn settle(world: &mut World, region: u64) {
-    let has_all = |world: &World| {
-        let commit = |node| world.replica(node, region).map(|replica| replica.commit);
-        let leader = world.leader(region).and_then(commit);
-        leader.is_some_and(|index| index > 5 && (1..=3).all(|node| commit(node) == leader))
-    };
-    assert!(world.run_while(1_000 * MS, has_all), "{world:?}");
-    world.run_for(20 * MS);
 }
 
 fn linearizable(world: &mut World) -> bool {
@@ -110,7 +96,7 @@ fn a_split_region_serves_both_halves_and_a_merged_one_serves_them_again() {
         if target == 1 {
             let (again, op) = world.split_right_derive(1, b"g");
             assert_eq!(world.wait(op, 20 * MS), OpResult::Written);
-            settle(&mut world, again);
+            settle(&mut world, again, 3);
             assert_eq!(world.region_for(b"a"), again, "the new one is on the left");
             let op = world.merge(again, 1);
             assert_eq!(world.wait(op, 20 * MS), OpResult::Written);

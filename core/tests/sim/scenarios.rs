@@ -1,20 +1,15 @@
 //! Scenarios that scripts cannot express, such as nanosecond timing. Node 1 is the leader, and `k`
 //! is `v1` everywhere.
 
-use std::time::Duration;
-
-use raftlens_core::sim::{AskRead, MessagePattern, OpResult, SimConfig, World};
+use raftlens_core::sim::{AskRead, OpResult, SimConfig, World};
 use raftlens_core::{LeaseState, ReadMode};
 
-const MS: Duration = Duration::from_millis(1);
-const KEY: &[u8] = b"k";
+use crate::assert_sound;
+use crate::rules::{KEY, MS, messages};
+
 const LEASE_NS: u64 = 86_000_000;
 /// The delay between a request and the poll round that proposes it.
 const POLL_NS: u64 = 10_000;
-
-fn messages(name: &str) -> MessagePattern {
-    MessagePattern::parse(name).expect("a type of message")
-}
 
 /// A seed in which the election timeouts of n2 and n3 leave n1 some time as a deposed leader.
 const SEED: u64 = 7;
@@ -48,11 +43,6 @@ fn read(world: &mut World, node: u64, ask: AskRead) -> Option<(Vec<u8>, ReadMode
     let op = world.start_read(node, KEY, ask);
     let result = world.wait(op, 50 * MS);
     seen(&result).map(|(value, mode)| (value.to_vec(), mode))
-}
-
-fn assert_sound(world: &mut World) {
-    assert!(world.check_history(), "{:#?}", world.violations());
-    assert!(world.violations().is_empty(), "{:#?}", world.violations());
 }
 
 #[test]

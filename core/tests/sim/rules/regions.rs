@@ -60,7 +60,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
 ];
 
-fn leads(world: &World, node: u64, region: u64) -> bool {
+pub(crate) fn leads(world: &World, node: u64, region: u64) -> bool {
     world.replica(node, region).is_some_and(|replica| replica.is_leader)
 }
 
@@ -73,8 +73,9 @@ fn split(world: &mut World) -> u64 {
     new
 }
 
-/// Waits until the first `nodes` nodes have caught up in a new region.
-fn settle(world: &mut World, region: u64, nodes: u64) {
+/// Waits until the first `nodes` nodes have caught up in a new region. A node that hears of it before
+/// applying the split may first be offered a snapshot, which it rejects.
+pub(crate) fn settle(world: &mut World, region: u64, nodes: u64) {
     let has_all = |world: &World| {
         let commit = |node| world.replica(node, region).map(|replica| replica.commit);
         let leader = world.leader(region).and_then(commit);

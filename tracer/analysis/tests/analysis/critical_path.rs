@@ -8,7 +8,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::{Link, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 /// A span `name` with id, parent (0 for none), start and end.
-fn span(name: &str, id: u64, parent: u64, times: std::ops::Range<u64>) -> Span {
+pub(crate) fn span(name: &str, id: u64, parent: u64, times: std::ops::Range<u64>) -> Span {
     Span {
         trace_id: TraceId(1),
         span_id: SpanId(id),

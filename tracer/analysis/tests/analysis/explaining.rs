@@ -11,14 +11,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceId, TraceSet, Value};
 
 fn span(name: &str, id: u64, times: std::ops::Range<u64>) -> Span {
-    Span {
-        trace_id: TraceId(1),
-        span_id: SpanId(id),
-        name: name.into(),
-        start_ns: times.start,
-        end_ns: times.end,
-        ..Span::default()
-    }
+    crate::critical_path::span(name, id, 0, times)
 }
 
 trait With {

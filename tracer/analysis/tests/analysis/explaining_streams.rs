@@ -122,15 +122,8 @@ fn a_span_that_comes_too_late_is_counted() {
 }
 
 fn plain(trace: u128, id: u64, parent: u64, times: std::ops::Range<u64>) -> Span {
-    Span {
-        trace_id: TraceId(trace),
-        span_id: SpanId(id),
-        parent_span_id: (parent != 0).then_some(SpanId(parent)),
-        name: if parent == 0 { "request".into() } else { "call".into() },
-        start_ns: times.start,
-        end_ns: times.end,
-        ..Span::default()
-    }
+    let name = if parent == 0 { "request" } else { "call" };
+    Span { trace_id: TraceId(trace), ..crate::critical_path::span(name, id, parent, times) }
 }
 
 fn set_of(spans: Vec<Span>) -> TraceSet {

@@ -1,19 +1,11 @@
 //! Critical path totals over requests: time by operation, slack, and what-if estimates.
 
 use raftlens_analysis::explain::{Explained, Explainer, Settings};
-use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
 /// A span `name` with id, parent (0 for none), start and end, of a trace.
 fn span(trace: u128, name: &str, id: u64, parent: u64, times: std::ops::Range<u64>) -> Span {
-    Span {
-        trace_id: TraceId(trace),
-        span_id: SpanId(id),
-        parent_span_id: (parent != 0).then_some(SpanId(parent)),
-        name: name.into(),
-        start_ns: times.start,
-        end_ns: times.end,
-        ..Span::default()
-    }
+    Span { trace_id: TraceId(trace), ..crate::critical_path::span(name, id, parent, times) }
 }
 
 fn explained(spans: Vec<Span>, what_if: &[&str]) -> Explained {

@@ -26,7 +26,8 @@ fn hostile() -> Vec<String> {
     all
 }
 
-fn graph(text: &str) -> FlowGraph {
+/// Returns a chart with `text` in every label.
+pub(crate) fn labelled(text: &str) -> FlowGraph {
     let mut graph = FlowGraph::new(text);
     let mut last = None;
     let fields = vec![text.to_owned(), "plain".to_owned()];
@@ -85,7 +86,7 @@ fn hostile_names_give_well_formed_inert_svg() {
     for text in hostile() {
         for source_url in [None, Some("{file}#{line}".to_owned())] {
             let options = DrawOptions { source_url, heat: Heat::P99, ..DrawOptions::default() };
-            let svg = draw(&graph(&text), &options).unwrap();
+            let svg = draw(&labelled(&text), &options).unwrap();
             let start: String = text.chars().take(40).collect();
             assert_eq!(violations(&svg), Vec::<String>::new(), "{start:?}");
             // A tooltip line has up to 4,000 characters, and escaping can expand each to four or

@@ -11,10 +11,10 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use raftlens_graph::{
-    DotOptions, DrawOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, Format, NodeKind, draw,
-};
+use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Format, draw};
 use serde_json::Value;
+
+use crate::hostile::labelled;
 
 /// Labels that contain Mermaid, HTML or Markdown syntax.
 const LABELS: [&str; 24] = [
@@ -86,34 +86,6 @@ fn mermaid(graph: &FlowGraph) -> String {
     let source_url = Some("https://example.com/{file}#L{line}".to_owned());
     let options = DrawOptions { format: Format::Mermaid, source_url, ..DrawOptions::default() };
     draw(graph, &options).unwrap()
-}
-
-/// Returns a chart with `text` in every label.
-fn labelled(text: &str) -> FlowGraph {
-    let mut graph = FlowGraph::new(text);
-    let fields = vec![text.to_owned(), "plain".to_owned()];
-    let kinds =
-        [NodeKind::Function, NodeKind::Case, NodeKind::Variable, NodeKind::Struct { fields }];
-    let mut last = None;
-    for (number, kind) in kinds.into_iter().enumerate() {
-        let id = graph.add_node(FlowNode {
-            identity: format!("{number}{text}"),
-            title: text.to_owned(),
-            kind,
-            note: Some(text.to_owned()),
-            owner: vec![text.to_owned(), number.to_string()],
-            file: Some(text.to_owned()),
-            line: Some(7),
-            ..FlowNode::default()
-        });
-        if let Some(last) = last.replace(id) {
-            let words = vec![text.to_owned()];
-            let edge =
-                FlowEdge { via: Some(text.to_owned()), words, ..FlowEdge::new(EdgeKind::Data) };
-            graph.add_edge(last, id, edge);
-        }
-    }
-    graph
 }
 
 /// The documented charts, and charts with odd labels, by name.
