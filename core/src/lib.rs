@@ -3,6 +3,23 @@
 //! The design follows TiKV's raftstore, on top of raft-rs. The key space is divided into regions,
 //! each a Raft group with a peer on several stores. The crate depends only on the `tracing` facade.
 //!
+//! ```
+//! use raftlens_core::{Cluster, ClusterConfig, ReadFrom};
+//!
+//! # #[tokio::main]
+//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! let directory = tempfile::tempdir()?;
+//! let cluster = Cluster::start(ClusterConfig::new(directory.path(), Vec::new())).await?;
+//! cluster.wait_for_leaders(std::time::Duration::from_secs(30)).await?;
+//!
+//! cluster.client().write(b"city", Some(b"Lisbon".to_vec())).await?;
+//! let read = cluster.client().read(b"city", ReadFrom::LeaderQuorum).await?;
+//! assert_eq!(read.value, Some(b"Lisbon".to_vec()));
+//! cluster.stop().await;
+//! # Ok(())
+//! # }
+//! ```
+//!
 //! # Entry points
 //!
 //! Each has an example.

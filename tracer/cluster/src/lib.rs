@@ -1,12 +1,14 @@
 //! One call starts an embedded Raft cluster whose reads and writes are traced through all their stages.
 //!
-//! ```no_run
+//! ```
 //! use std::time::Duration;
 //!
 //! use raftlens_cluster::ClusterConfig;
 //!
 //! # #[tokio::main]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let directory = tempfile::tempdir().unwrap();
+//! # std::env::set_current_dir(&directory).unwrap();
 //! let config = ClusterConfig::new("data", Vec::new()).with_lease(Duration::from_millis(5));
 //! let cluster = raftlens_cluster::start(config).await?;
 //!

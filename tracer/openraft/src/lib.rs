@@ -4,6 +4,15 @@
 //! A [`Listener`] needs no change to the store: it listens to openraft's own spans, in 0.9 and 0.10.
 //! Start with that.
 //!
+//! ```
+//! use raftlens_record::recorder::FlightRecorder;
+//!
+//! // Before `Raft::new`, and in place of the logger's own `init()`:
+//! let recorder = FlightRecorder::builder().service_name("store-1").build();
+//! raftlens_openraft::Listener::new(&recorder).install(tracing_subscriber::fmt().finish())?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! A tracer wraps the store's calls instead. It also follows requests to other nodes, and works with
 //! any subscriber. Both can be used together.
 //!

@@ -4,6 +4,13 @@
 //! mislead its verdicts. This one is traced like a user's store instead: real raft-rs, adapter and
 //! flight recorders, in virtual time. Disks, CPU costs and TCP connections are models.
 //!
+//! ```
+//! let healthy = raftlens_sim::Choice { conditions: Some(Vec::new()), faults: vec![None] };
+//! let run = raftlens_sim::simulate(1, &healthy)?;
+//! assert!(run.fault.is_none() && !run.traces.spans.is_empty());
+//! # Ok::<(), raft::Error>(())
+//! ```
+//!
 //! `scenario.rs` draws a cluster and a fault from the seed, `cluster.rs` runs its clients and its
 //! network, `store.rs` is a Raft thread, and `recording.rs` loses what a real pipeline would lose.
 

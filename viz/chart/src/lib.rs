@@ -1,6 +1,8 @@
 //! One line draws the call flow of a program's `tracing` spans.
 //!
-//! ```no_run
+//! ```
+//! # let directory = tempfile::tempdir().unwrap();
+//! # std::env::set_current_dir(&directory).unwrap();
 //! let _chart = raftlens_chart::chart("flow.svg");
 //! ```
 //!
