@@ -1,11 +1,11 @@
 //! `slow` on a real Prometheus.
 
 use std::fmt::Write as _;
-use std::io::{Read as _, Write as _};
-use std::net::TcpListener;
+use std::io::Write as _;
 use std::process::{Command, Output};
 
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
+use raftlens_test_support::http::{Server, response};
 use raftlens_test_support::ports::reserved_address;
 use raftlens_test_support::prometheus::Prometheus;
 use raftlens_test_support::tikv_metrics::{self, HEALTHY, Store};
@@ -164,16 +164,7 @@ fn replicas_count_once_and_other_grpc_servers_are_no_members() {
 
 #[test]
 fn a_server_that_demands_a_token_gets_the_variable_to_set() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}/prometheus", listener.local_addr().unwrap());
-    std::thread::spawn(move || {
-        for mut stream in listener.incoming().flatten() {
-            let _ = stream.read(&mut [0; 1 << 16]);
-            let _ = stream.write_all(
-                b"HTTP/1.1 401 Unauthorized\r\nConnection: close\r\nContent-Length: 0\r\n\r\n",
-            );
-        }
-    });
+    let url = Server::start(|_, _| response("401 Unauthorized", "")).url + "/prometheus";
 
     let stderr = String::from_utf8(slow(&url, &[]).stderr).unwrap();
     assert!(stderr.contains("RAFTLENS_PROMETHEUS_HEADERS"), "{stderr}");
@@ -213,26 +204,17 @@ fn a_partial_answer_is_reported_with_the_finding_on_tikv() {
 
 #[test]
 fn the_newest_values_of_victoriametrics_are_not_asked_for() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("prometheus:http://{}", listener.local_addr().unwrap());
-    let (sender, requests) = std::sync::mpsc::channel();
-    std::thread::spawn(move || {
-        let member = r#"{"metric":{"job":"etcd","instance":"cp1"},"value":[1,"1"]}"#;
-        let body = format!(r#"{{"status":"success","data":{{"result":[{member}]}}}}"#);
-        for mut stream in listener.incoming().flatten() {
-            let mut request = [0; 1 << 16];
-            let length = stream.read(&mut request).unwrap();
-            sender.send(String::from_utf8_lossy(&request[..length]).into_owned()).unwrap();
-
-            let headers = "HTTP/1.1 200 OK\r\nConnection: close\r\nX-Server-Hostname: vm";
-            let _ = write!(stream, "{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        }
-    });
-
-    slow(&url, &[]);
+    let member = r#"{"metric":{"job":"etcd","instance":"cp1"},"value":[1,"1"]}"#;
+    let body = format!(r#"{{"status":"success","data":{{"result":[{member}]}}}}"#);
+    let server = Server::start(move |_, _| response("200 OK\r\nX-Server-Hostname: vm", &body));
+    slow(&format!("prometheus:{}", server.url), &[]);
 
     // The search for members ends at the present.
-    let requests: Vec<String> = requests.try_iter().collect();
+    let requests: Vec<String> = server
+        .requests()
+        .into_iter()
+        .map(|request| request.head + str::from_utf8(&request.body).unwrap())
+        .collect();
     let first = |key: &str| -> u64 {
         let (_, rest) = requests.iter().find_map(|request| request.split_once(key)).unwrap();
         rest[..10].parse().unwrap()

@@ -1,10 +1,9 @@
 //! The list of incidents in time series, and what someone on call does with it.
 
-use std::io::{Read as _, Write as _};
-use std::net::TcpListener;
 use std::process::{Command, Output};
 
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
+use raftlens_test_support::http::{Server, response};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -114,14 +113,8 @@ fn markdown_embeds_a_picture_of_the_whole_range() {
 
 #[test]
 fn the_metrics_of_a_member_are_read_from_its_address() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    std::thread::spawn(move || {
-        let page = "etcd_server_slow_apply_total 3712\n";
-        let (mut stream, _) = listener.accept().unwrap();
-        let _ = stream.read(&mut [0; 4_096]);
-        write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{page}", page.len()).unwrap();
-    });
+    let address =
+        Server::start(|_, _| response(200, "etcd_server_slow_apply_total 3712\n")).address;
 
     let report = stdout(&tempfile::tempdir().unwrap(), &[&format!("{address}/metrics")]);
     assert!(

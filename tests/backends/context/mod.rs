@@ -1,14 +1,14 @@
 //! A query to a backend is analyzed with its context, or reported as partial; against mocks.
 
 pub(crate) mod cluster;
-pub(crate) mod server;
+mod server;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use cluster::{SLOW_WRITE, slow_follower_disks};
 use flate2::read::GzDecoder;
+use raftlens_test_support::http::{Server, response};
 use serde_json::Value;
-use server::{Server, response};
 
 use crate::program;
 
@@ -43,7 +43,7 @@ fn a_link_is_explained_by_the_fsyncs_of_other_stores() {
 
     let report = json(&["explain", &link.replace("//", "//ann:secret@")]);
     assert_eq!(fault(&report["reads"][0]), FOLLOWER_DISKS);
-    assert_eq!((report["trace_url"].as_str(), server.requests()), (Some(&*link), 4));
+    assert_eq!((report["trace_url"].as_str(), server.requests().len()), (Some(&*link), 4));
     assert!(!is_partial(&report));
 
     assert!(program::stdout(".", &["explain", &link, "-f", "svg"]).contains("fsync"));
@@ -99,7 +99,7 @@ fn a_failure_midway_makes_the_report_partial() {
     let report = json(&["slow", &format!("{}/search?service=store-1", server.url)]);
     assert!(is_partial(&report) && report["gaps"].to_string().contains("shard down"));
     assert_eq!(report["findings"][0]["confidence"], "possible");
-    assert_eq!(server.requests(), 3);
+    assert_eq!(server.requests().len(), 3);
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_redirect_to_another_host_is_refused() {
 
     let output = program::run(".", &["explain", &format!("{}/trace/1", server.url)]);
     assert!(String::from_utf8_lossy(&output.stderr).contains("redirected to"), "{output:?}");
-    assert_eq!(other.requests(), 0);
+    assert_eq!(other.requests().len(), 0);
 }
 
 #[test]

@@ -1,48 +1,12 @@
-//! An HTTP server that counts its requests, and mocks of the searches of Jaeger and Tempo for it.
+//! Mocks of the searches of Jaeger and Tempo.
 
 use std::collections::{HashMap, HashSet};
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
+use raftlens_test_support::http::response;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use serde_json::{Value, json};
-
-pub(crate) struct Server {
-    pub(crate) url: String,
-    requests: Arc<AtomicUsize>,
-}
-
-impl Server {
-    /// Serves until the tests end. `respond` gets the number and the target of each request.
-    pub(crate) fn start(respond: impl Fn(usize, &str) -> Vec<u8> + Send + 'static) -> Server {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let requests = Arc::new(AtomicUsize::new(0));
-
-        let counter = Arc::clone(&requests);
-        std::thread::spawn(move || {
-            for mut stream in listener.incoming().map(Result::unwrap) {
-                let lines = BufReader::new(&stream).lines().map(Result::unwrap);
-                let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
-                let number = counter.fetch_add(1, Ordering::SeqCst) + 1;
-                stream.write_all(&respond(number, head[0].split(' ').nth(1).unwrap())).unwrap();
-            }
-        });
-        Server { url, requests }
-    }
-
-    pub(crate) fn requests(&self) -> usize {
-        self.requests.load(Ordering::SeqCst)
-    }
-}
-
-pub(super) fn response(status: &str, body: impl std::fmt::Display) -> Vec<u8> {
-    format!("HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{body}").into_bytes()
-}
 
 /// Responds as Jaeger's API v3 does, with the current parameter names only.
 pub(super) fn jaeger(all: &TraceSet, target: &str) -> Vec<u8> {

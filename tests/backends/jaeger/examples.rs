@@ -73,5 +73,5 @@ fn one_trace_among_100_000_spans_takes_at_most_20_requests() {
     let ui = jaeger.ui();
     let report = json(&["explain", &format!("{}/trace/{SLOW_WRITE}", ui.url)]);
     assert_eq!(fault(&report["reads"][0]), FOLLOWER_DISKS);
-    assert!(ui.requests() <= 20, "{}", ui.requests());
+    assert!(ui.requests().len() <= 20, "{}", ui.requests().len());
 }

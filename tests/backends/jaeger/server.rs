@@ -7,12 +7,11 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use raftlens_test_support::http::Server;
 use raftlens_test_support::ports::reserved_address;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::live::{JaegerQuery, LiveError};
 use raftlens_tracer::model::TraceSet;
-
-use crate::context::server::Server;
 
 /// A running Jaeger.
 pub(crate) struct Jaeger {

@@ -1,10 +1,11 @@
 //! Every client works over mutual TLS: the library's exporter and the three backends.
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::env;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::Command;
-use std::{env, thread};
+
+use raftlens_test_support::http::{Server, response};
 
 use super::encrypted::encrypted;
 use super::recorder::{Recorder, raftlens};
@@ -56,18 +57,7 @@ fn the_exporter_uses_tls_and_proxies() {
 
 /// A server that answers every request with status 500 and this text.
 fn failing(text: &'static str) -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    thread::spawn(move || {
-        for mut stream in listener.incoming().flatten() {
-            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
-            lines.take_while(|line| !line.is_empty()).for_each(drop);
-            let head = format!("Connection: close\r\nContent-Length: {}", text.len());
-            let _ = write!(stream, "HTTP/1.1 500 Error\r\n{head}\r\n\r\n{text}");
-            let _ = stream.read_to_end(&mut Vec::new());
-        }
-    });
-    address
+    Server::start(move |_, _| response("500 Error", text)).address
 }
 
 #[test]

@@ -1,9 +1,8 @@
 //! A mock of Tempo, written from its documented API: search, traces by id, and TraceQL metrics.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
 
+use raftlens_test_support::http::{Server, response};
 use serde_json::{Value, json};
 
 use super::trace_ql::{Span, parse};
@@ -27,22 +26,11 @@ pub(crate) fn serve(traces: Vec<Vec<Span>>, refusal: Option<Refusal>) -> String 
 }
 
 pub(crate) fn serve_with(traces: Vec<Vec<Span>>, behaviour: Behaviour) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let input = format!("tempo:http://{}", listener.local_addr().unwrap());
-    std::thread::spawn(move || {
-        for mut stream in listener.incoming().map(Result::unwrap) {
-            let lines = BufReader::new(&stream).lines().map(Result::unwrap);
-            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
-            let url = head[0].split(' ').nth(1).unwrap();
-            let (status, body) = match refusal(&behaviour, url) {
-                Some((status, body)) => (status, body.to_owned()),
-                None => (200, answer(&traces, &behaviour, url).to_string()),
-            };
-            let answer = format!("HTTP/1.1 {status} X\r\nConnection: close\r\n\r\n{body}");
-            stream.write_all(answer.as_bytes()).unwrap();
-        }
+    let server = Server::start(move |_, url| match refusal(&behaviour, url) {
+        Some((status, body)) => response(status, body),
+        None => response(200, answer(&traces, &behaviour, url)),
     });
-    input
+    format!("tempo:{}", server.url)
 }
 
 fn refusal(behaviour: &Behaviour, url: &str) -> Option<(u16, &'static str)> {

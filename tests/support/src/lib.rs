@@ -1,9 +1,10 @@
-//! Seeded generators of traces and metrics that the tests and benchmarks of several crates share.
+//! The seeded generators and mock servers that the tests and benchmarks of several crates share.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test that called it")]
 
 pub mod edge_case_traces;
 pub mod etcd_metrics;
+pub mod http;
 pub mod ports;
 pub mod prometheus;
 pub mod realistic_spans;

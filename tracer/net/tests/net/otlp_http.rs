@@ -1,12 +1,13 @@
 //! OTLP over HTTP against a receiver of our own on loopback: what arrives, and what happens when
 //! nothing does. It looks into the protobuf with the few lines that takes.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::io::{BufReader, Write};
+use std::net::TcpListener;
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
 use raftlens_record::{ExportError, InitError, TraceContext, init};
+use raftlens_test_support::http::Request;
 use raftlens_test_support::ports::reserved_address;
 use tracing::{Dispatch, dispatcher};
 
@@ -25,41 +26,19 @@ fn receiver_that_says(answer: &'static [u8]) -> (String, Receiver<(String, Vec<u
             let to_test = to_test.clone();
             thread::spawn(move || {
                 let mut stream = BufReader::new(stream.unwrap());
-                while let Some(request) = next_request(&mut stream) {
+                while let Some(request) = Request::read(&mut stream) {
+                    to_test.send((request.target, request.body)).ok();
                     let head = format!(
                         "HTTP/1.1 200 OK\r\nContent-Type: application/x-protobuf\r\n\
                          Content-Length: {}\r\n\r\n",
                         answer.len()
                     );
                     stream.get_mut().write_all(&[head.as_bytes(), answer].concat()).unwrap();
-                    to_test.send(request).unwrap();
                 }
             });
         }
     });
     (url, requests)
-}
-
-fn next_request(stream: &mut BufReader<TcpStream>) -> Option<(String, Vec<u8>)> {
-    let mut first = String::new();
-    if stream.read_line(&mut first).ok()? == 0 {
-        return None;
-    }
-    let mut length = 0;
-    loop {
-        let mut line = String::new();
-        stream.read_line(&mut line).ok()?;
-        let line = line.trim().to_ascii_lowercase();
-        if line.is_empty() {
-            break;
-        }
-        if let Some(value) = line.strip_prefix("content-length:") {
-            length = value.trim().parse().unwrap();
-        }
-    }
-    let mut body = vec![0; length];
-    stream.read_exact(&mut body).ok()?;
-    Some((first.split(' ').nth(1)?.to_owned(), body))
 }
 
 /// The contents of all fields `number` of a protobuf message that have a length.

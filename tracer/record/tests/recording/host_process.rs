@@ -2,17 +2,16 @@
 //!
 //! Each test runs its scenario in a child process, to read its stderr and exit status.
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::TcpListener;
+use std::fs;
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
-use std::{fs, thread};
 
 use raftlens_model::{Resource, TraceSet};
 use raftlens_record::recorder::{Builder, DumpTo, FlightRecorder, KeptSink};
 use raftlens_record::{TraceContext, init};
+use raftlens_test_support::http::{Server, response};
 use tracing::{debug_span, info_span};
 
 use crate::own_process::in_own_process;
@@ -63,28 +62,9 @@ fn block_the_collector(recorder: &FlightRecorder) -> mpsc::Sender<()> {
     release
 }
 
-/// Starts an OTLP/HTTP receiver that responds with `status`. Returns its URL and request count.
-fn receiver(status: u16) -> (String, Arc<AtomicU64>) {
-    let (listener, count) =
-        (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::new(AtomicU64::new(0)));
-    let (url, requests) =
-        (format!("http://{}", listener.local_addr().unwrap()), Arc::clone(&count));
-    thread::spawn(move || {
-        for stream in listener.incoming() {
-            let mut stream = BufReader::new(stream.unwrap());
-            let head =
-                stream.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty());
-            let length = head
-                .filter_map(|line| line.strip_prefix("content-length: ")?.parse::<usize>().ok());
-            let mut body = vec![0; length.sum()];
-            stream.read_exact(&mut body).unwrap();
-            requests.fetch_add(1, Ordering::SeqCst);
-            let response =
-                format!("HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
-            stream.get_mut().write_all(response.as_bytes()).unwrap();
-        }
-    });
-    (url, count)
+/// Starts an OTLP/HTTP receiver that responds with `status`.
+fn receiver(status: u16) -> Server {
+    Server::start(move |_, _| response(status, ""))
 }
 
 #[test]
@@ -209,8 +189,8 @@ fn forked_children_have_their_own_ids_and_collector() {
 #[test]
 fn forked_children_export_their_own_spans() {
     let stderr = in_own_process(&[], || {
-        let (url, requests) = receiver(200);
-        let mut guard = Some(init().otlp(url).install().unwrap());
+        let server = receiver(200);
+        let mut guard = Some(init().otlp(&server.url).install().unwrap());
         print_context(failed_request());
         guard.as_ref().unwrap().flush().unwrap();
         for _ in 0..2 {
@@ -219,7 +199,7 @@ fn forked_children_export_their_own_spans() {
                 assert_eq!(guard.take().unwrap().shutdown().unwrap().dropped, 0);
             });
         }
-        assert_eq!(requests.load(Ordering::SeqCst), 3);
+        assert_eq!(server.requests().len(), 3);
     });
     assert_distinct_ids(&stderr, 3);
 }
@@ -227,7 +207,7 @@ fn forked_children_export_their_own_spans() {
 #[test]
 fn a_rejected_exporter_warns_once() {
     let stderr = in_own_process(&[], || {
-        let guard = init().otlp(receiver(401).0).install().unwrap();
+        let guard = init().otlp(receiver(401).url).install().unwrap();
         for _ in 0..3 {
             failed_request();
             assert!(guard.flush().is_err());
@@ -240,7 +220,7 @@ fn a_rejected_exporter_warns_once() {
 fn invalid_variables_are_reported_without_their_secrets() {
     let variables = [("OTEL_TRACES_SAMPLER", "most"), ("OTEL_EXPORTER_OTLP_HEADERS", "hunter2")];
     let stderr =
-        in_own_process(&variables, || drop(init().otlp(receiver(200).0).install().unwrap()));
+        in_own_process(&variables, || drop(init().otlp(receiver(200).url).install().unwrap()));
     assert!(variables.iter().all(|(name, _)| stderr.contains(name)), "{stderr}");
     assert!(!stderr.contains("hunter2"), "{stderr}");
 }

@@ -1,11 +1,8 @@
 //! Tests of search and fetch against Tempo's documented responses.
 
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpListener;
-use std::thread;
-
 use super::*;
 use raftlens_model::TraceId;
+use raftlens_test_support::http::{Server, response};
 
 const FOUND: &str =
     r#"{"traces":[{"traceID":"a1","rootServiceName":"shop","durationMs":557}],"metrics":{}}"#;
@@ -13,30 +10,13 @@ const TRACE: &str = r#"{"batches":[{"resource":{"attributes":[{"key":"service.na
     "scopeSpans":[{"spans":[{"traceId":"AAAAAAAAAAAAAAAAAAAAoQ==","spanId":"AAAAAAAAAAE=","name":"GET /cart",
     "startTimeUnixNano":"1790000000000000000","endTimeUnixNano":"1790000000557000000"}]}]}]}"#;
 
-/// Mock server that sends the given statuses and bodies in order, and returns the request lines.
-fn serve(responses: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<String>>) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap().to_string();
-    let server = thread::spawn(move || {
-        let mut requests = Vec::new();
-        for (status, body) in responses {
-            let mut stream = BufReader::new(listener.accept().unwrap().0);
-            let mut first = String::new();
-            stream.read_line(&mut first).unwrap();
-            let mut line = String::new();
-            while stream.read_line(&mut line).unwrap() > 2 {
-                line.clear();
-            }
-            let length = body.len();
-            let head = format!(
-                "HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n"
-            );
-            stream.get_mut().write_all(format!("{head}{body}").as_bytes()).unwrap();
-            requests.push(first);
-        }
-        requests
+/// Starts a server that sends the given statuses and bodies in order, and returns its address too.
+fn serve(responses: Vec<(u16, &'static str)>) -> (String, Server) {
+    let server = Server::start(move |number, _| {
+        let (status, body) = responses[number - 1];
+        response(status, body)
     });
-    (address, server)
+    (server.address.to_string(), server)
 }
 
 #[test]
@@ -50,7 +30,7 @@ fn search_results_are_fetched() {
     );
     let report = query.fetch().unwrap();
     assert_eq!(report.traces.spans[0].trace_id, TraceId(0xa1));
-    let requests = server.join().unwrap();
+    let requests: Vec<String> = server.requests().into_iter().map(|request| request.head).collect();
     assert!(
         requests[0].starts_with("GET /api/search?q=")
             && requests[1].starts_with("GET /api/traces/a1?start=")
@@ -67,7 +47,7 @@ fn missing_trace_does_not_fail_the_fetch() {
     let fetched = query.fetch_with_details().unwrap();
     assert_eq!(fetched.missing, ["a2"]);
     assert_eq!(fetched.report.traces.spans.len(), 1);
-    server.join().unwrap();
+    assert_eq!(server.requests().len(), 3);
 }
 
 #[test]
@@ -77,7 +57,7 @@ fn searches_respect_the_maximum_range() {
         serve(vec![(400, error), (200, "{}"), (200, "{}"), (200, FOUND), (200, TRACE)]);
     let query: TempoQuery = format!("tempo:http://{address}?lookback=3d&limit=1").parse().unwrap();
     assert_eq!(query.fetch().unwrap().traces.spans.len(), 1);
-    let requests = server.join().unwrap();
+    let requests: Vec<String> = server.requests().into_iter().map(|request| request.head).collect();
     let time = |line: &str, name: &str| -> u64 {
         let (_, rest) = line.split_once(&format!("&{name}=")).unwrap();
         rest.split(['&', ' ']).next().unwrap().parse().unwrap()
@@ -94,7 +74,7 @@ fn login_page_is_rejected() {
     let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
     let error = query.fetch().unwrap_err().to_string();
     assert!(error.contains("login"), "{error}");
-    server.join().unwrap();
+    assert_eq!(server.requests().len(), 1);
 }
 
 #[test]
@@ -110,7 +90,7 @@ fn throttling_and_an_oversized_trace_do_not_fail_the_fetch() {
     let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
     let fetched = query.fetch_with_details().unwrap();
     assert_eq!((fetched.oversized, fetched.report.traces.spans.len()), (vec!["a2".into()], 1));
-    assert!(!server.join().unwrap()[1].contains("most_recent"));
+    assert!(!server.requests()[1].target.contains("most_recent"));
 }
 
 #[test]

@@ -1,9 +1,6 @@
 //! Received spans are forwarded to a backend once, whatever the backend does meanwhile.
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
-use std::sync::mpsc::{Receiver as Inbox, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,6 +10,7 @@ use prost14::Message as _;
 use raftlens_model::Value;
 use raftlens_net::forward::{ForwardError, Forwarding, Relay, Signal, SignalCounts, StartError};
 use raftlens_net::receiver::Settings;
+use raftlens_test_support::http::{Server, response};
 use raftlens_test_support::ports::reserved_address;
 use tokio::runtime::Runtime;
 
@@ -61,43 +59,9 @@ fn post_spans(relay: &Relay, ids: &[u8]) -> u16 {
     post(relay.receiver.http().unwrap(), PROTOBUF, &request(ids).encode_to_vec()).status
 }
 
-/// A request that a backend got: its first line, its headers and its body.
-struct Got {
-    line: String,
-    headers: String,
-    body: Vec<u8>,
-}
-
 /// A backend that sends these responses in order, and then only successful ones.
-fn scripted(answers: &'static [&'static str]) -> (SocketAddr, Inbox<Got>) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    let (reported, got) = channel();
-    thread::spawn(move || {
-        let mut answers = answers.iter();
-        while let Ok((stream, _)) = listener.accept() {
-            let answer = answers.next().unwrap_or(&"200 OK\r\n");
-            if reported.send(answer_one(stream, answer)).is_err() {
-                return;
-            }
-        }
-    });
-    (address, got)
-}
-
-fn answer_one(stream: TcpStream, answer: &str) -> Got {
-    let mut stream = BufReader::new(stream);
-    let mut line = String::new();
-    stream.read_line(&mut line).unwrap();
-    let mut headers = String::new();
-    while !headers.ends_with("\r\n\r\n") && stream.read_line(&mut headers).unwrap() > 2 {}
-    let headers = headers.to_ascii_lowercase();
-    let length = headers.split("content-length: ").nth(1).unwrap().lines().next().unwrap();
-    let mut body = vec![0; length.parse().unwrap()];
-    stream.read_exact(&mut body).unwrap();
-    let head = format!("HTTP/1.1 {answer}Connection: close\r\nContent-Length: 0\r\n\r\n");
-    stream.get_mut().write_all(head.as_bytes()).unwrap();
-    Got { line, headers, body }
+fn scripted(answers: &'static [&'static str]) -> Server {
+    Server::start(|number, _| response(answers.get(number - 1).unwrap_or(&"200 OK"), ""))
 }
 
 #[test]
@@ -155,17 +119,17 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
     assert_eq!([post_spans(&relay, &[1]), post_spans(&relay, &[2, 3])], [200, 200]);
     wait_for(&relay, |counts| counts.stopped_by.is_some());
     runtime.block_on(relay.stop()).unwrap();
-    let (address, got) = scripted(&[
-        "503 Service Unavailable\r\nRetry-After: 0\r\n",
-        "400 Bad Request\r\n",
-        "400 Bad Request\r\n",
+    let backend = scripted(&[
+        "503 Service Unavailable\r\nRetry-After: 0",
+        "400 Bad Request",
+        "400 Bad Request",
     ]);
-    let relay = start(&runtime, directory.path(), &format!("http://{address}")).unwrap();
+    let relay = start(&runtime, directory.path(), &backend.url).unwrap();
     let counts = wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!((counts.refused_requests, counts.refused_spans, counts.spans), (1, 1, 2));
     assert!(counts.last_refusal.unwrap().contains("400"));
     let both = [request(&[1]).encode_to_vec(), request(&[2, 3]).encode_to_vec()];
-    let bodies: Vec<Vec<u8>> = got.iter().take(4).map(|request| request.body).collect();
+    let bodies: Vec<Vec<u8>> = backend.requests().into_iter().map(|request| request.body).collect();
     assert_eq!(bodies, [both.concat(), both.concat(), both[0].clone(), both[1].clone()]);
 }
 
@@ -173,17 +137,19 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
 fn other_signals_go_on_as_they_came() {
     let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
-    let (address, got) = scripted(&[]);
-    let relay = start(&runtime, directory.path(), &format!("http://{address}/base")).unwrap();
+    let backend = scripted(&[]);
+    let relay = start(&runtime, directory.path(), &format!("{}/base", backend.url)).unwrap();
     let http = relay.receiver.http().unwrap();
     for (path, kind, body) in
         [("/v1/metrics", PROTOBUF, &b"\x0a\x00"[..]), ("/v1/logs", JSON, b"{\"a\": 1}")]
     {
+        let earlier = backend.requests().len();
         let first = format!("POST {path} HTTP/1.1\r\nContent-Type: {kind}");
         assert_eq!(send(http, &first, body).status, 200);
-        let got = got.recv_timeout(Duration::from_secs(10)).unwrap();
-        assert_eq!(got.line, format!("POST /base{path} HTTP/1.1\r\n"));
-        assert!(got.headers.contains(&format!("content-type: {kind}\r\n")), "{}", got.headers);
+        wait_for(&relay, |_| backend.requests().len() > earlier);
+        let got = &backend.requests()[earlier];
+        assert!(got.head.starts_with(&format!("POST /base{path} HTTP/1.1\r\n")), "{}", got.head);
+        assert!(got.head.contains(&format!("content-type: {kind}\r\n")), "{}", got.head);
         assert_eq!(got.body, body);
     }
     let (counts, _) = runtime.block_on(relay.stop()).unwrap();
@@ -211,7 +177,7 @@ fn a_full_queue_applies_backpressure() {
 fn health_fails_while_the_backend_rejects_everything() {
     let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
-    let (backend, _got) = scripted(&["500 Internal Server Error\r\n"]);
+    let backend = scripted(&["500 Internal Server Error"]).address;
     let relay = start(&runtime, directory.path(), &format!("http://{backend}")).unwrap();
     let get = |path| send(relay.receiver.http().unwrap(), &format!("GET {path} HTTP/1.1"), b"");
     for (status, is_up) in [(503, 0), (200, 1)] {
@@ -315,7 +281,7 @@ fn slow_requests_get_their_cause_and_normal_ones_are_dropped_whole() {
 #[test]
 fn a_cause_is_reported_while_the_backend_is_down() {
     let directory = tempfile::tempdir().unwrap();
-    let (backend, _got) = scripted(&["503 Service Unavailable\r\nRetry-After: 60\r\n"; 9]);
+    let backend = scripted(&["503 Service Unavailable\r\nRetry-After: 60"; 9]).address;
     let runtime = runtime();
     let relay =
         start_with(&runtime, directory.path(), &format!("http://{backend}"), |_, forwarding| {
