@@ -1,120 +1,142 @@
-//! The top-level modules of a crate have no import cycles.
+//! No top-level directory of a crate is on an import cycle, nor any directory of the trace readers.
+//!
+//! Each import is an edge between two children of the deepest directory that contains both ends. The
+//! items of that directory's `mod.rs` count as one more child.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::rust_files;
 
-/// For each top-level module of a crate, the other ones that it imports.
-type Imports = BTreeMap<String, BTreeSet<String>>;
+type Module = Vec<String>;
 
-/// Returns the first component of a path, without a file extension.
-fn top(name: &str) -> &str {
-    name.split('/').next().unwrap_or(name).trim_end_matches(".rs")
-}
-
-fn is_test(name: &str) -> bool {
-    name.split('/').any(|part| part == "tests" || part == "tests.rs")
-}
-
-/// Collects the imports. Tests and the crate root may import anything.
-fn imports(files: &[(String, String)]) -> Imports {
-    let known: BTreeSet<&str> = files.iter().map(|(name, _)| top(name)).collect();
-    let mut imports = Imports::new();
-    for (name, text) in files.iter().filter(|(name, _)| !is_test(name)) {
-        let from = top(name);
-        if ["lib", "main"].contains(&from) {
-            continue;
+/// Expands `a::{b, c::{d}}` to its paths.
+fn expand(tree: &str) -> Vec<String> {
+    let (mut paths, mut prefixes, mut path) = (Vec::new(), vec![String::new()], String::new());
+    for character in tree.chars().chain([',']) {
+        match character {
+            '{' => prefixes.push(path.clone()),
+            ',' | '}' => {
+                paths.push(path);
+                if character == '}' {
+                    prefixes.pop();
+                }
+                path = prefixes.last().cloned().unwrap_or_default();
+            }
+            _ if character.is_whitespace() => {}
+            _ => path.push(character),
         }
-        let code = text.split("#[cfg(test)]\nmod ").next().unwrap_or(text);
-        for line in code.lines().map(|line| line.split("//").next().unwrap_or(line)) {
-            for path in line.split("crate::").skip(1) {
-                let to =
-                    path.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or("");
-                if to != from && known.contains(to) {
-                    imports.entry(from.to_owned()).or_default().insert(to.to_owned());
+    }
+    paths
+}
+
+/// Returns the paths in `use` declarations and in expressions, without comments and unit tests.
+pub(super) fn paths(text: &str) -> Vec<String> {
+    let code = text.split("\nmod tests {").next().unwrap_or(text);
+    let code: Vec<&str> =
+        code.lines().map(|line| line.split("//").next().unwrap_or(line)).collect();
+    let code = code.join(" ");
+    let trees = code.split(" use ").skip(1).filter_map(|rest| rest.split(';').next());
+    let words = code.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
+    let inline = words.filter(|word| word.contains("::")).map(str::to_owned);
+    trees.flat_map(expand).chain(inline).filter(|path| !path.ends_with("::")).collect()
+}
+
+/// Returns the innermost module that `path`, written in `from`, leads to.
+fn resolve(path: &str, from: &Module, modules: &BTreeSet<Module>) -> Module {
+    let mut module = from.clone();
+    for segment in path.split("::") {
+        match segment {
+            "crate" => module.clear(),
+            "super" => _ = module.pop(),
+            _ => {
+                module.push(segment.to_owned());
+                if !modules.contains(&module) {
+                    module.pop();
+                    break;
                 }
             }
         }
     }
-    imports
+    module
 }
 
-/// Returns the modules reachable from `start`, which includes `start` only if it is on a cycle.
-fn reached<'a>(imports: &'a Imports, start: &str) -> BTreeSet<&'a str> {
-    let mut found = BTreeSet::new();
-    let mut open = vec![start];
-    while let Some(next) = open.pop() {
-        for to in imports.get(next).into_iter().flatten() {
-            if found.insert(to.as_str()) {
-                open.push(to);
+/// Returns the cycles through top-level directories, and through those below `root`.
+/// `files` are named from the crate's `src/`.
+fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
+    let module = |name: &str| -> Module {
+        let segments = name.trim_end_matches(".rs").split('/');
+        segments.filter(|segment| *segment != "mod").map(str::to_owned).collect()
+    };
+    let modules: BTreeSet<Module> = files.iter().map(|(name, _)| module(name)).collect();
+    let mut edges: BTreeMap<Module, BTreeSet<Module>> = BTreeMap::new();
+    for (name, text) in files {
+        // Tests may import anything.
+        let from = module(name);
+        if from.iter().any(|segment| segment == "tests") {
+            continue;
+        }
+        for to in paths(&format!(" {text}")).iter().map(|path| resolve(path, &from, &modules)) {
+            let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
+            let child = |module: &Module| -> Module {
+                module.iter().cloned().chain(["mod".to_owned()]).take(shared + 1).collect()
+            };
+            if from != to {
+                edges.entry(child(&from)).or_default().insert(child(&to));
             }
         }
     }
-    found
-}
-
-/// Returns the directories on a cycle. Top-level files may form one data model, and import each
-/// other.
-fn cycles(files: &[(String, String)]) -> Vec<String> {
-    let imports = imports(files);
-    let names = files.iter().map(|(name, _)| name.as_str());
-    let directories: BTreeSet<&str> =
-        names.filter(|name| name.contains('/') && !is_test(name)).map(top).collect();
-    let is_on_circle = |directory: &&&str| reached(&imports, directory).contains(*directory);
-    let through = |directory: &&str| {
-        let next = imports.get(*directory).into_iter().flatten();
-        let back: Vec<&str> = next
-            .map(String::as_str)
-            .filter(|next| reached(&imports, next).contains(directory))
-            .collect();
-        format!("{directory} imports {}, which leads back to it", back.join(" and "))
+    let directories: BTreeSet<&[String]> =
+        modules.iter().filter_map(|m| Some(m.split_last()?.1)).collect();
+    let cycle = |directory: &[String]| {
+        let (mut seen, mut pending) = (BTreeSet::new(), vec![(directory, directory.join("/"))]);
+        while let Some((from, route)) = pending.pop() {
+            for to in edges.get(from).into_iter().flatten().filter(|to| seen.insert(*to)) {
+                let route = format!("{route} -> {}", to.join("/"));
+                if to == directory {
+                    return Some(route);
+                }
+                pending.push((to, route));
+            }
+        }
+        None
     };
-    directories.iter().filter(is_on_circle).map(through).collect()
+    directories
+        .into_iter()
+        .filter(|directory| {
+            directory.len() == 1 || directory.first().is_some_and(|top| top == root)
+        })
+        .filter_map(cycle)
+        .collect()
 }
 
 #[test]
 fn directories_have_no_import_cycle() {
     let all = rust_files();
-    let crates = [
-        "core",
-        "tracer/analysis",
-        "tracer/formats",
-        "tracer/model",
-        "tracer/http",
-        "tracer/sim",
-        "tracer/net",
-        "tracer/record",
-        "viz",
-        "viz/chart",
-        "viz/graph",
-        "viz/source",
-    ];
-    for source in
-        crates.map(|name| format!("{name}/src/")).iter().map(String::as_str).chain(["src/"])
-    {
-        let inside = |(name, text): &(String, String)| {
-            Some((name.strip_prefix(source)?.to_owned(), text.clone()))
-        };
-        let faults = cycles(&all.iter().filter_map(inside).collect::<Vec<_>>());
-        assert!(faults.is_empty(), "{source}:\n{}", faults.join("\n"));
+    let libraries = all.iter().filter_map(|(name, _)| name.strip_suffix("lib.rs"));
+    for source in libraries.filter(|source| !source.contains("tests")).chain(["src/"]) {
+        let files =
+            all.iter().filter_map(|(name, text)| Some((name.strip_prefix(source)?, &**text)));
+        let cycles = cycles(&files.collect::<Vec<_>>(), "format");
+        assert!(cycles.is_empty(), "{source}:\n{}", cycles.join("\n"));
     }
 }
 
 #[test]
-fn a_cycle_is_detected() {
-    let files = |texts: &[(&str, &str)]| -> Vec<(String, String)> {
-        texts.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
+fn nested_cycles_are_found_through_any_form_of_path() {
+    let check = |import: &str| {
+        let files = [
+            ("f/mod.rs", "use a::A;"),
+            ("f/a/mod.rs", "use super::{b::{B, C}};"),
+            ("f/a/x.rs", ""),
+            ("f/b.rs", import),
+        ];
+        cycles(&files, "f")
     };
-    let circle = files(&[
-        ("a/mod.rs", "use crate::b::B;\n"),
-        ("b.rs", "use crate::c;\n"),
-        ("c/d.rs", "crate::a::f()"),
-    ]);
-    assert_eq!(cycles(&circle).len(), 2, "a and c are directories");
-    let line = files(&[
-        ("a/mod.rs", "use crate::b::B;\n"),
-        ("b.rs", "// Not crate::a.\n#[cfg(test)]\nmod tests { use crate::a; }"),
-        ("lib.rs", "use crate::a::A;"),
-    ]);
-    assert!(cycles(&line).is_empty());
+    assert_eq!(check("use crate::f::{a::x::X};"), ["f/a -> f/b -> f/a"]);
+    assert_eq!(check("fn b() { super::a::a() }"), ["f/a -> f/b -> f/a"]);
+    assert_eq!(check("use super::Item;"), ["f/a -> f/b -> f/mod -> f/a"]);
+    assert!(check("use std::a::A; // super::a::A").is_empty());
+
+    let top_level = [("a/x.rs", "use crate::b::B;"), ("b.rs", "crate::a::f()"), ("a/mod.rs", "")];
+    assert_eq!(cycles(&top_level, "f"), ["a -> b -> a"]);
 }

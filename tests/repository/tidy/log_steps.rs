@@ -1,6 +1,6 @@
 //! The directories of the log readers import in one direction.
 
-use super::nested_imports::paths;
+use super::imports::paths;
 use super::{assert_none, rust_files};
 
 const LOGS: &str = "tracer/formats/src/logs/";

@@ -5,7 +5,6 @@
 
 mod imports;
 mod log_steps;
-mod nested_imports;
 mod one_build;
 mod read_stages;
 mod stages;

@@ -1,7 +1,7 @@
 //! The stages of the analysis import in one direction, renderers call no detector, and only released
 //! programs use `compat/`.
 
-use super::nested_imports::paths;
+use super::imports::paths;
 use super::{assert_none, rust_files};
 
 const ANALYSIS: &str = "tracer/analysis/src/";

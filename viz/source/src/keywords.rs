@@ -3,7 +3,18 @@
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use super::walk::FALLBACKS;
+/// The methods of `Option`, `Result`, map entries and once cells that call their first argument only if
+/// there is no value.
+pub(crate) const FALLBACKS: [&str; 8] = [
+    "unwrap_or_else",
+    "or_else",
+    "map_or_else",
+    "or_insert_with",
+    "or_insert_with_key",
+    "get_or_insert_with",
+    "get_or_init",
+    "get_or_try_init",
+];
 
 /// An operator or a method of std. The alias keeps serde from borrowing it from its input.
 pub(super) type Keyword = &'static str;

@@ -2,21 +2,9 @@
 
 use super::Walker;
 use crate::CallKind;
+use crate::keywords::FALLBACKS;
 use crate::outline::{Block, BlockKind, Outline, StepKind};
 use crate::ty::Ty;
-
-/// The methods of `Option`, `Result`, map entries and once cells that call their first argument only if
-/// there is no value.
-pub(crate) const FALLBACKS: [&str; 8] = [
-    "unwrap_or_else",
-    "or_else",
-    "map_or_else",
-    "or_insert_with",
-    "or_insert_with_key",
-    "get_or_insert_with",
-    "get_or_init",
-    "get_or_try_init",
-];
 
 impl Outline {
     /// Marks the fallback among the lazy arguments of an external `method`, if it takes one.

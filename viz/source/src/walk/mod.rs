@@ -31,7 +31,6 @@ use super::tables::{Generics, Tables};
 use super::ty::{TraitRef, Ty};
 use super::{Call, CallKind, External, Mention, Unresolved, UnresolvedReason};
 pub(super) use expand::TOTAL_BUDGET as MACRO_BUDGET;
-pub(super) use lazy_arguments::FALLBACKS;
 use record::Recorder;
 use values::Values;
 
