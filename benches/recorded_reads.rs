@@ -11,66 +11,19 @@
 
 #![allow(clippy::print_stdout)]
 
+mod lease_reads;
+
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use raftlens_core::engine::StoreEngine;
-use raftlens_core::{
-    Clock, Cluster, ClusterConfig, MonotonicRawClock, RaftKv, ReadFrom, ReadMode, SnapContext,
-};
+use raftlens_core::{Clock, MonotonicRawClock};
+use raftlens_test_support::rounds::spread;
 use raftlens_tracer::recorder::FlightRecorder;
 use serde_json::json;
 use tracing::level_filters::LevelFilter;
 
-const ROUNDS: usize = 15;
-const ROUND: Duration = Duration::from_millis(300);
-const KEY: &[u8] = b"key";
-
-/// The cluster and key under test.
-struct Reads {
-    cluster: Cluster,
-    kv: RaftKv<StoreEngine>,
-    ctx: SnapContext,
-    _folder: tempfile::TempDir,
-}
-
-impl Reads {
-    async fn start(clock: impl Clock) -> Reads {
-        let folder = tempfile::tempdir().expect("a folder");
-        let mut config = ClusterConfig::new(folder.path(), Vec::new());
-        config.tracer = raftlens_cluster::tracer();
-        config.clock = Arc::new(clock);
-        let cluster = Cluster::start(config).await.expect("three stores");
-        cluster.wait_for_leaders(Duration::from_secs(10)).await.expect("a leader");
-        let client = cluster.client();
-        client.write(KEY, Some(b"value".to_vec())).await.expect("a write");
-        let (kv, ctx) = client.context(KEY, ReadFrom::Leader).expect("a leader");
-        Reads { cluster, kv, ctx, _folder: folder }
-    }
-
-    /// Reads per second, in one round.
-    async fn round(&self) -> f64 {
-        let start = Instant::now();
-        let mut reads = 0_u32;
-        while start.elapsed() < ROUND {
-            self.read(64).await;
-            reads += 64;
-        }
-        f64::from(reads) / start.elapsed().as_secs_f64()
-    }
-
-    /// Performs `times` reads.
-    #[inline(never)]
-    async fn read(&self, times: u32) {
-        for _ in 0..times {
-            let answer = self.kv.async_snapshot(self.ctx.clone()).await.expect("a lease read");
-            assert!(answer.mode == ReadMode::LeaseLocal || answer.reject.is_some());
-            assert!(answer.value.get(KEY).expect("a value").is_some());
-        }
-    }
-}
+use crate::lease_reads::{ROUNDS, Reads};
 
 /// The same program without instrumentation.
 struct Peer {
@@ -224,11 +177,4 @@ impl Rows {
             }
         }
     }
-}
-
-/// Returns the minimum, median and maximum.
-fn spread(values: &[f64]) -> (f64, f64, f64) {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    (sorted[0], sorted[sorted.len() / 2], sorted[sorted.len() - 1])
 }

@@ -6,16 +6,16 @@
 
 #![allow(clippy::print_stdout)]
 
-use std::time::{Duration, Instant};
+mod lease_reads;
 
-use raftlens_core::{Cluster, ClusterConfig, ReadFrom, ReadMode};
+use raftlens_core::MonotonicRawClock;
+use raftlens_test_support::rounds::{median, spread};
 use raftlens_tracer::{Guard, init};
 use serde_json::json;
 use tracing::level_filters::LevelFilter;
 
-const ROUNDS: usize = 15;
-const ROUND: Duration = Duration::from_millis(300);
-const KEY: &[u8] = b"key";
+use crate::lease_reads::{ROUNDS, Reads};
+
 const LEVELS: [(&str, LevelFilter); 3] = [
     ("off", LevelFilter::OFF),
     ("stage spans", LevelFilter::INFO),
@@ -31,8 +31,7 @@ fn main() {
     let rates = runtime.block_on(measure(&guard));
     let off = median(&rates[0]);
     for ((name, _), rates) in LEVELS.iter().zip(&rates).skip(1) {
-        let ours = median(rates);
-        let (low, high) = spread(rates);
+        let (low, ours, high) = spread(rates);
         if as_json {
             let row = json!({
                 "bench": "spans", "case": format!("lease read, {name}"), "ours": ours, "peer": off,
@@ -51,42 +50,15 @@ fn main() {
 
 async fn measure(guard: &Guard) -> [Vec<f64>; LEVELS.len()] {
     guard.set_level(LevelFilter::OFF);
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut config = ClusterConfig::new(folder.path(), Vec::new());
-    config.tracer = raftlens_cluster::tracer();
-    let cluster = Cluster::start(config).await.expect("three stores");
-    cluster.wait_for_leaders(Duration::from_secs(10)).await.expect("a leader");
-    let client = cluster.client();
-    client.write(KEY, Some(b"value".to_vec())).await.expect("a write");
-    let (kv, ctx) = client.context(KEY, ReadFrom::Leader).expect("a leader");
+    let reads = Reads::start(MonotonicRawClock).await;
     let mut rates: [Vec<f64>; LEVELS.len()] = Default::default();
     for _ in 0..ROUNDS {
         for (rates, (_, level)) in rates.iter_mut().zip(LEVELS) {
             guard.set_level(level);
-            let start = Instant::now();
-            let mut reads = 0_u32;
-            while start.elapsed() < ROUND {
-                for _ in 0..64 {
-                    let answer = kv.async_snapshot(ctx.clone()).await.expect("a lease read");
-                    assert!(answer.mode == ReadMode::LeaseLocal || answer.reject.is_some());
-                    assert!(answer.value.get(KEY).expect("a value").is_some());
-                }
-                reads += 64;
-            }
-            rates.push(f64::from(reads) / start.elapsed().as_secs_f64());
+            rates.push(reads.round().await);
         }
     }
     guard.set_level(LevelFilter::OFF);
-    cluster.stop().await;
+    reads.cluster.stop().await;
     rates
-}
-
-fn median(rates: &[f64]) -> f64 {
-    let mut sorted = rates.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    sorted[sorted.len() / 2]
-}
-
-fn spread(rates: &[f64]) -> (f64, f64) {
-    rates.iter().fold((f64::MAX, 0.0), |(low, high), &rate| (rate.min(low), rate.max(high)))
 }

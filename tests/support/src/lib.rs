@@ -8,6 +8,7 @@ pub mod http;
 pub mod ports;
 pub mod prometheus;
 pub mod realistic_spans;
+pub mod rounds;
 pub mod runner;
 pub mod synthetic_reads;
 pub mod synthetic_services;

@@ -3,6 +3,8 @@
 use std::hint::black_box;
 use std::time::Instant;
 
+use raftlens_test_support::rounds::median;
+
 /// The measurements of one case.
 pub struct Row {
     pub case: &'static str,
@@ -46,12 +48,6 @@ fn megabytes_a_second<T>(bytes: usize, work: impl Fn() -> T) -> f64 {
     let seconds = start.elapsed().as_secs_f64();
     drop(made);
     bytes as f64 / 1e6 / seconds
-}
-
-fn median(values: &[f64]) -> f64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    sorted[sorted.len() / 2]
 }
 
 /// Returns the range of the values, relative to their median.

@@ -1,5 +1,7 @@
 //! Prints what was measured: a row for each budget, then the other ways to record.
 
+use raftlens_test_support::rounds::spread;
+
 use crate::measure::{Measured, Setting};
 use crate::variants::Variant;
 
@@ -44,11 +46,4 @@ fn row(measured: &Measured, ours: Variant, peer: Variant, setting: Setting, as_j
             "{case:<48} {ours_ns:>7.1} ns/span, {peer_name} {theirs_ns:>7.1}, ratio {ratio:.3} ({low:.3} to {high:.3})"
         );
     }
-}
-
-/// Returns the minimum, median and maximum.
-fn spread(values: &[f64]) -> (f64, f64, f64) {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    (sorted[0], sorted[sorted.len() / 2], sorted[sorted.len() - 1])
 }
