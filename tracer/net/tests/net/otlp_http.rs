@@ -1,11 +1,14 @@
 //! OTLP over HTTP against a receiver of our own on loopback: what arrives, and what happens when
-//! nothing does. It looks into the protobuf with the few lines that takes.
+//! nothing does.
 
 use std::io::{BufReader, Write};
 use std::net::TcpListener;
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
+use opentelemetry_proto::tonic::common::v1::any_value::Value;
+use prost14::Message as _;
 use raftlens_record::{ExportError, InitError, TraceContext, init};
 use raftlens_test_support::http::Request;
 use raftlens_test_support::ports::reserved_address;
@@ -41,40 +44,6 @@ fn receiver_that_says(answer: &'static [u8]) -> (String, Receiver<(String, Vec<u
     (url, requests)
 }
 
-/// The contents of all fields `number` of a protobuf message that have a length.
-fn fields(message: &[u8], number: u64) -> Vec<&[u8]> {
-    let mut found = Vec::new();
-    let mut at = 0;
-    let varint = |at: &mut usize| {
-        let mut value = 0_u64;
-        for shift in (0..).step_by(7) {
-            let byte = message[*at];
-            *at += 1;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                break;
-            }
-        }
-        value
-    };
-    while at < message.len() {
-        let tag = varint(&mut at);
-        match tag & 7 {
-            0 => drop(varint(&mut at)),
-            1 => at += 8,
-            5 => at += 4,
-            _ => {
-                let length = varint(&mut at) as usize;
-                if tag >> 3 == number {
-                    found.push(&message[at..at + length]);
-                }
-                at += length;
-            }
-        }
-    }
-    found
-}
-
 fn contains(bytes: &[u8], text: &str) -> bool {
     bytes.windows(text.len()).any(|window| window == text.as_bytes())
 }
@@ -95,25 +64,22 @@ fn spans_arrive_with_their_service_and_hand_overs_without_a_parent() {
     guard.flush().unwrap();
     let (path, body) = requests.recv().unwrap();
     assert_eq!(path, "/v1/traces");
-    let resource_spans = fields(&body, 1);
-    assert!(contains(fields(resource_spans[0], 1)[0], "store-1"), "the service's name");
-    let mut spans = Vec::new();
-    for scope_spans in fields(resource_spans[0], 2) {
-        spans.extend(fields(scope_spans, 2));
-    }
-    let named =
-        |name: &str| *spans.iter().find(|span| fields(span, 5)[0] == name.as_bytes()).unwrap();
+
+    let group = ExportTraceServiceRequest::decode(&body[..]).unwrap().resource_spans.remove(0);
+    assert!(contains(&group.resource.unwrap().encode_to_vec(), "store-1"), "the service's name");
+
+    let spans = group.scope_spans.iter().flat_map(|scope| &scope.spans);
+    let [read, child, callback] = ["read", "child", "callback"]
+        .map(|name| spans.clone().find(|span| span.name == name).unwrap());
     let id = context.unwrap().span_id.0.to_be_bytes();
-    assert_eq!(fields(named("child"), 4), [&id[..]], "a child has its parent");
-    let callback = named("callback");
-    assert!(fields(callback, 4).iter().all(|parent| parent.is_empty()), "a hand-over has none");
-    assert_eq!(fields(callback, 1), fields(named("read"), 1), "but it is in the same trace");
-    let links = fields(callback, 13);
-    assert_eq!((links.len(), fields(links[0], 2)), (1, vec![&id[..]]));
-    assert!(contains(links[0], "link.kind"));
-    let is_number = |pair: &&[u8]| fields(pair, 1) == [b"number"];
-    let number = fields(named("read"), 9).into_iter().find(is_number).unwrap();
-    assert_eq!(fields(number, 2), [[0x18, 7]], "an integer, not a text");
+    assert_eq!(child.parent_span_id, id, "a child has its parent");
+    assert!(callback.parent_span_id.is_empty(), "a hand-over has none");
+    assert_eq!(callback.trace_id, read.trace_id, "but it is in the same trace");
+    assert_eq!((callback.links.len(), &callback.links[0].span_id[..]), (1, &id[..]));
+    assert!(callback.links[0].attributes.iter().any(|pair| pair.key.contains("link.kind")));
+
+    let number = read.attributes.iter().find(|pair| pair.key == "number").unwrap();
+    assert_eq!(number.value.clone().unwrap().value, Some(Value::IntValue(7)));
     let counts = guard.shutdown().unwrap();
     assert_eq!((counts.ended, counts.dropped), (3, 0));
 }

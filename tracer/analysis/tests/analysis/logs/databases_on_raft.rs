@@ -2,8 +2,7 @@
 //!
 //! The lines were written for this test after the sources of these programs; none of them ran.
 
-use raftlens_analysis::explain::{Explained, Explainer, Settings};
-use raftlens_formats::format;
+use super::kubernetes_logs::{assert_reported, explain};
 
 /// A log, its top cause, and the text that the finding must contain.
 const CASES: &[(&str, &str, &[&str])] = &[
@@ -172,28 +171,9 @@ storage/node_liveness.go:501
     ),
 ];
 
-fn explain(log: &str) -> Explained {
-    let mut explainer = Explainer::new(Settings::default());
-    let batches = format::stream(log.as_bytes()).unwrap();
-    batches.for_each(|batch| explainer.add(batch.unwrap()));
-    explainer.finish()
-}
-
 #[test]
 fn the_root_cause_is_reported_with_advice() {
-    for (log, cause, parts) in CASES {
-        let explained = explain(log);
-        let groups = [explained.reads.groups(), explained.writes.groups()].concat();
-        let (name, group) = groups.iter().max_by_key(|(_, group)| group.total_ns).unwrap();
-        let slowest = &group.slowest[0];
-        let verdict = &slowest.verdict;
-        let lines = verdict.evidence.join("\n");
-        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, slowest.next_step());
-        assert_eq!(name, cause, "{log}\n{report_text}");
-        for part in *parts {
-            assert!(report_text.contains(part), "{part} is not in\n{report_text}");
-        }
-    }
+    assert_reported(CASES);
 }
 
 #[test]

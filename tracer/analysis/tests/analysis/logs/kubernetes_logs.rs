@@ -163,7 +163,7 @@ E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is 
     ),
 ];
 
-fn explain(log: &str) -> Explained {
+pub(super) fn explain(log: &str) -> Explained {
     let mut explainer = Explainer::new(Settings::default());
     let batches = format::stream(log.as_bytes()).unwrap();
     batches.for_each(|batch| explainer.add(batch.unwrap()));
@@ -172,7 +172,12 @@ fn explain(log: &str) -> Explained {
 
 #[test]
 fn the_wait_is_reported_with_advice() {
-    for (log, cause, parts) in CASES {
+    assert_reported(CASES);
+}
+
+/// Checks that each log gives its cause, in a report that has the given parts.
+pub(super) fn assert_reported(cases: &[(&str, &str, &[&str])]) {
+    for (log, cause, parts) in cases {
         let explained = explain(log);
         let groups = [explained.reads.groups(), explained.writes.groups()].concat();
         let most = groups.iter().max_by_key(|(_, group)| group.total_ns);

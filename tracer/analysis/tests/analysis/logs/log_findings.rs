@@ -3,20 +3,11 @@
 //! The inputs were written for this test, after the sources of etcd, TiKV, PD and client-go.
 
 use raftlens_analysis::explain::logged::LogReport;
-use raftlens_analysis::explain::{Explainer, Settings};
 use raftlens_formats::format;
-use raftlens_formats::logs::{name_file, strip_details};
+use raftlens_formats::logs::strip_details;
 
 fn report(files: &[(&str, &str)]) -> LogReport {
-    let mut explainer = Explainer::new(Settings::default());
-    for (name, text) in files {
-        for batch in format::stream(text.as_bytes()).unwrap() {
-            let mut batch = batch.unwrap();
-            name_file(&mut batch, name);
-            explainer.add(batch);
-        }
-    }
-    let explained = explainer.finish();
+    let explained = super::tidb_logs::explain(files);
     LogReport::new(explained.reads.logs(), explained.writes.logs())
 }
 

@@ -91,12 +91,12 @@ fn files(input: &str) -> Vec<(String, String)> {
     files
 }
 
-fn explain(files: &[(String, String)]) -> Explained {
+pub(super) fn explain(files: &[(impl AsRef<str>, impl AsRef<[u8]>)]) -> Explained {
     let mut explainer = Explainer::new(Settings::default());
     for (name, text) in files {
-        for batch in format::stream(text.as_bytes()).unwrap() {
+        for batch in format::stream(text.as_ref()).unwrap() {
             let mut batch = batch.unwrap();
-            name_file(&mut batch, name);
+            name_file(&mut batch, name.as_ref());
             explainer.add(batch);
         }
     }
