@@ -7,7 +7,7 @@
 //! sizes ---------layered::chart-> Chart --Chart::sized---------> what a `Layout` takes
 //! ```
 //!
-//! Shared by `benches/layout`, `tests/drawing` and `examples/corpus.rs`, each of which uses a part.
+//! Shared by `benches/layout` and `tests/drawing`, each of which uses a part.
 
 #![allow(dead_code)]
 
