@@ -124,6 +124,19 @@ fn a_task_keeps_its_request_if_its_last_child_starts_with_another_task() {
 }
 
 #[test]
+fn a_task_keeps_its_request_if_it_ends_with_the_child_of_another_task() {
+    let log = [
+        close(15, 29, "grind", "job id=1/task"),
+        close(25, 32, "grind", "job id=2/task"),
+        close(13, 32, "task", ""),
+        close(1, 33, "job id=1", ""),
+        close(23, 35, "task", ""),
+        close(2, 36, "job id=2", ""),
+    ];
+    assert_eq!(parents(&log.concat()), [Some(2), Some(4), Some(3), None, Some(5), None]);
+}
+
+#[test]
 fn a_distant_ancestor_decides_although_it_records_a_field_later() {
     // By the times alone, `grind` would be the first call of job 2.
     let log = [

@@ -9,8 +9,11 @@
 //! sighting from the start or the end of the span, because a first child starts with its parent and a
 //! last child ends with it. A span that gets a parent in this way is a sighting of that parent in the
 //! next round. A span without a sighting keeps the context of its close event.
+//!
+//! The greedy choice may leave a request without its task. One augmenting step, as in Kuhn's matching
+//! algorithm, then moves the sighting that took that task to another span.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use raftlens_model::{ArcStr, Attribute, Span};
@@ -165,18 +168,8 @@ impl Ancestors {
 
     /// Matches sightings with spans, and returns the sightings of the parents that this reveals.
     fn match_round(&mut self, sightings: &[Sighting]) -> Vec<Sighting> {
-        let mut pairs = Vec::new();
-        for (index, sighting) in sightings.iter().enumerate() {
-            pairs.extend(self.candidates(sighting).into_iter().map(|candidate| (candidate, index)));
-        }
-        pairs.sort_unstable();
-
-        let (mut is_used, mut revealed) = (vec![false; sightings.len()], Vec::new());
-        for (Candidate { closed: index, .. }, sighting) in pairs {
-            if is_used[sighting] || self.closed[index].is_matched {
-                continue;
-            }
-            is_used[sighting] = true;
+        let mut revealed = Vec::new();
+        for (index, sighting) in self.matching(sightings) {
             self.closed[index].is_matched = true;
 
             let context = sightings[sighting].context;
@@ -192,6 +185,69 @@ impl Ancestors {
             }));
         }
         revealed
+    }
+
+    /// Returns the index of the sighting that each closed span gets.
+    fn matching(&self, sightings: &[Sighting]) -> BTreeMap<usize, usize> {
+        let mut pairs = Vec::new();
+        for (index, sighting) in sightings.iter().enumerate() {
+            pairs.extend(self.candidates(sighting).into_iter().map(|candidate| (candidate, index)));
+        }
+        pairs.sort_unstable();
+
+        let (mut is_used, mut matches) = (vec![false; sightings.len()], BTreeMap::new());
+        for (Candidate { closed, .. }, sighting) in pairs {
+            if !is_used[sighting] && !matches.contains_key(&closed) {
+                is_used[sighting] = true;
+                matches.insert(closed, sighting);
+            }
+        }
+
+        // A span has a sighting for each line inside it, so only a context without any match lacks one.
+        let mut seen: HashSet<Context> =
+            matches.values().map(|at| sightings[*at].context).collect();
+        for (index, sighting) in sightings.iter().enumerate() {
+            if seen.insert(sighting.context) {
+                self.augment(index, sightings, &mut matches);
+            }
+        }
+        matches
+    }
+
+    /// Gives the sighting at `index` a span that another request took, if a different span fits that one.
+    fn augment(&self, index: usize, sightings: &[Sighting], matches: &mut BTreeMap<usize, usize>) {
+        let is_available = |candidate: &Candidate, to: usize| match matches.get(&candidate.closed) {
+            Some(holder) => self.may_be_same(sightings[*holder].context, sightings[to].context),
+            None => true,
+        };
+
+        // The context may differ from a matched one only by a field that was recorded in between.
+        let wanted = self.candidates(&sightings[index]);
+        if wanted.iter().any(|candidate| is_available(candidate, index)) {
+            return;
+        }
+
+        for Candidate { closed, .. } in wanted {
+            let Some(&holder) = matches.get(&closed) else { continue };
+            let mut others = self.candidates(&sightings[holder]).into_iter();
+            if let Some(other) = others.find(|it| it.closed != closed && is_available(it, holder)) {
+                matches.entry(other.closed).or_insert(holder);
+                matches.insert(closed, index);
+                return;
+            }
+        }
+    }
+
+    /// Returns whether two contexts differ at most by fields that were added.
+    fn may_be_same(&self, one: Context, other: Context) -> bool {
+        let mut pairs = self.ancestry(one).zip(self.ancestry(other));
+        pairs.all(|(one, other)| one.may_become(&other) || other.may_become(&one))
+    }
+
+    /// Returns the fields of the spans of a context, the innermost first.
+    fn ancestry(&self, context: Context) -> impl Iterator<Item = Fields> {
+        let upwards = std::iter::successors(Some(context), |below| self.nodes[below.0].parent);
+        upwards.take(MAX_ANCESTORS).map(|span| Fields::Json(self.label(span).fields.clone()))
     }
 
     /// Returns whether the closed span at `index` already has the path of `context`.
@@ -287,10 +343,7 @@ impl Ancestors {
         let parent = parent.map(|context| {
             let (path, fields) = self.lasting(context, interval, index + 1);
             let mut ancestry = vec![Fields::Json(fields)];
-            let upwards = std::iter::successors(Some(context), |below| self.nodes[below.0].parent);
-            for ancestor in upwards.take(MAX_ANCESTORS).skip(1) {
-                ancestry.push(Fields::Json(self.label(ancestor).fields.clone()));
-            }
+            ancestry.extend(self.ancestry(context).skip(1));
             Parent { path, ancestry }
         });
         (own, parent)
