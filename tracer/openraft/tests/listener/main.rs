@@ -2,6 +2,7 @@
 //!
 //! These tests fail if a version renames a span or an event that the listener relies on.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
+#![allow(clippy::duplicate_mod, reason = "each version compiles `cluster.rs` with its own types")]
 
 mod fault;
 mod harness;

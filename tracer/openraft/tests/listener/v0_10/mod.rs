@@ -1,5 +1,7 @@
 //! The scenarios on openraft 0.10, with the storage of its example.
 
+#[path = "../cluster.rs"]
+mod cluster;
 mod node;
 #[path = "../../../examples/cluster_0_10/storage.rs"]
 mod storage;
@@ -7,7 +9,7 @@ mod writer_thread;
 
 use std::time::Duration;
 
-use self::node::Cluster;
+use self::cluster::Cluster;
 use crate::fault;
 use crate::harness::{Cluster as _, each, ms, record, store};
 
