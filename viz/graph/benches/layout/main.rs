@@ -3,8 +3,7 @@
 //!
 //! `cargo bench -p raftlens-graph --bench layout` prints a table, or with `-- --json` one JSON object
 //! per row. `--only quality|speed|stability|scale|legibility|spans` runs one part, `--charts N`
-//! takes the first N charts, `--seed N` changes which nodes the stability part removes, and
-//! `--dump DIR` writes the layouts of the quality part as JSON and each chart's metrics as CSV.
+//! takes the first N charts, and `--seed N` changes which nodes the stability part removes.
 
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
@@ -18,8 +17,6 @@ mod speed;
 mod stability;
 mod table;
 
-use std::path::PathBuf;
-
 use table::Table;
 
 /// One part of the measurements.
@@ -30,7 +27,6 @@ struct Options {
     only: Option<String>,
     charts: usize,
     seed: u64,
-    dump: Option<PathBuf>,
 }
 
 fn main() {
@@ -46,7 +42,6 @@ fn main() {
         only: after("--only"),
         charts: after("--charts").and_then(|value| value.parse().ok()).unwrap_or(corpus::CHARTS),
         seed: after("--seed").and_then(|value| value.parse().ok()).unwrap_or(stability::SEED),
-        dump: after("--dump").map(PathBuf::from),
     };
     let mut table = Table::new(words.iter().any(|word| word == "--json"));
     let parts: [(&str, Part); 6] = [

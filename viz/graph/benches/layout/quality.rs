@@ -1,13 +1,9 @@
 //! Sums each quality metric over the corpus. Compares ours with `dot` on the same files, each with
 //! its own text sizes, and with `dot` on our text sizes.
 
-use std::fs;
-use std::io::Write;
 use std::path::Path;
 
-use raftlens_graph::{
-    Direction, Placed, Quality, SizedGraph, layout_json, layout_violations, quality,
-};
+use raftlens_graph::{Placed, Quality, SizedGraph, layout_violations, quality};
 
 use crate::Options;
 use crate::corpus::{self, Chart, dot};
@@ -44,21 +40,18 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
         let (from_file, graph) = (chart.sized_from_dot(), chart.sized());
         let (read, ours) = (peers::ours(&from_file), peers::ours(&graph));
         failures += usize::from(read.is_none() || ours.is_none());
-        let layouts =
-            [("ours", &from_file, read.as_ref()), ("ours, our sizes", &graph, ours.as_ref())];
+        let layouts = [(&from_file, read.as_ref()), (&graph, ours.as_ref())];
         let mut qualities = [None; 2];
         let mut found = Vec::new();
-        for (place, (name, graph, placed)) in layouts.into_iter().enumerate() {
+        for (place, (graph, placed)) in layouts.into_iter().enumerate() {
             let Some(placed) = placed else { continue };
             qualities[place] = Some(quality(graph, placed));
             found.extend(layout_violations(graph, placed));
-            dump(options, chart, name, Some((graph, placed)));
         }
         wrong += usize::from(!found.is_empty());
         found.iter().for_each(|fault| eprintln!("{}: {fault}", chart.name));
         for (index, peer) in PEERS.iter().enumerate() {
             let answer = place(peer, chart, &graph, dir.path());
-            dump(options, chart, peer, answer.as_ref().map(|(graph, placed)| (graph, placed)));
             peer_failures[index] += usize::from(answer.is_none());
             // Only charts that both could place are compared.
             let our_quality = if *peer == "dot" { qualities[0] } else { qualities[1] };
@@ -99,35 +92,4 @@ fn place(
     let file = peers::dot::file(dir, &chart.name, &text);
     let output = peers::dot::run(&file, "json", false).output?;
     peers::dot::read(chart, graph, &output)
-}
-
-/// Writes a layout and a CSV row of its metrics, for inspecting single charts.
-fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGraph, &Placed)>) {
-    let (Some(dir), Some((graph, placed))) = (&options.dump, layout) else { return };
-    let names: Vec<String> = chart.nodes.iter().map(|node| node.title.clone()).collect();
-    let text = layout_json(graph, placed, &names);
-    // The engine-neutral JSON always has "LR", whatever the chart's direction.
-    let text = match chart.direction {
-        Direction::TopDown => text.replace("\"rankdir\":\"LR\"", "\"rankdir\":\"TB\""),
-        Direction::LeftRight | Direction::RightLeft | Direction::BottomUp => text,
-    };
-    let engine = engine.replace(", ", "_").replace(' ', "_");
-    let counted = quality(graph, placed);
-    let figures: Vec<String> =
-        METRICS.iter().map(|(.., figure)| format!("{:.3}", figure(&counted))).collect();
-    let line = format!("{},{},{}\n", chart.name, chart.nodes.len(), figures.join(","));
-    let place = dir.join(&engine);
-    let written = fs::create_dir_all(&place)
-        .and_then(|()| fs::write(place.join(format!("{}.json", chart.name)), text))
-        .and_then(|()| append(&dir.join(format!("{engine}.csv")), &line));
-    written.expect("a directory to write layouts to");
-}
-
-/// Adds a line to a table, with a heading if it is the first one.
-fn append(file: &Path, line: &str) -> std::io::Result<()> {
-    if !file.exists() {
-        let names: Vec<&str> = METRICS.iter().map(|(name, ..)| *name).collect();
-        fs::write(file, format!("chart,boxes,{}\n", names.join(",")))?;
-    }
-    fs::OpenOptions::new().append(true).open(file)?.write_all(line.as_bytes())
 }
