@@ -5,10 +5,9 @@
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
-use crate::format::generic::next_object;
+use crate::format::generic::advance_by_objects;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::timestamp;
@@ -33,19 +32,10 @@ impl Reader for GraphQlTracing {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        while builder.traces.spans.len() < max_spans {
-            at = next_object(chunk.bytes, at);
-            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
-            let value = match text.value() {
-                Ok(value) => value,
-                Err(fault) => return (at, Err(fault)),
-            };
-            at = text.at;
+        advance_by_objects(chunk, builder, max_spans, |value, builder| {
             let found = value.and_then(|reply| reply_spans(map(Some(&reply)), builder));
             builder.notices.no_spans += usize::from(found.is_none());
-        }
-        (at, Ok(()))
+        })
     }
 }
 

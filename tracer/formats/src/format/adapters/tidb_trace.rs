@@ -7,9 +7,8 @@ use base64::engine::general_purpose::STANDARD;
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::{new_event, new_span};
-use crate::format::generic::next_object;
+use crate::format::generic::advance_by_objects;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::timestamp;
@@ -35,24 +34,12 @@ impl Reader for TidbTrace {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        while builder.traces.spans.len() < max_spans {
-            at = next_object(chunk.bytes, at);
-            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
-            match text.value() {
-                Ok(value) => {
-                    at = text.at;
-                    if let Some(Value::Map(tree)) = value {
-                        let before = builder.traces.spans.len();
-                        take(&tree, builder);
-                        builder.notices.no_spans +=
-                            usize::from(builder.traces.spans.len() == before);
-                    }
-                }
-                Err(fault) => return (at, Err(fault)),
-            }
-        }
-        (at, Ok(()))
+        advance_by_objects(chunk, builder, max_spans, |value, builder| {
+            let Some(Value::Map(tree)) = value else { return };
+            let before = builder.traces.spans.len();
+            take(&tree, builder);
+            builder.notices.no_spans += usize::from(builder.traces.spans.len() == before);
+        })
     }
 }
 

@@ -165,6 +165,28 @@ fn add_paired_span(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut
     1
 }
 
+/// Implements [`Reader::advance`] for a sequence of objects: passes each complete one to `read_object`.
+pub(super) fn advance_by_objects(
+    chunk: Chunk<'_>,
+    builder: &mut Builder,
+    max_spans: usize,
+    mut read_object: impl FnMut(Option<Value>, &mut Builder),
+) -> (usize, Parsed<()>) {
+    let mut at = 0;
+    while builder.traces.spans.len() < max_spans {
+        at = next_object(chunk.bytes, at);
+        let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
+        let value = match text.value() {
+            Ok(value) => value,
+            Err(fault) => return (at, Err(fault)),
+        };
+
+        at = text.at;
+        read_object(value, builder);
+    }
+    (at, Ok(()))
+}
+
 /// Returns the offset of the next object, skipping enclosing arrays, which may be truncated. An
 /// array of key-value pairs or of the parts of a span counts as an object.
 pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {

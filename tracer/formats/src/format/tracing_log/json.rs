@@ -14,9 +14,8 @@ use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
-use crate::format::generic::next_object;
+use crate::format::generic::advance_by_objects;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::{duration_ns, timestamp};
@@ -72,21 +71,11 @@ impl Reader for SpanLog {
         builder: &mut Builder,
         _: usize,
     ) -> (usize, Parsed<()>) {
-        let mut at = 0;
-        loop {
-            at = next_object(chunk.bytes, at);
-            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
-            match text.value() {
-                Ok(value) => {
-                    at = text.at;
-                    if let Some(Value::Map(line)) = value {
-                        let is_used = self.take(&line, builder).is_some();
-                        builder.notices.no_spans += usize::from(!is_used);
-                    }
-                }
-                Err(fault) => return (at, Err(fault)),
-            }
-        }
+        advance_by_objects(chunk, builder, usize::MAX, |value, builder| {
+            let Some(Value::Map(line)) = value else { return };
+            let is_used = self.take(&line, builder).is_some();
+            builder.notices.no_spans += usize::from(!is_used);
+        })
     }
 
     fn finish(&mut self, builder: &mut Builder) {
