@@ -1,4 +1,4 @@
-//! Shortens text for display.
+//! Shortens text.
 
 /// Returns the first `max_chars` characters of `text`, followed by `ellipsis` if it has more.
 pub fn truncated(text: &str, max_chars: usize, ellipsis: &str) -> String {
@@ -6,4 +6,13 @@ pub fn truncated(text: &str, max_chars: usize, ellipsis: &str) -> String {
         Some((end, _)) => format!("{}{ellipsis}", &text[..end]),
         None => text.to_owned(),
     }
+}
+
+/// Returns the longest prefix of `text` that has at most `max_bytes` and ends at a character boundary.
+pub fn byte_prefix(text: &str, max_bytes: usize) -> &str {
+    let mut end = text.len().min(max_bytes);
+    while !text.is_char_boundary(end) {
+        end -= 1;
+    }
+    &text[..end]
 }

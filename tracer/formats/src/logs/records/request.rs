@@ -10,6 +10,7 @@ use crate::logs::messages::template::Values;
 use crate::logs::moment_ns;
 use crate::logs::syntax::json;
 use crate::logs::syntax::time::parse_duration;
+use raftlens_model::text::byte_prefix;
 use raftlens_model::{Attribute, StoreStep};
 
 /// Two lines describe one request if their durations and end times agree within this many
@@ -423,11 +424,7 @@ impl Request {
 
 /// Truncates `text` to the length that is kept.
 pub(crate) fn shortened(text: &str) -> String {
-    let mut end = text.len().min(TEXT_BYTES_MAX);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    text.get(..end).unwrap_or_default().trim().to_owned()
+    byte_prefix(text, TEXT_BYTES_MAX).trim().to_owned()
 }
 
 fn numbers_in(numbers: &'static [Number], text: &str) -> Vec<Attribute> {

@@ -11,6 +11,7 @@ use crate::logs::records::request::shortened;
 use crate::logs::records::spans::{id_of, root};
 use crate::logs::{STORE_REQUEST, details};
 use raftlens_model::duration::write_duration;
+use raftlens_model::text::byte_prefix;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, TraceSet};
 
 /// Service name of the stores that a statement refers to.
@@ -304,15 +305,10 @@ fn after_comments(sql: &str) -> &str {
 
 /// Returns a statement's span name: its verb and its first table.
 fn name(sql: &str) -> String {
-    let sql = after_comments(sql);
-    let mut end = sql.len().min(INSPECTED_BYTES);
-    while !sql.is_char_boundary(end) {
-        end -= 1;
-    }
+    let sql = byte_prefix(after_comments(sql), INSPECTED_BYTES);
     let is_between =
         |character: char| character.is_whitespace() || matches!(character, '(' | ')' | ',' | ';');
-    let mut words =
-        sql.get(..end).unwrap_or_default().split(is_between).filter(|word| !word.is_empty());
+    let mut words = sql.split(is_between).filter(|word| !word.is_empty());
     let Some(verb) = words.next() else { return "statement".to_owned() };
     let verb: String = verb.chars().take(20).collect::<String>().to_uppercase();
     let leads_to_table = |word: &str| {

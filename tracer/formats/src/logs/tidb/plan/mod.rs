@@ -18,6 +18,7 @@ use super::statement::{Evidence, Phase};
 use crate::logs::syntax::time::parse_duration;
 use raftlens_model::StoreStep;
 use raftlens_model::duration::write_duration;
+use raftlens_model::text::byte_prefix;
 
 /// The operators that do nothing but fetch rows from the stores.
 const READERS: [&str; 2] = ["TableReader", "IndexReader"];
@@ -271,11 +272,7 @@ impl Plan {
 
 /// Truncates `text` for display.
 fn abbreviate(text: &str) -> &str {
-    let mut end = text.len().min(INFO_BYTES_MAX);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    text.get(..end).unwrap_or_default()
+    byte_prefix(text, INFO_BYTES_MAX)
 }
 
 /// Returns the share of `whole` that corresponds to `ns` out of `sum`.
