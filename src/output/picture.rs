@@ -1,7 +1,7 @@
 //! Diagram output: the options shared by all drawing subcommands, and writing the file.
 
 use std::io::IsTerminal as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
@@ -348,6 +348,24 @@ impl FormatArg {
     fn is_binary(self) -> bool {
         matches!(self, FormatArg::Png | FormatArg::Pdf)
     }
+}
+
+/// Writes a graph as DOT and as SVG, and returns the paths of both files.
+pub(crate) fn write_dot_and_svg(
+    graph: &FlowGraph,
+    options: &DrawOptions,
+    path: &Path,
+) -> Result<Vec<PathBuf>> {
+    let mut written = Vec::new();
+    for (extension, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
+        let path = path.with_extension(extension);
+        let text = draw(graph, &DrawOptions { format, ..options.clone() })?;
+        // These files are opened directly in a browser.
+        let text = if format == Format::Svg { interactive(&text) } else { text };
+        output::write_file(&path, &text)?;
+        written.push(path);
+    }
+    Ok(written)
 }
 
 /// Sanitizes a name into a portable file name.

@@ -8,12 +8,13 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_viz::internal::{DrawnWords, Edits};
 use raftlens_viz::{
-    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, Format, Heat, NodeId,
-    SpanSource, draw, interactive,
+    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, Heat, NodeId,
+    SpanSource, draw,
 };
 use serde::Deserialize;
 
-use crate::output::{self, note, paths};
+use crate::output::picture::write_dot_and_svg;
+use crate::output::{note, paths};
 
 /// The recipes of `docs/read-path.md`, with what `core/src` says about their steps. An installed demo has no
 /// source, so `tests/demo/stage_charts.rs` generates this file.
@@ -48,11 +49,11 @@ pub(crate) fn write(
 
         let mut graph = graph.with_context(|| format!("cannot build {}", path.display()))?;
         link_source(&mut graph, out);
-        written.extend(write_chart(&graph, &options, &path)?);
+        written.extend(write_dot_and_svg(&graph, &options, &path)?);
     }
 
     let overview = overview(traces, analysis, out)?;
-    written.extend(write_chart(&overview, &options, &out.join("read_path"))?);
+    written.extend(write_dot_and_svg(&overview, &options, &out.join("read_path"))?);
     Ok((written, draw(&overview, &options)?))
 }
 
@@ -119,18 +120,4 @@ fn overview(traces: &TraceSet, analysis: &Analysis, out: &Path) -> Result<FlowGr
         report.distribution = None;
     }
     Ok(flow.graph)
-}
-
-/// Writes a graph as DOT and as SVG.
-fn write_chart(graph: &FlowGraph, options: &DrawOptions, path: &Path) -> Result<Vec<PathBuf>> {
-    let mut written = Vec::new();
-    for (extension, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
-        let path = path.with_extension(extension);
-        let text = draw(graph, &DrawOptions { format, ..options.clone() })?;
-        // These files are opened directly in a browser.
-        let text = if format == Format::Svg { interactive(&text) } else { text };
-        output::write_file(&path, &text)?;
-        written.push(path);
-    }
-    Ok(written)
 }

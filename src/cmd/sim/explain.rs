@@ -11,13 +11,14 @@ use raftlens_core::sim::{Happening, OpId, Report, RunPath, Story, Violation, Wor
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::simulated::Recorder;
-use raftlens_viz::{DrawOptions, FlowGraph, Format, Heat, Options, draw, interactive};
+use raftlens_viz::{DrawOptions, FlowGraph, Options};
 
 use super::export::Export;
 use super::violation;
 use crate::cmd::sim::propagation::RecordedPropagator;
 use crate::cmd::sim::search::Workload;
 use crate::output;
+use crate::output::picture::write_dot_and_svg;
 
 /// For a violation without operations, requests this many nanoseconds before it are traced.
 const AROUND_NS: u64 = 20_000_000;
@@ -139,7 +140,8 @@ pub(crate) fn write(
         .with_context(|| format!("cannot create {}", directory.display()))?;
     let mut written = Vec::new();
     let graph = violation::draw(&watched.story, violation, &watched.operations, title);
-    write_graph(&directory.join("violation"), &graph, &mut written)?;
+    let drawing = DrawOptions::default();
+    written.extend(write_dot_and_svg(&graph, &drawing, &directory.join("violation"))?);
     let path = directory.join("log.txt");
     output::write_file(&path, &watched.log)?;
     written.push(path);
@@ -152,34 +154,7 @@ pub(crate) fn write(
         let title = "What the operations of the violation went through".to_owned();
         let options = Options { title, ..Options::default() };
         let graph = FlowGraph::from_trace(&exported, &options).context("the read path")?;
-        write_graph(&directory.join("read_path"), &graph, &mut written)?;
+        written.extend(write_dot_and_svg(&graph, &drawing, &directory.join("read_path"))?);
     }
     Ok(written)
-}
-
-/// Writes a diagram as SVG and DOT.
-pub(crate) fn write_graph(
-    path: &Path,
-    graph: &FlowGraph,
-    written: &mut Vec<PathBuf>,
-) -> Result<()> {
-    write_graph_with(path, graph, Heat::default(), written)
-}
-
-/// Writes a graph as SVG and DOT, with its nodes coloured by `heat`.
-pub(crate) fn write_graph_with(
-    path: &Path,
-    graph: &FlowGraph,
-    heat: Heat,
-    written: &mut Vec<PathBuf>,
-) -> Result<()> {
-    for (ending, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
-        let path = path.with_extension(ending);
-        let text = draw(graph, &DrawOptions { format, heat, ..DrawOptions::default() })?;
-        // These files are opened directly in a browser.
-        let text = if format == Format::Svg { interactive(&text) } else { text };
-        output::write_file(&path, &text)?;
-        written.push(path);
-    }
-    Ok(())
 }

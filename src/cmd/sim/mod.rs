@@ -41,12 +41,14 @@ use raftlens_core::sim::known_causes::Plant;
 use raftlens_core::sim::{Fault, Invariant, SimError, Violation};
 use raftlens_core::{Consistency, RuleId, Rules};
 use raftlens_tracer::document::figures::count;
+use raftlens_viz::DrawOptions;
 
 use crate::args::help;
 use crate::cmd::interrupt::Interrupt;
 use crate::cmd::sim::search::{FaultRuns, Found, Members, SearchOptions, Workload, search};
 use crate::cmd::sim::summary::Explained;
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
+use crate::output::picture::write_dot_and_svg;
 use crate::output::{note, say};
 
 /// Arguments of `raftlens sim`.
@@ -272,7 +274,8 @@ fn draw_questions(name: &str, args: &SimArgs) -> Result<ExitCode> {
     let mut written = Vec::new();
     for question in questions {
         let graph = question.draw().with_context(|| question.name)?;
-        explain::write_graph(&directory.join(question.name), &graph, &mut written)?;
+        let path = directory.join(question.name);
+        written.extend(write_dot_and_svg(&graph, &DrawOptions::default(), &path)?);
     }
     if args.json {
         crate::output::json(serde_json::json!({ "written": written }));

@@ -12,11 +12,11 @@ use raftlens_tracer::analysis::{Analysis, Class, Options, analyze};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::reader_view::ReaderView;
-use raftlens_viz::{CallFlow, CallFlowOptions, FlowGraph, Heat};
+use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Heat};
 
-use super::explain;
 use super::script_diagram::{Shown, called, diagram};
 use crate::output::note;
+use crate::output::picture::write_dot_and_svg;
 
 /// The message types in the sequence diagram.
 const MESSAGES: Shown<'_> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
@@ -43,9 +43,9 @@ pub(super) fn write(run: &ScriptRun<'_>, directory: &Path) -> Result<Vec<PathBuf
     let (analysis, exported) =
         if run.is_large { analyze_large(run.spans)? } else { analyze_whole(run.spans)? };
 
-    let mut written = Vec::new();
     let (graph, heat) = picture(run, &analysis);
-    explain::write_graph_with(&directory.join("script"), &graph, heat, &mut written)?;
+    let options = DrawOptions { heat, ..DrawOptions::default() };
+    let mut written = write_dot_and_svg(&graph, &options, &directory.join("script"))?;
 
     let path = directory.join("script.jaeger.json");
     let view = ReaderView::new(&exported, &analysis).without_background();
