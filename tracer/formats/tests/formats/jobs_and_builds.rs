@@ -129,6 +129,12 @@ fn start_and_end_may_be_separate_log_lines() {
     assert_eq!(steps(&lines.join("\n")), expected);
     // Some write `\n` for the end of a line.
     assert_eq!(steps(&lines.join("\\n")), expected);
+
+    // With one of these indents, a chunk ends between the backslash and the `n`.
+    let spread = lines[..3].join("\n") + &"\\n".repeat(1 << 20) + &lines[3];
+    for indent in ["", " "] {
+        assert_eq!(steps(&format!("{indent}{spread}")), expected);
+    }
 }
 
 #[test]

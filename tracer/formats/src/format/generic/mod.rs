@@ -189,16 +189,17 @@ pub(super) fn advance_by_objects(
 
 /// Returns the offset of the next object, skipping enclosing arrays, which may be truncated. An
 /// array of key-value pairs or of the parts of a span counts as an object.
-pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {
+pub(super) fn next_object(bytes: &[u8], mut at: usize) -> usize {
+    // Some producers write a literal `\n` between objects instead of a line break.
+    while bytes.get(at..at + 2) == Some(b"\\n") {
+        at += 2;
+    }
+
     let is_between = |byte: &u8| {
         matches!(byte, b'[' | b']' | b',' | b';' | 0xef | 0xbb | 0xbf) || byte.is_ascii_whitespace()
     };
     let rest = bytes.get(at..).unwrap_or_default();
     let length = rest.iter().position(|byte| !is_between(byte)).unwrap_or(rest.len());
-    // Some producers write a literal `\n` between objects instead of a line break.
-    if length == 0 && rest.starts_with(b"\\n") {
-        return next_object(bytes, at + 2);
-    }
     let begins_with_pair = || {
         let object = rest[length..].strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
         object.get(..5).is_some_and(|key| key.eq_ignore_ascii_case(b"\"key\""))

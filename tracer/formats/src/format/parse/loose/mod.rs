@@ -83,6 +83,8 @@ impl<'a, 'b> LenientParser<'a, 'b> {
             }
             b'-' | b'+' | b'.' | b'0'..=b'9' => self.number().map(Some),
             byte if byte.is_ascii_alphabetic() || matches!(byte, b'_' | b'$') => self.word(),
+            // The chunk may end inside a literal `\n` between two objects.
+            b'\\' if self.at + 1 == self.bytes.len() => Err(Fault::cut(self.bytes.len())),
             _ => Err(self.unexpected("a value")),
         }
     }
