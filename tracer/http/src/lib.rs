@@ -25,3 +25,9 @@ pub use hyper::body::Bytes;
 pub use hyper::{Method, Request, Response, StatusCode, Uri, header};
 pub use tls::{Certificates, TlsError};
 pub use url::Url;
+
+/// Splits a URL before its `?`, so that a path can be appended. The query may be empty.
+#[doc(hidden)]
+pub fn split_query(url: &str) -> (&str, &str) {
+    url.split_at(url.find('?').unwrap_or(url.len()))
+}

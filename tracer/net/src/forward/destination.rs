@@ -9,7 +9,9 @@ use crate::receiver::Signal;
 use hyper::Uri;
 use hyper::header::HeaderMap;
 use hyper::http::uri::{Authority, PathAndQuery, Scheme};
-use raftlens_http::{Certificates, InvalidHeader, TlsError, is_credential, is_loopback};
+use raftlens_http::{
+    Certificates, InvalidHeader, TlsError, is_credential, is_loopback, split_query,
+};
 use raftlens_model::redact;
 
 /// Default export timeout, from the OpenTelemetry specification.
@@ -259,9 +261,10 @@ impl Address {
 
     /// Appends a signal's path to the base path, replacing any signal path already there.
     fn path_for(&self, signal: Signal) -> String {
-        let path = self.path.trim_end_matches('/');
+        let (path, query) = split_query(&self.path);
+        let path = path.trim_end_matches('/');
         let base = Signal::ALL.iter().find_map(|known| path.strip_suffix(known.http_path()));
-        format!("{}{}", base.unwrap_or(path), signal.http_path())
+        format!("{}{}{query}", base.unwrap_or(path), signal.http_path())
     }
 
     fn uri(&self, path: &str) -> Result<Uri, String> {
@@ -311,6 +314,8 @@ mod tests {
         goes_to(traces, Some("http://jaeger:4318"), &[], "http://jaeger:4318/v1/traces");
         goes_to(traces, Some("jaeger:4318/"), &[], "http://jaeger:4318/v1/traces");
         goes_to(Signal::Logs, Some("http://a/b/v1/traces"), &[], "http://a/b/v1/logs");
+        goes_to(traces, Some("http://a?key=k/"), &[], "http://a/v1/traces?key=k/");
+        goes_to(Signal::Logs, Some("http://a/v1/traces?key=k"), &[], "http://a/v1/logs?key=k");
         goes_to(traces, Some("tempo:4317"), &[], &grpc);
         goes_to(traces, Some("grpcs://a:1"), &[], &format!("https://a:1{}", traces.grpc_path()));
         goes_to(traces, Some("grpc://tempo:4317"), &[("PROTOCOL", "http/protobuf")], &grpc);

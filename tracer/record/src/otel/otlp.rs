@@ -18,7 +18,7 @@ use super::otlp_http::CheckedClient;
 use super::pipeline::Sink;
 use super::queue::{ExportQueue, Failures};
 use crate::warn::warn;
-use raftlens_http::{Certificates, Uri, is_credential, is_loopback, parse_headers};
+use raftlens_http::{Certificates, Uri, is_credential, is_loopback, parse_headers, split_query};
 use raftlens_model::redact;
 
 const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
@@ -176,12 +176,14 @@ fn protocol(variables: Variables<'_>) -> Protocol {
 }
 
 fn with_path(base: &str) -> String {
-    format!("{}{PATH}", base.trim_end_matches('/'))
+    let (base, query) = split_query(base);
+    format!("{}{PATH}{query}", base.trim_end_matches('/'))
 }
 
 /// Appends the path unless the address has one.
 fn with_default_path(url: &str) -> String {
-    let after_scheme = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let (base, _) = split_query(url);
+    let after_scheme = base.split_once("://").map_or(base, |(_, rest)| rest);
     match after_scheme.split_once('/') {
         None | Some((_, "")) => with_path(url),
         Some(_) => url.to_owned(),
@@ -233,15 +235,18 @@ mod tests {
         assert_resolves(&[], None);
         assert_resolves(&[(PROTOCOL, "http/protobuf")], None);
         assert_resolves(&[(ENDPOINT, "http://a:1/")], http("http://a:1/v1/traces"));
+        assert_resolves(&[(ENDPOINT, "http://a:1/?key=k")], http("http://a:1/v1/traces?key=k"));
         assert_resolves(&[(TRACES_ENDPOINT, "http://a:1/x")], http("http://a:1/x"));
         let both = [(ENDPOINT, "http://a:1"), (TRACES_ENDPOINT, "http://b:2/own")];
         assert_resolves(&both, http("http://b:2/own"));
         assert_resolves(&[(ENDPOINT, "http://a:1"), (EXPORTER, "none")], None);
         assert_resolves(&[(EXPORTER, "otlp")], http("http://localhost:4318/v1/traces"));
         assert_resolves(&[(EXPORTER, "otlp"), ("OTEL_SDK_DISABLED", "true")], None);
-        for (url, expected) in
-            [("http://c:3", "http://c:3/v1/traces"), ("http://c:3/own", "http://c:3/own")]
-        {
+        for (url, expected) in [
+            ("http://c:3", "http://c:3/v1/traces"),
+            ("http://c:3/own", "http://c:3/own"),
+            ("http://c:3?key=k/", "http://c:3/v1/traces?key=k/"),
+        ] {
             let found = resolve(Some((Protocol::Http, url)), &both);
             assert_eq!(found, Some((Protocol::Http, expected.to_owned())));
         }
