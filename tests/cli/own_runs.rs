@@ -246,5 +246,6 @@ fn the_call_flow_has_the_whole_duration_of_an_fsync() {
         raftlens(directory.path(), "slow run/script.otlp.jsonl --picture call-flow -o why.svg");
         let picture = fs::read_to_string(directory.path().join("why.svg")).unwrap();
         assert!(picture.contains(drawn), "{drawn} is not in {picture}");
+        assert!(picture.contains("only slow ones are recorded"), "{picture}");
     }
 }

@@ -73,10 +73,16 @@ impl BlockingWork {
                 units::p50_p99(latency)?
             ))
         };
-        let fields: Vec<String> = stores.iter().take(MAX_STORES).filter_map(field).collect();
+        let mut fields: Vec<String> = stores.iter().take(MAX_STORES).filter_map(field).collect();
         if fields.is_empty() {
             return;
         }
+
+        // Otherwise the count and the median would be taken for those of all work.
+        if !self.slow.is_empty() {
+            fields.push("only slow ones are recorded".to_owned());
+        }
+
         let kind = NodeKind::Struct { fields };
         let work = graph.add_node(FlowNode {
             identity: self.name.to_owned(),
