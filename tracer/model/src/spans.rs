@@ -107,6 +107,15 @@ crate::enum_table! {
     pub fn name = 0;
 }
 
+impl SpanKind {
+    /// Parses a name such as `server`, in any case.
+    #[doc(hidden)]
+    pub fn from_name(name: &str) -> Option<SpanKind> {
+        let mut named = SpanKind::ALL.into_iter().filter(|kind| *kind != SpanKind::Unspecified);
+        named.find(|kind| name.eq_ignore_ascii_case(kind.name()))
+    }
+}
+
 /// The outcome of a span.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub enum Status {

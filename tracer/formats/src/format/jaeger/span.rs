@@ -223,7 +223,7 @@ fn apply_tags(span: &mut Span, mut tags: Vec<Tag<'_>>, interner: &mut Interner) 
     tags.retain(|tag| {
         let text = tag.value.as_str();
         match &*tag.key.0 {
-            KIND => match text.and_then(kind) {
+            KIND => match text.and_then(SpanKind::from_name) {
                 Some(kind) => span.kind = kind,
                 None => return true,
             },
@@ -399,15 +399,4 @@ fn wide(tag: &Tag<'_>) -> Option<i128> {
 
 fn count(tag: &Tag<'_>) -> u32 {
     wide(tag).and_then(|count| u32::try_from(count).ok()).unwrap_or(0)
-}
-
-fn kind(text: &str) -> Option<SpanKind> {
-    const KINDS: [(&str, SpanKind); 5] = [
-        ("internal", SpanKind::Internal),
-        ("server", SpanKind::Server),
-        ("client", SpanKind::Client),
-        ("producer", SpanKind::Producer),
-        ("consumer", SpanKind::Consumer),
-    ];
-    KINDS.iter().find(|(name, _)| text.eq_ignore_ascii_case(name)).map(|(_, kind)| *kind)
 }

@@ -188,7 +188,7 @@ impl SpanLog {
             process: ("", ""),
             // Prefer the tracing-opentelemetry name to the name in the code.
             name: text("otel.name").unwrap_or(&label.name),
-            kind: span_kind(text("otel.kind").unwrap_or_default()),
+            kind: text("otel.kind").and_then(SpanKind::from_name).unwrap_or(SpanKind::Internal),
             target: find_last(line, "target").and_then(Value::as_str).unwrap_or_default(),
             location: Location {
                 file: find_last(line, "filename").and_then(Value::as_str),
@@ -244,17 +244,6 @@ fn label(span: &Value) -> Option<Label> {
 fn attributes(fields: &[Attribute]) -> Vec<Attribute> {
     let is_attribute = |field: &&Attribute| !matches!(&*field.key, "otel.name" | "otel.kind");
     fields.iter().filter(is_attribute).cloned().collect()
-}
-
-/// Parses the field `otel.kind`.
-fn span_kind(text: &str) -> SpanKind {
-    match &*text.to_ascii_lowercase() {
-        "server" => SpanKind::Server,
-        "client" => SpanKind::Client,
-        "producer" => SpanKind::Producer,
-        "consumer" => SpanKind::Consumer,
-        _ => SpanKind::Internal,
-    }
 }
 
 /// Returns the object with the fields of an event: the line itself under `flatten_event(true)`.

@@ -195,14 +195,7 @@ fn strip_enum_prefix(text: &str) -> &str {
 }
 
 fn kind(text: &str) -> SpanKind {
-    match strip_enum_prefix(text).to_ascii_lowercase().as_str() {
-        "internal" => SpanKind::Internal,
-        "server" => SpanKind::Server,
-        "client" => SpanKind::Client,
-        "producer" => SpanKind::Producer,
-        "consumer" => SpanKind::Consumer,
-        _ => SpanKind::Unspecified,
-    }
+    SpanKind::from_name(strip_enum_prefix(text)).unwrap_or_default()
 }
 
 fn attributes(Entries(all): &Entries, texts: &mut Interner) -> Vec<Attribute> {

@@ -77,14 +77,9 @@ pub(crate) fn apply_special_fields(span: &mut Span) {
     if let Some(name) = take_text(attributes, NAME) {
         span.name = name;
     }
-    span.kind = match take_text(attributes, KIND).map(|kind| kind.to_ascii_lowercase()).as_deref() {
-        Some("server") => SpanKind::Server,
-        Some("client") => SpanKind::Client,
-        Some("producer") => SpanKind::Producer,
-        Some("consumer") => SpanKind::Consumer,
-        Some("internal") => SpanKind::Internal,
-        Some(_) | None => span.kind,
-    };
+    if let Some(kind) = take_text(attributes, KIND).as_deref().and_then(SpanKind::from_name) {
+        span.kind = kind;
+    }
     let code = take_text(attributes, STATUS_CODE).map(|code| code.to_ascii_lowercase());
     let description = STATUS_DESCRIPTION.iter().find_map(|key| take_text(attributes, key));
     match code.as_deref() {
