@@ -60,6 +60,25 @@ pub struct RaftMessage {
 }
 
 impl RaftMessage {
+    /// Returns a wake-up in region 1, between peers that have the IDs of their stores.
+    #[cfg(test)]
+    pub(crate) fn between(from: u64, to: u64) -> RaftMessage {
+        let peer = |id| PeerMeta { id, store_id: id, ..PeerMeta::default() };
+        RaftMessage {
+            cluster: ClusterTag::default(),
+            region_id: RegionId(1),
+            region: None,
+            from: peer(from),
+            to: peer(to),
+            epoch: RegionEpoch::default(),
+            payload: Payload::RegionWakeUp,
+            from_lease: false,
+            trace: None,
+            received_at: None,
+            kept: None,
+        }
+    }
+
     /// Extends the delay on the sender to the time at which the transport takes the message. The sender
     /// may have lost its CPU since it built the message, and that time must not count as transit.
     pub(crate) fn hand_over(&mut self, sender_clock: &dyn Clock) {

@@ -220,8 +220,7 @@ mod tests {
     use super::*;
     use crate::clock::{Clock as _, ClockHandle, ManualClock};
     use crate::engine::MemorySnapshot;
-    use crate::region::{PeerMeta, RegionEpoch};
-    use crate::router::message::{Kept, Payload};
+    use crate::router::message::Kept;
 
     #[test]
     fn store_accepts_own_messages_and_counts_rejections() {
@@ -235,28 +234,15 @@ mod tests {
         };
         let network = LocalNetwork::<MemorySnapshot>::default();
         network.register(gate, Router::new());
-        let peer = |id| PeerMeta { id, store_id: id, ..PeerMeta::default() };
-        let message = RaftMessage {
-            cluster,
-            region_id: RegionId(1),
-            region: None,
-            from: peer(1),
-            to: peer(2),
-            epoch: RegionEpoch::default(),
-            payload: Payload::RegionWakeUp,
-            from_lease: false,
-            trace: None,
-            received_at: None,
-            kept: None,
-        };
+        let message = RaftMessage { cluster, ..RaftMessage::between(1, 2) };
         let foreign = ClusterTag { cluster_id: 9, timing: 2 };
         let slower = ClusterTag { cluster_id: 1, timing: 3 };
         network.send(vec![
             RaftMessage { cluster: foreign, ..message.clone() },
             RaftMessage { cluster: slower, ..message.clone() },
-            message.clone(),
+            message,
             // No such store.
-            RaftMessage { to: peer(3), ..message },
+            RaftMessage { cluster, ..RaftMessage::between(1, 3) },
         ]);
         let counts: Vec<_> = refused.counts().filter(|(_, count)| *count > 0).collect();
         assert_eq!(counts, [("other_cluster", 1), ("other_timing", 1)]);
@@ -276,19 +262,10 @@ mod tests {
         network.register(gate, Router::new());
         network.add_filter(MessageFilter::default(), Action::Hold);
 
-        let peer = |id| PeerMeta { id, store_id: id, ..PeerMeta::default() };
         let message = RaftMessage {
-            cluster,
-            region_id: RegionId(1),
-            region: None,
-            from: peer(1),
-            to: peer(2),
-            epoch: RegionEpoch::default(),
-            payload: Payload::RegionWakeUp,
-            from_lease: false,
-            trace: None,
             received_at: Some(clock.monotonic_raw_now()),
             kept: Some(Kept { wait: Duration::from_millis(1), ..Kept::default() }),
+            ..RaftMessage::between(1, 2)
         };
 
         // The sender has no CPU between building the message and sending it.

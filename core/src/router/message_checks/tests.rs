@@ -28,19 +28,8 @@ fn region() -> Region {
 fn message(kind: MessageType, change: impl FnOnce(&mut RaftMessage, &mut Message)) -> RaftMessage {
     let mut raft = Message { from: 2, to: 1, term: 6, ..Message::default() };
     raft.set_msg_type(kind);
-    let mut message = RaftMessage {
-        cluster: US,
-        region_id: RegionId(1),
-        region: None,
-        from: peer(2),
-        to: peer(1),
-        epoch: region().epoch,
-        payload: Payload::RegionWakeUp,
-        from_lease: false,
-        trace: None,
-        received_at: None,
-        kept: None,
-    };
+    let mut message =
+        RaftMessage { cluster: US, epoch: region().epoch, ..RaftMessage::between(2, 1) };
     change(&mut message, &mut raft);
     message.payload = Payload::Raft(Box::new(raft));
     message

@@ -325,26 +325,11 @@ mod tests {
     use raft::eraftpb::MessageType;
 
     use super::*;
-    use crate::ids::RegionId;
-    use crate::region::{PeerMeta, RegionEpoch};
 
     fn message(from: u64, to: u64, kind: MessageType, index: u64) -> RaftMessage {
-        let peer = |id| PeerMeta { id, store_id: id, ..PeerMeta::default() };
         let mut raft = raft::eraftpb::Message { index, ..Default::default() };
         raft.set_msg_type(kind);
-        RaftMessage {
-            cluster: Default::default(),
-            region_id: RegionId(1),
-            region: None,
-            from: peer(from),
-            to: peer(to),
-            epoch: RegionEpoch::default(),
-            payload: Payload::Raft(Box::new(raft)),
-            from_lease: false,
-            trace: None,
-            received_at: None,
-            kept: None,
-        }
+        RaftMessage { payload: Payload::Raft(Box::new(raft)), ..RaftMessage::between(from, to) }
     }
 
     fn index_of(message: &RaftMessage) -> u64 {
