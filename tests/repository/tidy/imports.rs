@@ -34,7 +34,8 @@ pub(super) fn paths(text: &str) -> Vec<String> {
     let code = text.split("\nmod tests {").next().unwrap_or(text);
     let code: Vec<&str> =
         code.lines().map(|line| line.split("//").next().unwrap_or(line)).collect();
-    let code = code.join(" ");
+    // The path of a visibility imports nothing. Without its root, it leads to no other module.
+    let code = code.join(" ").replace("pub(in crate::", "pub(in _::");
     let trees = code.split(" use ").skip(1).filter_map(|rest| rest.split(';').next());
     let words = code.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
     let inline = words.filter(|word| word.contains("::")).map(str::to_owned);
@@ -136,6 +137,7 @@ fn nested_cycles_are_found_through_any_form_of_path() {
     assert_eq!(check("fn b() { super::a::a() }"), ["f/a -> f/b -> f/a"]);
     assert_eq!(check("use super::Item;"), ["f/a -> f/b -> f/mod -> f/a"]);
     assert!(check("use std::a::A; // super::a::A").is_empty());
+    assert!(check("pub(in crate::f) fn b() {}").is_empty());
 
     let top_level = [("a/x.rs", "use crate::b::B;"), ("b.rs", "crate::a::f()"), ("a/mod.rs", "")];
     assert_eq!(cycles(&top_level, "f"), ["a -> b -> a"]);
