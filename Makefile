@@ -43,7 +43,11 @@ LONG_TESTS := in_five_hundred_runs random_search_finds_nothing_in_strict_consist
 	incidents::limits_cache_misses invariants::matrix::mixtures \
 	twelve_questions::three_ twelve_questions::seven_ twelve_questions::eight_ \
 	same_spans_for_generated_records fuzz_seeds::compressed fuzz_seeds::jaeger \
-	fuzz_source::any_source_is_read_or_rejected
+	fuzz_source::any_source_is_read_or_rejected no_condition_or_queue_contradicts_the_run \
+	report_oracle::services::every_figure
+# Many commands on several simulated runs:
+LONG_TESTS += every_output_has_the_same_rows_for_a_store each_incident_of_the_gallery \
+	each_picture_is_what_its_commands_draw
 # Large inputs:
 LONG_TESTS += a_hundred_thousand_nodes a_million_ oversized_graphs_are_rejected expansion_is_bounded \
 	huge_images_are_scaled_down_or_rejected subgraphs_are_drawn_up_to_the_parser_depth_limit \
