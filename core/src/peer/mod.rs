@@ -17,6 +17,7 @@ mod group_facts;
 mod hibernate;
 mod mutations;
 mod propose;
+mod quorum;
 pub(crate) mod read;
 mod ready;
 mod region_change;

@@ -80,8 +80,10 @@ impl<E: Engine> Peer<E> {
             Payload::Raft(raft_message) => {
                 self.watch_received(ctx, from, raft_message.get_msg_type());
                 let trace = trace.or_else(|| self.response_trace(&raft_message));
+                let ack = self.watch_ack(&raft_message, received_at);
                 if trace.is_none() {
-                    return self.step(ctx, *raft_message, from_lease);
+                    self.step(ctx, *raft_message, from_lease);
+                    return self.note_quorums(ack, &tracing::Span::none());
                 }
 
                 // The delay of the response counts from before the span starts, and the mailbox wait until
@@ -102,6 +104,9 @@ impl<E: Engine> Peer<E> {
                     message.kept_ns = tracing::field::Empty,
                     message.kept_disk_ns = tracing::field::Empty,
                     message.kept_poller_ns = tracing::field::Empty,
+                    quorum.completed_by = tracing::field::Empty,
+                    quorum.voters = tracing::field::Empty,
+                    quorum.missing = tracing::field::Empty,
                 );
                 if let Some(kept) = kept {
                     span.record("message.kept_ns", kept.wait.as_nanos() as i64);
@@ -119,6 +124,7 @@ impl<E: Engine> Peer<E> {
                 let _entered = span.enter();
                 self.propagate_trace(&raft_message, propagated, dequeued_at);
                 self.step(ctx, *raft_message, from_lease);
+                self.note_quorums(ack, &span);
             }
         }
     }

@@ -12,21 +12,26 @@ use tracing::span::EnteredSpan;
 
 use crate::clock::Instant;
 use crate::engine::Engine;
+use crate::peer::Peer;
 use crate::peer::context::PollContext;
+use crate::peer::quorum::Quorum;
 use crate::peer::read::apply_reads::record_apply;
-use crate::peer::{Peer, Proposal};
 use crate::request::Body;
 use crate::request::callback::RaftCommand;
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::stage_span;
 
 /// The trace context and the timestamps of a proposed write.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) struct TracedWrite {
     /// Its `propose` span.
     trace: TraceContext,
     proposed_at: Instant,
+    /// When the leader's own fsync of it returned.
+    pub(super) persisted_at: Option<Instant>,
     committed_at: Option<Instant>,
+    /// The quorum that committed it.
+    pub(super) quorum: Option<Quorum>,
 }
 
 impl TracedWrite {
@@ -36,7 +41,13 @@ impl TracedWrite {
         command: &RaftCommand<E::Snapshot>,
     ) -> Option<Self> {
         let trace = command.trace.filter(|_| matches!(command.request.body, Body::Write(_)))?;
-        Some(TracedWrite { trace, proposed_at: ctx.monotonic_raw_now(), committed_at: None })
+        Some(TracedWrite {
+            trace,
+            proposed_at: ctx.monotonic_raw_now(),
+            persisted_at: None,
+            committed_at: None,
+            quorum: None,
+        })
     }
 }
 
@@ -59,8 +70,13 @@ impl TracedAppend {
 }
 
 impl<E: Engine> Peer<E> {
-    fn traced_write(&self, entry: &Entry) -> Option<TracedWrite> {
-        self.proposals.get(self.find_proposal(entry.term, entry.index)?)?.traced
+    fn traced_write(&self, entry: &Entry) -> Option<&TracedWrite> {
+        self.proposals.get(self.find_proposal(entry.term, entry.index)?)?.traced.as_ref()
+    }
+
+    fn traced_write_mut(&mut self, entry: &Entry) -> Option<&mut TracedWrite> {
+        let position = self.find_proposal(entry.term, entry.index)?;
+        self.proposals.get_mut(position)?.traced.as_mut()
     }
 
     /// The trace context for an outgoing append or ack, and the time since which it has waited.
@@ -81,29 +97,31 @@ impl<E: Engine> Peer<E> {
 
     /// Records an `on_persisted` span for each traced write in `entries`, with the activity of the
     /// Raft threads since its proposal.
-    pub(super) fn record_persisted(&self, ctx: &PollContext<E>, entries: &[Entry]) {
-        for write in entries.iter().filter_map(|entry| self.traced_write(entry)) {
+    pub(super) fn record_persisted(&mut self, ctx: &PollContext<E>, entries: &[Entry]) {
+        let region = self.region().id;
+        for entry in entries {
+            let Some(write) = self.traced_write_mut(entry) else { continue };
             let span = stage_span!(
                 root: "on_persisted", "Peer", "Peer::on_persisted",
                 raftlens.queue = "unpersisted Raft log",
                 raft.store_id = ctx.store_id.0 as i64,
-                raft.region_id = self.region().id as i64,
+                raft.region_id = region as i64,
                 wait.disk_ns = Empty,
                 wait.poller_ns = Empty,
                 poller.region_id = Empty,
             );
             ctx.tracer.follow(&span, Some(write.trace), HandOver::Callback);
             let _entered = span.enter();
-            ctx.log.split(write.proposed_at, ctx.monotonic_raw_now()).record(&span);
+            let now = ctx.monotonic_raw_now();
+            ctx.log.split(write.proposed_at, now).record(&span);
+            write.persisted_at = Some(now);
         }
     }
 
     /// Notes the commit time of each traced write in `entries`.
     pub(super) fn record_committed(&mut self, ctx: &PollContext<E>, entries: &[Entry]) {
         for entry in entries {
-            if let Some(position) = self.find_proposal(entry.term, entry.index)
-                && let Some(Proposal { traced: Some(write), .. }) = self.proposals.get_mut(position)
-            {
+            if let Some(write) = self.traced_write_mut(entry) {
                 write.committed_at = Some(ctx.monotonic_raw_now());
             }
         }
@@ -132,10 +150,16 @@ impl<E: Engine> Peer<E> {
             wait.disk_ns = Empty,
             wait.poller_ns = Empty,
             poller.region_id = Empty,
+            quorum.completed_by = Empty,
+            quorum.voters = Empty,
+            quorum.missing = Empty,
         );
         ctx.tracer.follow(&span, Some(write.trace), HandOver::Apply);
         let span = span.entered();
         let now = ctx.monotonic_raw_now();
+        if let Some(quorum) = &write.quorum {
+            quorum.record(&span);
+        }
         record_apply(&span, ctx, now.saturating_since(committed_at));
         if let Some(&Range { start, end }) = applying {
             span.record("wait.engine_ns", end.saturating_since(start).as_nanos() as i64);

@@ -39,6 +39,8 @@
 //! | `engine.tombstones`, `engine.keys` | | tombstones skipped and keys returned by a scan |
 //! | `error.type`, `error` | | `Error::code` and the error message |
 //! | `message.type`, `message.from_store` | | type and sender of the message in a `step` |
+//! | `quorum.completed_by` | | the store whose ack, or for a write the leader whose fsync, completed the quorum; on `apply_reads` of a leader, on `answer_write`, and for a follower's read on the leader's `step` of that ack |
+//! | `quorum.voters`, `quorum.missing` | | beside it, the stores of all voters, and of those whose ack the leader had not handled, as in `1,2,3` |
 
 use std::mem::ManuallyDrop;
 
@@ -175,6 +177,12 @@ pub(crate) fn is_wanted(callsite: &'static DefaultCallsite) -> bool {
     interest.is_always()
         || (interest.is_sometimes()
             && tracing::dispatcher::get_default(|dispatch| dispatch.enabled(callsite.metadata())))
+}
+
+/// Whether any subscriber takes spans of the level of the stages.
+#[inline]
+pub(crate) fn stage_spans_enabled() -> bool {
+    tracing::level_filters::LevelFilter::current() >= tracing::level_filters::LevelFilter::INFO
 }
 
 /// Whether function spans are enabled.

@@ -67,6 +67,7 @@ mod apply;
 mod envelope;
 mod group_facts;
 mod node;
+mod quorum;
 mod read;
 mod stall;
 mod write;

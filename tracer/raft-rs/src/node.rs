@@ -12,15 +12,17 @@ use raftlens_record::recorder::FlightRecorder;
 use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall, record_stalls_on};
 use raftlens_record::stopwatch::Stopwatch;
 use raftlens_record::{TimeSource, TraceContext};
+use tracing::field::Empty;
 use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
 use crate::attribute;
 use crate::envelope::{Envelope, is_heartbeat, is_of_write, request_context};
 use crate::group_facts::{GroupFacts, Observed, election_reason};
+use crate::quorum::{Leader, Quorum, ReadRound, rounds_completed_by};
 use crate::read::{ContextPrefix, ReadAttempt};
 use crate::stall::{self, StallDetector};
-use crate::write::{WriteAttempt, Writes};
+use crate::write::{CommittedBy, WriteAttempt, Writes};
 
 /// Maximum number of reads in flight that are traced.
 const MAX_READS: usize = 65_536;
@@ -250,8 +252,18 @@ impl<T: Storage> TracedNode<T> {
         let is_proposal = message.get_msg_type() == MessageType::MsgPropose;
         let ack = (message.get_msg_type() == MessageType::MsgHeartbeatResponse)
             .then(|| (message.from, self.node.raft.read_states.len()));
-        let voter =
-            (message.get_msg_type() == MessageType::MsgAppendResponse).then_some(message.from);
+        let committed_by = match message.get_msg_type() {
+            MessageType::MsgAppendResponse => CommittedBy::Ack(message.from),
+            _ => CommittedBy::Unknown,
+        };
+
+        // What is committed already is not this message's doing.
+        self.end_committed_writes(CommittedBy::Unknown);
+        if !self.reads.is_empty()
+            && let Some(rounds) = rounds_completed_by(&self.node.raft, &message)
+        {
+            self.record_read_quorums(message.from, &rounds, &span);
+        }
 
         let reason = election_reason(&message);
         self.facts.on_received(&message, now);
@@ -270,14 +282,14 @@ impl<T: Storage> TracedNode<T> {
             self.record_completing_voter(voter, confirmed_before);
         }
         self.fail_on_election();
-        self.end_committed_writes(voter);
+        self.end_committed_writes(committed_by);
         result
     }
 
     /// Calls [`RawNode::ready`], and ends the attempts that it confirms.
     pub fn ready(&mut self) -> Ready {
         self.note_installed_snapshot();
-        self.end_committed_writes(None);
+        self.end_committed_writes(CommittedBy::Unknown);
         let ready = self.node.ready();
         if !ready.snapshot().is_empty() {
             self.snapshot_index = Some(ready.snapshot().get_metadata().index);
@@ -296,16 +308,17 @@ impl<T: Storage> TracedNode<T> {
 
     /// Calls [`RawNode::advance`], and ends the attempts that the leader's own fsync commits.
     pub fn advance(&mut self, ready: Ready) -> LightReady {
-        let light = self.node.advance(ready);
-        self.end_committed_writes(None);
-        light
+        self.after_fsync(|node| node.advance(ready))
     }
 
     /// Like [`advance`](Self::advance), for [`RawNode::advance_append`].
     pub fn advance_append(&mut self, ready: Ready) -> LightReady {
-        let light = self.node.advance_append(ready);
-        self.end_committed_writes(None);
-        light
+        self.after_fsync(|node| node.advance_append(ready))
+    }
+
+    /// Like [`advance`](Self::advance), for [`RawNode::on_persist_ready`].
+    pub fn on_persist_ready(&mut self, number: u64) {
+        self.after_fsync(|node| node.on_persist_ready(number));
     }
 
     /// Adds trace context to a message. Call it for every message, just before sending it.
@@ -422,11 +435,38 @@ impl<T: Storage> TracedNode<T> {
         );
     }
 
-    /// Ends the attempts of the writes that are committed, by the ack of `voter` if there is one.
-    fn end_committed_writes(&mut self, voter: Option<u64>) {
-        let store_ids = self.store_ids.as_ref();
-        let store = || voter.map(|id| attribute(store_ids.map_or(id, |store_of| store_of(id))));
-        self.writes.commit(self.node.raft.raft_log.committed, store, self.applier.as_ref());
+    /// Ends the attempts of the writes that are committed.
+    fn end_committed_writes(&mut self, by: CommittedBy) {
+        let leader = Leader { raft: &self.node.raft, store_ids: self.store_ids.as_deref() };
+        self.writes.commit(&leader, by, self.applier.as_ref());
+    }
+
+    /// Runs a call that reports an fsync to raft-rs, and ends the attempts that it commits.
+    fn after_fsync<R>(&mut self, report: impl FnOnce(&mut RawNode<T>) -> R) -> R {
+        // The host may have applied a membership change since it took the Ready.
+        self.end_committed_writes(CommittedBy::Unknown);
+        let result = report(&mut self.node);
+        self.end_committed_writes(CommittedBy::Fsync);
+        result
+    }
+
+    /// Records the quorum of each round that the ack of `voter` completes. `step` is that ack's span.
+    fn record_read_quorums(&self, voter: u64, rounds: &[ReadRound], step: &Span) {
+        let leader = Leader { raft: &self.node.raft, store_ids: self.store_ids.as_deref() };
+        for (position, round) in rounds.iter().enumerate() {
+            let read = self.reads.get(&self.key(&round.context));
+            let span = match read.and_then(|read| read.attempt.as_ref()) {
+                Some(attempt) => &attempt.span,
+                // The step is in the trace of its own round only, which is the last.
+                None if round.is_forwarded && position + 1 == rounds.len() => step,
+                None => continue,
+            };
+            if !span.is_disabled()
+                && let Some(quorum) = Quorum::new(&leader, voter, |id| round.acks.contains(&id))
+            {
+                quorum.record(span);
+            }
+        }
     }
 
     /// Ends the apply waits that a snapshot covers, once the host has advanced the node past it.
@@ -504,6 +544,9 @@ impl<T: Storage> TracedNode<T> {
             message.kept_ns = (envelope.delay_ns > 0).then(|| attribute(envelope.delay_ns)),
             message.size_bytes = (bytes > 0).then(|| attribute(bytes)),
             wait.mailbox_ns = queued.map(|queued| attribute(queued.as_nanos())),
+            quorum.completed_by = Empty,
+            quorum.voters = Empty,
+            quorum.missing = Empty,
         );
         if let Some(cause) = envelope.context {
             TraceContext::follow(&span, cause, "message");

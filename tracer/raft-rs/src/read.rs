@@ -29,6 +29,9 @@ impl ReadAttempt {
             raft.role = Empty,
             wait.mailbox_ns = Empty,
             message.from_store = Empty,
+            quorum.completed_by = Empty,
+            quorum.voters = Empty,
+            quorum.missing = Empty,
             "error.type" = Empty,
         );
         ReadAttempt { read: current_span(), span, started: Instant::now() }

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
+use raft::Storage;
 use raft::eraftpb::{Message, MessageType};
 use raftlens_record::TraceContext;
 use raftlens_record::recorder::current_span;
@@ -15,6 +16,7 @@ use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
 use crate::envelope::Envelope;
+use crate::quorum::{Leader, Quorum};
 
 /// Maximum number of traced proposals, and of traced appends without a response.
 const MAX_IN_FLIGHT: usize = 65_536;
@@ -40,6 +42,9 @@ impl WriteAttempt {
             raft.role = Empty,
             wait.mailbox_ns = Empty,
             message.from_store = Empty,
+            quorum.completed_by = Empty,
+            quorum.voters = Empty,
+            quorum.missing = Empty,
             "error.type" = Empty,
         );
         WriteAttempt { write: current_span(), span, started: Instant::now() }
@@ -55,6 +60,17 @@ impl WriteAttempt {
     pub(crate) fn fail(&self, error_type: &'static str) {
         self.span.record("error.type", error_type);
     }
+}
+
+/// What has advanced the commit index.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum CommittedBy {
+    /// The ack of the node with this Raft ID.
+    Ack(u64),
+    /// The leader's own fsync.
+    Fsync,
+    /// A call that the adapter does not see, such as a membership change.
+    Unknown,
 }
 
 /// The writes that a node takes part in.
@@ -198,18 +214,29 @@ impl Writes {
         Some(envelope)
     }
 
-    /// Ends the attempts up to the index `committed`, and starts their apply waits. `voter` is the
-    /// store whose ack committed them, unless the leader's own fsync did.
-    pub(crate) fn commit(
+    /// Ends the attempts that are committed, and starts their apply waits.
+    pub(crate) fn commit<T: Storage>(
         &mut self,
-        committed: u64,
-        voter: impl Fn() -> Option<i64>,
+        leader: &Leader<'_, T>,
+        by: CommittedBy,
         applier: Option<&ApplyTracer>,
     ) {
+        let committed = leader.raft.raft_log.committed;
         let count = self.proposals.partition_point(|proposal| proposal.index <= committed);
         for Proposal { index, attempt, .. } in self.proposals.drain(..count) {
             let Some(attempt) = attempt else { continue };
-            attempt.span.record("message.from_store", voter());
+            let quorum = match by {
+                CommittedBy::Ack(voter) => {
+                    attempt.span.record("message.from_store", leader.store(voter));
+                    Quorum::of_entry(leader, voter, index)
+                }
+                CommittedBy::Fsync => Quorum::of_entry(leader, leader.raft.id, index),
+                CommittedBy::Unknown => None,
+            };
+            if let Some(quorum) = quorum {
+                quorum.record(&attempt.span);
+            }
+
             drop(attempt.span);
             if let Some(applier) = applier {
                 applier.wait_for(&attempt.write, index);

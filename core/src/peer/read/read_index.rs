@@ -48,6 +48,7 @@ impl<E: Engine> Peer<E> {
         }
         let read = WaitingRead {
             apply_wait: None,
+            quorum: None,
             joined_at_index: self.get_store_commit_index(),
             joined_at: ctx.monotonic_raw_now(),
             mailbox_wait: dequeued.mailbox_wait,

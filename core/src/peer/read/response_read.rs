@@ -84,6 +84,9 @@ impl<E: Engine> Peer<E> {
         let (quorum, apply) = split_wait(read.joined_at, confirmed.at, now);
         span.record("read.id", tracing::field::display(confirmed.id));
         span.record("wait.quorum_ns", quorum.as_nanos() as i64);
+        if let Some(quorum) = &read.quorum {
+            quorum.record(&span);
+        }
         record_apply(&span, ctx, apply);
         if let Some(install) = self.snapshots.install_since(now - apply) {
             span.record("wait.install_ns", install.as_nanos() as i64);

@@ -5,6 +5,7 @@
 //! applied far enough.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use uuid::Uuid;
@@ -12,6 +13,7 @@ use uuid::Uuid;
 use crate::clock::Instant;
 use crate::error::{Error, reason};
 use crate::ids::RegionId;
+use crate::peer::quorum::Quorum;
 use crate::request::ReadCommand;
 use crate::request::callback::RaftCommand;
 use crate::rules::{Rule, RuleId, Rules};
@@ -26,6 +28,8 @@ pub(crate) const PENDING_READS: &str = "Peer.pending_reads";
 pub(crate) struct WaitingRead<S> {
     /// Its `raft.apply_wait` span, once it is confirmed and still has to wait.
     pub(crate) apply_wait: Option<tracing::Span>,
+    /// The quorum that it waited for on the leader, if spans are recorded.
+    pub(crate) quorum: Option<Arc<Quorum>>,
     pub(crate) command: RaftCommand<S>,
     /// The commit index when the read joined: a lower bound for its read index (rule T16).
     pub(crate) joined_at_index: u64,
@@ -208,6 +212,15 @@ impl<S> ReadIndexQueue<S> {
     pub(crate) fn trace_of(&self, id: Uuid) -> Option<TraceContext> {
         let position = self.contexts.get(&id)?.checked_sub(self.handled_cnt)?;
         self.reads.get(position)?.trace
+    }
+
+    /// The reads of the unconfirmed request with this ID.
+    pub(crate) fn reads_of(&mut self, id: Uuid) -> &mut [WaitingRead<S>] {
+        let position = self.contexts.get(&id).and_then(|at| at.checked_sub(self.handled_cnt));
+        match position.and_then(|position| self.reads.get_mut(position)) {
+            Some(request) => &mut request.reads,
+            None => &mut [],
+        }
     }
 
     /// Gives confirmed requests their read index. Confirming one also confirms all earlier ones.

@@ -25,6 +25,7 @@ fn waiting(deadline_ns: Option<u64>) -> (WaitingRead<()>, oneshot::Receiver<Read
     let command = RaftCommand { request, callback, sent_at, trace: None, deadline };
     let read = WaitingRead {
         apply_wait: None,
+        quorum: None,
         command,
         joined_at_index: 0,
         joined_at: at(0),
