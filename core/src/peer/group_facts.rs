@@ -239,9 +239,14 @@ impl<E: Engine> Peer<E> {
                 let voters =
                     region.peers.iter().filter(|it| it.role() != PeerRole::Learner).count();
                 let (region, from) = (region.region_id(), peer.store());
+                let is_voter = peer.role() != PeerRole::Learner;
+                let fact = Fact::Silence { region, from, is_voter, role, voters };
+
+                // The membership can change during a silence. Its next span has the new one.
                 let silence =
-                    Ongoing::new(ctx.store_id, Fact::Silence { region, from, role, voters }, since);
-                contact.silence.get_or_insert(silence).record_from(ctx.config.base_tick, now);
+                    contact.silence.get_or_insert(Ongoing::new(ctx.store_id, fact, since));
+                silence.fact = fact;
+                silence.record_from(ctx.config.base_tick, now);
             }
             true
         });

@@ -33,7 +33,7 @@ pub(crate) enum Fact {
     /// A peer knows no leader.
     Election { region: RegionId, lost: Option<StoreId>, reason: &'static str },
     /// A message from another store is overdue.
-    Silence { region: RegionId, from: StoreId, role: &'static str, voters: usize },
+    Silence { region: RegionId, from: StoreId, is_voter: bool, role: &'static str, voters: usize },
     /// The leader waits for the heartbeat round that renews its lease.
     LeaseRenewal { region: RegionId },
     /// The leader waits for a follower to install a snapshot.
@@ -82,11 +82,12 @@ impl Fact {
                 raft.term = Empty,
                 raft.role = Empty,
             ),
-            Fact::Silence { region, from, role, voters } => span!(
+            Fact::Silence { region, from, is_voter, role, voters } => span!(
                 "raft.silence",
                 raft.region_id = region.0 as i64,
                 message.from_store = from.0 as i64,
                 raft.role = role,
+                raft.peer_role = if is_voter { "voter" } else { "learner" },
                 raft.voters = voters as i64,
                 message.type = Empty,
             ),

@@ -166,6 +166,7 @@ impl GroupFacts {
             if contact.quiet_ticks <= raft.heartbeat_timeout() + 1 {
                 continue;
             }
+            let voters = raft.prs().conf().voters();
             contact.silence.record(node.now, |elapsed_ns| {
                 info_span!(
                     parent: None, "raft.silence",
@@ -173,7 +174,8 @@ impl GroupFacts {
                     raft.region_id = node.group_id,
                     raft.elapsed_ns = elapsed_ns,
                     raft.role = contact.role,
-                    raft.voters = attribute(raft.prs().conf().voters().ids().len()),
+                    raft.peer_role = if voters.contains(*id) { "voter" } else { "learner" },
+                    raft.voters = attribute(voters.ids().len()),
                     message.from_store = node.store(*id),
                     message.type = Empty,
                 )
