@@ -227,7 +227,12 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         let span = if peer.pending_reads.is_empty() {
             tracing::Span::none()
         } else {
-            round_span!("collect_ready", "Peer", "PeerFsmDelegate::collect_ready")
+            round_span!(
+                "collect_ready",
+                "Peer",
+                "PeerFsmDelegate::collect_ready",
+                self.ctx.store_id
+            )
         };
         let _entered = span.enter();
         record!("Ready", "Peer");

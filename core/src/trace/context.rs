@@ -106,6 +106,10 @@ pub trait Propagator: Send + Sync + 'static {
 
     /// Moves `span`, a root span that has not been entered, into the trace of `from` and links it.
     fn follow(&self, span: &Span, from: TraceContext, kind: HandOver);
+
+    /// The simulator is about to kill the process of a store, with the spans that it has not exported.
+    #[doc(hidden)]
+    fn on_crash(&self, _store: u64) {}
 }
 
 /// A no-op [`Propagator`], for programs that record no traces.
@@ -147,6 +151,12 @@ impl Tracer {
     #[inline]
     pub(crate) fn scope(&self) -> Option<DefaultGuard> {
         self.subscriber.as_ref().map(dispatcher::set_default)
+    }
+
+    #[cfg(feature = "sim")]
+    pub(crate) fn on_crash(&self, store: u64) {
+        let _scope = self.scope();
+        self.propagator.on_crash(store);
     }
 
     pub(crate) fn context_of(&self, span: &Span) -> Option<TraceContext> {

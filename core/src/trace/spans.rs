@@ -165,8 +165,11 @@ fn leave(span: &mut Option<EnteredSpan>) {
 
 /// Creates a root function span, for a poll round that reads are waiting for.
 macro_rules! round_span {
-    ($name:literal, $owner:literal, $function:literal) => {
-        tracing::trace_span!(parent: None, $name, owner = $owner, code.function.name = $function)
+    ($name:literal, $owner:literal, $function:literal, $store:expr) => {
+        tracing::trace_span!(
+            parent: None, $name, owner = $owner, code.function.name = $function,
+            raft.store_id = $store.0 as i64
+        )
     };
 }
 

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, Result, bail};
-use raftlens_core::Tracer;
 use raftlens_core::sim::script::shrink;
 use raftlens_core::sim::{Happening, OpId, Report, RunPath, Story, Violation, World};
+use raftlens_core::{HandOver, Propagator, TraceContext, Tracer};
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::simulated::Recorder;
 use raftlens_viz::{DrawOptions, FlowGraph, Options};
+use tracing::Span;
 
 use super::export::Export;
 use super::violation;
@@ -36,6 +37,23 @@ pub(crate) struct Watched {
     pub(crate) traces: TraceSet,
 }
 
+/// Like [`RecordedPropagator`], but a crash loses no span. The proof of a violation needs all of them.
+pub(crate) struct LosslessPropagator;
+
+impl Propagator for LosslessPropagator {
+    fn context_of(&self, span: &Span) -> Option<TraceContext> {
+        RecordedPropagator.context_of(span)
+    }
+
+    fn link(&self, span: &Span, from: TraceContext, kind: HandOver) {
+        RecordedPropagator.link(span, from, kind);
+    }
+
+    fn follow(&self, span: &Span, from: TraceContext, kind: HandOver) {
+        RecordedPropagator.follow(span, from, kind);
+    }
+}
+
 /// The violation that is easiest to follow: one that clients saw, then one with two leases, and
 /// only then one that was found in the state of the nodes.
 pub(crate) fn clearest(violations: &[Violation]) -> Option<&Violation> {
@@ -50,7 +68,7 @@ pub(crate) fn watch(
     violation: &Violation,
 ) -> Result<Watched> {
     let span = violation::span(violation);
-    let mut world = workload.prepare(path, Tracer::new(RecordedPropagator))?;
+    let mut world = workload.prepare(path, Tracer::new(LosslessPropagator))?;
     world.keep_story(span.clone());
     world.keep_log_of(span.clone());
     let time = world.true_time();

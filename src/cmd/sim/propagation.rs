@@ -23,6 +23,10 @@ impl Propagator for RecordedPropagator {
     fn follow(&self, span: &Span, from: TraceContext, kind: HandOver) {
         simulated::follow(span, to_tracer(from), kind.as_str());
     }
+
+    fn on_crash(&self, store: u64) {
+        simulated::crash(store);
+    }
 }
 
 fn to_tracer(

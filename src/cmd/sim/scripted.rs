@@ -91,11 +91,11 @@ fn read(path: &Path) -> Result<String> {
 }
 
 impl Script<'_> {
-    fn play(&self, watch: &Watch) -> Result<Played, PlayError> {
+    fn play(&self, watch: &Watch, tracer: &Tracer) -> Result<Played, PlayError> {
         play_with(&self.text, &[], |config| {
             config.rules =
                 self.rules_off.iter().fold(config.rules, |on, rule| on.without_id(*rule));
-            config.tracer = Tracer::new(RecordedPropagator);
+            config.tracer = tracer.clone();
             config.watch = Some(watch.clone());
         })
     }
@@ -133,7 +133,8 @@ impl Script<'_> {
                 })
             });
             let recorder = self.recorder(&watch, WHOLE_RUN);
-            let played = recorder.stream(explain::SERVICE, sender, || self.play(&watch));
+            let tracer = Tracer::new(RecordedPropagator);
+            let played = recorder.stream(explain::SERVICE, sender, || self.play(&watch, &tracer));
 
             writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             played.map_err(io::Error::other)
@@ -146,8 +147,9 @@ impl Script<'_> {
         let watch = Watch { story: window.clone(), ..Watch::default() };
         let recorder = self.recorder(&watch, window);
 
-        let world =
-            recorder.record(|| self.play(&watch))?.world.context("the script has no command")?;
+        let tracer = Tracer::new(explain::LosslessPropagator);
+        let played = recorder.record(|| self.play(&watch, &tracer))?;
+        let world = played.world.context("the script has no command")?;
         Ok(explain::watched(&world, recorder.take(explain::SERVICE), violation))
     }
 }

@@ -1,7 +1,5 @@
 //! A node's apply worker in simulated time, and the oracles that watch what it applies.
 
-use std::time::Duration;
-
 use rand::Rng;
 
 use crate::apply::{ApplyRes, ApplyTask, apply};
@@ -31,7 +29,7 @@ impl World {
             return;
         }
 
-        running.apply_delay_ns = extra_ns;
+        running.apply_started_at = running.ctx.monotonic_raw_now();
         let at_ns = (now_ns + random_span(&mut self.rng, &span)).saturating_add(extra_ns);
         self.queue.push(at_ns, Event::Apply { node, incarnation });
     }
@@ -104,8 +102,7 @@ impl World {
 
         let Some(running) = &mut self.node_mut(node).running else { return };
         let before = running.applied.insert(region, last_index);
-        let now = running.ctx.monotonic_raw_now();
-        result.applying = Some(now - Duration::from_nanos(running.apply_delay_ns)..now);
+        result.applying = Some(running.apply_started_at..running.ctx.monotonic_raw_now());
         running.router.post(region, PeerMsg::ApplyRes(result));
 
         if let (Some(first), Some(before)) = (first_index, before)

@@ -252,7 +252,7 @@ impl World {
         Ok(())
     }
 
-    /// Powers a node off.
+    /// Stops a store at once. Its process may live on, and export its spans.
     pub(in crate::sim) fn crash_node(&mut self, id: u64) {
         let now_ns = self.now_ns();
         self.met_crash(id);

@@ -112,8 +112,8 @@ pub(in crate::sim) struct Running {
     /// The reads that blocked reader threads have yet to send to a mailbox.
     pub(in crate::sim) unrouted: BTreeMap<OpId, PeerMsg<DiskSnapshot>>,
     pub(in crate::sim) apply_planned: bool,
-    /// The added latency of the planned apply task, in nanoseconds.
-    pub(in crate::sim) apply_delay_ns: u64,
+    /// When the worker began the planned apply task, on the node's clock.
+    pub(in crate::sim) apply_started_at: Instant,
     /// The true time until which engine reads occupy the Raft thread, in nanoseconds.
     pub(in crate::sim) reads_until_ns: u64,
     /// The apply worker's own applied index for each region.
@@ -207,7 +207,7 @@ impl Node {
             apply: VecDeque::new(),
             unrouted: BTreeMap::new(),
             apply_planned: false,
-            apply_delay_ns: 0,
+            apply_started_at: Instant::default(),
             reads_until_ns: 0,
             applied,
             asleep: BTreeSet::new(),

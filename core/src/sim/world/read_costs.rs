@@ -63,6 +63,15 @@ impl World {
         (result, Some(self.now_ns() + blocked_ns))
     }
 
+    /// Fails the requests whose response a crashing node would send only after a slow engine read.
+    pub(super) fn lose_unsent_responses(&mut self, node: u64) {
+        let requests = &self.requests;
+        self.waiting.fail_unsent(|op| {
+            let request = &requests[op.0 as usize - 1];
+            (request.node == node).then_some(Error::Stopped(RegionId(request.region)))
+        });
+    }
+
     /// Takes a read out of its mailbox until `at_ns`, the time at which its blocked caller has sent it.
     pub(super) fn delay_route(&mut self, op: OpId, at_ns: u64) {
         let Request { node, region, .. } = *self.request(op);
@@ -113,7 +122,7 @@ impl World {
         let (answer, blocked_until) = self
             .on_reader_thread(node, |world| world.read_snapshot(world.request(op), response, span));
         let Some(at_ns) = blocked_until else { return Some(answer) };
-        self.waiting.add(op, Receiver::Answered(Box::new(answer), at_ns));
+        self.waiting.add(op, Receiver::Answered(Box::new(answer), at_ns, span.clone()));
         None
     }
 

@@ -306,7 +306,7 @@ impl World {
         record_error(&request.unsent_span(), &error);
 
         let answer = Answer { result: Err(Error::RegionNotFound(region)), term: 0, mode: None };
-        Receiver::Answered(Box::new(answer), self.now_ns())
+        Receiver::immediate(answer, self.now_ns())
     }
 
     fn enter(&self, reader: &RaftKv<Disk>, request: &Request, command: RaftCmdRequest) -> Receiver {
@@ -315,7 +315,7 @@ impl World {
             RequestBody::Read(_) => {
                 let read_id = request.batch.as_ref().map(|(id, _)| id.clone());
                 let RaftCmdRequest { header, body: Body::Read(read) } = command else {
-                    return Receiver::Answered(Box::default(), 0);
+                    return Receiver::immediate(Answer::default(), 0);
                 };
                 let context = SnapContext { header, read_id, deadline: Some(deadline) };
                 let mut place = ResponseSlot::Empty;
@@ -327,11 +327,11 @@ impl World {
                 match place {
                     ResponseSlot::Ready(response) => {
                         let answer = self.read_snapshot(request, response, &span);
-                        Receiver::Answered(Box::new(answer), self.now_ns())
+                        Receiver::Answered(Box::new(answer), self.now_ns(), span)
                     }
                     ResponseSlot::Pending(receiver) => Receiver::Read(receiver, span),
                     // A dropped callback responds, so this one was leaked.
-                    ResponseSlot::Empty => Receiver::Answered(Box::default(), self.now_ns()),
+                    ResponseSlot::Empty => Receiver::immediate(Answer::default(), self.now_ns()),
                 }
             }
             RequestBody::Write(_) | RequestBody::Transfer(_) | RequestBody::Admin(_) => {

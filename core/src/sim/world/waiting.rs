@@ -10,7 +10,7 @@ use tokio::task::unconstrained;
 
 use crate::error::Error;
 use crate::ids::RegionId;
-use crate::raft_kv::record::record_write;
+use crate::raft_kv::record::{record_error, record_write};
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, WriteResponse};
 use crate::sim::clock::TrueTime;
 use crate::sim::disk::DiskSnapshot;
@@ -22,8 +22,8 @@ use crate::trace::context::Tracer;
 pub(in crate::sim) enum Receiver {
     /// A pending read, with its span, which stays open until the response arrives.
     Read(oneshot::Receiver<ReadResponse<DiskSnapshot>>, tracing::Span),
-    /// A read served locally. Its caller has the response from this time on.
-    Answered(Box<Answer>, u64),
+    /// A read served locally, with its span. Its caller has the response from this time on.
+    Answered(Box<Answer>, u64, tracing::Span),
     /// A pending write or admin command, with its span.
     Write(oneshot::Receiver<WriteResponse>, tracing::Span),
 }
@@ -110,7 +110,7 @@ impl Waiting {
         match &mut receiver {
             Receiver::Read(channel, _) => self.watch(channel),
             Receiver::Write(channel, _) => self.watch(channel),
-            Receiver::Answered(_, at_ns) => {
+            Receiver::Answered(_, at_ns, _) => {
                 lock(&self.due).insert((*at_ns, self.added));
             }
         }
@@ -142,6 +142,26 @@ impl Waiting {
         lock(&self.due).range((now_ns + 1, 0)..).map(|(at_ns, _)| *at_ns).collect()
     }
 
+    /// Replaces each response that is not due yet by the error that `error_of` returns, if any.
+    pub(in crate::sim) fn fail_unsent(&mut self, error_of: impl Fn(OpId) -> Option<Error>) {
+        let now_ns = self.time.now_ns();
+        let mut due = lock(&self.due);
+        let unsent = Vec::from_iter(due.range((now_ns + 1, 0)..).copied());
+
+        for (at_ns, sequence) in unsent {
+            let Some((op, receiver)) = self.pending.get_mut(&sequence) else { continue };
+            let Some(error) = error_of(*op) else { continue };
+            let (Receiver::Read(_, span) | Receiver::Write(_, span) | Receiver::Answered(.., span)) =
+                &*receiver;
+            span.in_scope(|| record_error(span, &error));
+
+            let answer = Answer { result: Err(error), ..Answer::default() };
+            *receiver = Receiver::immediate(answer, now_ns);
+            due.remove(&(at_ns, sequence));
+            due.insert((now_ns, sequence));
+        }
+    }
+
     /// Takes the responses that are due, the oldest request first.
     pub(in crate::sim) fn take_due(&mut self, tracer: &Tracer) -> Vec<(OpId, Response)> {
         let (now_ns, mut sequences) = (self.time.now_ns(), Vec::new());
@@ -159,9 +179,14 @@ impl Waiting {
 }
 
 impl Receiver {
+    /// A response at `at_ns` that has no open span.
+    pub(in crate::sim) fn immediate(answer: Answer, at_ns: u64) -> Receiver {
+        Receiver::Answered(Box::new(answer), at_ns, tracing::Span::none())
+    }
+
     fn into_response(self, tracer: &Tracer) -> Response {
         let response = match self {
-            Receiver::Answered(answer, _) => Ok(Response::Recorded(answer)),
+            Receiver::Answered(answer, ..) => Ok(Response::Recorded(answer)),
             Receiver::Read(mut channel, span) => {
                 channel.try_recv().map(|response| Response::Read(Box::new(response), span))
             }

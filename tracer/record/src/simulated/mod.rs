@@ -22,6 +22,7 @@
 //! [`context_of`], [`link`] and [`follow`] correspond to the methods of [`TraceContext`] for real
 //! recordings.
 
+mod exporter;
 mod fields;
 mod spans;
 
@@ -125,6 +126,17 @@ pub fn follow(span: &tracing::Span, from: TraceContext, kind: &'static str) {
     with_recording(span, |recording, id| recording.spans().follow(id, from, kind));
 }
 
+/// Makes the recorder of this thread lose what a killed process of `store` loses: its open spans, and those
+/// that it has not exported. The spans of its clients survive.
+#[doc(hidden)]
+pub fn crash(store: u64) {
+    dispatcher::get_default(|dispatch| {
+        if let Some(recording) = dispatch.downcast_ref::<Recording>() {
+            recording.spans().crash(store, recording.time.now_ns());
+        }
+    });
+}
+
 fn with_recording<T>(span: &tracing::Span, act: impl FnOnce(&Recording, &Id) -> T) -> Option<T> {
     span.with_subscriber(|(id, dispatch)| {
         dispatch.downcast_ref::<Recording>().map(|recording| act(recording, id))
@@ -190,9 +202,10 @@ impl Subscriber for Recording {
     }
 
     fn try_close(&self, id: Id) -> bool {
-        let is_closed = self.spans().drop_handle(&id, self.time.now_ns());
+        let now_ns = self.time.now_ns();
+        let is_closed = self.spans().drop_handle(&id, now_ns);
         if let Some(stream) = &*self.stream()
-            && let Some(batch) = self.spans().take_batch(&stream.service)
+            && let Some(batch) = self.spans().take_batch(&stream.service, now_ns)
         {
             let _ = stream.batches.send(batch);
         }

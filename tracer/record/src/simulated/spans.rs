@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use tracing::span::{Attributes, Id, Record};
-use tracing::{Event, Metadata};
+use tracing::{Event, Level, Metadata};
 use tracing_core::span::Current;
 
+use super::exporter::Exporter;
 use super::fields::Fields;
 use crate::context::{SAMPLED, TraceContext};
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND, SERVICE_NAME};
@@ -23,6 +24,13 @@ const FIRST_STATE_TRACE: u64 = 0xf000_0000;
 /// The size of a batch, in spans: the default of the OpenTelemetry Collector's batch processor.
 const BATCH_SPANS: usize = 8_192;
 
+/// The spans that the client of a store records: the simulator's own, a request, and its retries.
+const CLIENT_SPANS: [&str; 5] =
+    ["operation", "async_snapshot", "async_write", "raft.retry", "raft.attempt"];
+
+/// The values of `reject.reason` that only repeat what kind of read the client has asked for.
+const REQUESTED_REJECTS: [&str; 2] = ["read_quorum", "replica_read"];
+
 /// All recorded spans. A span's id is its one-based sequence number.
 #[derive(Debug, Default)]
 pub(super) struct Spans {
@@ -33,8 +41,10 @@ pub(super) struct Spans {
     states: u64,
     /// The spans that were not taken, by their id.
     slots: BTreeMap<u64, Box<Slot>>,
-    /// The number of those that have no handle left.
+    /// The number of spans that have lost their last handle since the last batch.
     closed: usize,
+    /// The exporter of each store, by store ID.
+    exporters: BTreeMap<u64, Exporter>,
     /// The stack of entered spans, innermost last.
     entered: Vec<Id>,
 }
@@ -45,6 +55,33 @@ struct Slot {
     span: Span,
     handles: usize,
     was_entered: bool,
+    /// The store that it ran on or was addressed to: its own `raft.store_id`, or its parent's.
+    store: Option<u64>,
+    /// The number of attributes that it began with.
+    initial_attributes: usize,
+    /// The batch of that store's exporter, once a span of the store has closed.
+    batch: Option<u64>,
+}
+
+impl Slot {
+    fn is_of_client(&self) -> bool {
+        CLIENT_SPANS.contains(&self.metadata.name())
+    }
+
+    /// Removes what a store has noted on the open span of a client, and would have sent with its response.
+    fn forget_response(&mut self, now_ns: u64) {
+        let noted = self.span.attributes.split_off(self.initial_attributes);
+        let requested = noted.into_iter().filter(|attribute| {
+            matches!(&attribute.value, Value::Str(reason) if REQUESTED_REJECTS.contains(&&**reason))
+                && &*attribute.key == "reject.reason"
+        });
+        self.span.attributes.extend(requested);
+        self.span.events.clear();
+        self.span.links.clear();
+
+        // The clock of a thread in a slow engine read runs ahead of the simulation.
+        self.span.end_ns = self.span.end_ns.min(now_ns).max(self.span.start_ns);
+    }
 }
 
 impl Spans {
@@ -59,6 +96,7 @@ impl Spans {
             None if attributes.is_contextual() => self.entered.last().cloned(),
             None => None,
         };
+        let parent_store = parent.as_ref().and_then(|id| self.slot(id)?.store);
         let parent = parent.and_then(|id| self.context_of(&id));
         let trace_id = match &parent {
             Some(parent) => parent.trace_id,
@@ -100,8 +138,17 @@ impl Spans {
             dropped_links: 0,
             status: Status::Unset,
         };
-        self.slots
-            .insert(number, Box::new(Slot { metadata, span, handles: 1, was_entered: false }));
+        let own_store = span.attribute("raft.store_id").and_then(Value::as_int);
+        let slot = Slot {
+            metadata,
+            handles: 1,
+            was_entered: false,
+            store: own_store.map(i64::cast_unsigned).or(parent_store),
+            initial_attributes: span.attributes.len(),
+            batch: None,
+            span,
+        };
+        self.slots.insert(number, Box::new(slot));
         Id::from_u64(number)
     }
 
@@ -157,15 +204,41 @@ impl Spans {
     /// Drops a handle and returns whether it was the last, which ends a span that was never
     /// entered.
     pub(super) fn drop_handle(&mut self, id: &Id, now_ns: u64) -> bool {
-        let Some(slot) = self.slot(id) else { return false };
+        let Some(slot) = self.slots.get_mut(&id.into_u64()) else { return false };
         slot.handles = slot.handles.saturating_sub(1);
-        if slot.handles == 0 && !slot.was_entered {
-            slot.span.end_ns = slot.span.end_ns.max(now_ns);
+        if slot.handles > 0 {
+            return false;
         }
 
-        let is_closed = slot.handles == 0;
-        self.closed += usize::from(is_closed);
-        is_closed
+        if !slot.was_entered {
+            slot.span.end_ns = slot.span.end_ns.max(now_ns);
+        }
+        if let Some(store) = slot.store.filter(|_| !slot.is_of_client()) {
+            let exporter = self.exporters.entry(store).or_insert_with(|| Exporter::new(store));
+            slot.batch = Some(exporter.accept(*slot.metadata.level() > Level::INFO, now_ns));
+        }
+        self.closed += 1;
+        true
+    }
+
+    /// Removes the open spans of a store, and those that it has not exported.
+    pub(super) fn crash(&mut self, store: u64, now_ns: u64) {
+        let exporter = self.exporters.entry(store).or_insert_with(|| Exporter::new(store));
+        let lost_batch = exporter.unsent_batch(now_ns);
+        exporter.begin_batch();
+
+        self.slots.retain(|_, slot| {
+            if slot.store != Some(store) {
+                return true;
+            }
+            if !slot.is_of_client() {
+                return slot.batch.is_some_and(|batch| batch < lost_batch);
+            }
+            if slot.handles > 0 {
+                slot.forget_response(now_ns);
+            }
+            true
+        });
     }
 
     pub(super) fn current(&self) -> Current {
@@ -212,18 +285,21 @@ impl Spans {
     }
 
     /// Removes the closed spans, once they fill a batch. It waits until no span is entered, so that a
-    /// batch has the callers of its spans.
-    pub(super) fn take_batch(&mut self, service: &str) -> Option<TraceSet> {
+    /// batch has the callers of its spans. A span stays while a crash of its store could lose it.
+    pub(super) fn take_batch(&mut self, service: &str, now_ns: u64) -> Option<TraceSet> {
         if self.closed < BATCH_SPANS || !self.entered.is_empty() {
             return None;
         }
 
         let mut spans = Vec::with_capacity(std::mem::take(&mut self.closed));
         self.slots.retain(|_, slot| {
-            if slot.handles == 0 {
-                spans.push(std::mem::take(&mut slot.span));
+            let exporter = slot.store.and_then(|store| self.exporters.get_mut(&store));
+            let is_unsent = exporter.is_some_and(|it| slot.batch == Some(it.unsent_batch(now_ns)));
+            if slot.handles > 0 || is_unsent {
+                return true;
             }
-            slot.handles > 0
+            spans.push(std::mem::take(&mut slot.span));
+            false
         });
         Some(trace_set(service, spans))
     }

@@ -82,8 +82,10 @@ impl World {
         }
     }
 
-    /// Powers a node off, losing some or all unsynced writes.
+    /// Powers a node off, losing some or all unsynced writes, and the spans that it has not exported.
     pub fn crash(&mut self, node: u64) {
+        self.config.tracer.on_crash(node);
+        self.lose_unsent_responses(node);
         self.crash_node(node);
     }
 
