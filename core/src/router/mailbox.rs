@@ -8,6 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::mpsc;
 
+use crate::clock::{ClockHandle, Instant};
 use crate::error::Error;
 use crate::ids::RegionId;
 use crate::router::message::PeerMsg;
@@ -42,6 +43,8 @@ struct Queue<S> {
     /// The region's mailbox, which a Raft thread empties in each poll round.
     messages: VecDeque<PeerMsg<S>>,
     commands: usize,
+    /// Since when `messages` has not been empty. Meaningless while it is.
+    filled_at: Instant,
     /// The region is in its poller's queue, or being polled.
     scheduled: bool,
     closed: bool,
@@ -55,6 +58,7 @@ pub(crate) struct Mailbox<S> {
     /// The pollers' run queue. It holds each region at most once, so its length is bounded by the
     /// number of regions.
     scheduler: mpsc::UnboundedSender<Scheduled>,
+    clock: ClockHandle,
 }
 
 impl<S> Mailbox<S> {
@@ -62,10 +66,16 @@ impl<S> Mailbox<S> {
         region: RegionId,
         command_capacity: usize,
         scheduler: mpsc::UnboundedSender<Scheduled>,
+        clock: ClockHandle,
     ) -> Self {
-        let queue =
-            Queue { messages: VecDeque::new(), commands: 0, scheduled: false, closed: false };
-        Mailbox { region, command_capacity, queue: Mutex::new(queue), scheduler }
+        let queue = Queue {
+            messages: VecDeque::new(),
+            commands: 0,
+            filled_at: Instant::default(),
+            scheduled: false,
+            closed: false,
+        };
+        Mailbox { region, command_capacity, queue: Mutex::new(queue), scheduler, clock }
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue<S>> {
@@ -93,6 +103,9 @@ impl<S> Mailbox<S> {
         {
             return Err(TrySendError::Full(message));
         }
+        if queue.messages.is_empty() {
+            queue.filled_at = self.clock.0.monotonic_raw_now();
+        }
         queue.messages.push_back(message);
         if !queue.scheduled {
             queue.scheduled = true;
@@ -100,6 +113,12 @@ impl<S> Mailbox<S> {
             let _ = self.scheduler.send(Scheduled::Region(self.region));
         }
         Ok(())
+    }
+
+    /// Since when messages have waited here without a break; `None` if it is empty.
+    pub(crate) fn waiting_since(&self) -> Option<Instant> {
+        let queue = self.lock();
+        (!queue.messages.is_empty()).then_some(queue.filled_at)
     }
 
     /// Moves up to `max` messages into `into`, in FIFO order.
@@ -160,7 +179,7 @@ impl<S> Mailbox<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::Instant;
+    use crate::clock::ManualClock;
     use crate::request::callback::Callback;
     use crate::request::callback::RaftCommand;
     use crate::request::{Body, RaftCmdRequest, ReadCommand, RequestHeader};
@@ -176,10 +195,14 @@ mod tests {
         (PeerMsg::RaftCommand(Box::new(command)), receiver)
     }
 
+    fn clock() -> ClockHandle {
+        ClockHandle(std::sync::Arc::new(ManualClock::new(Instant::default())))
+    }
+
     #[test]
     fn full_mailbox_accepts_ticks() {
         let (scheduler, _pollers) = mpsc::unbounded_channel();
-        let mailbox = Mailbox::new(RegionId(1), 2, scheduler);
+        let mailbox = Mailbox::new(RegionId(1), 2, scheduler, clock());
         let mut receivers = Vec::new();
         for _ in 0..2 {
             let (message, receiver) = command();
@@ -199,7 +222,7 @@ mod tests {
     #[test]
     fn a_region_is_scheduled_once_until_released() {
         let (scheduler, mut pollers) = mpsc::unbounded_channel();
-        let mailbox: Mailbox<()> = Mailbox::new(RegionId(9), 2, scheduler);
+        let mailbox: Mailbox<()> = Mailbox::new(RegionId(9), 2, scheduler, clock());
         mailbox.try_send(PeerMsg::Tick).unwrap();
         mailbox.try_send(PeerMsg::Tick).unwrap();
         assert_eq!(pollers.try_recv().ok(), Some(Scheduled::Region(RegionId(9))));
@@ -222,7 +245,7 @@ mod tests {
     #[test]
     fn close_fails_queued_commands() {
         let (scheduler, _pollers) = mpsc::unbounded_channel();
-        let mailbox = Mailbox::new(RegionId(1), 2, scheduler);
+        let mailbox = Mailbox::new(RegionId(1), 2, scheduler, clock());
         let (message, mut receiver) = command();
         mailbox.try_send(message).unwrap();
         mailbox.close();

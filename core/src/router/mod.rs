@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use tokio::sync::mpsc;
 
+use crate::clock::Instant;
 use crate::ids::RegionId;
 use crate::request::callback::RaftCommand;
 use crate::router::mailbox::{Mailbox, Scheduled, TrySendError};
@@ -101,6 +102,12 @@ impl<S> Router<S> {
 
     pub(crate) fn regions(&self) -> Vec<RegionId> {
         self.normals.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
+    }
+
+    /// Since when a message has waited in any mailbox.
+    pub(crate) fn waiting_since(&self) -> Option<Instant> {
+        let normals = self.normals.read().unwrap_or_else(PoisonError::into_inner);
+        normals.values().filter_map(|mailbox| mailbox.waiting_since()).min()
     }
 
     /// One router serves all regions of the store. This sends a command, with the spans that the

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::mpsc;
 
 use crate::apply::ApplyTask;
+use crate::clock::ClockHandle;
 use crate::engine::{Durability, Engine};
 use crate::error::Error;
 use crate::ids::RegionId;
@@ -119,11 +120,12 @@ impl<E: Engine> Poller<E> {
         messages: &mut Vec<PeerMsg<E::Snapshot>>,
     ) -> Result<(), Error> {
         let Poller { ctx, fsms, router, wake, transport, apply, pd, disk_delay, .. } = self;
-        let mailbox_capacity = ctx.config.mailbox_capacity;
+        let waiting_since = polled.iter().filter_map(|it| it.mailbox.waiting_since()).min();
+        let (mailbox_capacity, clock) = (ctx.config.mailbox_capacity, ctx.clock.clone());
         let mut store =
-            Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity };
+            Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity, clock };
         ctx.now = ctx.monotonic_raw_now();
-        ctx.watchdog.on_running(ctx.now);
+        ctx.watchdog.on_running(waiting_since, ctx.now);
         create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;
         for region in store.polled.iter_mut() {
             let work = Work::Region(region.fsm.peer.region_id());
@@ -156,6 +158,7 @@ struct Shared<'a, 'b, E: Engine> {
     apply: &'a [mpsc::UnboundedSender<ApplyTask>],
     pd: &'a Pd,
     mailbox_capacity: usize,
+    clock: ClockHandle,
 }
 
 impl<E: Engine> Polled<E> for Shared<'_, '_, E> {
@@ -208,7 +211,8 @@ impl<E: Engine> EffectSink<E> for Shared<'_, '_, E> {
         if let Some(fsm) = replace(resident)? {
             self.router.unregister(region);
             fsms.insert(region, Arc::new(Mutex::new(fsm)));
-            let mailbox = Mailbox::new(region, self.mailbox_capacity, self.wake.clone());
+            let mailbox =
+                Mailbox::new(region, self.mailbox_capacity, self.wake.clone(), self.clock.clone());
             self.router.register(region, Arc::new(mailbox));
         }
         Ok(true)

@@ -272,7 +272,7 @@ impl Starting {
             let Some(fsm) = fsm else { continue };
             fsms.insert(region, Arc::new(Mutex::new(fsm)));
             let capacity = self.config.mailbox_capacity;
-            let mailbox = Mailbox::new(region, capacity, self.scheduler.clone());
+            let mailbox = Mailbox::new(region, capacity, self.scheduler.clone(), ctx.clock.clone());
             self.router.register(region, Arc::new(mailbox));
         }
         Ok(Arc::new(RwLock::new(fsms)))
@@ -375,7 +375,11 @@ impl Starting {
                     return watchdog.stop();
                 }
                 let regions = router.regions();
-                watchdog.on_tick(!regions.is_empty(), clock.monotonic_raw_now());
+                watchdog.on_tick(
+                    !regions.is_empty(),
+                    router.waiting_since(),
+                    clock.monotonic_raw_now(),
+                );
                 for region in regions {
                     router.post(region, PeerMsg::Tick);
                 }

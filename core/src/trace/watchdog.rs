@@ -2,6 +2,8 @@
 //!
 //! The threads say when their work begins and ends. The store's ticker looks at what is still in
 //! progress, so that a thread which never returns is recorded too.
+//!
+//! A stall lasts while a message waits in a mailbox and no Raft thread works.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -29,10 +31,21 @@ struct Threads {
     work: Vec<Ongoing>,
     /// The stall that begins unless a Raft thread runs first.
     stall: Option<Ongoing>,
+    /// When a Raft thread was last seen running.
+    last_ran: Instant,
     /// When each unfinished apply task was scheduled, the oldest first.
     apply_tasks: VecDeque<Instant>,
     /// The period in which the oldest of them has been overdue.
     apply: Option<Ongoing>,
+}
+
+impl Threads {
+    /// Dates the stall back to when work began to wait, but not into the time that a thread ran.
+    fn note_waiting(&mut self, since: Instant) {
+        if let Some(stall) = &mut self.stall {
+            stall.since = stall.since.min(since.max(self.last_ran));
+        }
+    }
 }
 
 impl Watchdog {
@@ -47,9 +60,11 @@ impl Watchdog {
         self.threads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a Raft thread runs, which ends any stall.
-    pub(crate) fn on_running(&self, now: Instant) {
-        self.end_stall(&mut self.lock(), now);
+    /// Notes that a Raft thread runs, which ends any stall. Its messages wait since `waiting_since`.
+    pub(crate) fn on_running(&self, waiting_since: Option<Instant>, now: Instant) {
+        let mut threads = self.lock();
+        threads.note_waiting(waiting_since.unwrap_or(now));
+        self.end_stall(&mut threads, now);
     }
 
     /// Notes that a Raft thread begins an fsync, or the poll of a region.
@@ -73,6 +88,7 @@ impl Watchdog {
         if let Some(mut stall) = threads.stall.take() {
             stall.record_from(SLOW, now);
         }
+        threads.last_ran = now;
 
         // A pause of the whole process stops the ticker too, so one missed tick begins a stall.
         if threads.work.is_empty() {
@@ -104,8 +120,9 @@ impl Watchdog {
         }
     }
 
-    /// Records what is overdue. The ticker calls it just before it ticks the store's regions.
-    pub(crate) fn on_tick(&self, has_regions: bool, now: Instant) {
+    /// Records what is overdue. The ticker calls it just before it ticks the store's regions, whose
+    /// messages wait since `waiting_since`.
+    pub(crate) fn on_tick(&self, has_regions: bool, waiting_since: Option<Instant>, now: Instant) {
         let mut threads = self.lock();
         for work in &mut threads.work {
             work.record_from(SLOW, now);
@@ -116,8 +133,8 @@ impl Watchdog {
         if !has_regions {
             threads.stall = None;
         }
+        threads.note_waiting(waiting_since.unwrap_or(now));
         if let Some(stall) = &mut threads.stall {
-            stall.since = stall.since.min(now);
             stall.record_from(SLOW, now);
         }
     }

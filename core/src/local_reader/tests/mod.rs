@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::*;
-use crate::clock::ManualClock;
+use crate::clock::{ClockHandle, ManualClock};
 use crate::engine::{
     Durability, EngineError, Family, MemoryEngine, MemorySnapshot, Visit, WriteBatch,
 };
@@ -114,7 +114,8 @@ impl World {
         watched.clock.advance(Duration::from_nanos(100));
         let (meta, router) = (StoreMeta::default(), Router::new());
         let (scheduler, scheduled) = mpsc::unbounded_channel();
-        let mailbox = Arc::new(Mailbox::new(REGION, 2, scheduler));
+        let clock = ClockHandle(Arc::new(watched.clock.clone()));
+        let mailbox = Arc::new(Mailbox::new(REGION, 2, scheduler, clock));
         router.register(REGION, Arc::clone(&mailbox));
         let context = ReadContext {
             clock: Arc::new(watched.clone()),

@@ -348,11 +348,9 @@ impl World {
         if let (Some(running), Some(_)) = (&node.running, next) {
             running.ctx.disk_space.sample(&node.disk, self.core.disk_reserve_bytes);
             let regions = running.router.regions();
-
-            // The watchdog has seen the end of those reads already, and would take the thread for stalled.
-            if now_ns >= running.reads_until_ns {
-                running.ctx.watchdog.on_tick(!regions.is_empty(), running.ctx.monotonic_raw_now());
-            }
+            let (waiting_since, now) =
+                (running.router.waiting_since(), running.ctx.monotonic_raw_now());
+            running.ctx.watchdog.on_tick(!regions.is_empty(), waiting_since, now);
             for region in regions {
                 running.router.post(region, PeerMsg::Tick);
             }

@@ -186,7 +186,8 @@ impl Node {
             let Some(fsm) = load_peer(&ctx, &state, seed)? else { continue };
             applied.insert(region, fsm.peer.storage().applied_index());
             fsms.insert(region, fsm);
-            let mailbox = Mailbox::new(region, config.mailbox_capacity, scheduler.clone());
+            let mailbox =
+                Mailbox::new(region, config.mailbox_capacity, scheduler.clone(), ctx.clock.clone());
             router.register(region, Arc::new(mailbox));
         }
         let handles = self.handles(&ctx, &router, handles);

@@ -9,6 +9,7 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 
 use crate::apply::ApplyTask;
+use crate::clock::ClockHandle;
 use crate::engine::{Durability, Engine};
 use crate::error::Error;
 use crate::ids::RegionId;
@@ -44,6 +45,7 @@ struct Simulated<'a> {
     router: &'a Router<DiskSnapshot>,
     scheduler: &'a tokio::sync::mpsc::UnboundedSender<Scheduled>,
     mailbox_capacity: usize,
+    clock: ClockHandle,
     network: &'a mut Network,
     rng: &'a mut SmallRng,
     queue: &'a mut EventQueue,
@@ -131,7 +133,12 @@ impl EffectSink<Disk> for Simulated<'_> {
             self.router.unregister(region);
             self.applied.insert(region, fsm.peer.storage().applied_index());
             self.fsms.insert(region, fsm);
-            let mailbox = Mailbox::new(region, self.mailbox_capacity, self.scheduler.clone());
+            let mailbox = Mailbox::new(
+                region,
+                self.mailbox_capacity,
+                self.scheduler.clone(),
+                self.clock.clone(),
+            );
             self.router.register(region, Arc::new(mailbox));
         }
         Ok(true)
@@ -170,7 +177,7 @@ impl World {
             return;
         }
         running.ctx.now = running.ctx.monotonic_raw_now();
-        running.ctx.watchdog.on_running(running.ctx.now);
+        running.ctx.watchdog.on_running(running.router.waiting_since(), running.ctx.now);
         running.polled.clear();
         running.round = Round::default();
         let unknown = running.router.take_unknown();
@@ -248,8 +255,14 @@ impl World {
     pub(in crate::sim) fn persisted(&mut self, node: u64) {
         let is_paused = self.node(node).paused_raft > 0;
         let Some(running) = &mut self.node_mut(node).running else { return };
-        if let Some(since) = running.held_since.take() {
-            running.ctx.end_work(Work::Disk, since);
+        match running.held_since.take() {
+            Some(since) => running.ctx.end_work(Work::Disk, since),
+            // The write has completed during a pause, which is over.
+            None if !is_paused => {
+                let now = running.ctx.monotonic_raw_now();
+                running.ctx.watchdog.on_running(running.router.waiting_since(), now);
+            }
+            None => {}
         }
         if is_paused {
             running.stage = PollStage::PersistedWhilePaused;
@@ -301,6 +314,7 @@ impl World {
             router,
             scheduler,
             mailbox_capacity: ctx.config.mailbox_capacity,
+            clock: ctx.clock.clone(),
             network,
             rng,
             queue,
