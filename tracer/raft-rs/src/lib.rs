@@ -66,6 +66,7 @@
 mod apply;
 mod envelope;
 mod group_facts;
+mod local_stores;
 mod node;
 mod quorum;
 mod read;

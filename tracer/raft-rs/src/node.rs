@@ -19,6 +19,7 @@ use crate::apply::ApplyTracer;
 use crate::attribute;
 use crate::envelope::{Envelope, is_heartbeat, is_of_write, request_context};
 use crate::group_facts::{GroupFacts, Observed, election_reason};
+use crate::local_stores::Registration;
 use crate::quorum::{Leader, Quorum, ReadRound, rounds_completed_by};
 use crate::read::{ContextPrefix, ReadAttempt};
 use crate::stall::{self, StallDetector};
@@ -52,6 +53,7 @@ pub struct TracedNode<T: Storage> {
     /// The index of the snapshot that the host is installing.
     snapshot_index: Option<u64>,
     recorder: Option<FlightRecorder>,
+    _registration: Registration,
 }
 
 /// A read in flight.
@@ -71,6 +73,7 @@ impl<T: Storage> TracedNode<T> {
     pub fn new(node: RawNode<T>) -> Self {
         TracedNode {
             epoch: (node.raft.term, node.raft.leader_id),
+            _registration: Registration::new(attribute(node.raft.id)),
             node,
             group_id: None,
             store_ids: None,
@@ -101,6 +104,7 @@ impl<T: Storage> TracedNode<T> {
     #[must_use]
     pub fn with_store_ids(mut self, store_of: impl Fn(u64) -> u64 + Send + Sync + 'static) -> Self {
         self.store_ids = Some(Box::new(store_of));
+        self._registration = Registration::new(self.store_id());
         self
     }
 
@@ -171,7 +175,8 @@ impl<T: Storage> TracedNode<T> {
     pub fn read_index(&mut self, rctx: Vec<u8>, attempt: ReadAttempt) {
         let now = self.enter();
         self.fail_on_election();
-        self.record_dequeued(&attempt.span, now.saturating_duration_since(attempt.started));
+        let queued = now.saturating_duration_since(attempt.started);
+        self.record_dequeued(&attempt.span, attempt.store, queued);
         let raft = &self.node.raft;
         let is_leader = raft.state == StateRole::Leader;
         // raft-rs silently drops the request in the first two cases.
@@ -204,7 +209,8 @@ impl<T: Storage> TracedNode<T> {
     ) -> raft::Result<()> {
         let now = self.enter();
         self.fail_on_election();
-        self.record_dequeued(&attempt.span, now.saturating_duration_since(attempt.started));
+        let queued = now.saturating_duration_since(attempt.started);
+        self.record_dequeued(&attempt.span, attempt.store, queued);
 
         let is_forwarded = self.node.raft.state != StateRole::Leader && !attempt.span.is_disabled();
         let key = if is_forwarded { self.key(&data) } else { 0 };
@@ -423,12 +429,13 @@ impl<T: Storage> TracedNode<T> {
         now
     }
 
-    /// Records the node and the queue wait on the span of an attempt.
-    fn record_dequeued(&self, span: &Span, queued: Duration) {
+    /// Records the node and the queue wait on the span of an attempt, which began with `known_store`.
+    fn record_dequeued(&self, span: &Span, known_store: Option<i64>, queued: Duration) {
         let is_leader = self.node.raft.state == StateRole::Leader;
         tracing::record_all!(
             span,
-            raft.store_id = self.store_id(),
+            // Some subscribers would keep a repeated attribute twice.
+            raft.store_id = Some(self.store_id()).filter(|store| Some(*store) != known_store),
             raft.region_id = self.group_id,
             raft.role = if is_leader { "leader" } else { "follower" },
             wait.mailbox_ns = attribute(queued.as_nanos()),

@@ -7,12 +7,16 @@ use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
+use crate::local_stores::only_store;
+
 /// One ReadIndex attempt that a request handler passes to the Raft loop.
 #[derive(Debug)]
 pub struct ReadAttempt {
     /// The enclosing span, which becomes the parent of an apply wait.
     pub(crate) read: Span,
     pub(crate) span: Span,
+    /// The `raft.store_id` that `span` began with.
+    pub(crate) store: Option<i64>,
     pub(crate) started: Instant,
 }
 
@@ -22,9 +26,10 @@ impl ReadAttempt {
     ///
     /// `raft.read` ends at its last exit. If a callback responds, enter that span there again.
     pub fn start() -> ReadAttempt {
+        let store = only_store();
         let span = info_span!(
             "raft.read_index",
-            raft.store_id = Empty,
+            raft.store_id = store,
             raft.region_id = Empty,
             raft.role = Empty,
             wait.mailbox_ns = Empty,
@@ -34,13 +39,13 @@ impl ReadAttempt {
             quorum.missing = Empty,
             "error.type" = Empty,
         );
-        ReadAttempt { read: current_span(), span, started: Instant::now() }
+        ReadAttempt { read: current_span(), span, store, started: Instant::now() }
     }
 
     /// Returns an attempt that records nothing on any node, for a store that traces only a sample of
     /// its reads.
     pub fn untraced() -> ReadAttempt {
-        ReadAttempt { read: Span::none(), span: Span::none(), started: Instant::now() }
+        ReadAttempt { read: Span::none(), span: Span::none(), store: None, started: Instant::now() }
     }
 
     /// Like [`start`](Self::start), for a node [with a clock](crate::TracedNode::with_clock) that

@@ -16,6 +16,7 @@ use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
 use crate::envelope::Envelope;
+use crate::local_stores::only_store;
 use crate::quorum::{Leader, Quorum};
 
 /// Maximum number of traced proposals, and of traced appends without a response.
@@ -27,6 +28,8 @@ pub struct WriteAttempt {
     /// The enclosing span, which becomes the parent of the apply wait.
     write: Span,
     pub(crate) span: Span,
+    /// The `raft.store_id` that `span` began with.
+    pub(crate) store: Option<i64>,
     pub(crate) started: Instant,
 }
 
@@ -35,9 +38,10 @@ impl WriteAttempt {
     ///
     /// `raft.write` ends at its last exit. If a callback responds, enter that span there again.
     pub fn start() -> WriteAttempt {
+        let store = only_store();
         let span = info_span!(
             "raft.commit",
-            raft.store_id = Empty,
+            raft.store_id = store,
             raft.region_id = Empty,
             raft.role = Empty,
             wait.mailbox_ns = Empty,
@@ -47,7 +51,7 @@ impl WriteAttempt {
             quorum.missing = Empty,
             "error.type" = Empty,
         );
-        WriteAttempt { write: current_span(), span, started: Instant::now() }
+        WriteAttempt { write: current_span(), span, store, started: Instant::now() }
     }
 
     /// Like [`start`](Self::start), for a node [with a clock](crate::TracedNode::with_clock) that
