@@ -22,6 +22,8 @@ mod script_diagram;
 mod script_files;
 mod scripted;
 mod search;
+#[cfg(test)]
+mod span_tests;
 mod summary;
 mod violation;
 

@@ -6,6 +6,7 @@ mod differential;
 mod group;
 mod guide;
 mod multi_raft;
+mod quorums;
 mod writes;
 
 #[rustfmt::skip]
