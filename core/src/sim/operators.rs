@@ -284,8 +284,8 @@ impl<'a> Operator<'a> {
             OperatorAction::PauseRaft => self.pause_thread(Part::Raft, node),
             OperatorAction::StallDisk => {
                 let extra = Duration::from_millis(self.rng.random_range(5..150));
-                let none = Command::StallDisk { node, extra: Duration::ZERO };
-                self.inject(node, Command::StallDisk { node, extra }, none);
+                let none = Command::StallDisk { nodes: vec![node], extra: Duration::ZERO };
+                self.inject(node, Command::StallDisk { nodes: vec![node], extra }, none);
             }
             OperatorAction::Crash => {
                 let nodes = vec![node];

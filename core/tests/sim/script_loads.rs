@@ -126,3 +126,26 @@ fn a_key_and_a_value_may_still_begin_like_a_comment() {
     let played = run("write n1 #k #1 # a comment;read n1 #k");
     assert!(played.text.ends_with("-> #1, by lease_local\n"), "{}", played.text);
 }
+
+#[test]
+fn a_node_fault_on_a_list_of_nodes_is_that_fault_on_each() {
+    let outcome = |faults: &str| {
+        let load = "write n1 k b;read n2 k replica;read n3 k replica;run 300ms";
+        run(&format!("{faults};{load}")).world.unwrap().trace_hash()
+    };
+
+    for fault in [
+        "stall disk _ 20ms",
+        "slow apply _ 20ms",
+        "disk _ full",
+        "burden _ blocks 30 100us",
+        "clock _ rate 1%",
+    ] {
+        let on = |lists: &[&str]| {
+            outcome(&Vec::from_iter(lists.iter().map(|list| fault.replace('_', list))).join(";"))
+        };
+        assert_eq!(on(&["n2,n3"]), on(&["n2", "n3"]), "{fault}");
+        assert_eq!(on(&["*"]), on(&["n1", "n2", "n3"]), "{fault}");
+        assert_ne!(on(&["n2,n3"]), on(&["n2"]), "{fault}");
+    }
+}

@@ -53,16 +53,16 @@ pub(in crate::sim) enum Command {
     Restart { nodes: Vec<u64> },
     /// Rewrites the data of crashed nodes as version 0.1.0 would have left it.
     Downgrade { nodes: Vec<u64> },
-    /// Sets a node's free disk space.
-    SetRoom { node: u64, room: Room },
-    /// Adds latency to a node's fsyncs.
-    StallDisk { node: u64, extra: Duration },
-    /// Adds latency to each apply task of a node.
-    StallApply { node: u64, extra: Duration },
-    /// Sets or clears a slowdown on a node.
-    Burden { node: u64, burden: Burden },
+    /// Sets the free disk space of nodes.
+    SetRoom { nodes: Vec<u64>, room: Room },
+    /// Adds latency to the fsyncs of nodes.
+    StallDisk { nodes: Vec<u64>, extra: Duration },
+    /// Adds latency to each apply task of nodes.
+    StallApply { nodes: Vec<u64>, extra: Duration },
+    /// Sets or clears a slowdown on nodes.
+    Burden { nodes: Vec<u64>, burden: Burden },
     /// Injects a clock fault.
-    SetClock { node: u64, change: ClockChange },
+    SetClock { nodes: Vec<u64>, change: ClockChange },
     /// Holds matching messages until they are released.
     Hold { pattern: MessagePattern, edges: Edges },
     /// Delivers held messages.
@@ -93,10 +93,12 @@ impl Command {
         Some(match self.clone() {
             Command::Pause { part, nodes } => Command::Resume { part, nodes },
             Command::Crash { nodes } => Command::Restart { nodes },
-            Command::StallDisk { node, .. } => Command::StallDisk { node, extra: Duration::ZERO },
-            Command::StallApply { node, .. } => Command::StallApply { node, extra: Duration::ZERO },
+            Command::StallDisk { nodes, .. } => Command::StallDisk { nodes, extra: Duration::ZERO },
+            Command::StallApply { nodes, .. } => {
+                Command::StallApply { nodes, extra: Duration::ZERO }
+            }
             Command::Lose { edges, .. } => Command::Lose { edges, percent: 0 },
-            Command::Burden { node, burden } => Command::Burden { node, burden: burden.none() },
+            Command::Burden { nodes, burden } => Command::Burden { nodes, burden: burden.none() },
             Command::Hold { pattern, edges } => Command::Release { pattern, edges },
             Command::Slow { edges, .. } => Command::Slow { edges, extra: Duration::ZERO },
             Command::Cut { edges } => Command::Mend { edges },

@@ -84,18 +84,18 @@ impl Command {
             "restart" => Command::Restart { nodes: known.nodes(words)? },
             "downgrade" => Command::Downgrade { nodes: known.nodes(words)? },
             "disk" => {
-                let node = known.node(words)?;
-                Command::SetRoom { node, room: named(words, "disk state")? }
+                let nodes = known.nodes(words)?;
+                Command::SetRoom { nodes, room: named(words, "disk state")? }
             }
             "stall" => known.stall(words)?,
             "slow" if matches!(words.peek(), Some("disk" | "apply")) => known.stall(words)?,
             "burden" => {
-                let node = known.node(words)?;
-                Command::Burden { node, burden: known.burden(words)? }
+                let nodes = known.nodes(words)?;
+                Command::Burden { nodes, burden: known.burden(words)? }
             }
             "clock" => {
-                let node = known.node(words)?;
-                Command::SetClock { node, change: clock_change(words)? }
+                let nodes = known.nodes(words)?;
+                Command::SetClock { nodes, change: clock_change(words)? }
             }
             "hold" | "release" | "drop" => {
                 let (pattern, edges) = known.messages(words)?;
@@ -221,13 +221,13 @@ impl Known {
         Ok(Edges { from: self.nodes_named(from)?, to: self.nodes_named(to)?, is_two_way })
     }
 
-    /// `disk n1 40ms` or `apply n3 5ms`.
+    /// `disk n1 40ms` or `apply n2,n3 5ms`.
     fn stall(self, words: &mut Words<'_>) -> Result<Command, Mistake> {
         let part = words.one_of("part of a node", &["disk", "apply"])?;
-        let (node, extra) = (self.node(words)?, words.span("the added latency, such as 40ms")?);
+        let (nodes, extra) = (self.nodes(words)?, words.span("the added latency, such as 40ms")?);
         Ok(match part {
-            "disk" => Command::StallDisk { node, extra },
-            _ => Command::StallApply { node, extra },
+            "disk" => Command::StallDisk { nodes, extra },
+            _ => Command::StallApply { nodes, extra },
         })
     }
 

@@ -58,16 +58,16 @@ impl fmt::Display for Command {
             Command::Crash { nodes } => write!(f, "crash {}", Nodes(nodes)),
             Command::Restart { nodes } => write!(f, "restart {}", Nodes(nodes)),
             Command::Downgrade { nodes } => write!(f, "downgrade {}", Nodes(nodes)),
-            Command::SetRoom { node, room } => write!(f, "disk n{node} {}", room.name()),
-            Command::StallDisk { node, extra } => {
-                write!(f, "stall disk n{node} {}", format_duration(*extra))
+            Command::SetRoom { nodes, room } => write!(f, "disk {} {}", Nodes(nodes), room.name()),
+            Command::StallDisk { nodes, extra } => {
+                write!(f, "stall disk {} {}", Nodes(nodes), format_duration(*extra))
             }
-            Command::StallApply { node, extra } => {
-                write!(f, "stall apply n{node} {}", format_duration(*extra))
+            Command::StallApply { nodes, extra } => {
+                write!(f, "stall apply {} {}", Nodes(nodes), format_duration(*extra))
             }
             Command::Lose { edges, percent } => write!(f, "lose {edges} {percent}%"),
-            Command::Burden { node, burden } => write!(f, "burden n{node} {burden}"),
-            Command::SetClock { node, change } => write!(f, "clock n{node} {change}"),
+            Command::Burden { nodes, burden } => write!(f, "burden {} {burden}", Nodes(nodes)),
+            Command::SetClock { nodes, change } => write!(f, "clock {} {change}", Nodes(nodes)),
             Command::Hold { pattern, edges } => write!(f, "hold {} {edges}", Messages(*pattern)),
             Command::Release { pattern, edges } => {
                 write!(f, "release {} {edges}", Messages(*pattern))

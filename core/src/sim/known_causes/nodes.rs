@@ -9,7 +9,7 @@ use crate::sim::known_causes::clients::Kind;
 use crate::sim::known_causes::plan::Plan;
 
 fn burden(plan: &mut Plan<'_>, burden: Burden) {
-    plan.throughout(Command::Burden { node: plan.leader, burden });
+    plan.throughout(Command::Burden { nodes: vec![plan.leader], burden });
 }
 
 pub(super) fn engine_snapshot(plan: &mut Plan<'_>) {
@@ -50,7 +50,7 @@ pub(super) fn disk_sync(plan: &mut Plan<'_>) {
     let nodes = if is_leaders { vec![plan.leader] } else { plan.others(plan.leader) };
     plan.node = nodes[0];
     for node in nodes {
-        plan.throughout(Command::StallDisk { node, extra: plan.strength });
+        plan.throughout(Command::StallDisk { nodes: vec![node], extra: plan.strength });
     }
 }
 

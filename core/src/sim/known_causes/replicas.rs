@@ -23,7 +23,7 @@ pub(super) fn quorum_voter(plan: &mut Plan<'_>) {
     }
     plan.node = voter;
     let burden = Burden::Rounds { region: plan.region.id, each: plan.strength };
-    plan.throughout(Command::Burden { node: voter, burden });
+    plan.throughout(Command::Burden { nodes: vec![voter], burden });
     plan.behaviour(&span, Behaviour::AvoidNode { node: voter });
 }
 

@@ -302,24 +302,26 @@ impl World {
             }
             Fault::DiskStall => {
                 let extra_ns = self.nemesis.rng.random_range(1_000_000..150_000_000);
-                let stall =
-                    |extra_ns| Command::StallDisk { node, extra: Duration::from_nanos(extra_ns) };
+                let stall = |extra_ns| Command::StallDisk {
+                    nodes: vec![node],
+                    extra: Duration::from_nanos(extra_ns),
+                };
                 let description = format!("the disk of n{node} is fast again");
                 (vec![stall(extra_ns)], vec![stall(0)], description)
             }
             Fault::DiskFull => {
                 let room = if self.nemesis.rng.random() { Room::None } else { Room::Low };
-                let free = Command::SetRoom { node, room: Room::Enough };
+                let free = Command::SetRoom { nodes: vec![node], room: Room::Enough };
                 let ends = vec![free, Command::Restart { nodes: nodes() }];
                 let description = format!("n{node} has room on its disk again");
-                (vec![Command::SetRoom { node, room }], ends, description)
+                (vec![Command::SetRoom { nodes: vec![node], room }], ends, description)
             }
             Fault::Lull => {
                 self.lulls += 1;
                 (Vec::new(), Vec::new(), "clients go on".to_owned())
             }
             Fault::ClockFreeze => {
-                let set = |change| vec![Command::SetClock { node, change }];
+                let set = |change| vec![Command::SetClock { nodes: vec![node], change }];
                 let description = format!("the clock of n{node} runs again");
                 (set(ClockChange::Freeze), set(ClockChange::Run), description)
             }
@@ -330,7 +332,7 @@ impl World {
             Fault::ClockStep => {
                 let by_ns = -self.nemesis.rng.random_range(1_000_000..500_000_000);
                 self.execute_random(Command::SetClock {
-                    node,
+                    nodes: vec![node],
                     change: ClockChange::Step { by_ns },
                 });
                 return None;
@@ -394,10 +396,16 @@ impl World {
     fn draw_clock_rate(&mut self, node: u64) {
         let extreme = (self.config.core.allowed_drift * 1e6) as i64;
         let ppm = [-extreme, 0, extreme][self.nemesis.rng.random_range(0..3)];
-        self.execute_random(Command::SetClock { node, change: ClockChange::Rate { ppm } });
+        self.execute_random(Command::SetClock {
+            nodes: vec![node],
+            change: ClockChange::Rate { ppm },
+        });
         // Also step the wall clock, which must not affect any store (rule L4).
         let by_ns = self.nemesis.rng.random_range(-500_000_000..500_000_000);
-        self.execute_random(Command::SetClock { node, change: ClockChange::SetWall { by_ns } });
+        self.execute_random(Command::SetClock {
+            nodes: vec![node],
+            change: ClockChange::SetWall { by_ns },
+        });
     }
 
     fn random_transfer(&mut self, node: u64) {
@@ -498,7 +506,7 @@ impl World {
         active.into_iter().for_each(|number| self.end_fault(number));
         self.heal();
         for node in 1..=self.nodes.len() as u64 {
-            self.execute_random(Command::SetClock { node, change: ClockChange::Run });
+            self.execute_random(Command::SetClock { nodes: vec![node], change: ClockChange::Run });
         }
     }
 }

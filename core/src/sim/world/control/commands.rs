@@ -141,21 +141,23 @@ impl World {
             Command::Crash { nodes } => each(nodes, &mut |node| self.crash(node)),
             Command::Restart { nodes } => each(nodes, &mut |node| self.restart(node)),
             Command::Downgrade { nodes } => each(nodes, &mut |node| self.downgrade(node)),
-            Command::SetRoom { node, room } => self.set_disk_room(*node, *room),
-            Command::StallDisk { node, extra } => self.stall_disk(*node, *extra),
-            Command::StallApply { node, extra } => {
-                self.node_mut(*node).apply_extra_ns = whole_ns(*extra)
+            Command::SetRoom { nodes, room } => {
+                each(nodes, &mut |node| self.set_disk_room(node, *room))
             }
-            Command::Burden { node, burden } => match *burden {
-                Burden::Snapshots { each } => self.slow_snapshots(*node, each),
-                Burden::Blocks { count, each } => self.lose_cache(*node, count.into(), each),
-                Burden::Tombstones { count, each } => {
-                    self.add_tombstones(*node, count.into(), each);
-                }
-                Burden::Rounds { region, each } => self.burden_raft(*node, region, each),
-            },
-            Command::SetClock { node, change } => {
-                let clock = self.clock(*node);
+            Command::StallDisk { nodes, extra } => {
+                each(nodes, &mut |node| self.stall_disk(node, *extra))
+            }
+            Command::StallApply { nodes, extra } => {
+                each(nodes, &mut |node| self.node_mut(node).apply_extra_ns = whole_ns(*extra));
+            }
+            Command::Burden { nodes, burden } => each(nodes, &mut |node| match *burden {
+                Burden::Snapshots { each } => self.slow_snapshots(node, each),
+                Burden::Blocks { count, each } => self.lose_cache(node, count.into(), each),
+                Burden::Tombstones { count, each } => self.add_tombstones(node, count.into(), each),
+                Burden::Rounds { region, each } => self.burden_raft(node, region, each),
+            }),
+            Command::SetClock { nodes, change } => each(nodes, &mut |node| {
+                let clock = self.clock(node);
                 match change {
                     ClockChange::Rate { ppm } => clock.set_rate_ppm(*ppm),
                     ClockChange::Step { by_ns } => clock.step_ns(*by_ns),
@@ -163,7 +165,7 @@ impl World {
                     ClockChange::Freeze => clock.freeze(),
                     ClockChange::Run => clock.set_rate_ppm(0),
                 }
-            }
+            }),
             Command::Hold { pattern, edges } => {
                 edges.pairs().for_each(|(from, to)| self.hold(*pattern, from, to));
             }
