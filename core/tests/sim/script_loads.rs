@@ -149,3 +149,35 @@ fn a_node_fault_on_a_list_of_nodes_is_that_fault_on_each() {
         assert_ne!(on(&["n2,n3"]), on(&["n2"]), "{fault}");
     }
 }
+
+/// Returns the output lines of `commands`.
+fn output(commands: &str) -> Vec<String> {
+    let text = run(commands).text;
+    let lines = text.lines().filter_map(|line| line.strip_prefix("  -> "));
+    lines.skip(1).map(str::to_owned).collect()
+}
+
+#[test]
+fn a_change_that_does_not_happen_says_why() {
+    for (commands, why) in [
+        ("remove n1", "transfer leadership before removing"),
+        ("put n3 learner;put n2 learner", "another membership change is in progress"),
+        ("split r1 at m;run 200ms;split r1 at x", "refused: "),
+        ("merge r1 into r1", "refused: "),
+        ("crash n1;flashback r1 begins", "n1 is down"),
+        ("put n3 learner;run 50ms;transfer n3", "has no vote"),
+        ("crash n2;transfer n2", "accepted, but n2 has not become the leader"),
+        ("remove n3;run 50ms;change r1 n2=learner n3=gone", "n3: it has no peer of r1"),
+        ("pause raft n1;remove n3", "no answer yet"),
+        ("unread: remove n1", "transfer leadership before removing"),
+    ] {
+        let output = output(&format!("{commands};run 300ms"));
+        assert!(output.last().is_some_and(|line| line.contains(why)), "{commands}: {output:?}");
+    }
+}
+
+#[test]
+fn a_change_that_happens_prints_nothing_and_a_refusal_is_printed_once() {
+    assert_eq!(output("transfer n2;run 50ms;transfer n2;run 50ms;remove n3;run 50ms"), [""; 0]);
+    assert_eq!(output("late: remove n1;wait late").len(), 1);
+}

@@ -26,6 +26,11 @@ impl ElectionSafety {
         }
     }
 
+    /// Whether `node` has led `region` in `from_term` or a later one.
+    pub(in crate::sim) fn has_led(&self, region: u64, node: u64, from_term: u64) -> bool {
+        self.0.range((region, from_term)..=(region, u64::MAX)).any(|(_, leader)| *leader == node)
+    }
+
     /// The number of elections.
     pub(in crate::sim) fn elections(&self) -> u64 {
         self.0.len() as u64

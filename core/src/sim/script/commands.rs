@@ -26,10 +26,15 @@ impl Stage {
         };
         self.allow(&command, label)?;
         let next_region = self.world.regions_made() + 1;
+        let absent_peers = self.absent_peers(&command);
         let Executed { op, messages } = self.world.execute(&command);
         if let (Some(label), Some(op)) = (label, op) {
             self.requests.insert(label.to_owned(), op);
         }
+        if let Some(op) = op {
+            self.watch_change(&command, op);
+        }
+
         match (&command, op) {
             (Command::Write { .. } | Command::Read { .. }, Some(op)) => {
                 self.outcome(op, label, words)
@@ -38,7 +43,7 @@ impl Stage {
                 Ok(vec![format!("r{} is asked for", split.new.unwrap_or(next_region))])
             }
             (Command::Release { .. } | Command::Drop { .. }, _) => Ok(vec![counted(messages)]),
-            (_, _) => Ok(Vec::new()),
+            (_, _) => Ok(absent_peers),
         }
     }
 
@@ -55,6 +60,7 @@ impl Stage {
         } else if *self.world.result(op) == OpResult::Pending {
             return Ok(Vec::new());
         }
+        self.note_printed(op);
         Ok(vec![self.answer(op)])
     }
 

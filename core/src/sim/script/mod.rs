@@ -26,6 +26,7 @@
 //! # Ok::<(), raftlens_core::sim::script::PlayError>(())
 //! ```
 
+mod changes;
 mod commands;
 mod repeat;
 mod requests;
@@ -112,6 +113,8 @@ fn play_until(
 struct PlayedLine<'a> {
     text: &'a str,
     label: Option<&'a str>,
+    /// The index of the change that it has asked for.
+    change: Option<usize>,
     output: Vec<String>,
 }
 
@@ -125,12 +128,16 @@ fn play_lines(
     for (number, text) in (1..).zip(lines(script)) {
         match Line::parse(text) {
             Line::Arrow => {}
-            Line::Prose => played.push(PlayedLine { text, label: None, output: Vec::new() }),
+            Line::Prose => {
+                played.push(PlayedLine { text, label: None, change: None, output: Vec::new() })
+            }
             Line::Command { label, words } => {
+                let next_change = count_changes(&stage);
                 let output = command(&mut stage, label, words, change);
                 played.push(PlayedLine {
                     text,
                     label,
+                    change: (count_changes(&stage) > next_change).then_some(next_change),
                     output: output.map_err(|why| why.at(number, text))?,
                 });
             }
@@ -141,6 +148,9 @@ fn play_lines(
     }
     if let Some(stage) = &mut stage {
         finish_loads(stage, &mut played);
+        for line in &mut played {
+            line.output.extend(line.change.and_then(|index| stage.failure_of_change(index)));
+        }
     }
 
     let mut text = String::new();
@@ -151,6 +161,10 @@ fn play_lines(
     let world = stage.map(|stage| stage.world);
     let violations = world.as_ref().map(|world| world.violations().to_vec()).unwrap_or_default();
     Ok(Played { text, violations, world })
+}
+
+fn count_changes(stage: &Option<Stage>) -> usize {
+    stage.as_ref().map_or(0, |stage| stage.changes.len())
 }
 
 /// Runs the background loads to their ends, and puts the results of each beneath its line.

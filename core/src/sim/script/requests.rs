@@ -34,6 +34,7 @@ impl Stage {
             }
             "result" => {
                 let op = self.request(words.word("a name")?)?;
+                self.note_printed(op);
                 return Ok(vec![self.answer(op)]);
             }
             _ => self.request(words.word("a name")?)?,

@@ -7,6 +7,7 @@ use crate::sim::command::Known;
 use crate::sim::command::mistake::Mistake;
 use crate::sim::command::words::Words;
 use crate::sim::oracle::ViolationKind;
+use crate::sim::script::changes::Change;
 use crate::sim::world::World;
 use crate::sim::world::control::StoppedRead;
 use crate::sim::world::requests::OpId;
@@ -27,6 +28,8 @@ pub(super) struct Stage {
     pub(super) requests: BTreeMap<String, OpId>,
     /// The index of each background load, by its label.
     pub(super) loads: BTreeMap<String, usize>,
+    /// The changes that the script has asked for, in the order of their lines.
+    pub(super) changes: Vec<Change>,
     /// Reads paused between their checks and their snapshot.
     pub(super) stopped: BTreeMap<String, StoppedRead>,
     /// The values written to each key, which must be unique.
@@ -54,6 +57,7 @@ impl Stage {
             world,
             requests: BTreeMap::new(),
             loads: BTreeMap::new(),
+            changes: Vec::new(),
             stopped: BTreeMap::new(),
             written: BTreeSet::new(),
             remembered: BTreeMap::new(),
