@@ -13,7 +13,7 @@ use crate::request::callback::{Callback, RaftCommand};
 use crate::request::checks::{check_flashback, check_region_epoch, check_term};
 use crate::request::{Body, RaftCmdRequest, ReadCommand, RequestHeader};
 use crate::router::message::{CasualMessage, PeerMsg};
-use crate::trace::spans::{record, round_span};
+use crate::trace::spans::{function_spans_enabled, record, round_span};
 use crate::trace::thread_log::WaitParts;
 
 /// The driver's state for one region.
@@ -223,8 +223,8 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         if !std::mem::take(&mut self.fsm.has_ready) || !peer.raft_group.has_ready() {
             return false;
         }
-        // Trace a Ready only if reads are waiting for it.
-        let span = if peer.pending_reads.is_empty() {
+        // Trace a Ready only if reads are waiting for it. An idle leader's renewals would fill a recording.
+        let span = if !function_spans_enabled() || !peer.pending_reads.has_callers() {
             tracing::Span::none()
         } else {
             round_span!(

@@ -1,6 +1,7 @@
 //! Background loads, the faults that they meet, and scripts as people type them.
 
-use raftlens_core::sim::script::{Played, play};
+use raftlens_core::sim::Watch;
+use raftlens_core::sim::script::{Keep, Played, play, play_keeping};
 
 /// Plays commands, separated by `;`, in a world whose leader n1 has written `k`.
 fn run(commands: &str) -> Played {
@@ -180,4 +181,19 @@ fn a_change_that_does_not_happen_says_why() {
 fn a_change_that_happens_prints_nothing_and_a_refusal_is_printed_once() {
     assert_eq!(output("transfer n2;run 50ms;transfer n2;run 50ms;remove n3;run 50ms"), [""; 0]);
     assert_eq!(output("late: remove n1;wait late").len(), 1);
+}
+
+#[test]
+fn idle_time_adds_nothing_to_the_story_or_log_of_a_diagram() {
+    let kept = |idle: &str| {
+        let script =
+            format!("world renew-by-tick=on;elect n1;isolate n3;run {idle};read n2 k replica");
+        let played =
+            play_keeping(&script.replace(';', "\n"), Keep::Diagram(&["MsgReadIndex"]), |it| {
+                it.watch = Some(Watch { story: 0..u64::MAX, ..Watch::default() });
+            });
+        let world = played.unwrap().world.unwrap();
+        (world.story().scenes.len(), world.log().count())
+    };
+    assert_eq!(kept("10s"), kept("30s"));
 }

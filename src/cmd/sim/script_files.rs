@@ -19,7 +19,7 @@ use crate::output::note;
 use crate::output::picture::write_dot_and_svg;
 
 /// The message types in the sequence diagram.
-const MESSAGES: Shown<'_> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
+pub(super) const MESSAGES: Shown<'static> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
 
 /// The largest number of operations in a sequence diagram. Each takes about 100 px, so this is three screens.
 const MAX_DIAGRAM_OPERATIONS: usize = 24;

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_core::sim::script::{
-    MAX_DETAILED_REQUESTS, PlayError, Played, count_requests, play_with,
+    Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests, play_keeping,
 };
 use raftlens_core::sim::{Violation, Watch};
 use raftlens_core::{RuleId, Tracer};
@@ -25,6 +25,10 @@ use crate::output::note;
 
 /// The whole of a run, in nanoseconds of simulated time.
 const WHOLE_RUN: Range<u64> = 0..u64::MAX;
+
+/// Of a run with more events, only the period of a violation is kept. An idle cluster of three has that
+/// many in about two minutes, and their log and story take some 30 MiB.
+const MAX_EXPLAINED_EVENTS: u64 = 100_000;
 
 /// A script with the options of its run.
 struct Script<'a> {
@@ -71,7 +75,10 @@ pub(crate) fn run(
     let mut written = script_files::write(&run, directory)?;
 
     if let Some(violation) = explain::clearest(&played.violations) {
-        written.extend(explain::write(directory, &script.watch(violation)?, violation, &title)?);
+        let is_whole = !script.is_large && world.events() <= MAX_EXPLAINED_EVENTS;
+        let window = if is_whole { WHOLE_RUN } else { violation::span(violation) };
+        let watched = script.watch(violation, window)?;
+        written.extend(explain::write(directory, &watched, violation, &title)?);
     }
     Ok((played, written))
 }
@@ -91,8 +98,8 @@ fn read(path: &Path) -> Result<String> {
 }
 
 impl Script<'_> {
-    fn play(&self, watch: &Watch, tracer: &Tracer) -> Result<Played, PlayError> {
-        play_with(&self.text, &[], |config| {
+    fn play(&self, watch: &Watch, keep: Keep, tracer: &Tracer) -> Result<Played, PlayError> {
+        play_keeping(&self.text, keep, |config| {
             config.rules =
                 self.rules_off.iter().fold(config.rules, |on, rule| on.without_id(*rule));
             config.tracer = tracer.clone();
@@ -134,21 +141,22 @@ impl Script<'_> {
             });
             let recorder = self.recorder(&watch, WHOLE_RUN);
             let tracer = Tracer::new(RecordedPropagator);
-            let played = recorder.stream(explain::SERVICE, sender, || self.play(&watch, &tracer));
+            let keep = Keep::Diagram(script_files::MESSAGES);
+            let played =
+                recorder.stream(explain::SERVICE, sender, || self.play(&watch, keep, &tracer));
 
             writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             played.map_err(io::Error::other)
         })
     }
 
-    /// Plays the script again, and keeps what explains a violation.
-    fn watch(&self, violation: &Violation) -> Result<explain::Watched> {
-        let window = if self.is_large { violation::span(violation) } else { WHOLE_RUN };
+    /// Plays the script again, and keeps what explains a violation in `window`.
+    fn watch(&self, violation: &Violation, window: Range<u64>) -> Result<explain::Watched> {
         let watch = Watch { story: window.clone(), ..Watch::default() };
         let recorder = self.recorder(&watch, window);
 
         let tracer = Tracer::new(explain::LosslessPropagator);
-        let played = recorder.record(|| self.play(&watch, &tracer))?;
+        let played = recorder.record(|| self.play(&watch, Keep::WatchedPeriod, &tracer))?;
         let world = played.world.context("the script has no command")?;
         Ok(explain::watched(&world, recorder.take(explain::SERVICE), violation))
     }

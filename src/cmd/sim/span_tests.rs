@@ -224,3 +224,11 @@ fn a_client_learns_nothing_from_a_store_that_dies_during_its_read() {
         assert_eq!((root.text("read.mode"), int(root, "wait.engine_ns")), (None, None), "{fault}");
     }
 }
+
+#[test]
+fn an_idle_leader_that_renews_its_lease_records_no_span() {
+    let count = |idle| {
+        spans_at(LevelFilter::TRACE, &format!("world renew-by-tick=on; elect n1; run {idle}")).len()
+    };
+    assert_eq!(count("1s"), count("5s"));
+}

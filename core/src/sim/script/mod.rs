@@ -88,6 +88,39 @@ pub fn play_with(
     play_lines(script, &make, &|_| false)
 }
 
+/// What [`play_keeping`] keeps of a run, besides its results.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub enum Keep {
+    /// The story without routine lease renewals, and with only these types of message.
+    Diagram(&'static [&'static str]),
+    /// The whole story and event log of the watched period.
+    WatchedPeriod,
+}
+
+/// Like [`play_with`], whose event log grows with the simulated time, but keeps only a part of the run.
+///
+/// # Errors
+/// [`PlayError`].
+#[doc(hidden)]
+pub fn play_keeping(
+    script: &str,
+    keep: Keep,
+    change: impl Fn(&mut SimConfig),
+) -> Result<Played, PlayError> {
+    // This refuses a script with too many requests.
+    count_requests(script)?;
+
+    let make = |config: &mut SimConfig| {
+        change(config);
+        match keep {
+            Keep::Diagram(messages) => Output::ResultsAndDiagram(messages),
+            Keep::WatchedPeriod => Output::Results,
+        }
+    };
+    play_lines(script, &make, &|_| false)
+}
+
 /// The result of a replay without output.
 struct Replay {
     violations: Vec<Violation>,

@@ -20,6 +20,8 @@ pub(super) enum Output {
     Results,
     /// Also the whole event log.
     ResultsAndLog,
+    /// The counts of messages, and a story with only these types of message.
+    ResultsAndDiagram(&'static [&'static str]),
 }
 
 #[derive(Debug)]
@@ -45,10 +47,11 @@ pub(super) struct Stage {
 
 impl Stage {
     pub(super) fn new(mut world: World, output: Output) -> Self {
-        if output == Output::ResultsAndLog {
-            world.keep_log();
-        } else if let Some(watch) = world.config.watch.clone() {
-            world.keep_log_of(watch.story);
+        match (output, world.config.watch.clone()) {
+            (Output::ResultsAndLog, _) => world.keep_log(),
+            (Output::ResultsAndDiagram(messages), _) => world.story.abridge(messages),
+            (_, Some(watch)) => world.keep_log_of(watch.story),
+            (_, None) => {}
         }
         if output != Output::None {
             world.start_tally();

@@ -73,14 +73,14 @@ impl EffectSink<Disk> for Simulated<'_> {
         let Simulated { network, rng, queue, incarnations, story, truth, .. } = self;
         let now_ns = truth.now_ns();
         for message in messages {
-            story.sent(now_ns, &message);
+            let is_in_story = story.sent(now_ns, &message);
             let lost = network.counts.lost;
             network.send(now_ns, rng, message, &mut |at_ns, message| {
                 let incarnation = incarnations[message.to.store_id as usize - 1];
                 let message = Box::new(message);
                 queue.push(at_ns, Event::Deliver { message, incarnation });
             });
-            if network.counts.lost > lost {
+            if is_in_story && network.counts.lost > lost {
                 story.lost_last();
             }
         }

@@ -170,6 +170,8 @@ struct RecordedState {
 #[derive(Debug, Default)]
 pub(in crate::sim) struct Timeline {
     span: Option<Range<u64>>,
+    /// If set, the story has only these types of message, and no renewal of a valid lease.
+    only_messages: Option<&'static [&'static str]>,
     scenes: Vec<Scene>,
     reported: BTreeMap<(u64, u64), RecordedState>,
     sent: u64,
@@ -182,22 +184,35 @@ impl Timeline {
         self.span.as_ref().is_some_and(|span| span.contains(&now_ns))
     }
 
+    fn keeps_message(&self, now_ns: u64, message: &RaftMessage) -> bool {
+        self.keeps(now_ns)
+            && self.only_messages.is_none_or(|kinds| kinds.contains(&message.kind().as_str()))
+    }
+
+    /// Leaves out what an idle cluster repeats: lease renewals, and all but these types of message.
+    pub(in crate::sim) fn abridge(&mut self, messages: &'static [&'static str]) {
+        self.only_messages = Some(messages);
+    }
+
     fn push(&mut self, at_ns: u64, node: Option<u64>, region: u64, what: Happening) {
-        if self.keeps(at_ns) {
+        let is_left_out = self.only_messages.is_some()
+            && matches!(what, Happening::Lease { state: LeaseState::Valid, .. });
+        if self.keeps(at_ns) && !is_left_out {
             self.scenes.push(Scene { at_ns, node, region, what });
         }
     }
 
-    /// Records a send. The message may later be dropped, held or duplicated.
-    pub(in crate::sim) fn sent(&mut self, now_ns: u64, message: &RaftMessage) {
-        if !self.keeps(now_ns) {
-            return;
+    /// Records a send, and returns whether the story has it. It may later be dropped, held or duplicated.
+    pub(in crate::sim) fn sent(&mut self, now_ns: u64, message: &RaftMessage) -> bool {
+        if !self.keeps_message(now_ns, message) {
+            return false;
         }
         self.sent += 1;
         let reported = to_story_message(message, self.sent, now_ns);
         self.in_flight.push((MessageLine(message).to_string(), reported.clone()));
         let (node, region) = (Some(reported.from), message.region_id.0);
         self.push(now_ns, node, region, Happening::Sent(reported));
+        true
     }
 
     /// Drops the message that was sent last.
@@ -216,7 +231,7 @@ impl Timeline {
 
     /// Records the arrival of the oldest in-flight message with the same text.
     pub(in crate::sim) fn received(&mut self, now_ns: u64, message: &RaftMessage) {
-        if !self.keeps(now_ns) {
+        if !self.keeps_message(now_ns, message) {
             return;
         }
         let line = MessageLine(message).to_string();

@@ -2,10 +2,11 @@
 //!
 //! Counting starts with [`World::start_tally`]; random search does not use it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 
 use raft::eraftpb::MessageType;
 
+use crate::ids::RegionId;
 use crate::router::message::{MessageKind, Payload, RaftMessage};
 use crate::sim::world::World;
 use crate::sim::world::network::MessagePattern;
@@ -14,9 +15,15 @@ use crate::sim::world::network::MessagePattern;
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     sent: BTreeMap<(&'static str, u64, u64), u64>,
-    /// Heartbeat rounds, counted by read ID because later heartbeats repeat the ID.
-    rounds: BTreeSet<(u64, Vec<u8>)>,
+    /// The heartbeat rounds that each node has started.
+    rounds: BTreeMap<u64, usize>,
+    /// The latest read IDs of each node and region, because later heartbeats repeat an ID.
+    recent_ids: BTreeMap<(u64, RegionId), VecDeque<Vec<u8>>>,
 }
+
+/// The number of read IDs that are remembered. A heartbeat repeats the newest ID, or that of a request
+/// which the network has duplicated, so a few would do.
+const RECENT_IDS_MAX: usize = 64;
 
 impl Tally {
     pub(in crate::sim) fn note(&mut self, message: &RaftMessage) {
@@ -26,8 +33,19 @@ impl Tally {
             && message.kind() == MessageKind::Raft(MessageType::MsgHeartbeat)
             && !raft.context.is_empty()
         {
-            self.rounds.insert((from, raft.context.to_vec()));
+            self.note_round(from, message.region_id, &raft.context);
         }
+    }
+
+    fn note_round(&mut self, node: u64, region: RegionId, read_id: &[u8]) {
+        let recent = self.recent_ids.entry((node, region)).or_default();
+        if recent.iter().any(|known| known == read_id) {
+            return;
+        }
+
+        recent.push_front(read_id.to_vec());
+        recent.truncate(RECENT_IDS_MAX);
+        *self.rounds.entry(node).or_default() += 1;
     }
 
     /// The number of matching messages sent from one node to another.
@@ -40,7 +58,7 @@ impl Tally {
 
     /// The number of ReadIndex heartbeat rounds that a node has started.
     pub fn read_rounds(&self, node: u64) -> usize {
-        self.rounds.iter().filter(|(from, _)| *from == node).count()
+        self.rounds.get(&node).copied().unwrap_or(0)
     }
 }
 

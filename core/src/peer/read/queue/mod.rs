@@ -193,6 +193,12 @@ impl<S> ReadIndexQueue<S> {
         self.reads.is_empty()
     }
 
+    /// Whether a caller waits for any request. None does for a lease renewal.
+    pub(crate) fn has_callers(&self) -> bool {
+        let mut reads = self.reads.iter().flat_map(|request| &request.reads);
+        reads.any(|read| !read.command.callback.is_none())
+    }
+
     pub(crate) fn has_unresolved(&self) -> bool {
         self.ready_cnt < self.reads.len()
     }
