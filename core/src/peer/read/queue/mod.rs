@@ -305,7 +305,8 @@ impl<S> ReadIndexQueue<S> {
     pub(crate) fn push_front(&mut self, read: ReadIndexRequest<S>) {
         let _span =
             enter_function!("push_front", "Peer/pending_reads", "ReadIndexQueue::push_front");
-        debug_assert!(read.read_index.is_some() && self.handled_cnt > 0);
+        // Its callers have just taken it with `pop_front`, which returns only confirmed requests.
+        assert!(read.read_index.is_some() && self.handled_cnt > 0);
         self.ready_cnt += 1;
         self.handled_cnt -= 1;
         self.reads.push_front(read);
