@@ -64,6 +64,8 @@ pub use self::oracle::{Invariant, Violation};
 pub use self::world::World;
 pub use self::world::control::{ReplicaView, StoppedRead};
 pub use self::world::network::{MessagePattern, NetworkCounts, UnknownMessage};
+#[doc(hidden)]
+pub use self::world::read_quorums::ReadQuorum;
 pub use self::world::requests::{AskRead, OpId, OpResult};
 pub use self::world::run::{Report, RunConfig, prepare, run, run_in};
 pub use self::world::steer::{RunPath, Situation, Steering, Turn, prepare_path, run_path};

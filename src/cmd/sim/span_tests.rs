@@ -1,10 +1,11 @@
 //! What the simulated store records of its quorums, silent peers and stalls, and what a crash loses.
 
+use std::collections::BTreeMap;
 use std::sync::mpsc;
 
 use raftlens_core::Tracer;
-use raftlens_core::sim::Watch;
 use raftlens_core::sim::script::play_with;
+use raftlens_core::sim::{Watch, World};
 use raftlens_tracer::model::{Span, Value};
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
@@ -14,8 +15,8 @@ use super::propagation::RecordedPropagator;
 const MS: u64 = 1_000_000;
 
 /// Plays a script as `sim --script` does, and returns its spans in the order of their start.
-fn spans_at(level: LevelFilter, script: &str) -> Vec<Span> {
-    let watch = Watch::default();
+fn play(level: LevelFilter, script: &str) -> (World, Vec<Span>) {
+    let watch = Watch { story: 0..u64::MAX, ..Watch::default() };
     let time = watch.time.clone();
     let recorder = Recorder::with_level(move || time.now_ns(), 0..u64::MAX, level);
 
@@ -27,11 +28,16 @@ fn spans_at(level: LevelFilter, script: &str) -> Vec<Span> {
             config.watch = Some(watch.clone());
         })
     });
-    assert!(played.unwrap().violations.is_empty());
+    let world = played.unwrap().world.unwrap();
+    assert_eq!(world.violations(), []);
 
     let mut spans = Vec::from_iter(batches.try_iter().flat_map(|batch| batch.spans));
     spans.sort_by_key(|span| span.span_id.0);
-    spans
+    (world, spans)
+}
+
+fn spans_at(level: LevelFilter, script: &str) -> Vec<Span> {
+    play(level, script).1
 }
 
 fn spans(script: &str) -> Vec<Span> {
@@ -132,6 +138,38 @@ fn the_quorum_of_a_follower_read_is_on_the_step_of_its_last_ack() {
 fn the_slow_fsync_of_a_leader_completes_the_quorum_of_a_write() {
     let script = "world; elect n1; crash n3; stall disk n1 5ms; write n1 k v";
     assert_eq!(quorums(script), ["answer_write: 1 of 1,2,3 without 3"]);
+}
+
+#[test]
+fn the_recorded_quorums_are_those_that_the_network_delivered() {
+    let list = |nodes: &[u64]| Vec::from_iter(nodes.iter().map(u64::to_string)).join(",");
+    for seed in 1..=12 {
+        let script = format!(
+            "world random voters=5 learners=1 seed={seed}; elect n1; network reorders 10%; \
+             a: repeat 3ms for 1s read leader k quorum; b: repeat 7ms for 1s read leader k; \
+             c: repeat 11ms for 1s read n2 k replica; w: repeat 13ms for 1s write leader k; \
+             run 200ms; lose * 20%; run 200ms; pause raft n1; run 30ms; resume raft n1; \
+             cut *->n5; stall apply n1 5ms; run 200ms; transfer n3; wait a"
+        );
+        let (world, spans) = play(LevelFilter::INFO, &script);
+
+        let clients = named(&spans, "operation").into_iter();
+        let ops = BTreeMap::from_iter(clients.map(|span| (span.trace_id, int(span, "sim.op"))));
+        let mut recorded = BTreeMap::new();
+        for span in named(&spans, "apply_reads") {
+            let Some(completed_by) = int(span, "quorum.completed_by") else { continue };
+            let [voters, missing] = ["quorum.voters", "quorum.missing"]
+                .map(|key| span.text(key).unwrap_or_default().to_owned());
+            let op = ops[&span.trace_id].unwrap() as u64;
+            recorded.insert(op, (completed_by as u64, voters, missing));
+        }
+
+        let truth = world.read_quorums().into_iter().map(|(op, quorum)| {
+            (op.0, (quorum.completed_by, list(&quorum.voters), list(&quorum.missing)))
+        });
+        assert!(recorded.len() > 100, "seed {seed}");
+        assert_eq!(recorded, truth.collect(), "seed {seed}");
+    }
 }
 
 #[test]

@@ -20,6 +20,7 @@ pub(in crate::sim) mod observe;
 pub(in crate::sim) mod poll;
 pub(in crate::sim) mod queue;
 mod read_costs;
+pub(in crate::sim) mod read_quorums;
 pub(in crate::sim) mod recording;
 pub(in crate::sim) mod requests;
 pub(in crate::sim) mod run;
@@ -326,6 +327,7 @@ impl World {
         }
         self.log.note(now_ns, Some(to), "deliver", &MessageLine(&message));
         self.story.received(now_ns, &message);
+        self.note_delivered(&message);
         let node = self.node(to);
         if let Some(running) = &node.running
             && let Some(message) = node.gate.receive(message)

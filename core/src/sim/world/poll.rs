@@ -225,6 +225,7 @@ impl World {
             ctx.end_work(Work::Region(*region), since);
             true
         });
+        self.note_read_ids(node);
         self.resume(node);
     }
 

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::clock::Clock as _;
 use crate::cluster::client::ReadFrom;
 use crate::cluster::retry_spans::unsent_read_span;
 use crate::error::Error;
@@ -278,12 +279,15 @@ impl World {
             sim.op = op.0, raft.store_id = node, raft.region_id = region.0
         )
         .entered();
-        let (receiver, blocked_until) = self.on_reader_thread(node, |world| {
+        let ((receiver, sent_at), blocked_until) = self.on_reader_thread(node, |world| {
             let receiver = world.send(world.request(op));
             drop(span);
-            receiver
+            (receiver, world.node(node).clock.monotonic_raw_now())
         });
 
+        if matches!(receiver, Receiver::Read(..)) {
+            self.note_routed(op, sent_at);
+        }
         if let (Receiver::Read(..), Some(at_ns)) = (&receiver, blocked_until) {
             self.delay_route(op, at_ns);
         }

@@ -14,6 +14,7 @@ use crate::lease::state::{LeaseState, RenewedBy};
 use crate::router::message::{MessageKind, Payload, RaftMessage};
 use crate::sim::world::World;
 use crate::sim::world::network::MessageLine;
+use crate::sim::world::read_quorums::ReadRounds;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 
 /// The events of an interval in true-time order, and the operations that they refer to.
@@ -177,11 +178,17 @@ pub(in crate::sim) struct Timeline {
     sent: u64,
     /// In-flight messages, each with its formatted text.
     in_flight: Vec<(String, Message)>,
+    pub(super) read_rounds: ReadRounds,
 }
 
 impl Timeline {
     fn keeps(&self, now_ns: u64) -> bool {
         self.span.as_ref().is_some_and(|span| span.contains(&now_ns))
+    }
+
+    /// Whether the story has this time, and is not abridged.
+    pub(super) fn keeps_all(&self, now_ns: u64) -> bool {
+        self.keeps(now_ns) && self.only_messages.is_none()
     }
 
     fn keeps_message(&self, now_ns: u64, message: &RaftMessage) -> bool {
@@ -204,6 +211,9 @@ impl Timeline {
 
     /// Records a send, and returns whether the story has it. It may later be dropped, held or duplicated.
     pub(in crate::sim) fn sent(&mut self, now_ns: u64, message: &RaftMessage) -> bool {
+        if self.keeps_all(now_ns) {
+            self.read_rounds.sent(message);
+        }
         if !self.keeps_message(now_ns, message) {
             return false;
         }

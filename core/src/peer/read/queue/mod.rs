@@ -209,6 +209,13 @@ impl<S> ReadIndexQueue<S> {
         self.reads.front()
     }
 
+    /// Iterates over all reads with the ID of their request, the newest first.
+    #[cfg(feature = "sim")]
+    pub(crate) fn newest_first(&self) -> impl Iterator<Item = (Uuid, &WaitingRead<S>)> {
+        let reads = self.reads.iter().flat_map(|it| it.reads.iter().map(|read| (it.id, read)));
+        reads.rev()
+    }
+
     /// Whether the request with this ID is still unconfirmed.
     pub(crate) fn has(&self, id: Uuid) -> bool {
         self.contexts.contains_key(&id)
