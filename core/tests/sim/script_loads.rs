@@ -161,7 +161,8 @@ fn output(commands: &str) -> Vec<String> {
 #[test]
 fn a_change_that_does_not_happen_says_why() {
     for (commands, why) in [
-        ("remove n1", "transfer leadership before removing"),
+        ("change r1 n2=learner n3=gone", "refused: region 1: peer 103 votes"),
+        ("remove n1", "outcome unknown: "),
         ("put n3 learner;put n2 learner", "another membership change is in progress"),
         ("split r1 at m;run 200ms;split r1 at x", "refused: "),
         ("merge r1 into r1", "refused: "),
@@ -170,7 +171,7 @@ fn a_change_that_does_not_happen_says_why() {
         ("crash n2;transfer n2", "accepted, but n2 has not become the leader"),
         ("remove n3;run 50ms;change r1 n2=learner n3=gone", "n3: it has no peer of r1"),
         ("pause raft n1;remove n3", "no answer yet"),
-        ("unread: remove n1", "transfer leadership before removing"),
+        ("unread: merge r1 into r1", "refused: "),
     ] {
         let output = output(&format!("{commands};run 300ms"));
         assert!(output.last().is_some_and(|line| line.contains(why)), "{commands}: {output:?}");
@@ -180,7 +181,7 @@ fn a_change_that_does_not_happen_says_why() {
 #[test]
 fn a_change_that_happens_prints_nothing_and_a_refusal_is_printed_once() {
     assert_eq!(output("transfer n2;run 50ms;transfer n2;run 50ms;remove n3;run 50ms"), [""; 0]);
-    assert_eq!(output("late: remove n1;wait late").len(), 1);
+    assert_eq!(output("late: merge r1 into r1;wait late").len(), 1);
 }
 
 #[test]

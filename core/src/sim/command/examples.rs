@@ -5,7 +5,7 @@ use crate::sim::command::words::Line;
 /// One valid line for each command with several arguments.
 const EXAMPLES: [&str; 20] = [
     "burden n1 blocks 30 100us",
-    "change r1 n4=voter n3=gone",
+    "change r1 n4=voter n3=learner",
     "clock n1 rate -20%",
     "cut n1<->n2",
     "disk n1 full",

@@ -64,8 +64,14 @@ impl Stage {
     /// Says why the change at `index` did not happen; `None` if it did, or if a line has said so.
     pub(super) fn failure_of_change(&self, index: usize) -> Option<String> {
         let change = &self.changes[index];
-        if *self.world.result(change.op) != OpResult::Written {
-            return (!change.is_printed).then(|| self.answer(change.op));
+        match self.world.result(change.op) {
+            OpResult::Written => {}
+            _ if change.is_printed => return None,
+            // It may have taken effect, as when a leader removes itself before it can respond.
+            OpResult::Failed(error) if error.is_undetermined() => {
+                return Some(format!("outcome unknown: {error}"));
+            }
+            _ => return Some(self.answer(change.op)),
         }
 
         // A store accepts a transfer before it knows whether the target will campaign.
