@@ -26,7 +26,7 @@ const COMMANDS: [(&str, &str); 17] = [
     ("slow-mixed", "slow run/seed-1.otlp.jsonl tenant.jsonl"),
     ("slow-logs", "slow $REPO/tracer/tests/store_logs/3.6-slow-disk"),
     ("slow-logs", "slow $REPO/tests/cli/logs/tidb-slow.log"),
-    ("explain-read", "explain run/seed-1.otlp.jsonl 0000050a"),
+    ("explain-read", "explain run/seed-1.otlp.jsonl 0000050b"),
     ("explain-request", "explain tenant.jsonl"),
     ("diff", "diff before.jsonl after.jsonl"),
     ("diff-requests", "diff one.jsonl other.jsonl"),

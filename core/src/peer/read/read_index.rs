@@ -273,7 +273,13 @@ impl<E: Engine> Peer<E> {
             let id = ctx.ids.new_v4();
             self.pending_reads.ask_again_as(id);
             if let Some(trace) = self.pending_reads.trace_of(first) {
-                self.message_traces.insert(id.as_bytes(), trace, ctx.monotonic_raw_now());
+                // The request leaves from a span of its own, so the wait until now is not its transit time.
+                let span = tracing::info_span!(
+                    parent: None, "raft.resend", raft.store_id = ctx.store_id.0 as i64
+                );
+                ctx.tracer.follow(&span, Some(trace), HandOver::ReadIndexRound);
+                let sender = ctx.tracer.context_of(&span).unwrap_or(trace);
+                self.message_traces.insert(id.as_bytes(), sender, ctx.monotonic_raw_now());
             }
             self.raft_group.read_index(id.as_bytes().to_vec());
         }
