@@ -13,7 +13,7 @@ ifeq ($(PROTOC)$(shell uname -sm),Darwin arm64)
 export PROTOC := $(shell CARGO="$(CARGO)" sh .ci/protoc)
 endif
 
-# Sets up the RocksDB that .ci/rocksdb compiles once per machine.
+# Sets up the RocksDB that .ci/rocksdb installs or compiles once per machine.
 ROCKSDB = settings=$$(CARGO="$(CARGO)" sh .ci/rocksdb) && eval "$$settings"
 BUILD = $(ROCKSDB) && $(CARGO)
 
@@ -31,7 +31,8 @@ RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 SWEEPS := all_outputs_agree_on_raft_reads all_outputs_print_the_figure the_rules_hold_for_ the_headline_names_the_mechanism \
 	each_kind_of_violation_has_its_picture twelve_questions:: seeds::fixed_ \
 	fixtures_convert_as_released released_subcommands_and_flags_are_accepted \
-	a_truncated_file_yields_its_complete_spans every_pair_of_formats_round_trips findings_agree_with_the_simulator
+	a_truncated_file_yields_its_complete_spans every_pair_of_formats_round_trips findings_agree_with_the_simulator \
+	every_output_shows_each_cause
 # Name filters of the tests that only `test-full` runs. Each takes about 5 s or more.
 # Searches and accuracy rates, which need all their seeds:
 LONG_TESTS := in_five_hundred_runs random_search_finds_nothing_in_strict_consistency \
@@ -60,7 +61,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 
 .PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: test-new-rows test-oldest-deps check-release package test-dist
+.PHONY: test-oldest-deps check-release package test-dist
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
@@ -91,7 +92,7 @@ test-prometheus: setup
 	@$(TEST_SCRIPT) .ci/prometheus
 
 ## Run `test`, the long tests, and the tests of the packages outside the workspace.
-test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-oldest-deps test-new-rows test-go test-openraft test-prost
+test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-oldest-deps test-go test-openraft test-prost
 	$(TEST) --tests -- --include-ignored --skip mutants:: $(SWEEPS) $(LONG_TESTS)
 
 ## Disable each safety rule in turn, and check that the simulator's random search notices. `test` has a
@@ -107,12 +108,6 @@ test-hosts: setup
 test-oldest-deps: setup
 	$(CARGO) run --locked --manifest-path tests/oldest-deps/Cargo.toml --target-dir "$(CARGO_TARGET_DIR)/oldest-deps" \
 		-- "$(CARGO_TARGET_DIR)/oldest-deps/flow.dot"
-
-## Check that a row is all that a new stage or cause needs. The binary with such rows is unoptimized, and
-## no other test runs it.
-test-new-rows: setup
-	$(CARGO) test --profile dev --locked -p raftlens -p raftlens-analysis --features raftlens-analysis/example-rows \
-		--test cli new_rows:: -- --ignored
 
 ## Test the openraft adapter, with each version that it admits.
 test-openraft: setup

@@ -58,10 +58,10 @@ fn a_word_finds_its_entry_and_one_that_no_entry_has_is_a_usage_error() {
 #[test]
 fn the_entry_for_a_store_has_only_its_advice() {
     let here = Path::new(".");
-    assert!(program::stdout_of_line(here, "cause runtime_stall").contains("spawn_blocking"));
+    assert!(program::stdout_of_line(here, "cause runtime_stall").contains("blocking calls"));
 
     let entry = program::stdout_of_line(here, "cause runtime_stall --store etcd");
-    assert!(entry.contains("CPU limit") && !entry.contains("spawn_blocking"), "{entry}");
+    assert!(entry.contains("CPU limit") && !entry.contains("blocking calls"), "{entry}");
 }
 
 #[test]

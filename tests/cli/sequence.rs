@@ -335,10 +335,29 @@ fn our_read_names_its_stages_and_mermaid_overlaps_its_waits() {
     for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
         assert!(text.contains(stage), "{stage}: {text}");
     }
-    let before = &text[..text.find(": fsync").unwrap()];
+    let before = &text[..text.find(": time in fsync").unwrap()];
     assert!(
         before.matches(" activate ").count() >= before.matches(" deactivate ").count() + 2,
         "{text}"
     );
     assert_eq!(text.matches(" activate ").count(), text.matches(" deactivate ").count());
+}
+
+#[test]
+fn only_a_message_that_was_late_has_a_time_in_transit() {
+    let directory = tempfile::tempdir().unwrap();
+    let healthy =
+        "world renew-by-tick=on; elect n1; write n1 k v; repeat 5ms for 200ms read n3 k replica";
+    for fault in [
+        "hold MsgReadIndex n3->n1; r: read n3 k replica; run 2ms; drop MsgReadIndex n3->n1",
+        "stall disk n2,n3 20ms; w: repeat 7ms for 100ms write n1 k; repeat 5ms for 100ms read n1 k quorum",
+    ] {
+        let script = format!("{healthy}; {fault}; run 1s").replace("; ", "\n");
+        std::fs::write(directory.path().join("a.sim"), script).unwrap();
+        program::stdout_of_line(directory.path(), "sim --script a.sim -o .");
+
+        let text =
+            program::stdout_of_line(directory.path(), "explain script.otlp.jsonl -f mermaid");
+        assert!(text.contains(" ms") && !text.contains("ms in transit"), "{text}");
+    }
 }

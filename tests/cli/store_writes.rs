@@ -52,7 +52,7 @@ fn a_late_merge_and_the_delayed_appends_behind_it_are_both_findings() {
     // The injector holds the appends of the target region, so its writes wait for the network.
     let directory = tempfile::tempdir().unwrap();
     let report = report(directory.path(), "split_or_merge", 2);
-    let [network, merge] = &report["findings"].as_array().unwrap()[..] else {
+    let [merge, network] = &report["findings"].as_array().unwrap()[..] else {
         panic!("{:#}", report["findings"]);
     };
 
@@ -79,9 +79,10 @@ fn a_slow_write_has_a_sequence_diagram_and_a_jaeger_view() {
     let report = report(directory.path(), "disk_sync", 11);
     let trace = report["findings"][0]["examples"][0].as_str().unwrap();
     let diagram = run(&format!("explain seed-11.otlp.jsonl {trace} -f svg"));
-    for label in ["serves the write", ">append<", "completes the quorum", "apply wait", "fsync"] {
+    for label in ["serves the write", ">append<", "apply wait", "fsync"] {
         assert!(diagram.contains(label), "{label} is not in {diagram}");
     }
+    assert!(!diagram.contains("completes the quorum"), "the leader's own fsync did");
     run("convert seed-11.otlp.jsonl -o view.jaeger.json");
     let view = std::fs::read_to_string(directory.path().join("view.jaeger.json")).unwrap();
     for name in ["cause: slow disk (fsync)", "Raft log append", "ack completed the quorum"] {

@@ -185,8 +185,8 @@ impl<'a> Case<'a> {
         let mut traces = TraceSet::default();
         self.arguments.iter().for_each(|input| traces.append(self.sandbox.read(input)));
         let view = raftlens_tracer::reader_view::reader_view(&traces).traces;
-        let with_cause: Vec<_> =
-            view.spans.iter().filter(|span| span.text("cause").is_some()).collect();
+        let requests = view.spans.iter().filter(|span| !span.name.starts_with("cause: "));
+        let with_cause: Vec<_> = requests.filter(|span| span.text("cause").is_some()).collect();
         assert!(with_cause.iter().all(|span| span.attribute("slow") == Some(&Attr::Bool(true))));
         assert_eq!(
             with_cause.len() as u64,

@@ -63,8 +63,6 @@ pub const STAGES: &[Stage] = &[
     row("raft.read_index", Attempt, "", "", ""),
     row("raft.apply_wait", ApplyWait, "", "", ""),
     row("raft.storage_read", StorageRead, "", "", ""),
-    #[cfg(feature = "example-rows")]
-    row("example_stage", Call, "Example::example_stage", "inspect", "Only tests record it."),
 ];
 
 const fn row(

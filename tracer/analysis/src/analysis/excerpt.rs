@@ -232,7 +232,7 @@ impl Analysis {
             );
             request.class = if has_all_slow { Class::Normal } else { Class::Unclassified };
             request.in_store =
-                Some(Box::new(InStore { waits, leaders: None, logged_leader: None }));
+                Some(Box::new(InStore { waits, leaders: None, quorum: None, logged_leader: None }));
             requests.insert(root, request);
         }
         requests

@@ -12,6 +12,7 @@ pub(crate) mod exports;
 pub(crate) mod merge;
 mod rank;
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
@@ -19,8 +20,10 @@ use raftlens_model::TraceId;
 use crate::detect::totals::Totals;
 use crate::detect::{logs, store};
 use crate::report::merge::Merged;
+use crate::requests::explanation::Explanation;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
+use crate::results::cause::CauseId;
 use crate::results::cause_table::{CauseRow, CauseTable, Section};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding};
@@ -112,35 +115,75 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Merged
     causes::add_table(report, table(Section::Requests, total, largest), &is_on_requests);
 }
 
+/// Returns the index of the finding on a logged request.
+fn finding_in_logs(findings: &[Finding], explanation: &Explanation) -> Option<usize> {
+    let has_cause = |finding: &Finding| {
+        finding.cause.is_some()
+            && finding.label == explanation.label
+            && finding.basis == Basis::LoggedRequests
+    };
+
+    // Metrics tell two faults with one cause apart.
+    let is_same_place = |finding: &Finding| {
+        has_cause(finding) && finding.measured.is_some() && finding.at_fault == explanation.at_fault
+    };
+    findings.iter().position(is_same_place).or_else(|| findings.iter().position(has_cause))
+}
+
+/// Returns the index of the finding on a traced request. `listed` has the traces of each finding, by its index.
+fn finding_in_traces(
+    findings: &[Finding],
+    listed: &BTreeSet<(TraceId, usize)>,
+    request: &Request,
+) -> Option<usize> {
+    let explanation = request.explanation()?;
+    let end_ns = request.start_ns.saturating_add(request.duration_ns);
+
+    // A stored report lists no traces, so its places and episodes decide.
+    let mut best = None;
+    for (index, finding) in findings.iter().enumerate() {
+        let kind = finding.cause_id().map(CauseId::fault_kind);
+        // An outage has no requests, and may have the label of a finding that does.
+        if kind != Some(explanation.id.fault_kind())
+            || finding.basis != Basis::Traces
+            || finding.affected == 0
+        {
+            continue;
+        }
+
+        let is_listed = listed.contains(&(request.trace_id, index));
+        let has_label = finding.label == explanation.label;
+        let has_place = explanation.at_fault.iter().any(|place| finding.at_fault.contains(place));
+        let has_time =
+            finding.windows_ns.iter().any(|it| it.start <= end_ns && request.start_ns <= it.end);
+        if is_listed || has_label || has_place && has_time && finding.requests.is_empty() {
+            best = best.max(Some((is_listed, has_time, has_place, has_label, Reverse(index))));
+        }
+    }
+    best.map(|(.., Reverse(index))| index)
+}
+
 /// Points each request at its findings. `requests` are sorted by trace.
 pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
-    // A request of a store has the finding of its cause, if that is more than the ordinary tail.
+    let mut listed = BTreeSet::new();
+    for (index, finding) in report.findings.iter().enumerate().filter(|(_, it)| it.is_on_store()) {
+        listed.extend(finding.requests.iter().map(|trace| (*trace, index)));
+    }
+
+    // A request of a store has the finding of its fault, if that is more than the ordinary tail.
     for request in requests.iter_mut().filter(|request| request.class >= Class::Slow) {
         let Some(explanation) = request.explanation() else { continue };
-        let basis = if request.is_logged() { Basis::LoggedRequests } else { Basis::Traces };
-        let has_cause = |finding: &Finding| {
-            // An outage has no requests, and may have the label of a finding that does.
-            let is_outage = basis == Basis::Traces && finding.affected == 0;
-            finding.cause.is_some()
-                && finding.label == explanation.label
-                && finding.basis == basis
-                && !is_outage
+        let own = if request.is_logged() {
+            finding_in_logs(&report.findings, explanation)
+        } else {
+            finding_in_traces(&report.findings, &listed, request)
         };
-
-        // Metrics tell two faults with one cause apart.
-        let is_same_place = |finding: &Finding| {
-            has_cause(finding)
-                && finding.measured.is_some()
-                && finding.at_fault == explanation.at_fault
-        };
-        let findings = &report.findings;
-        let own =
-            findings.iter().position(is_same_place).or_else(|| findings.iter().position(has_cause));
         let Some(index) = own else { continue };
 
-        // One request can be more or less clear than all of them, but its cause has one confidence.
+        // One request can be more or less clear than all of them, but its fault has one confidence and label.
         if let Some(explanation) = &mut request.explanation {
             explanation.confidence = report.findings[index].confidence;
+            explanation.label = report.findings[index].label;
         }
         request.findings.push(index);
         if request.is_logged() {

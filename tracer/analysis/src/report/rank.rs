@@ -1,6 +1,7 @@
 //! Ranks the findings of all detectors by the request time that they explain.
 //!
-//! Time that requests were measured to lose counts first. An event without a slow request, such as
+//! Time that requests were measured to lose counts first, and a store's failed request is as bad as a slow
+//! one. An event without a slow request, such as
 //! an election, comes next, and then time that all requests spend. A metric above its guideline shows
 //! no request at all, and so leads only if nothing else is known.
 //!
@@ -156,7 +157,7 @@ fn weight(finding: &Finding) -> Weight {
         Basis::Events => Tier::Events,
         _ => Tier::LostTime,
     };
-    Weight { tier, time_ns: finding.confidence.discount(finding.excess_ns) }
+    Weight { tier, time_ns: finding.confidence.discount(finding.excess_ns.max(finding.harm_ns)) }
 }
 
 #[cfg(test)]

@@ -45,6 +45,8 @@ pub struct Explanation {
     pub(crate) blocker: Option<Activity>,
     /// The recorded facts that lead from the cause to the request.
     pub(crate) chain: Option<Box<Chain>>,
+    /// The voters that kept its quorum waiting too, besides the places at fault.
+    pub(crate) awaited: Vec<i64>,
 }
 
 /// What a headline names besides the places at fault.

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
+use crate::account::raft::quorum::Quorum;
 use crate::requests::explanation::Explanation;
 use crate::results::budget::Population;
 
@@ -56,6 +57,8 @@ pub(crate) struct InStore {
     pub(crate) waits: Attribution,
     /// The leaders of its region around its end, by the other traces.
     pub(crate) leaders: Option<Leaders>,
+    /// Its quorum, if the leader recorded that.
+    pub(crate) quorum: Option<Quorum>,
     /// The leader at its start, by the logs.
     pub(crate) logged_leader: Option<ArcStr>,
 }
@@ -142,6 +145,10 @@ impl Request {
 
     pub(crate) fn leaders(&self) -> Option<Leaders> {
         self.in_store.as_ref()?.leaders
+    }
+
+    pub(crate) fn quorum(&self) -> Option<&Quorum> {
+        self.in_store.as_ref()?.quorum.as_ref()
     }
 
     pub(crate) fn key(&self) -> SpanKey {

@@ -53,7 +53,7 @@ causes! {
     /// The timeout was below the normal latency.
     Deadline = "deadline", "deadline exceeded", [], "raise the timeout above the normal latency of these reads";
     /// A thread was blocked or off-CPU.
-    RuntimeStall = "runtime_stall", "thread off-CPU", [Inferred, Scheduling], "move blocking work off the async workers (spawn_blocking); check for CPU starvation and process pauses";
+    RuntimeStall = "runtime_stall", "thread off-CPU", [Inferred, Scheduling], "check that store for process pauses, CPU starvation, and blocking calls on that thread";
     /// The request was invalid.
     Refused = "refused", "invalid request", [], "fix the request according to the error";
     /// The response had many keys or bytes.
@@ -144,7 +144,7 @@ causes! {
     /// Far more requests than usual got a status code that blames the client.
     RequestsRefused = "requests_refused", Unknown;
 
-    // Other labels that were released for a part of a `Cause`: label, that cause, and advice.
+    // Other labels for a part of a `Cause`: label, that cause, and advice.
     @labels
     /// A member was down, and the others had no quorum.
     MemberDownNoQuorum = "member_down", NoLeader, None;
@@ -156,10 +156,9 @@ causes! {
     Cancelled = "cancelled", Refused, Some("check the client: it disconnected or dropped the request");
     /// The leader is far from the followers that serve most reads.
     LeaderPlacement = "leader_placement", QuorumNetwork, Some("transfer the leadership to the store that serves most reads; if these stores should be close, check their link");
+    /// Clients still send requests to a former leader.
+    StaleLeader = "stale_leader", LeaderChange, Some("make the client follow the leader that the error names, or use replica reads");
 
     // All later causes: label, nearest `Cause`, short name, flags and advice.
     @added
-    /// Only tests report it.
-    #[cfg(feature = "example-rows")]
-    Example = "example_cause", Engine, "an example cause", [], "follow the example advice";
 }

@@ -142,7 +142,7 @@ impl CauseId {
         self.has(Flag::Coarse)
     }
 
-    /// Whether it is one of the labels of metrics that the facts of a traced store show too.
+    /// Whether it is a label that only the states of a traced store show, and that the tag `cause` lacks.
     pub(crate) fn is_traced_outage(self) -> bool {
         self.traced_advice().is_some()
     }
@@ -152,6 +152,7 @@ impl CauseId {
         match self {
             CauseId::Partition => "network partition",
             CauseId::MemberDown => "store down",
+            CauseId::StaleLeader => "sent to a former leader",
             cause => cause.name(),
         }
     }
@@ -165,7 +166,18 @@ impl CauseId {
             CauseId::MemberDown => Some(
                 "check why that store stopped: its log, the OOM killer, or a restart of its host",
             ),
+            CauseId::StaleLeader => self.own_advice(),
             _ => None,
+        }
+    }
+
+    /// Returns one label for all those that a single fault can get.
+    pub(crate) fn fault_kind(self) -> CauseId {
+        match self {
+            CauseId::ApplyLagReplica => CauseId::ApplyLagLeader,
+            CauseId::MemberDown => CauseId::StoreUnreachable,
+            CauseId::Partition | CauseId::ReadIndexLate => CauseId::QuorumNetwork,
+            cause => cause,
         }
     }
 

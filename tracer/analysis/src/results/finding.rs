@@ -149,6 +149,12 @@ pub struct Finding {
     /// Its row in the table by cause. A detector proposes it, and the report has the last word.
     #[serde(skip)]
     pub(crate) row: Option<CauseRow>,
+    /// On a store: its lost time in nanoseconds, in which a failed request counts as at least a slow one.
+    #[serde(skip)]
+    pub(crate) harm_ns: u64,
+    /// On a store: the highest latency of its requests, in nanoseconds.
+    #[serde(skip)]
+    pub(crate) max_ns: u64,
     /// Whether it only says where logged requests waited, because no line shows why.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_unexplained: bool,
@@ -199,6 +205,8 @@ impl Finding {
             cited: Vec::new(),
             basis: Basis::Traces,
             row: None,
+            harm_ns: 0,
+            max_ns: 0,
             is_unexplained: false,
             waits: Vec::new(),
             verdicts: Vec::new(),

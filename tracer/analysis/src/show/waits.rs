@@ -6,7 +6,7 @@ use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 
 use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::ReadKind;
+use crate::account::raft::facts::{RETRIED, ReadKind};
 pub use crate::results::wait_labels::mode_label;
 use crate::stats::periods::length;
 
@@ -84,7 +84,11 @@ pub fn noun(read: &Attribution) -> &'static str {
 pub fn subject(read: &Attribution) -> String {
     let (facts, noun) = (&read.facts, noun(read));
     let store = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
-    let mode = facts.mode.as_deref().filter(|mode| *mode != noun);
+
+    // A read that failed with its only attempt has that mode too.
+    let has_retried = facts.error.is_none() || read.in_state_ns(WaitState::Backoff) > 0;
+    let mode =
+        facts.mode.as_deref().filter(|mode| *mode != noun && (has_retried || *mode != RETRIED));
     format!(
         "{noun}{store}{}",
         mode.map(|mode| format!(" ({})", mode_label(mode))).unwrap_or_default()

@@ -212,7 +212,7 @@ fn a_delayed_heartbeat_is_no_late_read_index() {
     };
     assert_eq!(kept(600).cause, Cause::DiskSync);
     assert_eq!(kept(0).cause, Cause::QuorumSlow);
-    assert!(kept(0).sentence.contains("sent its heartbeat late"), "{:?}", kept(0));
+    assert!(kept(0).sentence.contains("was held on store 1"), "{:?}", kept(0));
 }
 
 #[test]

@@ -151,10 +151,10 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     let last = parts.iter().max_by_key(|span| span.end_ns).unwrap();
     let ends = parts.iter().filter(|span| span.end_ns == last.end_ns).count();
     assert_eq!((service(&view, last), ends), ("store-2", 1), "who decided ends last, alone");
-    assert_eq!(&*last.name, "ack completed the quorum");
+    assert_eq!(&*last.name, "last ack of the wait", "these spans record no quorum");
     let other = parts.iter().find(|span| service(&view, span) == "store-3").unwrap();
-    assert_eq!(&*other.name, "ack not needed");
-    assert_eq!(other.duration_ns() + 1_000, last.duration_ns(), "both followers look slow");
+    assert_eq!(&*other.name, "later ack");
+    assert_eq!(other.duration_ns(), 1_000, "a viewer adds up the self time of each store");
     let below =
         |bar: &Span| of_trace().filter(|child| child.parent_span_id == Some(bar.span_id)).count();
     assert!(below(last) > 0);

@@ -11,6 +11,8 @@ mod keys;
 #[doc(hidden)]
 pub mod polls;
 #[doc(hidden)]
+pub mod quorum;
+#[doc(hidden)]
 pub mod recorded;
 #[doc(hidden)]
 pub mod store_facts;
@@ -140,6 +142,12 @@ pub trait SpanView<'a>: Copy {
     /// The state of a Raft store that the span records, if it is no part of a request.
     #[doc(hidden)]
     fn store_fact(self) -> Option<store_facts::StoreFact> {
+        None
+    }
+
+    /// The quorum that a leader recorded on the span.
+    #[doc(hidden)]
+    fn quorum(self) -> Option<quorum::RecordedQuorum> {
         None
     }
 
@@ -301,6 +309,10 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn store_fact(self) -> Option<store_facts::StoreFact> {
         store_facts::StoreFact::of(self)
+    }
+
+    fn quorum(self) -> Option<quorum::RecordedQuorum> {
+        quorum::RecordedQuorum::of(self)
     }
 
     fn failure(self) -> Option<ArcStr> {

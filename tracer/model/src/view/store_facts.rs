@@ -64,6 +64,8 @@ pub struct StoreFact {
     pub leader: Option<i64>,
     /// The number of voters in the Raft group.
     pub voters: Option<u64>,
+    /// Whether a silent peer is a learner, and so has no vote.
+    pub is_learner: bool,
 }
 
 impl StoreFact {
@@ -99,6 +101,7 @@ impl StoreFact {
             reason,
             leader: integer(span, "raft.leader_id"),
             voters,
+            is_learner: span.text("raft.peer_role") == Some("learner"),
         })
     }
 }

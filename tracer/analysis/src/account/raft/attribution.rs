@@ -10,7 +10,6 @@
 //! [`Facts::carrier`]. A write is a span `raft.write` or `async_write`, and `write.rs` lists its wait
 //! states.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raftlens_model::assemble::Assembly;
@@ -18,11 +17,12 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
 use crate::account::logs;
-use crate::account::raft::errors::ends_a_wait;
+use crate::account::raft::errors::{ends_a_wait, is_timeout};
 use crate::account::raft::facts::{Facts, ReadKind, acks};
+use crate::account::raft::hop::{Hop, attribute_hop};
 use crate::account::raft::retries::attribute_retried;
 use crate::account::raft::sampling::{Selection, ancestors};
-use crate::account::raft::stages::{Stages, sender};
+use crate::account::raft::stages::Stages;
 use crate::prepare::roles::{MessageKind, Role, neutral_role};
 
 /// One interval of a read, in nanoseconds since the Unix epoch.
@@ -87,6 +87,12 @@ impl Attribution {
     /// Returns the end, in nanoseconds since the Unix epoch.
     pub(crate) fn end_ns(&self) -> u64 {
         self.start_ns.saturating_add(self.duration_ns)
+    }
+
+    /// Returns the end of the first attempt that failed, or else of the request.
+    pub(crate) fn failed_ns(&self) -> u64 {
+        let backoff = self.shares.iter().find(|share| share.state == WaitState::Backoff);
+        backoff.map_or(self.end_ns(), |share| share.from_ns)
     }
 
     /// Returns the longest interval in `state`.
@@ -231,15 +237,15 @@ pub(super) fn attribute_attempt<'a, S: SpanSet>(
 const TYPICAL_SHARES: usize = 8;
 
 /// Splits a read's time into intervals, from its start.
-struct Timeline {
-    now: u64,
+pub(super) struct Timeline {
+    pub(super) now: u64,
     end: u64,
     shares: Vec<Share>,
 }
 
 impl Timeline {
     /// Attributes the unattributed time before `until` to `state`.
-    fn until(&mut self, until: u64, state: WaitState) {
+    pub(super) fn until(&mut self, until: u64, state: WaitState) {
         let until = until.clamp(self.now, self.end);
         if until > self.now {
             self.shares.push(Share { state, from_ns: self.now, to_ns: until });
@@ -285,7 +291,7 @@ fn engine_times<'a>(root: impl SpanView<'a>, facts: &Facts) -> EngineTimes {
     }
 }
 
-/// Attributes a read with TiKV's stages. See [`attribute_hop`] for `is_complete`.
+/// Attributes a read with TiKV's stages. See [`Hop`] for `is_complete`.
 fn attribute_stages<'a, S: SpanSet>(
     timeline: &mut Timeline,
     assembly: &Assembly<'a, S>,
@@ -317,6 +323,9 @@ fn attribute_stages<'a, S: SpanSet>(
             return attribute_unanswered(timeline, assembly, stages, facts, is_complete);
         }
 
+        // The root has these waits too, and outlives an `apply_reads` that was lost with its store.
+        timeline.lasting(root.nanoseconds(Key::Quorum).unwrap_or(0), WaitState::Quorum);
+        timeline.lasting(root.nanoseconds(Key::Apply).unwrap_or(0), WaitState::ApplyLag);
         let rest = if facts.error.is_some() {
             WaitState::NoAnswer
         } else if facts.mode.as_deref() == Some("read_local") {
@@ -330,7 +339,7 @@ fn attribute_stages<'a, S: SpanSet>(
     let confirmed = apply_reads.start_ns().saturating_sub(apply.unwrap_or(0));
     timeline.until(propose.end_ns().min(confirmed.max(propose.start_ns())), WaitState::Propose);
     if facts.asked_leader() && apply_reads.nanoseconds(Key::Quorum).is_some() {
-        attribute_hop(timeline, assembly, stages, confirmed, is_complete);
+        attribute_hop(timeline, assembly, stages, Hop { confirmed, is_complete, attempt: None });
     }
     let waited = if apply_reads.nanoseconds(Key::Quorum).is_some() {
         WaitState::Quorum
@@ -371,9 +380,7 @@ fn attribute_unanswered<'a, S: SpanSet>(
     };
 
     if facts.asked_leader() {
-        // A leader without a lease responds only after a quorum has.
-        let awaits_quorum = facts.leader.is_some() && !has_lease && response.is_none();
-        attribute_hop(timeline, assembly, stages, confirmed, is_complete && !awaits_quorum);
+        attribute_hop(timeline, assembly, stages, Hop { confirmed, is_complete, attempt: None });
     }
     timeline.until(confirmed, WaitState::Quorum);
     timeline.until(timeline.end, WaitState::ApplyLag);
@@ -434,7 +441,9 @@ fn attribute_phases<'a, S: SpanSet>(
                     WaitState::NoAnswer
                 } else {
                     if facts.asked_leader() {
-                        attribute_hop(timeline, assembly, stages, span.end_ns(), false);
+                        let (confirmed, attempt) = (span.end_ns(), Some(span.span_id()));
+                        let hop = Hop { confirmed, is_complete: false, attempt };
+                        attribute_hop(timeline, assembly, stages, hop);
                     }
                     WaitState::Quorum
                 }
@@ -449,83 +458,6 @@ fn attribute_phases<'a, S: SpanSet>(
         gap => gap,
     };
     timeline.until(timeline.end, rest);
-}
-
-/// Attributes a follower's ReadIndex request and its response, up to `confirmed`. Time on a sender or
-/// in a mailbox is not transit time.
-///
-/// If the trace `is_complete`, a message without a span was lost, and a later request confirmed the
-/// read. Otherwise the time that the recorded spans cannot split is left to the caller.
-fn attribute_hop<'a, S: SpanSet>(
-    timeline: &mut Timeline,
-    assembly: &Assembly<'a, S>,
-    stages: &Stages<S::View<'a>>,
-    confirmed: u64,
-    is_complete: bool,
-) {
-    let time = |step: S::View<'a>, key: Key| step.nanoseconds(key).unwrap_or(0);
-    let deliver = |timeline: &mut Timeline, step: S::View<'a>, transit: WaitState| {
-        let sent = timeline.now.saturating_add(time(step, Key::MessageKept));
-        let arrived = step.start_ns().saturating_sub(time(step, Key::Mailbox));
-
-        // The delay on the sender overlaps the end of the stage that created the message.
-        let sent = if is_complete { sent.min(arrived) } else { sent };
-        timeline.until(sent.min(confirmed), WaitState::HopMailbox);
-        timeline.until(arrived.min(confirmed), transit);
-        timeline.until(step.start_ns().min(confirmed), WaitState::HopMailbox);
-    };
-    // Skip the messages of earlier attempts.
-    let since = if is_complete { 0 } else { timeline.now };
-    let steps = |kind| stages.steps_of(kind).filter(move |step| step.end_ns() >= since);
-    let Some(request) = steps(MessageKind::ReadIndex).next() else {
-        if is_complete {
-            timeline.until(confirmed, WaitState::AskLeader);
-        }
-        return;
-    };
-    deliver(timeline, request, WaitState::AskLeader);
-    let response = steps(MessageKind::ReadIndexResponse).next();
-    let acknowledged = quorum_ack(assembly, stages, request, response).map(SpanView::end_ns);
-    if !is_complete && (acknowledged.is_none() || response.is_none()) {
-        return;
-    }
-    timeline.until(acknowledged.unwrap_or(request.end_ns()).min(confirmed), WaitState::Quorum);
-    let Some(response) = response else {
-        return timeline.until(confirmed, WaitState::LeaderAnswer);
-    };
-    deliver(timeline, response, WaitState::LeaderAnswer);
-    timeline.until(confirmed, WaitState::Answer);
-}
-
-/// Returns the step of the ack that completed the leader's quorum for a follower's `request`.
-///
-/// That is the step which sent the `response`, if the store records it. Otherwise it is the ack that
-/// makes a majority of the leader and the peers in the trace, which is exact without learners.
-fn quorum_ack<'a, S: SpanSet>(
-    assembly: &Assembly<'a, S>,
-    stages: &Stages<S::View<'a>>,
-    request: S::View<'a>,
-    response: Option<S::View<'a>>,
-) -> Option<S::View<'a>> {
-    let responded = response.map_or(u64::MAX, SpanView::start_ns);
-    let is_ack = |step: &S::View<'a>| {
-        MessageKind::from_span(*step) == Some(MessageKind::HeartbeatResponse)
-            && step.number(Key::Store) == request.number(Key::Store)
-            && step.end_ns() >= request.start_ns()
-            && step.start_ns() <= responded
-    };
-    let response = response.map(SpanView::span_id);
-    let step = stages.steps.iter().find(|step| Some(step.span.span_id()) == response);
-    let cause = step.and_then(|step| assembly.traces().view(sender(assembly, step.at)?));
-    cause.filter(is_ack).or_else(|| {
-        let acks = || stages.steps_of(MessageKind::HeartbeatResponse);
-        let asked = stages.steps_of(MessageKind::Heartbeat).map(|step| step.number(Key::Store));
-        let peers: BTreeSet<_> =
-            asked.chain(acks().map(|ack| ack.number(Key::MessageFrom))).flatten().collect();
-        let mut voters = BTreeSet::new();
-        let first = acks().filter(is_ack).filter(|ack| voters.insert(ack.number(Key::MessageFrom)));
-        first.take(peers.len().div_ceil(2).max(1)).last()
-    })
 }
 
 /// Returns the wait state of a read after its index was confirmed.
@@ -564,8 +496,12 @@ fn attribute_from_root<'a, V: SpanView<'a>>(
         timeline.until(route.start_ns(), WaitState::LocalReader);
         return timeline.until(timeline.end, WaitState::Mailbox);
     }
-    if facts.error.is_some() {
-        return timeline.until(timeline.end, WaitState::LocalReader);
+    if let Some(error) = &facts.error {
+        // A read that waited until its error has lost the spans that show where, with its store.
+        let error_type = facts.error_type.as_deref();
+        let has_waited = error_type.is_some_and(ends_a_wait) || is_timeout(error_type, error);
+        let state = if has_waited { WaitState::Unattributed } else { WaitState::LocalReader };
+        return timeline.until(timeline.end, state);
     }
     // The read's own attributes may still give its waits.
     let waits = [

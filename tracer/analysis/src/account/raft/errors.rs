@@ -5,15 +5,13 @@ use crate::results::cause::CauseId;
 /// The `error.type` of a request whose store was down, or stopped before it responded.
 pub(crate) const STORE_DOWN: &str = "stopped";
 
+/// The sentence for a request that a new leader held or rejected.
+pub(crate) const NEW_LEADER: &str = "the new leader had not yet committed an entry of its term";
+
 /// Known errors: the `error.type`, parts of the message for traces that record no type, the cause,
 /// and the sentence.
 const ERRORS: &[(&str, &[&str], CauseId, &str)] = &[
-    (
-        "new_leader",
-        &["has not committed an entry of its term"],
-        CauseId::NewLeader,
-        "the new leader had not yet committed an entry of its term",
-    ),
+    ("new_leader", &["has not committed an entry of its term"], CauseId::NewLeader, NEW_LEADER),
     ("no_leader", &["none is known"], CauseId::NoLeader, "no known leader"),
     (
         "leader_changed",

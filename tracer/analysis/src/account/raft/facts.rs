@@ -235,6 +235,12 @@ impl Facts {
         let applied = stages.apply_reads.map(|(_, span)| span);
         let engine = EngineUse::from_span(root);
         let mode = if stages.is_write { Some(WRITE.into()) } else { text(Some(root), Key::Mode) };
+
+        // The mode shows a follower read, also if `propose` was lost with its store.
+        let is_replica = mode.as_deref().is_some_and(|mode| mode.starts_with("replica_"));
+        let role =
+            text(stages.propose, Key::Role).or_else(|| is_replica.then(|| "follower".into()));
+
         let has_joined = mode.as_deref() == Some("read_index_batched");
         let has_batch_leader =
             applied.is_some_and(|span| span.links().any(|link| link.kind == Some("batch")));
@@ -249,7 +255,7 @@ impl Facts {
             },
             mode,
             reject,
-            role: text(stages.propose, Key::Role),
+            role,
             stay: stages.propose.and_then(MailboxWait::in_mailbox),
             hop_stays: hops
                 .flat_map(|step| [MailboxWait::on_sender(step), MailboxWait::in_mailbox(step)])
@@ -300,6 +306,11 @@ impl Facts {
     /// Whether a read was rejected for the term in its header, which may be of any age.
     pub(crate) fn has_stale_term(&self) -> bool {
         self.first_error() == Some("stale_command") && self.role.is_none() && !self.is_write()
+    }
+
+    /// Whether its store rejected it for want of a leader, and no leader has a span of it.
+    pub(crate) fn found_no_leader(&self) -> bool {
+        self.first_error() == Some("no_leader") && self.questions_ns.is_empty()
     }
 
     /// Whether the store responded to its first attempt with a result.

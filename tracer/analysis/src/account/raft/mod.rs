@@ -4,6 +4,8 @@ pub mod attribution;
 pub(crate) mod engine;
 pub(crate) mod errors;
 pub mod facts;
+mod hop;
+pub(crate) mod quorum;
 mod retries;
 pub(crate) mod route;
 pub(crate) mod sampling;

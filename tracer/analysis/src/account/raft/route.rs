@@ -89,8 +89,10 @@ impl Attribution {
             return self.facts.questions_ns.last().copied();
         }
 
-        let failed = self.shares.iter().rposition(|share| share.state == WaitState::Backoff);
-        let mut shares = self.shares[failed.unwrap_or(0)..].iter();
+        // An earlier attempt has failed, or has not reached the leader.
+        let is_before = |state| matches!(state, WaitState::Backoff | WaitState::AskLeader);
+        let before = self.shares.iter().rposition(|share| is_before(share.state));
+        let mut shares = self.shares[before.unwrap_or(0)..].iter();
         let first = shares.find(|share| {
             matches!(share.state, WaitState::Quorum | WaitState::RaftLog | WaitState::Agreement)
         });

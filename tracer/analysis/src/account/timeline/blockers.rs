@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
 use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
 use super::store::{Activity, ActivityKind, LONG_NS};
@@ -42,9 +42,10 @@ impl Process {
         next.is_none_or(|at_ns| at_ns >= period.end - margin)
     }
 
+    /// Whether Raft work goes on right after `period`, or else never again.
     fn resumes_after(&self, period: &Range<u64>) -> bool {
         let next_ns = self.next_progress(period.end - length(period) / 20);
-        next_ns.is_some_and(|at_ns| at_ns <= period.end.saturating_add(length(period) / 10))
+        next_ns.is_none_or(|at_ns| at_ns <= period.end.saturating_add(length(period) / 10))
     }
 
     fn next_progress(&self, after_ns: u64) -> Option<u64> {
@@ -97,6 +98,8 @@ pub(super) fn infer<S: SpanSet>(
                     }
                     process.inbound.push(inbound);
                 }
+                // Its client ends an attempt that times out, whatever the Raft thread does.
+                Role::ReadIndex | Role::Commit if span.has(Key::ErrorType) => {}
                 Role::Step
                 | Role::Heartbeat
                 | Role::Propose
@@ -121,6 +124,7 @@ pub(super) fn infer<S: SpanSet>(
             if let Some(timeline) = timelines.stores.get_mut(&store) {
                 timeline.activities.push(Activity {
                     has_resumed,
+                    is_inferred: true,
                     ..Activity::new(store, period.clone(), kind.clone())
                 });
             }

@@ -61,7 +61,7 @@ pub(super) struct Seen {
     shortest_stall_ns: Option<u64>,
     /// Whether a request does not say when the Raft thread took it, and whether one does.
     has_untimed_request: bool,
-    has_timed_request: bool,
+    pub(super) has_timed_request: bool,
     /// The quorum waits within a request, and those of them for which it did not wait.
     attempts: u64,
     detached_attempts: u64,
@@ -231,6 +231,11 @@ impl Timelines {
         }
     }
 
+    /// Whether the input would show anything that kept the Raft thread of `store` from a message during `wait`.
+    pub(crate) fn shows_thread(&self, store: i64, wait: &Period) -> bool {
+        self.is_self_accounting || self.stalls_observed(store, wait) == Observed::Complete
+    }
+
     /// Whether the Raft thread of `store` handled a request or a message at once during `period`. Its
     /// mailbox is a FIFO queue, so nothing older was waiting there.
     pub(crate) fn was_idle(&self, store: i64, period: &Period) -> bool {
@@ -249,24 +254,6 @@ impl Timelines {
             || self.store(store).is_some_and(|Timeline { seen, .. }| {
                 seen.has_timed_request || !seen.has_untimed_request
             })
-    }
-
-    /// Whether the applies of `store` are all in the input, and cover less than a third of `wait`.
-    pub(crate) fn applied_little(&self, store: i64, wait: &Period) -> bool {
-        let Some(timeline) =
-            self.store(store).filter(|timeline| timeline.apply_lengths.count() > 0)
-        else {
-            return false;
-        };
-        let applying_ns = timeline
-            .applies(wait)
-            .iter()
-            .map(|(apply, _)| overlap(apply, wait))
-            .fold(0, u64::saturating_add);
-
-        !self.totals.is_sampled
-            && is_fetched(self.fetched.as_deref(), wait)
-            && applying_ns < length(wait) / 3
     }
 
     /// Returns the timeline of a store, if its recording includes `wait`.

@@ -10,11 +10,13 @@ use raftlens_model::view::store_facts::{FactKind, FactReason};
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, TraceId};
 
-use super::states::{State, Term};
-use super::{LEADER_BUCKET_BITS, Timelines};
+use super::Timelines;
+use super::leaders::Term;
+use super::states::State;
 use crate::account::raft::attribution::Attribution;
 use crate::prepare::processes::Processes;
 use crate::prepare::roles::Role;
+use crate::results::cause::CauseId;
 use crate::results::place::Place;
 use crate::stats::peaks::Peaks;
 use crate::stats::periods::{Period, hull, overlap, widened};
@@ -27,6 +29,14 @@ const MAX_PLACES: usize = 500;
 pub(crate) struct Judged {
     pub(crate) label: &'static str,
     pub(crate) is_logged: bool,
+}
+
+impl Judged {
+    /// The labels that one traced fault can get are one finding.
+    pub(crate) fn new(label: &'static str, is_logged: bool) -> Judged {
+        let kind = CauseId::parse(label).filter(|_| !is_logged).map(CauseId::fault_kind);
+        Judged { label: kind.map_or(label, CauseId::as_str), is_logged }
+    }
 }
 
 /// What the intervals of a track are.
@@ -207,43 +217,18 @@ impl History {
 
         // Only now are the spans of each lasting state joined.
         for kind in [FactKind::Persist, FactKind::Apply, FactKind::Stall, FactKind::Start] {
-            for state in timelines
-                .states
-                .all(kind)
-                .filter(|state| state.is_fact && !timelines.states.is_refuted(state))
-            {
+            for state in timelines.states.all(kind).filter(|state| !timelines.is_refuted(state)) {
                 self.add_state(state);
             }
         }
 
-        // Requests stand in only for the Raft groups without a recorded election.
-        let recorded = timelines.states.leaders();
-        let mut leaders: Vec<_> = timelines.leaders.iter().collect();
-        leaders.retain(|((region, _), _)| !recorded.contains_key(region));
-        for terms in recorded.into_values() {
-            self.add_terms(terms);
-        }
-
-        for region in leaders.chunk_by(|((one, _), _), ((other, _), _)| one == other) {
-            let seen = region.iter().map(|((_, bucket), leader)| {
-                (bucket << LEADER_BUCKET_BITS, Place::Store(**leader))
-            });
-            let mut seen: Vec<(u64, Place)> = seen.collect();
-
-            // The first leader was elected before the input began.
-            seen[0].0 = 0;
-            self.add_leaders(seen);
-        }
-    }
-
-    fn add_terms(&mut self, terms: Vec<Term>) {
-        for Term { leader, period } in terms {
+        for Term { leader, period, is_recorded } in timelines.terms() {
             let Some(member) = self.place(&Place::Store(leader)) else { continue };
             if period.start > 0 {
                 member.add(Track::Elected, &(period.start..period.start));
             }
             member.terms.push(period);
-            member.has_elections = true;
+            member.has_elections |= is_recorded;
         }
     }
 

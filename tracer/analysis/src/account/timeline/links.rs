@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_model::sketch::Sketch;
 
 use super::holdups::{self, Mechanism};
-use super::store::Timeline;
+use super::store::{MIN_SLOW_NS, Timeline};
 use super::{MAX_ENTRIES, keep_latest};
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::route::{LinkId, Transit};
@@ -20,8 +20,6 @@ use crate::stats::periods::{Period, length, overlap};
 const NORMAL_QUANTILE: f64 = 0.01;
 /// Minimum number of times that have a normal value.
 const MIN_SAMPLES: u64 = 4;
-/// Minimum delay of a slow message, in nanoseconds: the minimum latency of a slow read.
-const MIN_DELAY_NS: u64 = 1_000_000;
 /// A message of this size takes 2 ms at 1 Gbit/s, in bytes.
 const LARGE_BYTES: u32 = 256 << 10;
 /// Maximum number of links, and of Raft groups whose members are known.
@@ -80,7 +78,7 @@ impl Links {
     /// store that `is_self_accounting` records anyway.
     pub(super) fn add_request(&mut self, request: &Attribution, is_self_accounting: bool) {
         let facts = &request.facts;
-        let min_ns = if is_self_accounting { MIN_DELAY_NS } else { 0 };
+        let min_ns = if is_self_accounting { MIN_SLOW_NS } else { 0 };
 
         // A wait that lasts to the end of a request is that for a message which did not arrive.
         let has_response = facts.error.is_none() && facts.waits_in.is_none();
@@ -128,7 +126,7 @@ impl Links {
         self.add(
             &Transit { link, period, has_send_time: true, has_arrival_time: true },
             Payload::Other,
-            MIN_DELAY_NS,
+            MIN_SLOW_NS,
         );
     }
 
@@ -136,7 +134,7 @@ impl Links {
         let Some(link) = self.entry(link) else { return };
 
         link.round_trips.add(length(&period));
-        if length(&period) >= MIN_DELAY_NS {
+        if length(&period) >= MIN_SLOW_NS {
             link.rpcs.push((period.end, period.start));
         }
     }
@@ -225,7 +223,7 @@ impl Links {
     pub(super) fn has_prompt_message(&self, store: i64, period: &Period) -> bool {
         let mut inbound = self.links.iter().filter(|((_, receiver), _)| *receiver == store);
         inbound.any(|(_, link)| {
-            let limit_ns = MIN_DELAY_NS.max(link.normal_ns / 20);
+            let limit_ns = MIN_SLOW_NS.max(link.normal_ns / 20);
             let mut messages = link
                 .arriving_from(period.start)
                 .take_while(|message| message.arrived_ns < period.end);
@@ -258,7 +256,7 @@ impl Link {
             .filter(|message| message.payload != Payload::ReadIndex);
         let delays = messages.map(|message| self.delay(message));
         delays.filter(move |delay| {
-            length(delay) >= min_ns.max(MIN_DELAY_NS) && overlap(delay, within) > 0
+            length(delay) >= min_ns.max(MIN_SLOW_NS) && overlap(delay, within) > 0
         })
     }
 
@@ -269,7 +267,7 @@ impl Link {
             .filter(|message| message.payload != Payload::ReadIndex);
         let mut transits = messages.map(|message| message.sent_ns..message.arrived_ns);
         transits.any(|transit| {
-            transit.start < within.end && length(&transit) >= min_ns.max(MIN_DELAY_NS)
+            transit.start < within.end && length(&transit) >= min_ns.max(MIN_SLOW_NS)
         })
     }
 

@@ -8,10 +8,11 @@
 //! | part | file |
 //! |---|---|
 //! | what the stores recorded of their own state | `states.rs` |
+//! | who led | `leaders.rs` |
+//! | who was up | `liveness.rs` |
 //! | fsyncs, applies, stalls and handled messages | `store.rs`; inferred ones in `blockers.rs` |
 //! | transit times, and their normal value | `links.rs`; why they were slow in `holdups.rs` |
 //! | what could have been seen | `coverage.rs` |
-//! | leaders that vanished or stalled | `outages.rs` |
 //! | the request rate | `load.rs` |
 //! | a thinned copy of the whole input, for pictures | `history.rs` |
 //!
@@ -23,10 +24,11 @@ pub(crate) mod coverage;
 pub(crate) mod engine_work;
 pub(crate) mod history;
 pub(crate) mod holdups;
+pub(crate) mod leaders;
 pub(crate) mod links;
+mod liveness;
 pub(crate) mod load;
 pub(crate) mod node_work;
-pub(crate) mod outages;
 pub(crate) mod states;
 pub(crate) mod store;
 pub(crate) mod write;
@@ -34,30 +36,30 @@ pub(crate) mod write;
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::assemble::Assembly;
+use raftlens_model::view::store_facts::FactKind;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{SpanKind, TraceId, WaitState};
+use raftlens_model::{SpanKind, TraceId};
 
+use self::leaders::{Sighting, Sightings};
 use self::links::Links;
+use self::liveness::Liveness;
 use self::load::Load;
-use self::outages::VanishedLeader;
-use self::states::States;
+use self::states::{State, States};
 use self::store::Timeline;
-use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::quorum::Quorum;
 use crate::account::raft::sampling::ancestors;
 use crate::prepare::processes::Processes;
 use crate::prepare::roles::{MessageKind, Role};
+use crate::stats::median;
+use crate::stats::periods::widened;
 
 /// Maximum number of stores with a timeline.
 const MAX_STORES: usize = 1_000;
 /// Maximum number of entries of one kind in all timelines: those of a block of reads and a window.
 const MAX_ENTRIES: usize = 1 << 19;
-/// Maximum number of entries in each map of requests or leaders.
+/// Maximum number of entries in each map of requests or Raft groups.
 const MAX_KEYS: usize = 100_000;
-/// Maximum number of `raft.election` spans; each failed request is compared with all of them.
-const MAX_ELECTIONS: usize = 4_096;
-/// The binary logarithm of the resolution of leaders over time, in nanoseconds: 134 ms, below any
-/// election timeout.
-const LEADER_BUCKET_BITS: u32 = 27;
 
 /// The timelines of all stores and links.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -68,20 +70,14 @@ pub(crate) struct Timelines {
     pub(crate) load: Load,
     /// The stores that messages came from, whether or not they have spans.
     senders: BTreeSet<i64>,
-    /// The time buckets with a sign of life of each store: a span of its own, or a message from it.
-    heard: BTreeSet<(u64, i64)>,
-    /// The latest start of a span of each store, in nanoseconds since the Unix epoch.
-    last_span_ns: BTreeMap<i64, u64>,
-    /// The leader, by region and time bucket.
-    leaders: BTreeMap<(Option<i64>, u64), i64>,
-    /// The spans `raft.election`: the lost leader, the region, the start and the end.
-    elections: BTreeSet<(i64, Option<i64>, u64, u64)>,
-    /// The leaders that were replaced and not heard from again.
-    pub(crate) vanished: Vec<VanishedLeader>,
+    pub(crate) liveness: Liveness,
+    sightings: Sightings,
+    /// The recorded quorums, by trace, time and whether they have the voters.
+    quorums: BTreeMap<(TraceId, u64, bool), Quorum>,
     /// When the client sent a request that was slow to reach its store, by trace and start.
     sent_ns: BTreeMap<(TraceId, u64), u64>,
-    /// The store of each write without `raft.store_id`, from its process; by end time and trace.
-    write_stores: BTreeMap<(u64, TraceId), i64>,
+    /// The store of each request without `raft.store_id`, from its process; by end time and trace.
+    request_stores: BTreeMap<(u64, TraceId), i64>,
     /// Whether messages are RPCs. Other tasks than the Raft loop then record their steps.
     has_rpcs: bool,
     /// Whether the stores record what their Raft threads did during each wait, as `raftlens-core` does.
@@ -107,12 +103,20 @@ impl Timelines {
                 let Some(store) = store else { continue };
 
                 self.states.add(span, role, store);
+                self.liveness.add(span, role, store);
                 if role == Role::Fact {
-                    self.add_heard(store, span.start_ns());
                     continue;
                 }
 
                 self.add_span(span, role, store);
+                if let Some(quorum) = Quorum::new(assembly, at, role) {
+                    self.quorums
+                        .insert((span.trace_id(), quorum.at_ns, quorum.has_members()), quorum);
+                }
+                if matches!(role, Role::Read | Role::Write) && !names_store(assembly, at) {
+                    let end_ns = span.end_ns().max(span.start_ns());
+                    self.request_stores.insert((end_ns, span.trace_id()), store);
+                }
                 if matches!(role, Role::ReadIndex | Role::Commit) {
                     self.add_attempt(assembly, at, store);
                 }
@@ -131,13 +135,21 @@ impl Timelines {
         }
         blockers::infer(self, parts, &processes);
 
-        self.states.settle();
+        self.liveness.settle();
+        self.states.add_restarts(&mut self.liveness);
+        self.liveness.settle();
+        if self.quorums.len() > MAX_ENTRIES / 4 {
+            // The older half is forgotten.
+            let middle_ns = median(self.quorums.keys().map(|(_, at_ns, _)| *at_ns).collect());
+            self.quorums.retain(|(_, at_ns, _), _| Some(*at_ns) > middle_ns);
+        }
+
         self.forget_unfetched_writes();
         let limit = MAX_ENTRIES / self.stores.len().max(1);
         self.stores.values_mut().for_each(|timeline| timeline.settle(limit));
         self.totals = coverage::Totals::new(&self.stores);
-        while self.write_stores.len() > MAX_KEYS {
-            self.write_stores.pop_first();
+        while self.request_stores.len() > MAX_KEYS {
+            self.request_stores.pop_first();
         }
     }
 
@@ -147,36 +159,15 @@ impl Timelines {
         self.has_rpcs |=
             role == Role::Heartbeat || role == Role::Step && span.kind() == SpanKind::Server;
 
-        if role == Role::Write && !span.has(Key::Store) {
-            self.write_stores.insert((span.end_ns().max(span.start_ns()), span.trace_id()), store);
-        }
         if role == Role::Heartbeat
             && !span.has(Key::ErrorType)
             && let Some(voter) = span.number(Key::MessageFrom)
         {
             self.links.add_rpc((store, voter), span.start_ns()..span.end_ns());
-            self.add_heard(voter, span.start_ns());
-        }
-        self.add_heard(store, span.start_ns());
-        if self.last_span_ns.len() < MAX_STORES {
-            let last_ns = self.last_span_ns.entry(store).or_default();
-            *last_ns = span.start_ns().max(*last_ns);
-        }
-        if role == Role::Election
-            && self.elections.len() < MAX_ELECTIONS
-            && let Some(lost) = span.number(Key::MessageFrom)
-        {
-            self.elections.insert((lost, span.number(Key::Region), span.start_ns(), span.end_ns()));
+            self.liveness.add_message(voter, span.start_ns(), false);
         }
         if self.stores.len() < MAX_STORES || self.stores.contains_key(&store) {
             self.stores.entry(store).or_insert_with(|| Timeline::new(store)).add(span, role);
-        }
-    }
-
-    fn add_heard(&mut self, store: i64, at_ns: u64) {
-        self.heard.insert((at_ns >> LEADER_BUCKET_BITS, store));
-        if self.heard.len() > MAX_KEYS {
-            self.heard.pop_first();
         }
     }
 
@@ -202,13 +193,12 @@ impl Timelines {
         if self.senders.len() < MAX_STORES {
             self.senders.insert(sender);
         }
-        self.add_heard(sender, step.start_ns());
+        let (kind, at_ns) = (MessageKind::from_span(step), step.start_ns());
+        self.liveness.add_message(sender, at_ns, kind == Some(MessageKind::ReadIndex));
         self.states.add_step(assembly, at, (sender, store));
-        if matches!(
-            MessageKind::from_span(step),
-            Some(MessageKind::Heartbeat | MessageKind::Append)
-        ) {
-            self.add_leader(step.number(Key::Region), step.start_ns(), sender);
+        if matches!(kind, Some(MessageKind::Heartbeat | MessageKind::Append)) {
+            let sighting = Sighting { at_ns, store: sender, has_served: false };
+            self.sightings.add(step.number(Key::Region), sighting);
         }
         if let Some(bytes) = step.message_bytes() {
             let arrived_ns =
@@ -236,30 +226,15 @@ impl Timelines {
         self.is_self_accounting |= facts.stay.is_some_and(|wait| wait.poller_ns.is_some());
         self.load.add(request.start_ns);
         self.links.add_request(request, self.is_self_accounting);
-        if let (Some(store), Some("leader")) = (facts.store, facts.role.as_deref()) {
-            // The role is that of the last attempt. An earlier one may have waited for another leader.
-            let is_retry =
-                |share: &&Share| matches!(share.state, WaitState::NoAnswer | WaitState::Backoff);
-            let retried_ns = request.shares.iter().rfind(is_retry).map(|share| share.to_ns);
-            let attempt_ns = retried_ns.filter(|ns| *ns < request.end_ns());
-            self.add_leader(facts.region, attempt_ns.unwrap_or(request.start_ns), store);
-        }
-    }
-
-    fn add_leader(&mut self, region: Option<i64>, at_ns: u64, leader: i64) {
-        let known = self.leaders.entry((region, at_ns >> LEADER_BUCKET_BITS)).or_insert(leader);
-        *known = leader.min(*known);
-
-        if self.leaders.len() > MAX_KEYS {
-            self.leaders.pop_first();
-        }
+        self.sightings.add_request(request);
     }
 
     /// Prepares the requests so far for queries.
     pub(crate) fn settle(&mut self) {
         self.load.settle();
         self.links.settle(&self.stores);
-        self.vanished = self.vanished_leaders();
+        self.sightings.settle();
+        self.states.infer_elections(&self.sightings);
     }
 
     /// Returns the timeline of a store that has recorded a span.
@@ -272,27 +247,19 @@ impl Timelines {
         self.stores.values()
     }
 
-    /// Returns the leader that a request needed, from its own trace or from those around it.
-    pub(crate) fn leader_of(&self, request: &Attribution) -> Option<i64> {
-        let facts = &request.facts;
-        if facts.leader.is_some() || facts.role.as_deref() == Some("leader") {
-            return facts.leader.or(facts.store);
-        }
+    /// Returns the last quorum that was recorded for a request, preferring one that has the voters.
+    pub(crate) fn quorum_of(&self, request: &Attribution) -> Option<&Quorum> {
+        // An attempt may end just after its request, and the leader has another clock than a follower.
+        let period = widened(&(request.start_ns..request.end_ns()), request.duration_ns / 20 + 1);
+        let keys = (request.trace_id, period.start, false)..=(request.trace_id, period.end, true);
+        let all = self.quorums.range(keys).map(|(_, quorum)| quorum);
+        all.max_by_key(|quorum| quorum.has_members())
+    }
 
-        let recorded = facts
-            .store
-            .and_then(|store| self.states.leader_at(store, facts.region, request.start_ns));
-        if facts.asked_leader() && recorded.is_some() && recorded != facts.store {
-            return recorded;
-        }
-
-        let now = (facts.region, request.end_ns() >> LEADER_BUCKET_BITS);
-        let before = self.leaders.range((facts.region, 0)..=now).next_back();
-        let leader = before.map(|(_, leader)| *leader);
-        if facts.asked_leader() {
-            return leader.filter(|leader| Some(*leader) != facts.store);
-        }
-        leader.filter(|_| facts.acks.is_empty()).or(facts.store)
+    /// Whether a Raft thread ran well within a recorded stall. To the store, a jump of its clock looks
+    /// like one.
+    pub(crate) fn is_refuted(&self, state: &State) -> bool {
+        state.kind == FactKind::Stall && self.liveness.has_run(state.store, &state.period)
     }
 
     /// Returns when the client sent a request, if it was slow to reach its store.
@@ -300,10 +267,19 @@ impl Timelines {
         self.sent_ns.get(&(request.trace_id, request.start_ns)).copied()
     }
 
-    /// Returns the store of the process that recorded `write`.
-    pub(crate) fn store_of(&self, write: &Attribution) -> Option<i64> {
-        self.write_stores.get(&(write.end_ns(), write.trace_id)).copied()
+    /// Returns the store of the process that recorded a request.
+    pub(crate) fn store_of(&self, request: &Attribution) -> Option<i64> {
+        self.request_stores.get(&(request.end_ns(), request.trace_id)).copied()
     }
+}
+
+/// Whether the span at index `at`, or its last attempt, has `raft.store_id`.
+fn names_store<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> bool {
+    let has_store = |at: &usize| assembly.traces().view(*at).is_some_and(|it| it.has(Key::Store));
+    let is_attempt = |at: &&usize| {
+        assembly.traces().view(**at).and_then(Role::from_span).is_some_and(Role::is_attempt)
+    };
+    has_store(&at) || assembly.children(at).iter().rfind(is_attempt).is_some_and(has_store)
 }
 
 /// Sorts entries by time, removes those that two rounds both had, and keeps the latest `limit`.

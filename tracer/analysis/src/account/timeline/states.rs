@@ -1,7 +1,7 @@
-//! The states that stores recorded about themselves, indexed by store and time.
+//! The states of all stores, indexed by store and time.
 //!
-//! Nothing here is inferred from requests. Those add only four measurements: when a Raft thread ran,
-//! when a client found a store down, how long a message was in transit, and how long the engine took.
+//! Most are recorded. Elections and restarts that a store does not record are inferred, and marked so.
+//! Requests add two measurements: how long a message was in transit, and how long the engine took.
 
 use std::collections::BTreeMap;
 
@@ -12,9 +12,10 @@ use raftlens_model::view::store_facts::{FactKind, FactReason};
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use super::engine_work::{EngineCall, EngineWork};
+use super::leaders::Sightings;
+use super::liveness::Liveness;
 use super::store::LONG_NS;
 use super::{MAX_ENTRIES, MAX_KEYS, MAX_STORES, keep_latest};
-use crate::account::raft::errors::STORE_DOWN;
 use crate::account::raft::route::LinkId;
 use crate::account::raft::stages::sender;
 use crate::prepare::roles::{MessageKind, Role};
@@ -28,7 +29,7 @@ const MAX_COMPARED: usize = 256;
 pub(crate) struct State {
     pub(crate) kind: FactKind,
     /// Whether its span has `raft.elapsed_ns`.
-    pub(crate) is_fact: bool,
+    pub(crate) is_recorded: bool,
     pub(crate) store: i64,
     pub(crate) region: Option<i64>,
     /// The other store: the silent one, the lost leader, the last voter, or the receiver of a snapshot.
@@ -41,6 +42,8 @@ pub(crate) struct State {
     pub(crate) leader: Option<i64>,
     pub(crate) voters: Option<u64>,
     pub(crate) role: PeerRole,
+    /// Whether the silent store has no vote.
+    pub(crate) is_of_learner: bool,
     /// Whether a silence ended with a message from the silent store.
     pub(crate) is_answered: bool,
 }
@@ -54,31 +57,50 @@ pub(crate) enum PeerRole {
 }
 
 impl State {
-    /// Reads a fact, or a long fsync or stall of a store that records all of those.
+    /// Returns a state that no span with `raft.elapsed_ns` records.
+    pub(super) fn inferred(kind: FactKind, store: i64, period: Period) -> State {
+        State {
+            kind,
+            is_recorded: false,
+            store,
+            region: None,
+            peer: None,
+            noticed_ns: period.start,
+            period,
+            reason: FactReason::Other,
+            leader: None,
+            voters: None,
+            role: PeerRole::Candidate,
+            is_of_learner: false,
+            is_answered: false,
+        }
+    }
+
+    /// Reads a fact, or a plain `raft.election`.
     fn new<'a>(span: impl SpanView<'a>, role: Role, store: i64) -> Option<State> {
-        let fact = span.store_fact();
-        let (kind, elapsed_ns) = match (fact, role) {
-            (Some(fact), _) => (fact.kind, fact.elapsed_ns),
-            (None, Role::Persist) => (FactKind::Persist, 0),
-            (None, Role::Stall) => (FactKind::Stall, span.nanoseconds(Key::Mailbox)?),
-            _ => return None,
-        };
-        let period = span.start_ns().saturating_sub(elapsed_ns)..span.end_ns().max(span.start_ns());
-        if fact.is_none() && length(&period) < LONG_NS {
-            return None;
+        let period = span.start_ns()..span.end_ns().max(span.start_ns());
+        let (region, peer) = (span.number(Key::Region), span.number(Key::MessageFrom));
+        if role == Role::Election {
+            return Some(State {
+                region,
+                peer,
+                ..State::inferred(FactKind::Election, store, period)
+            });
         }
 
+        let fact = span.store_fact()?;
         Some(State {
-            kind,
-            is_fact: fact.is_some(),
+            kind: fact.kind,
+            is_recorded: true,
             store,
-            region: span.number(Key::Region),
-            peer: span.number(Key::MessageFrom),
-            period,
-            noticed_ns: span.start_ns(),
-            reason: fact.map(|fact| fact.reason).unwrap_or_default(),
-            leader: fact.and_then(|fact| fact.leader),
-            voters: fact.and_then(|fact| fact.voters),
+            region,
+            peer,
+            noticed_ns: period.start,
+            period: period.start.saturating_sub(fact.elapsed_ns)..period.end,
+            reason: fact.reason,
+            leader: fact.leader,
+            voters: fact.voters,
+            is_of_learner: fact.is_learner,
             is_answered: span.has(Key::MessageType),
             role: match span.text(Key::Role).map(|role| &**role) {
                 Some("leader") => PeerRole::Leader,
@@ -119,12 +141,6 @@ impl State {
     }
 }
 
-/// The time in which one store led a Raft group. That of the first leader starts at zero.
-pub(super) struct Term {
-    pub(super) leader: i64,
-    pub(super) period: Period,
-}
-
 /// States that follow one another, and so can be searched by time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Series {
@@ -132,15 +148,6 @@ struct Series {
     region: Option<i64>,
     store: i64,
     peer: Option<i64>,
-}
-
-/// The sorted times at which a store was seen to be up or down.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Liveness {
-    up_ns: Vec<u64>,
-    down_ns: Vec<u64>,
-    /// The times at which a Raft thread took a request or a message from its mailbox.
-    dequeued_ns: Vec<u64>,
 }
 
 /// The transit times on one link.
@@ -152,64 +159,69 @@ struct Transits {
     long: Vec<(u64, u64)>,
 }
 
-/// The recorded states of all stores.
+/// The states of all stores.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct States {
     series: BTreeMap<Series, Vec<State>>,
-    liveness: BTreeMap<i64, Liveness>,
     transits: BTreeMap<LinkId, Transits>,
     engine_work: BTreeMap<i64, EngineWork>,
     /// The start and the trace of each apply wait that began before the entry was in the log.
     unreplicated: Vec<(u64, TraceId)>,
+    /// When a message from each peer, by region and store, was first handled.
+    first_heard_ns: BTreeMap<(Option<i64>, i64), u64>,
     /// Whether any store recorded a fact.
     pub(crate) has_facts: bool,
+    /// Whether any store records its elections.
+    has_elections: bool,
 }
 
 impl States {
     /// Adds a span of a store.
     pub(super) fn add<'a>(&mut self, span: impl SpanView<'a>, role: Role, store: i64) {
-        if self.liveness.len() >= MAX_STORES && !self.liveness.contains_key(&store) {
-            return;
-        }
-
         self.has_facts |= role == Role::Fact;
-        let liveness = self.liveness.entry(store).or_default();
-        liveness
-            .dequeued_ns
-            .extend(matches!(role, Role::Propose | Role::Step).then_some(span.start_ns()));
         match role {
-            Role::Propose | Role::Step | Role::Persist => liveness.up_ns.push(span.start_ns()),
-            Role::Fact => liveness.up_ns.extend([span.start_ns(), span.end_ns()]),
             Role::ApplyWait
                 if span.text(Key::WaitState).is_some_and(|it| *it == *"replication") =>
             {
                 self.unreplicated.push((span.start_ns(), span.trace_id()));
             }
-            Role::Read | Role::RetryAttempt
-                if span.text(Key::ErrorType).is_some_and(|error| *error == *STORE_DOWN) =>
-            {
-                liveness.down_ns.push(span.end_ns());
+            Role::Read if self.engine_work.len() < MAX_STORES => {
+                self.engine_work.entry(store).or_default().add(span);
             }
-            Role::Read => self.engine_work.entry(store).or_default().add(span),
+            Role::Fact | Role::Election => {
+                let Some(state) = State::new(span, role, store) else { return };
+
+                // Recorded elections replace those that were inferred before the first one.
+                if state.kind == FactKind::Election && !self.has_elections {
+                    self.has_elections = true;
+                    self.series.retain(|series, _| series.kind != FactKind::Election);
+                }
+                self.insert(state);
+            }
             _ => {}
         }
+    }
 
-        let Some(state) = State::new(span, role, store) else { return };
-        if state.reason == FactReason::Restart {
-            liveness.down_ns.push(state.period.start.saturating_sub(1));
-        }
+    fn insert(&mut self, state: State) {
         if self.series.len() < MAX_KEYS || self.series.contains_key(&state.series()) {
             self.series.entry(state.series()).or_default().push(state);
         }
     }
 
-    /// Adds the transit time of a handled message, if both of its ends were measured.
+    /// Adds a handled message, and its transit time if both of its ends were measured.
     pub(super) fn add_step<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
         at: usize,
         link: LinkId,
     ) {
+        let Some(step) = assembly.traces().view(at) else { return };
+        if self.first_heard_ns.len() < MAX_KEYS {
+            let peer = (step.number(Key::Region), link.0);
+            let first_ns = self.first_heard_ns.entry(peer).or_insert(u64::MAX);
+            *first_ns = step.start_ns().min(*first_ns);
+        }
+
         let Some(transit) = transit(assembly, at) else { return };
         if self.transits.len() >= MAX_KEYS && !self.transits.contains_key(&link) {
             return;
@@ -235,12 +247,7 @@ impl States {
 
         keep_latest(&mut self.unreplicated, MAX_KEYS);
 
-        let limit = MAX_ENTRIES / self.liveness.len().max(1);
-        for liveness in self.liveness.values_mut() {
-            keep_latest(&mut liveness.up_ns, limit);
-            keep_latest(&mut liveness.down_ns, limit);
-            keep_latest(&mut liveness.dequeued_ns, limit);
-        }
+        let limit = MAX_ENTRIES / self.engine_work.len().max(1);
 
         // A call takes the memory of three timestamps.
         self.engine_work.values_mut().for_each(|work| work.settle(limit / 3));
@@ -248,6 +255,47 @@ impl States {
         let limit = MAX_ENTRIES / 4 / self.transits.len().max(1);
         for transits in self.transits.values_mut() {
             keep_latest(&mut transits.long, limit);
+        }
+    }
+
+    /// Adds the restarts of stores that do not record their start, and notes all restarts in `liveness`.
+    /// A peer restarted if it is created although it has sent messages before, and its store had just
+    /// been quiet.
+    pub(super) fn add_restarts(&mut self, liveness: &mut Liveness) {
+        let has_starts = self.all(FactKind::Start).any(|start| start.is_recorded);
+        let mut restarts = Vec::new();
+        for election in self.all(FactKind::Election).filter(|it| it.reason == FactReason::Start) {
+            let (store, at_ns) = (election.store, election.period.start);
+            let just_before = at_ns.saturating_sub(LONG_NS)..at_ns.saturating_sub(1);
+            let first_ns = self.first_heard_ns.get(&(election.region, store));
+            if !has_starts
+                && first_ns.is_some_and(|first_ns| *first_ns < just_before.start)
+                && !liveness.was_up(store, &just_before)
+            {
+                let start = State::inferred(FactKind::Start, store, at_ns..at_ns);
+                restarts.push(State { reason: FactReason::Restart, ..start });
+            }
+        }
+        restarts.into_iter().for_each(|restart| self.insert(restart));
+        self.settle();
+
+        for start in self.all(FactKind::Start).filter(|it| it.reason == FactReason::Restart) {
+            liveness.add_restart(start.store, start.period.start);
+        }
+    }
+
+    /// Completes the elections from the leaders that were seen: all of them if no store records any, and
+    /// otherwise the successor in a plain `raft.election`.
+    pub(super) fn infer_elections(&mut self, seen: &Sightings) {
+        if !self.has_elections {
+            self.series.retain(|series, _| series.kind != FactKind::Election);
+            seen.elections().into_iter().for_each(|election| self.insert(election));
+            return;
+        }
+
+        let elections = self.series.iter_mut().filter(|(it, _)| it.kind == FactKind::Election);
+        for election in elections.flat_map(|(_, all)| all).filter(|it| !it.is_recorded) {
+            election.leader = seen.next(election.region, election.period.end);
         }
     }
 
@@ -264,10 +312,15 @@ impl States {
         period: &Period,
     ) -> Vec<&State> {
         let first = Series { kind, region, store: i64::MIN, peer: None };
-        let last = Series { store: i64::MAX, peer: Some(i64::MAX), ..first };
+        let mut last = Series { store: i64::MAX, peer: Some(i64::MAX), ..first };
+
+        // A request that never reached its Raft group does not name it, and may have met any election.
+        if region.is_none() && kind == FactKind::Election {
+            last.region = Some(i64::MAX);
+        }
 
         let mut found = Vec::new();
-        for (_, states) in self.series.range(first..=last) {
+        for (_, states) in self.series.range(first..=last).take(MAX_COMPARED) {
             found.extend(touching(states, period));
         }
         found.order_by_key(|state| std::cmp::Reverse(state.period.start));
@@ -285,7 +338,7 @@ impl States {
         touching(states.map_or(&[], Vec::as_slice), period)
     }
 
-    /// Returns the last election that a peer had noticed by `at_ns`, and its next one.
+    /// Returns the last recorded election that a peer had noticed by `at_ns`, and its next one.
     pub(crate) fn elections_around(
         &self,
         store: i64,
@@ -295,51 +348,7 @@ impl States {
         let series = Series { kind: FactKind::Election, region, store, peer: None };
         let all = self.series.get(&series).map_or(&[][..], Vec::as_slice);
         let (before, after) = all.split_at(all.partition_point(|it| it.noticed_ns <= at_ns));
-        [before.last(), after.first()]
-    }
-
-    /// Returns the leader that a peer followed at a time, or had lost last.
-    pub(crate) fn leader_at(&self, store: i64, region: Option<i64>, at_ns: u64) -> Option<i64> {
-        match self.elections_around(store, region, at_ns) {
-            [Some(last), _] if last.period.end <= at_ns => last.leader.or(last.peer),
-            [last, next] => last.or(next)?.peer,
-        }
-    }
-
-    /// Returns the terms of each Raft group that has a recorded election.
-    pub(super) fn leaders(&self) -> BTreeMap<Option<i64>, Vec<Term>> {
-        let mut elections: Vec<&State> = self.all(FactKind::Election).collect();
-        elections.order_by_key(|election| election.period.end);
-
-        let mut groups: BTreeMap<Option<i64>, Vec<Term>> = BTreeMap::new();
-        for election in elections {
-            let Some(first) = election.peer.or(election.leader) else { continue };
-            let terms = groups.entry(election.region).or_default();
-            let is_known = !terms.is_empty() || election.peer.is_some();
-            if terms.is_empty() {
-                terms.push(self.term(first, election.region, 0, election.period.start));
-            }
-            if election.leader == Some(election.store) {
-                let won_ns = election.period.end;
-                let start_ns = if is_known { won_ns } else { 0 };
-                if let Some(last) = terms.last_mut() {
-                    last.period.end = last.period.end.min(start_ns);
-                }
-                terms.push(self.term(election.store, election.region, start_ns, won_ns));
-                terms.retain(|term| !term.period.is_empty());
-            }
-        }
-        groups
-    }
-
-    /// Returns the term of a store that led at `at_ns`. It lasts until that store steps down or goes down.
-    fn term(&self, leader: i64, region: Option<i64>, start_ns: u64, at_ns: u64) -> Term {
-        let end_ns = match self.elections_around(leader, region, at_ns) {
-            [Some(own), _] if own.peer == Some(leader) && own.period.end > at_ns => own.noticed_ns,
-            [_, next] => next.map_or(u64::MAX, |next| next.noticed_ns),
-        };
-        let down_ns = self.liveness.get(&leader).and_then(|seen| first_from(&seen.down_ns, at_ns));
-        Term { leader, period: start_ns..end_ns.min(down_ns.unwrap_or(u64::MAX)) }
+        [before.last(), after.first()].map(|election| election.filter(|it| it.is_recorded))
     }
 
     /// Whether a read began to wait for apply within a period, while its store lacked the entry.
@@ -354,34 +363,7 @@ impl States {
         self.engine_work.get(&poll.store)?.filling(&poll.period)
     }
 
-    /// Whether a Raft thread ran well within a recorded stall. To the store, a jump of its clock looks like one.
-    pub(crate) fn is_refuted(&self, state: &State) -> bool {
-        let (Some(seen), FactKind::Stall) = (self.liveness.get(&state.store), state.kind) else {
-            return false;
-        };
-        let margin_ns = length(&state.period) / 200;
-        let next_ns = first_from(&seen.dequeued_ns, state.period.start + margin_ns);
-        next_ns.is_some_and(|at_ns| at_ns < state.period.end - margin_ns)
-    }
-
-    /// Whether a store has a span that shows it to be up within a period.
-    pub(crate) fn was_up(&self, store: i64, period: &Period) -> bool {
-        let next_ns =
-            self.liveness.get(&store).and_then(|seen| first_from(&seen.up_ns, period.start));
-        next_ns.is_some_and(|at_ns| at_ns <= period.end)
-    }
-
-    /// Returns the gap between a store's spans around `at_ns`, if a client found it down in that gap, or it
-    /// restarted at the end. The store went down at some time in the gap.
-    pub(crate) fn down_around(&self, store: i64, at_ns: u64) -> Option<Period> {
-        let Liveness { up_ns, down_ns, .. } = self.liveness.get(&store)?;
-        let (before, after) = up_ns.split_at(up_ns.partition_point(|seen_ns| *seen_ns <= at_ns));
-        let gap = before.last().copied().unwrap_or(0)..after.first().copied().unwrap_or(u64::MAX);
-
-        gap.contains(&first_from(down_ns, gap.start)?).then_some(gap)
-    }
-
-    /// Returns the transit of the late message on a link that overlaps most of a period.
+    /// Returns the transit of the late message on a link that overlaps most of a period, and least else.
     pub(crate) fn late_message(&self, link: LinkId, period: &Period) -> Option<Period> {
         let Transits { min_ns, long } = self.transits.get(&link)?;
         let later = &long[long.partition_point(|(arrived_ns, _)| *arrived_ns < period.start)..];
@@ -392,7 +374,7 @@ impl States {
         transits
             .filter(|transit| length(transit) - min_ns >= LONG_NS || self.is_missed(link, transit))
             .filter(|transit| overlap(transit, period) > 0)
-            .max_by_key(|transit| overlap(transit, period))
+            .max_by_key(|transit| (overlap(transit, period), std::cmp::Reverse(length(transit))))
     }
 
     /// Whether the receiver of a message recorded a silence of its sender meanwhile.
@@ -424,8 +406,4 @@ fn touching<'a>(states: &'a [State], period: &Period) -> impl Iterator<Item = &'
     let begun = &states[..states.partition_point(|state| state.period.start <= period.end)];
     let start_ns = period.start;
     begun.iter().rev().take_while(move |state| state.period.end >= start_ns).take(MAX_COMPARED)
-}
-
-fn first_from(sorted_ns: &[u64], from_ns: u64) -> Option<u64> {
-    sorted_ns.get(sorted_ns.partition_point(|at_ns| *at_ns < from_ns)).copied()
 }

@@ -15,11 +15,14 @@ use super::keep_latest;
 use crate::prepare::roles::Role;
 use crate::stats::periods::{self, Period, intersection, length, widened};
 
-/// Minimum length of an activity, in nanoseconds: the minimum latency of a slow read.
-const MIN_ACTIVITY_NS: u64 = 1_000_000;
+/// The minimum latency of a slow read, in nanoseconds. No shorter activity, delay or wait is a fault.
+pub(crate) const MIN_SLOW_NS: u64 = 1_000_000;
 /// An activity this long is never routine, in nanoseconds: etcd's limit for the p99 of an fsync,
 /// and a few scheduler time slices.
 pub(crate) const LONG_NS: u64 = 10_000_000;
+/// A stall or an outage this long matters without a slow request, in nanoseconds: one period of Linux's CPU
+/// bandwidth control, as in the tail test.
+pub(crate) const OUTAGE_NS: u64 = 100_000_000;
 /// Maximum number of activities, and of handled messages, that are compared with one wait.
 const MAX_COMPARED: usize = 512;
 /// A thread that handled this many inputs during a stall was running.
@@ -56,11 +59,14 @@ pub(crate) struct Activity {
     pub(crate) kind: ActivityKind,
     /// Whether the store is known to have resumed Raft work right after the end.
     pub(super) has_resumed: bool,
+    /// Whether no span says that it held up the Raft thread.
+    pub(crate) is_inferred: bool,
 }
 
 impl Activity {
     pub(crate) fn new(store: i64, period: Period, kind: ActivityKind) -> Activity {
-        Activity { end_ns: period.end, start_ns: period.start, store, kind, has_resumed: true }
+        let Period { start: start_ns, end: end_ns } = period;
+        Activity { end_ns, start_ns, store, kind, has_resumed: true, is_inferred: false }
     }
 
     pub(crate) fn period(&self) -> Period {
@@ -99,8 +105,8 @@ pub(crate) struct Timeline {
     handled: Vec<Handled>,
     /// The times at which it took a request from its mailbox at once.
     pub(super) prompt_ns: Vec<u64>,
-    /// The times at which it began to serve a request as leader.
-    led_ns: Vec<u64>,
+    /// The attempts of this round that do not say when the Raft thread took them.
+    untaken: Vec<Period>,
     /// The lowest and the highest ID of its Raft groups.
     regions: Option<(i64, i64)>,
     /// The lengths of all fsyncs.
@@ -128,7 +134,7 @@ impl Timeline {
         let before = start_ns.saturating_sub(queued_ns.unwrap_or(0))..start_ns;
         let store = self.store;
         let activity = |period: Period, kind| {
-            (length(&period) >= MIN_ACTIVITY_NS).then(|| Activity::new(store, period, kind))
+            (length(&period) >= MIN_SLOW_NS).then(|| Activity::new(store, period, kind))
         };
 
         match role {
@@ -142,27 +148,24 @@ impl Timeline {
             }
             Role::ApplyWait => self.apply_waits.extend(activity(period, ActivityKind::Apply)),
             Role::Stall => self.activities.extend(activity(before, ActivityKind::Stall)),
-            Role::Step if length(&before) >= MIN_ACTIVITY_NS && !span.has(Key::Poller) => {
+            Role::Step if length(&before) >= MIN_SLOW_NS && !span.has(Key::Poller) => {
                 self.backlogs.push(before)
             }
-            Role::ReadIndex | Role::Commit => {
-                if span.text(Key::Role).is_some_and(|role| *role == *"leader") {
-                    self.led_ns.push(start_ns);
-                }
-                if let Some(queued_ns) = queued_ns {
-                    self.add_request(
-                        start_ns..start_ns.saturating_add(queued_ns),
-                        span.number(Key::Region),
-                    );
-                }
-            }
+            Role::ReadIndex | Role::Commit => match queued_ns {
+                Some(queued_ns) => self.add_request(
+                    start_ns..start_ns.saturating_add(queued_ns),
+                    span.number(Key::Region),
+                ),
+                None if !span.has(Key::Role) => self.untaken.push(period),
+                None => {}
+            },
             _ => {}
         }
     }
 
     fn add_request(&mut self, queued: Period, region: Option<i64>) {
         self.add_handled(queued.end, region);
-        if length(&queued) < MIN_ACTIVITY_NS {
+        if length(&queued) < MIN_SLOW_NS {
             self.prompt_ns.push(queued.end);
         } else {
             self.backlogs.push(queued);
@@ -179,13 +182,14 @@ impl Timeline {
 
     /// Sorts the entries, and keeps at most `limit` of each kind.
     pub(super) fn settle(&mut self, limit: usize) {
+        keep_latest(&mut self.handled, limit);
+        self.infer_hangs();
+
         // An activity takes the memory of several timestamps.
         for activities in [&mut self.activities, &mut self.applies, &mut self.apply_waits] {
             keep_latest(activities, limit / 4);
         }
-        keep_latest(&mut self.handled, limit);
         keep_latest(&mut self.prompt_ns, limit);
-        keep_latest(&mut self.led_ns, limit);
 
         periods::merge(&mut self.backlogs);
         self.backlogs.drain(..self.backlogs.len().saturating_sub(limit));
@@ -200,6 +204,29 @@ impl Timeline {
         let groups = groups.into_iter().filter(|_| are_few);
         self.async_groups =
             groups.map(|group| (group, self.works_during_fsyncs(Some(group)))).collect();
+    }
+
+    /// Infers a stall where attempts waited for long, the thread took nothing, and no activity says why.
+    /// A thread that never resumes records no stall.
+    fn infer_hangs(&mut self) {
+        let mut untaken = std::mem::take(&mut self.untaken);
+        periods::merge(&mut untaken);
+
+        // A read that shares the ReadIndex of another has no such time either, but that other one has.
+        for period in untaken.into_iter().filter(|_| self.seen.has_timed_request) {
+            let next = self.handled.partition_point(|input| input.at_ns < period.start);
+            let is_taken = self.handled.get(next).is_some_and(|input| input.at_ns < period.end);
+            if is_taken || length(&period) < OUTAGE_NS {
+                continue;
+            }
+
+            let covers =
+                |it: &Activity| periods::overlap(&it.period(), &period) > length(&period) / 2;
+            if !self.activities.iter().any(covers) {
+                let stall = Activity::new(self.store, period, ActivityKind::Stall);
+                self.activities.push(Activity { is_inferred: true, ..stall });
+            }
+        }
     }
 
     /// Whether a Raft group, or else any, often handles inputs during a long fsync.
@@ -218,7 +245,19 @@ impl Timeline {
         inputs.any(|input| group.is_none() || input.region == group)
     }
 
-    /// Whether the loop of a Raft group goes on during fsyncs. One group may wait for them while another does not.
+    /// Whether an activity is an fsync during which the Raft thread went on.
+    pub(crate) fn is_parallel(&self, activity: &Activity) -> bool {
+        activity.kind == ActivityKind::Persist
+            && (self.has_async_fsync || self.has_handled(&activity.period(), None))
+    }
+
+    /// Whether its requests say when the Raft thread took them.
+    pub(crate) fn times_requests(&self) -> bool {
+        self.seen.has_timed_request
+    }
+
+    /// Whether the loop of a Raft group goes on during fsyncs. One group may wait for them while
+    /// another does not.
     pub(crate) fn has_async_fsync(&self, group: Option<i64>) -> bool {
         group
             .and_then(|group| self.async_groups.get(&group).copied())
@@ -253,6 +292,53 @@ impl Timeline {
             }
         }
         parts
+    }
+
+    /// Returns the activity that blocked the Raft thread for most of `wait`, whether or not the wait outlasted
+    /// it, and the nanoseconds that all activities cover. `is_excused` accepts those that do not count.
+    pub(crate) fn blocker(
+        &self,
+        wait: &Period,
+        is_excused: impl Fn(&Activity) -> bool,
+    ) -> Option<(Activity, u64)> {
+        let mut candidates: Vec<Activity> = ending_in(&self.activities, &(wait.start..u64::MAX))
+            .filter(|it| it.start_ns < wait.end && it.length_ns() >= LONG_NS)
+            .filter(|activity| activity.has_resumed && !is_excused(activity))
+            .map(|activity| self.classified(activity.clone()))
+            // A busy thread goes on handling messages.
+            .filter(|activity| activity.kind != ActivityKind::Busy)
+            .collect();
+        candidates.sort_by_key(|activity| (activity.kind.clone(), activity.is_inferred));
+
+        // A blocking fsync is a stall too, so each nanosecond goes to the most specific kind.
+        let (mut open, mut by_kind) = (vec![wait.clone()], BTreeMap::new());
+        for activity in &candidates {
+            let ns = periods::subtract(&mut open, &activity.period());
+            *by_kind.entry(&activity.kind).or_insert(0) += ns;
+        }
+        let (kind, _) = by_kind.iter().rev().max_by_key(|(_, ns)| **ns)?;
+        let main = candidates.iter().filter(|activity| activity.kind == **kind);
+        let main = main.max_by_key(|it| (!it.is_inferred, periods::overlap(&it.period(), wait)))?;
+        Some((main.clone(), by_kind.values().sum()))
+    }
+
+    /// Returns the long stall at whose end a backlog began. What arrived during a pause is read all at once.
+    pub(crate) fn stall_before(&self, backlog: &Period) -> Option<Period> {
+        let is_just_before = |stall: &Period| {
+            stall.start < backlog.start
+                && backlog.start <= stall.end.saturating_add(length(stall) / 20)
+        };
+        let mut stalls =
+            ending_in(&self.activities, &(backlog.start.saturating_sub(OUTAGE_NS)..backlog.end))
+                .filter(|it| it.kind == ActivityKind::Stall && it.length_ns() >= OUTAGE_NS)
+                .filter(|stall| self.classified((*stall).clone()).kind == ActivityKind::Stall);
+        stalls.find(|stall| is_just_before(&stall.period())).map(Activity::period)
+    }
+
+    /// Iterates over the periods of the stalls that matter without a slow request.
+    pub(crate) fn long_stalls(&self) -> impl Iterator<Item = Period> {
+        let stalls = self.activities.iter().filter(|it| it.kind == ActivityKind::Stall);
+        stalls.filter(|stall| stall.length_ns() >= OUTAGE_NS).map(Activity::period)
     }
 
     /// Returns the nanoseconds of `wait` in which the Raft thread was not idle.
@@ -321,12 +407,6 @@ impl Timeline {
         let later = &self.handled
             [self.handled.partition_point(|input| input.at_ns <= period.start + margin_ns)..];
         &later[..later.partition_point(|input| input.at_ns < period.end - margin_ns)]
-    }
-
-    /// Whether it began to serve a request as leader in a period.
-    pub(super) fn has_led(&self, period: &Period) -> bool {
-        let next_ns = self.led_ns.get(self.led_ns.partition_point(|at_ns| *at_ns < period.start));
-        next_ns.is_some_and(|at_ns| *at_ns < period.end)
     }
 
     /// Counts the requests and messages that were handled in a period.

@@ -24,7 +24,6 @@ use crate::account::timeline::Timelines;
 /// Gives the time that `write` spent in its store's fsyncs and applies to those wait states.
 /// Splitting it again changes nothing.
 pub(crate) fn split_write(write: &mut Attribution, timelines: &Timelines) {
-    write.facts.store = write.facts.store.or_else(|| timelines.store_of(write));
     let is_queued = |share: &&Share| matches!(share.state, WaitState::Queue | WaitState::Mailbox);
     let proposed = write.shares.iter().find(|share| !is_queued(share));
     let timeline = write.facts.store.and_then(|store| timelines.store(store));
@@ -59,7 +58,12 @@ pub(crate) fn is_apply(state: WaitState) -> bool {
 }
 
 /// Moves the time that `shares` spend in one of the states `from` during `period` to the state `to`.
-fn reassign(shares: &mut Vec<Share>, period: &Range<u64>, from: &[WaitState], to: WaitState) {
+pub(crate) fn reassign(
+    shares: &mut Vec<Share>,
+    period: &Range<u64>,
+    from: &[WaitState],
+    to: WaitState,
+) {
     let split = |share: Share| {
         let clamp = |ns: u64| ns.max(share.from_ns).min(share.to_ns);
         let (start, end) = match (clamp(period.start), clamp(period.end)) {

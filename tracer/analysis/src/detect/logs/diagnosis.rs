@@ -283,6 +283,7 @@ impl Diagnosis {
             subject: None,
             blocker: None,
             chain: None,
+            awaited: Vec::new(),
         }
     }
 }

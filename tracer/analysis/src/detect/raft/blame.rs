@@ -27,6 +27,8 @@ pub(crate) struct Blame {
     pub(super) blocker: Option<Activity>,
     /// The recorded facts that lead from the cause to the request.
     pub(super) chain: Option<Box<Chain>>,
+    /// The voters that kept a quorum waiting too, for another or an unknown reason.
+    pub(super) awaited: Vec<i64>,
     /// Whether it stands for time without spans, whose normal value is unknown.
     pub(super) is_remainder: bool,
 }
@@ -45,6 +47,7 @@ impl Blame {
             help: None,
             blocker: None,
             chain: None,
+            awaited: Vec::new(),
             is_remainder: false,
         }
     }
@@ -59,11 +62,8 @@ impl Blame {
         let facts = &request.facts;
         let is_replica = match facts.role {
             Some(_) => facts.asked_leader(),
-            // A write that the store's own RPC forwards has no role.
-            None if facts.is_traced_write() && facts.store.is_some() => {
-                timelines.leader_of(request) != facts.store
-            }
-            None => facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica")),
+            // A request has no role if it never left the mailbox, or if the store's own RPC forwards it.
+            None => facts.store.is_some() && timelines.leader_of(request) != facts.store,
         };
         let cause = if is_replica { CauseId::ApplyLagReplica } else { CauseId::ApplyLagLeader };
         Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
@@ -85,6 +85,12 @@ impl Blame {
     pub(super) fn is_same(&self, other: &Blame) -> bool {
         (self.cause, &self.at_fault, &self.subject)
             == (other.cause, &other.at_fault, &other.subject)
+    }
+
+    /// Whether a store is at fault, or is an end of a link at fault.
+    pub(super) fn names(&self, store: i64) -> bool {
+        let mut ends = self.at_fault.iter().chain(&self.also_at_fault).flat_map(Place::ends);
+        ends.any(|end| *end == Place::Store(store))
     }
 
     /// Also blames the store of `other`, if that has the same cause.

@@ -7,11 +7,11 @@ use raftlens_model::read_stages::StageRole;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::engine::EngineUse;
 use crate::account::raft::facts::{Ack, Facts, MailboxWait, RETRIED, ThreadActivity, WRITE};
+use crate::account::timeline::store::MIN_SLOW_NS;
 use crate::results::wait_labels::{reject_label, wait_label};
 
-/// Minimum mailbox wait that is listed as evidence, in nanoseconds: half the minimum latency of a
-/// slow read.
-const MIN_MAILBOX_WAIT_NS: u64 = 500_000;
+/// Minimum mailbox wait that is listed as evidence, in nanoseconds.
+const MIN_MAILBOX_WAIT_NS: u64 = MIN_SLOW_NS / 2;
 
 /// Returns ` on store 2`, or nothing if the store is unknown.
 pub(crate) fn on_store(store: Option<i64>) -> String {

@@ -12,4 +12,4 @@ mod threads;
 mod untraced;
 pub(crate) mod verdict;
 pub(crate) mod waits;
-mod walk;
+pub(crate) mod walk;

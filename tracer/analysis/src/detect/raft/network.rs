@@ -156,20 +156,30 @@ fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
 
 /// Describes a follower's ReadIndex request or response that was lost or late.
 pub(super) fn late_read_index(wait: &Wait<'_>) -> Blame {
-    let (read, state) = (wait.request, wait.state);
-    let (facts, is_request) = (&read.facts, state == WaitState::AskLeader);
+    let (facts, questions) = (&wait.request.facts, &wait.request.facts.questions_ns);
+    let leader_id = wait.timelines.leader_of(wait.request);
     let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
-    let sentence = match (is_request, facts.questions_ns.len()) {
-        (true, 0) if facts.mode.is_none() => format!("ReadIndex from {follower} got no response"),
-        (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
-        (true, 1) => format!("ReadIndex from {follower} reached {leader} late"),
-        (true, _) => format!("ReadIndex from {follower} to {leader} was retried"),
-        (false, _) => format!("ReadIndex response from {leader} to {follower} lost or late"),
+
+    // A wait without a response follows a request that did not arrive, or one that did.
+    let has_arrived =
+        questions.first().is_some_and(|at_ns| *at_ns < wait.period.start.midpoint(wait.period.end));
+    let sentence = match wait.state {
+        WaitState::AskLeader => format!("ReadIndex from {follower} reached {leader} late"),
+        WaitState::LeaderAnswer => {
+            format!("ReadIndex response from {leader} to {follower} was late")
+        }
+        _ if facts.mode.is_none() => format!("ReadIndex from {follower} got no response"),
+        _ if has_arrived => format!(
+            "ReadIndex response from {leader} to {follower} lost; a later one confirmed the read"
+        ),
+        _ => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
     };
 
-    let blame = Blame::new(CauseId::ReadIndexLate, sentence);
-    match read.hop(state, 0..0) {
-        Some(transit) => blame.on_link(transit.link),
-        None => blame.on_link(facts.store.zip(wait.timelines.leader_of(read))).naming(facts.store),
-    }
+    let link = facts.store.zip(leader_id);
+    let is_response =
+        wait.state == WaitState::LeaderAnswer || wait.state != WaitState::AskLeader && has_arrived;
+    let link = if is_response { link.map(|(follower, leader)| (leader, follower)) } else { link };
+    Blame::new(CauseId::ReadIndexLate, sentence)
+        .on_link(link)
+        .naming(facts.store.filter(|_| facts.leader.is_none()))
 }

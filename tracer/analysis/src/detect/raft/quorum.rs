@@ -14,10 +14,11 @@ use super::{network, threads};
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Ack;
 use crate::account::raft::route::Transit;
+use crate::account::timeline::Timelines;
 use crate::account::timeline::store::ActivityKind;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
-use crate::results::place::Place;
+use crate::results::place::{Place, list_stores};
 use crate::stats::periods::{Period, length};
 
 /// A wait above this multiple of the median is slow, as whole reads are by default.
@@ -25,17 +26,46 @@ pub(super) const SLOW_RATIO: u64 = 3;
 
 /// Returns the times at which an ack can have ended `wait`: in its second half, and not after its end,
 /// give or take 5%. Any other ack is from a voter that the quorum did not depend on.
-pub(super) fn ack_window(wait: &Period) -> Period {
+fn ack_window(wait: &Period) -> Period {
     wait.start + length(wait) / 2..wait.end.saturating_add(length(wait) / 20 + 1)
 }
 
-/// Returns the ack that ended a `wait` of a request, if it was recorded.
-pub(super) fn completing_ack<'a>(request: &'a Attribution, wait: &Period) -> Option<&'a Ack> {
-    let acks = || request.facts.acks.iter().filter(|ack| ack_window(wait).contains(&ack.at_ns));
+/// Returns the ack that ended a `wait` of a request, if its trace has it: that of the recorded quorum, or
+/// else the one that arrived as the wait ended.
+pub(super) fn ending_ack<'a>(
+    request: &'a Attribution,
+    timelines: &Timelines,
+    wait: &Period,
+) -> Option<&'a Ack> {
+    let mut acks = request.facts.acks.iter().filter(|ack| ack_window(wait).contains(&ack.at_ns));
+    if let Some(quorum) = timelines.quorum_of(request) {
+        return acks.find(|ack| ack.store == quorum.completed_by);
+    }
 
-    // A quorum of five needs a second ack, and that of a learner does not count.
     let last_tenth_ns = wait.end - length(wait) / 10;
-    acks().find(|ack| ack.at_ns >= last_tenth_ns).or_else(|| acks().next())
+    acks.clone().find(|ack| ack.at_ns >= last_tenth_ns).or_else(|| acks.next())
+}
+
+/// Adds the voters that had not acked when a slow quorum was completed. Any of them could have ended the
+/// wait sooner, unless the leader itself held it up.
+pub(super) fn name_missing_voters(request: &Attribution, timelines: &Timelines, blame: &mut Blame) {
+    let Some(quorum) = timelines.quorum_of(request) else { return };
+    let is_on_voters = match &blame.at_fault {
+        Some(place) => place.store_id() != timelines.leader_of(request),
+        None => blame.cause == CauseId::QuorumSlow,
+    };
+    let missing: Vec<i64> = quorum.missing().collect();
+    if !is_on_voters || missing.is_empty() {
+        return;
+    }
+
+    blame.evidence.push(format!(
+        "store {} completed the quorum; {} had not acked",
+        quorum.completed_by,
+        list_stores(&missing)
+    ));
+    let unnamed: Vec<i64> = missing.into_iter().filter(|voter| !blame.names(*voter)).collect();
+    blame.awaited.extend(unnamed);
 }
 
 /// Explains a quorum wait that the read should not have needed.
@@ -68,8 +98,8 @@ impl Wait<'_> {
         let request = self.request;
         let leader = self.timelines.leader_of(request);
         if leader.is_none()
-            && let Some(ack) =
-                completing_ack(request, &self.period).filter(|ack| ack.asked_ns.is_some())
+            && let Some(ack) = ending_ack(request, self.timelines, &self.period)
+                .filter(|ack| ack.asked_ns.is_some())
         {
             return self.charge_without_leader(ack, charges);
         }
@@ -131,8 +161,11 @@ impl Wait<'_> {
     }
 
     fn charge_round(&self, round: &Round, charges: &mut Charges) {
-        let Some(ack) = completing_ack(self.request, &round.period) else {
-            let voter = self.context.around.voter_that_ended(round.leader, &round.period);
+        let Some(ack) = ending_ack(self.request, self.timelines, &round.period) else {
+            let recorded = self.timelines.quorum_of(self.request).map(|quorum| quorum.completed_by);
+            let voter = recorded
+                .filter(|voter| *voter != round.leader)
+                .or_else(|| self.timelines.links.voter_by_rpc(round.leader, &round.period));
             return self.charge_untraced(Some(round.leader), voter, charges);
         };
 
@@ -190,9 +223,11 @@ impl Wait<'_> {
     /// Iterates over the other voters that had not acked in the first half of the round.
     fn late_voters(&self, round: &Round, completing: &Ack) -> impl Iterator<Item = i64> {
         let followers = self.timelines.links.followers(round.leader, self.request.facts.region);
+        let quorum = self.timelines.quorum_of(self.request);
         followers.filter(move |voter| {
             let ack = self.request.first_acks(round.period.start).find(|ack| ack.store == *voter);
             *voter != completing.store
+                && !quorum.is_some_and(|quorum| quorum.is_learner(*voter))
                 && ack.is_none_or(|ack| ack.at_ns >= ack_window(&round.period).start)
         })
     }
@@ -258,7 +293,7 @@ impl Wait<'_> {
         causes.for_each(|other| blame.share_with(&other.blame));
 
         let line =
-            format!("a farther voter, store {}, completed the quorum instead", completing.store);
+            format!("the wait ended with the ack of a farther voter, store {}", completing.store);
         Some(Charge { blame: blame.citing(line), state: self.state, ns })
     }
 }

@@ -4,7 +4,7 @@
 //! A read that found no leader cannot show whether there was none, and a read with one late message
 //! cannot show whether the whole link was slow. Concurrent reads can.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftlens_model::assemble::Assembly;
@@ -15,36 +15,20 @@ use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::sampling::Selection;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::history::History;
-use crate::account::timeline::write::split_write;
+use crate::account::timeline::write::{reassign, split_write};
 use crate::detect::logs::cluster::Logs;
-use crate::detect::raft::quorum::{ack_window, completing_ack};
 use crate::prepare::roles::Role;
 use crate::requests::request::Leaders;
 use crate::stats::periods::length;
 
-/// Minimum quorum wait whose last ack is retained, in nanoseconds: the minimum latency of a slow read.
-const MIN_SLOW_QUORUM_NS: u64 = 1_000_000;
 /// Maximum number of selections retained: more than the requests of one window.
 const MAX_SELECTIONS: usize = 1 << 18;
-/// Maximum number of entries retained per region.
-const MAX_RETAINED: usize = 100_000;
-/// Part of the error message of a read whose leader stepped down.
-const STEPPED_DOWN: &str = "leader or term changed";
 
 /// The context from the other reads and spans of an input.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Surroundings {
-    /// By region: the times at which a store served a read as leader, sorted.
-    leaders: BTreeMap<i64, Vec<(u64, i64)>>,
-    /// By region and store: the first of those times.
-    first_led_ns: BTreeMap<(i64, i64), u64>,
     /// By region: the longest wait of a read until its leader stepped down, in nanoseconds.
     stepped_down: BTreeMap<i64, u64>,
-
-    /// The acks that completed a slow quorum: leader, time and voter.
-    completing_acks: BTreeSet<(i64, u64, i64)>,
-    /// Whether any read has the span of a handled message.
-    has_steps: bool,
     pub(crate) spans: SpanContext,
     /// The events in the nodes' logs.
     pub(crate) logs: Logs,
@@ -84,8 +68,32 @@ impl SpanContext {
         }
     }
 
-    /// Splits the waits of a traced write by the spans of its store; see `write.rs`.
-    pub(crate) fn split_write(&self, mut request: Attribution) -> Attribution {
+    /// Adds what the spans of its store say about a traced request: which store that is, the fsyncs and
+    /// applies of a write (see `write.rs`), and how long a blocked Raft thread left it in the mailbox.
+    pub(crate) fn complete(&self, mut request: Attribution) -> Attribution {
+        if request.facts.logged.is_some() {
+            return request;
+        }
+        request.facts.store = request.facts.store.or_else(|| self.timelines.store_of(&request));
+
+        // An attempt gets its role and its mailbox wait when the Raft thread takes it.
+        let facts = &request.facts;
+        let timeline = facts.store.and_then(|store| self.timelines.store(store));
+        if facts.role.is_none()
+            && facts.stay.is_none()
+            && let Some(wait) = request.longest_interval(WaitState::Quorum)
+            && let Some(timeline) = timeline.filter(|timeline| timeline.times_requests())
+            && let Some((blocker, _)) = timeline.blocker(&wait, |it| timeline.is_parallel(it))
+            && blocker.period().contains(&wait.start)
+        {
+            reassign(
+                &mut request.shares,
+                &blocker.period(),
+                &[WaitState::Quorum],
+                WaitState::Mailbox,
+            );
+        }
+
         if request.facts.is_traced_write() {
             split_write(&mut request, &self.timelines);
         }
@@ -132,13 +140,7 @@ impl Surroundings {
         }
 
         found.spans.timelines.settle();
-        found.sorted()
-    }
-
-    /// Finishes the collection.
-    pub(crate) fn sorted(mut self) -> Surroundings {
-        self.leaders.values_mut().for_each(|served| served.sort_by_key(|(at_ns, _)| *at_ns));
-        self
+        found
     }
 
     /// Takes the events of the nodes' logs.
@@ -148,72 +150,28 @@ impl Surroundings {
 
     pub(crate) fn add(&mut self, read: &Attribution) {
         let facts = &read.facts;
-        self.has_steps |= !facts.acks.is_empty() || !facts.questions_ns.is_empty();
-        if let Some(region) = facts.region {
-            self.add_to_region(region, read);
-        }
-        let Some(leader) = facts.leader.or(facts.store) else { return };
-        if let Some(wait) = read
-            .longest_interval(WaitState::Quorum)
-            .filter(|wait| length(wait) >= MIN_SLOW_QUORUM_NS)
+        if let Some(region) = facts.region
+            && facts.error_type.as_deref() == Some("leader_changed")
         {
-            let ack = completing_ack(read, &wait);
-            self.completing_acks.extend(ack.map(|ack| (leader, ack.at_ns, ack.store)));
-        }
-    }
-
-    fn add_to_region(&mut self, region: i64, read: &Attribution) {
-        let facts = &read.facts;
-        let error = facts.error.as_deref();
-        if error.is_some_and(|error| error.contains(STEPPED_DOWN)) {
             let longest = self.stepped_down.entry(region).or_default();
             *longest = (*longest).max(read.duration_ns);
         }
-        let Some(store) = facts.store else { return };
-        if error.is_some() {
-            return;
-        }
-        // The facts of a read that its client retried are those of the attempt that failed.
-        let has_served = read.shares.last().is_none_or(|last| last.state != WaitState::Backoff);
-        if !facts.asked_leader() && facts.mode.is_some() && has_served {
-            self.add_leader(region, store, read.end_ns());
-        }
-        // Responding to a follower's ReadIndex also proves leadership.
-        if let (Some(leader), Some(at_ns)) = (facts.leader, facts.questions_ns.last()) {
-            self.add_leader(region, leader, *at_ns);
-        }
-    }
-
-    fn add_leader(&mut self, region: i64, store: i64, at_ns: u64) {
-        let first_ns = self.first_led_ns.entry((region, store)).or_insert(at_ns);
-        *first_ns = at_ns.min(*first_ns);
-
-        let served = self.leaders.entry(region).or_default();
-        if served.len() < MAX_RETAINED {
-            served.push((at_ns, store));
-        }
-    }
-
-    /// Whether a store had served a read as the leader of `region` by `at_ns`.
-    pub(super) fn has_led(&self, region: i64, store: i64, at_ns: u64) -> bool {
-        self.first_led_ns.get(&(region, store)).is_some_and(|first_ns| *first_ns <= at_ns)
     }
 
     /// Returns the leaders of `region` around `at_ns`.
     pub fn leaders(&self, region: i64, at_ns: u64) -> Leaders {
-        let served = self.leaders.get(&region).map_or(&[][..], |served| served);
-        let until = served.partition_point(|(served_ns, _)| *served_ns <= at_ns);
-        let before = served.get(..until).and_then(<[_]>::last);
-        let after = served.get(served.partition_point(|(served_ns, _)| *served_ns < at_ns));
-        let from = before.map_or(0, |(at_ns, _)| *at_ns);
-        let gap_ns = after.map_or(u64::MAX, |(at_ns, _)| at_ns.saturating_sub(from));
+        let [before, after] = self.spans.timelines.sightings_around(Some(region), at_ns);
+        let after = before.filter(|seen| seen.at_ns == at_ns).or(after);
+        let from_ns = before.map_or(0, |seen| seen.at_ns);
+        let gap_ns = after.map_or(u64::MAX, |seen| seen.at_ns.saturating_sub(from_ns));
+
         // An isolated leader steps down after one election timeout, and electing the next takes up
         // to two.
         let election_ns =
             self.stepped_down.get(&region).map_or(u64::MAX, |ns| ns.saturating_mul(2));
         Leaders {
-            before: before.map(|(_, store)| *store),
-            after: after.map(|(_, store)| *store),
+            before: before.map(|seen| seen.store),
+            after: after.map(|seen| seen.store),
             gap_ns,
             was_long: gap_ns > election_ns,
         }
@@ -231,21 +189,6 @@ impl Surroundings {
         let mut links =
             self.spans.timelines.links.ids().filter(|(from, to)| *from == store || *to == store);
         links.find(|link| self.is_slow_link(*link, span_ns.clone()))
-    }
-
-    /// Returns the voter whose ack, in another trace, ended a quorum wait on `leader`.
-    pub(super) fn voter_that_ended(&self, leader: i64, wait: &Range<u64>) -> Option<i64> {
-        let Range { start, end } = ack_window(wait);
-        let mut acks =
-            self.completing_acks.range((leader, start, i64::MIN)..(leader, end, i64::MIN));
-        let voter = acks.next_back().map(|(.., voter)| *voter);
-        voter.or_else(|| self.spans.timelines.links.voter_by_rpc(leader, wait))
-    }
-
-    /// Whether the absence of a `step` span proves nothing: the read was tail-sampled, or the store
-    /// records no steps.
-    pub(super) fn may_lack_steps(&self, read: &Attribution) -> bool {
-        !self.has_steps || self.spans.selection(read).is_some()
     }
 }
 
@@ -291,7 +234,8 @@ mod tests {
     fn a_gap_is_long_if_it_is_longer_than_an_election() {
         let mut late = read(1, 250);
         late.duration_ns = 200;
-        late.facts.error = Some("the region's leader or term changed before it was".into());
+        late.facts.error = Some("the leader changed".into());
+        late.facts.error_type = Some("leader_changed".into());
         let around =
             Surroundings::from_reads(&[read(1, 100), late, read(2, 400), read(1, 100_000)]);
         assert!(!around.leaders(1, 390).was_long);

@@ -6,6 +6,7 @@ use raftlens_model::duration::write_duration;
 use super::blame::Blame;
 use super::evidence::on_store;
 use super::waits::Wait;
+use crate::account::raft::errors::NEW_LEADER;
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::store::{Activity, ActivityKind};
@@ -34,10 +35,11 @@ pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
         (ThreadActivity::Poller, None) => {
             Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy with other regions"))
         }
-        (ThreadActivity::Nobody, _) if wait.with_sender => Blame::new(
-            CauseId::ReadIndexLate,
-            format!("ReadIndex sent late{on} (no known leader, or a retry)"),
-        ),
+        // An idle thread holds a message for a reason of the protocol, which its span does not have.
+        (ThreadActivity::Nobody, _) if wait.with_sender => {
+            let sentence = format!("a Raft message was held{on}, whose Raft thread was idle");
+            return Blame::new(CauseId::QuorumSlow, sentence).naming(wait.store);
+        }
         (ThreadActivity::Nobody, _) => {
             Blame::new(CauseId::RuntimeStall, format!("Raft thread{on} off-CPU"))
         }
@@ -52,19 +54,19 @@ pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
 /// Explains a wait on a store that records what its Raft thread did meanwhile.
 pub(super) fn recorded_cause(wait: &Wait<'_>, recorded: Option<&MailboxWait>) -> Blame {
     let blame = mailbox_cause(recorded);
-    if wait.state != WaitState::Quorum || blame.cause == CauseId::DiskSync {
-        return blame;
-    }
+    let Some(store) = recorded.and_then(|recorded| recorded.store) else { return blame };
 
-    match recorded.and_then(|recorded| recorded.store) {
-        Some(voter) if is_voter(wait, voter) => slow_voter(voter),
-        // That cause applies only to a follower's request.
-        _ if blame.cause == CauseId::ReadIndexLate => {
-            let message = if wait.request.facts.is_write() { "append" } else { "heartbeat" };
-            Blame::new(CauseId::QuorumSlow, format!("the leader sent its {message} late"))
-        }
-        _ => blame,
+    if blame.cause == CauseId::QuorumSlow
+        && wait.timelines.is_new_leader(store, wait.request.facts.region, &wait.period)
+    {
+        let line =
+            format!("store {store} held the ReadIndex, and had served no read since its election");
+        return Blame::new(CauseId::NewLeader, NEW_LEADER).at_most(Confidence::Likely).citing(line);
     }
+    if blame.cause != CauseId::DiskSync && is_voter(wait, store) {
+        return slow_voter(store);
+    }
+    blame
 }
 
 /// Whether a wait is for the ack of `store`.
@@ -79,6 +81,15 @@ fn slow_voter(voter: i64) -> Blame {
 /// Explains a wait during an activity.
 pub(super) fn activity_cause(wait: &Wait<'_>, activity: &Activity) -> Blame {
     let (store, period) = (activity.store, activity.period());
+
+    // The backlog after a pause is a part of that fault, and of whatever blocked the thread then.
+    if matches!(activity.kind, ActivityKind::Busy | ActivityKind::Backlog)
+        && let Some(timeline) = wait.timelines.store(store)
+        && let Some(stall) = timeline.stall_before(&period)
+        && let Some((blocker, _)) = timeline.blocker(&stall, |it| timeline.is_parallel(it))
+    {
+        return activity_cause(wait, &blocker).citing("it waited in the backlog that followed");
+    }
 
     // A blocking fsync is a stall too.
     if activity.kind == ActivityKind::Backlog
@@ -100,7 +111,9 @@ fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
         ActivityKind::Apply => {
             let cause = if facts.store == Some(store) {
                 Blame::apply_lag(wait.request, wait.timelines).cause
-            } else if wait.timelines.leader_of(wait.request) == Some(store) {
+            } else if wait.timelines.leader_at(store, facts.region, activity.start_ns)
+                == Some(store)
+            {
                 CauseId::ApplyLagLeader
             } else {
                 CauseId::QuorumVoter
@@ -117,6 +130,7 @@ fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
         )
         .on(store)
         .about(Subject::Span(span.clone()))
+        .advising("move that work off the async workers (spawn_blocking)")
         .citing(format!(
             "`{span}` ran for {length}; store {store} handled no Raft message meanwhile"
         )),

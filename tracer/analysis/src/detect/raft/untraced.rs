@@ -17,7 +17,7 @@ use crate::results::cause::CauseId;
 use crate::stats::periods::{self, length};
 
 impl Wait<'_> {
-    /// Charges a wait for `leader` and its quorum. `voter` completed that, if it is known.
+    /// Charges a wait for `leader` and its quorum. The ack of `voter` ended it, if that is known.
     pub(super) fn charge_untraced(
         &self,
         leader: Option<i64>,
@@ -70,13 +70,7 @@ impl Wait<'_> {
     }
 
     /// Charges up to `rest_ns` to other messages between two stores that were late meanwhile.
-    pub(super) fn charge_links(
-        &self,
-        leader: i64,
-        follower: i64,
-        rest_ns: &mut u64,
-        charges: &mut Charges,
-    ) {
+    fn charge_links(&self, leader: i64, follower: i64, rest_ns: &mut u64, charges: &mut Charges) {
         // A write may wait for the previous append and then for its own, a round trip each.
         let min_ns = *rest_ns / 4;
         let mut open = vec![self.period.clone()];
@@ -233,7 +227,9 @@ impl Wait<'_> {
                 );
                 return Blame::new(CauseId::Unknown, sentence).naming(facts.store);
             }
-            (false, Some(voter)) => format!("slow quorum, completed by store {voter}"),
+            (false, Some(voter)) => {
+                format!("slow quorum, which ended with the ack of store {voter}")
+            }
             (false, None) if facts.asked_leader() => {
                 format!("slow ReadIndex on {follower} (link or quorum)")
             }

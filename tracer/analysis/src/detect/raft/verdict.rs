@@ -1,8 +1,7 @@
 //! The verdict on a read or write: its cause in one sentence, with evidence.
 //!
-//! The waits say where to look, and the timelines there say why (`waits.rs`). If a store recorded a fault
-//! behind that, `walk/` finds it. Every cause rests on recorded evidence; without any, the verdict is
-//! [`CauseId::Unknown`]. A lost message leaves no span, so it is indistinguishable from a late one.
+//! Its waits (`waits.rs`) and its outcome (`failures.rs`) give a symptom, and `walk/` follows that through
+//! the states of the stores to a fault. Without any evidence, the verdict is [`CauseId::Unknown`].
 
 use std::collections::BTreeMap;
 
@@ -13,17 +12,18 @@ use raftlens_model::view::SpanSet;
 
 use super::blame::Blame;
 use super::charges::{Charge, Charges};
-use super::quorum::needless_quorum;
+use super::network::late_read_index;
+use super::quorum::{name_missing_voters, needless_quorum};
 use super::threads::mailbox_cause;
 use super::waits::{Reference, Wait, follow, is_followed};
 use super::walk::walk_back;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::errors::{is_timeout, known_error};
-use crate::account::raft::facts::{Facts, ReadKind};
+use crate::account::raft::facts::{Facts, RETRIED, ReadKind};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
-use crate::detect::raft::failures::{CANCELLED, failure_cause, vanished_leader, was_slow};
+use crate::detect::raft::failures::{CANCELLED, failure_cause, leader_error, was_slow};
 use crate::detect::raft::surroundings::Surroundings;
 use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::CauseId;
@@ -81,13 +81,13 @@ impl ReadBaseline {
     /// Splits the waits of a write by the fsyncs and applies of its store, which are outside its
     /// trace, as the analysis does. A read is returned unchanged.
     pub fn split_write(&self, request: Attribution) -> Attribution {
-        self.around.spans.split_write(request)
+        if request.facts.is_write() { self.around.spans.complete(request) } else { request }
     }
 
     /// Adds the waits that only the spans outside a request's trace show: the fsyncs and applies of a
     /// write, and the time in the socket of a stalled store. Doing so again changes nothing.
     pub(crate) fn complete(&self, request: Attribution) -> Attribution {
-        let request = self.split_write(request);
+        let request = self.around.spans.complete(request);
         self.around.spans.with_socket_wait(&request).unwrap_or(request)
     }
 }
@@ -124,13 +124,13 @@ impl BaselineBuilder {
         ReadBaseline {
             quorum_ns: median(self.quorum_waits_ns).filter(|_| is_enough),
             answered_ns: answered.filter_map(|(asked, all)| Some((asked, median(all)?))).collect(),
-            around: self.around.sorted(),
+            around: self.around,
         }
     }
 
     /// Returns the context without the medians.
     pub(crate) fn into_surroundings(self) -> Surroundings {
-        self.around.sorted()
+        self.around
     }
 }
 
@@ -163,8 +163,8 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         _ => blame,
     };
 
-    // All of that may be a consequence of a fault that a store recorded.
-    if let Some(fault) = walk_back(read, &context.around.spans.timelines, &blame, state) {
+    // All of that may be a consequence of a fault.
+    if let Some(fault) = walk_back(read, context, &blame, state) {
         let harm = format!(
             "this {} {}",
             if error.is_some() { "failed" } else { "slow" },
@@ -174,18 +174,8 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         blame = fault;
     }
 
-    // Where the leader's spans are lost, the wait itself shows nothing more specific.
-    if blame.cause.is_coarse()
-        || matches!(blame.cause, CauseId::StillWaits | CauseId::Deadline | CauseId::Refused)
-    {
-        blame = vanished_leader(read, context).unwrap_or(blame);
-    }
-
-    if blame.cause == CauseId::LeaderChange
-        && blame.chain.is_none()
-        && let Some(vanished) = vanished_leader(read, context)
-    {
-        blame = Blame { confidence: blame.confidence, ..vanished };
+    if state == Some(WaitState::Quorum) {
+        name_missing_voters(read, &context.around.spans.timelines, &mut blame);
     }
 
     let id = facts.specific_cause(blame.cause);
@@ -210,6 +200,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         subject: blame.subject,
         blocker: blame.blocker,
         chain: blame.chain,
+        awaited: blame.awaited,
     }
 }
 
@@ -246,6 +237,13 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
 
     let period = read.longest_interval(state).unwrap_or_default();
     let wait = Wait::new(read, context, &Share { state, from_ns: period.start, to_ns: period.end });
+
+    // A follower that is still on its first attempt waits for a message that was lost.
+    let is_first_attempt = read.facts.mode.as_deref() != Some(RETRIED);
+    if state == WaitState::NoAnswer && read.facts.asked == ReadKind::Replica && is_first_attempt {
+        return late_read_index(&wait);
+    }
+
     let Some(store) = read
         .facts
         .store
@@ -257,19 +255,10 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     let (mut charges, mut rest_ns) = (Charges::default(), length(&period));
     wait.charge_store(store, &period, &mut rest_ns, &mut charges);
 
-    // A follower cannot apply an entry before the leader has told it of the commit.
-    let is_starved = state == WaitState::ApplyLag && wait.timelines.applied_little(store, &period);
-    if is_starved
-        && let Some(leader) = wait.timelines.leader_of(read).filter(|leader| *leader != store)
-    {
-        wait.charge_store(leader, &period, &mut rest_ns, &mut charges);
-        wait.charge_links(leader, store, &mut rest_ns, &mut charges);
-    }
-
-    // Otherwise, whatever span the state machine runs in, only the disk overrides apply lag.
+    // Whatever span the state machine runs in, only the disk overrides apply lag.
     let blocked = charges.largest().filter(|charge| charge.ns > length(&period) / 2);
     match blocked {
-        Some(Charge { blame, .. }) if is_starved || blame.cause == CauseId::DiskSync => blame,
+        Some(Charge { blame, .. }) if blame.cause == CauseId::DiskSync => blame,
         Some(Charge { blame, .. }) if state != WaitState::ApplyLag && blame.blocker.is_some() => {
             blame
         }
@@ -288,7 +277,7 @@ fn unfinished_cause(
     let facts = &read.facts;
     match state {
         // Until the leader shows a sign of life, its link is no more likely at fault than itself.
-        Some(WaitState::AskLeader | WaitState::LeaderAnswer) if !has_live_leader(read, context) => {
+        Some(WaitState::NoAnswer) if facts.asked_leader() && !has_live_leader(read, context) => {
             let follower = store_or(facts.store, "a follower");
             Blame::new(
                 CauseId::StillWaits,
@@ -310,7 +299,7 @@ fn unfinished_cause(
 fn has_live_leader(read: &Attribution, context: &ReadBaseline) -> bool {
     let timelines = &context.around.spans.timelines;
     let second_half = read.start_ns + read.duration_ns / 2..read.end_ns();
-    timelines.leader_of(read).is_some_and(|leader| timelines.states.was_up(leader, &second_half))
+    timelines.leader_of(read).is_some_and(|leader| timelines.liveness.was_up(leader, &second_half))
 }
 
 /// Names the last recorded stage of an unfinished read.
@@ -381,7 +370,9 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         // A failed ReadIndex attempt, and the pause before the next one.
         WaitState::NoAnswer | WaitState::Backoff => {
             match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
-                Some((cause, sentence)) => Blame::new(cause, sentence),
+                Some((cause, sentence)) => leader_error(read, cause, context)
+                    .filter(|blame| blame.cause == CauseId::StaleLeader)
+                    .unwrap_or_else(|| Blame::new(cause, sentence)),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
                     Blame::new(CauseId::QuorumSlow, format!("{attempt}{on} failed and was retried"))

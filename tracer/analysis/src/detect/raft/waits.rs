@@ -115,7 +115,8 @@ impl SteadyCost {
     }
 }
 
-/// Whether a request waited long for a fault that a store recorded. That is never normal, however many do.
+/// Whether a request waited long for a fault of a store that records its state. That is never normal,
+/// however many do.
 pub(crate) fn is_in_recorded_fault(request: &Attribution, context: &ReadBaseline) -> bool {
     context.around.spans.timelines.states.has_facts
         && request.duration_ns >= LONG_NS
@@ -173,11 +174,6 @@ impl<'a> Wait<'a> {
             WaitState::AskLeader | WaitState::LeaderAnswer => {
                 match self.request.hop(self.state, self.period.clone()) {
                     Some(transit) => self.charge_transit(&transit, charges),
-                    None if facts.questions_ns.is_empty()
-                        && self.context.around.may_lack_steps(self.request) =>
-                    {
-                        self.charge_quorum(charges)
-                    }
                     None => charges.add(network::late_read_index(self), self.state, ns),
                 }
             }

@@ -1,7 +1,7 @@
 //! Aggregates the slow and failed reads or writes that have one cause.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_model::sorting::Order as _;
@@ -49,6 +49,8 @@ pub(crate) struct CauseTotals {
     pub(super) unfinished: u64,
     /// Their time above the median of their kind, in nanoseconds.
     pub(crate) excess_ns: u64,
+    /// The part of that time of those that failed.
+    pub(super) failed_excess_ns: u64,
     /// Their highest latency, in nanoseconds.
     pub(crate) max_ns: u64,
     pub(crate) traces: Vec<TraceId>,
@@ -60,6 +62,8 @@ pub(crate) struct CauseTotals {
     pub(crate) evidence: BTreeMap<i64, String>,
     /// The number of requests by the root operation of the application's request around them.
     pub(crate) callers: BTreeMap<ArcStr, u64>,
+    /// The voters that kept a quorum of any of them waiting, besides its places at fault.
+    pub(super) awaited: BTreeSet<i64>,
     /// The excess time by the confidence of the verdict, in nanoseconds.
     confidences: BTreeMap<Confidence, u64>,
     /// The dominant waits of the requests that only their latency made slow.
@@ -95,7 +99,12 @@ impl CauseTotals {
         self.unfinished += u64::from(read.facts.waits_in.is_some());
         self.failed += u64::from(read.facts.error.is_some());
         self.excess_ns = self.excess_ns.saturating_add(excess_ns);
+        if read.facts.error.is_some() {
+            self.failed_excess_ns = self.failed_excess_ns.saturating_add(excess_ns);
+        }
         self.max_ns = self.max_ns.max(read.duration_ns);
+        self.awaited
+            .extend(explanation.awaited.iter().take(MAX_KINDS.saturating_sub(self.awaited.len())));
         if keeps_all || self.traces.len() < MAX_TRACES {
             self.traces.push(read.trace_id);
         }
@@ -108,7 +117,7 @@ impl CauseTotals {
         }
 
         if let Some(chain) = &explanation.chain {
-            self.chains.add(read, chain);
+            self.chains.add(read, chain, explanation.at_fault.first());
             for place in
                 explanation.at_fault.iter().take(MAX_KINDS.saturating_sub(self.recorded.len()))
             {
@@ -183,13 +192,16 @@ impl CauseTotals {
         }
     }
 
-    /// Adds the requests of another population. The examples of the first are kept.
+    /// Adds other requests. The examples of the first are kept.
     pub(crate) fn merge(&mut self, other: &CauseTotals) {
         self.count += other.count;
         self.failed += other.failed;
         self.unfinished += other.unfinished;
         self.excess_ns = self.excess_ns.saturating_add(other.excess_ns);
+        self.failed_excess_ns = self.failed_excess_ns.saturating_add(other.failed_excess_ns);
         self.max_ns = self.max_ns.max(other.max_ns);
+        self.awaited.extend(&other.awaited);
+        self.chains.merge(&other.chains);
         self.traces.extend(&other.traces);
         for (place, has_failed) in &other.recorded {
             *self.recorded.entry(place.clone()).or_default() |= has_failed;
@@ -214,6 +226,14 @@ impl CauseTotals {
             };
             self.places.entry(key.clone()).and_modify(add).or_insert_with(|| more.clone());
         }
+    }
+
+    /// Returns the mean excess time of the slow requests or of the failed ones, whichever is more, in
+    /// nanoseconds.
+    pub(super) fn mean_excess_ns(&self) -> u64 {
+        let slow_ns = self.excess_ns.saturating_sub(self.failed_excess_ns);
+        (slow_ns / (self.count - self.failed).max(1))
+            .max(self.failed_excess_ns / self.failed.max(1))
     }
 
     /// Whether the cause is more than the ordinary latency tail.

@@ -1,6 +1,6 @@
-//! Adds up the requests of one cause by the recorded fault that they lead back to.
+//! Adds up the requests of one cause by the fault that they lead back to.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use raftlens_model::sorting::Order as _;
 
@@ -8,6 +8,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::requests::chain::Chain;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::figures::count;
+use crate::results::place::Place;
 use crate::stats::periods::length;
 
 /// Maximum number of faults that are told apart. Beyond it, the least harmful half is forgotten.
@@ -22,16 +23,16 @@ pub(super) struct Chains {
     requests: u64,
 }
 
-/// The requests behind one fault, with the longest of their chains.
+/// The requests that met the same consequences of one fault, with the chain of its longest occurrence.
 #[derive(Clone, Debug)]
 struct Harm {
     chain: Chain,
+    place: Option<Place>,
     failed: u64,
     slow: u64,
-    /// The number of requests that found no leader, by their store.
-    leaderless: BTreeMap<i64, u64>,
-    /// Whether the same fault occurred more than once.
+    /// Whether it occurred more than once, and whether those occurrences read differently.
     is_repeated: bool,
+    has_varied: bool,
 }
 
 impl Harm {
@@ -39,44 +40,70 @@ impl Harm {
         let fault = &self.chain.fault;
         (self.failed + self.slow, length(&fault.period), fault.period.start, fault.store)
     }
+
+    /// Whether both have one fault and the same consequences. The length of a fault may vary.
+    fn is_alike(&self, other: &Harm) -> bool {
+        let [own, others] = [self, other].map(|Harm { chain, place, .. }| {
+            (
+                (chain.fault.name, chain.fault.store, place),
+                chain.effects.iter().map(|link| &link.text),
+            )
+        });
+        own.0 == others.0 && own.1.eq(others.1)
+    }
+
+    fn join(&mut self, other: &Harm) {
+        self.failed += other.failed;
+        self.slow += other.slow;
+
+        let (known, new) = (&self.chain.fault, &other.chain.fault);
+        let is_another =
+            known.period.end <= new.period.start || new.period.end <= known.period.start;
+        self.is_repeated |= is_another || other.is_repeated;
+        self.has_varied |= known.text != new.text || other.has_varied;
+        if (length(&new.period), new.period.start) > (length(&known.period), known.period.start) {
+            self.chain.clone_from(&other.chain);
+        }
+    }
 }
 
 impl Chains {
-    pub(super) fn add(&mut self, request: &Attribution, chain: &Chain) {
+    /// Adds a request, whose main place at fault is `place`.
+    pub(super) fn add(&mut self, request: &Attribution, chain: &Chain, place: Option<&Place>) {
         self.requests += 1;
         self.causes.extend(chain.causes());
+
+        let failed = u64::from(request.facts.error.is_some());
+        self.add_harm(&Harm {
+            chain: chain.clone(),
+            place: place.cloned(),
+            failed,
+            slow: 1 - failed,
+            is_repeated: false,
+            has_varied: false,
+        });
+    }
+
+    pub(super) fn merge(&mut self, other: &Chains) {
+        self.requests += other.requests;
+        self.causes.extend(&other.causes);
+        other.faults.iter().for_each(|harm| self.add_harm(harm));
+    }
+
+    fn add_harm(&mut self, harm: &Harm) {
+        if let Some(known) = self.faults.iter_mut().find(|known| known.is_alike(harm)) {
+            return known.join(harm);
+        }
         if self.faults.len() == MAX_FAULTS {
             self.faults.order_by_key(Harm::rank);
             self.faults.drain(..MAX_FAULTS / 2);
         }
+        self.faults.push(harm.clone());
+    }
 
-        // Faults that read the same, such as equal fsyncs on one store, are one line.
-        let known = self.faults.iter().position(|harm| harm.chain.fault.text == chain.fault.text);
-        let position = known.unwrap_or(self.faults.len());
-        if known.is_none() {
-            self.faults.push(Harm {
-                chain: chain.clone(),
-                failed: 0,
-                slow: 0,
-                leaderless: BTreeMap::new(),
-                is_repeated: false,
-            });
-        }
-
-        let harm = &mut self.faults[position];
-        let (known, new) = (&harm.chain.fault, &chain.fault);
-        harm.is_repeated |=
-            known.period.end <= new.period.start || new.period.end <= known.period.start;
-        if detail(chain) > detail(&harm.chain) {
-            harm.chain.clone_from(chain);
-        }
-        for link in chain.effects.iter().filter(|link| link.cause == CauseId::NoLeader) {
-            *harm.leaderless.entry(link.store).or_default() += 1;
-        }
-        match request.facts.error {
-            Some(_) => harm.failed += 1,
-            None => harm.slow += 1,
-        }
+    /// Whether at least half of so many requests have a chain. That of a few would misrepresent the others.
+    pub(super) fn covers(&self, requests: u64) -> bool {
+        self.requests * 2 >= requests
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -95,12 +122,11 @@ impl Chains {
 
     /// Returns the chain that harmed the most requests in one line. The cause has `all` of them.
     pub(super) fn describe(&self, noun: &str, all: u64) -> Option<String> {
-        // The chain of a few requests would misrepresent the others.
-        if self.requests * 2 < all {
+        if !self.covers(all) {
             return None;
         }
 
-        let Harm { chain, failed, slow, leaderless, is_repeated } =
+        let Harm { chain, failed, slow, is_repeated, has_varied, .. } =
             self.faults.iter().max_by_key(|harm| harm.rank())?;
         let harm = match (*failed, *slow) {
             (0, slow) => count(slow, &format!("slow {noun}")),
@@ -108,13 +134,10 @@ impl Chains {
             (failed, slow) => format!("{failed} failed and {slow} slow {noun}s"),
         };
 
-        // That one store knew no leader is a link only for the requests on that store.
         let mut chain = chain.clone();
-        chain.effects.retain(|link| {
-            let requests = leaderless.get(&link.store).copied().unwrap_or(0);
-            link.cause != CauseId::NoLeader || requests * 3 >= (failed + slow) * 2
-        });
-        if *is_repeated
+        if *is_repeated && *has_varied {
+            chain.fault.text.push_str(" (the longest of several)");
+        } else if *is_repeated
             && chain.fault.cause.nearest() != Cause::QuorumNetwork
             && !chain.fault.period.is_empty()
         {
@@ -123,10 +146,4 @@ impl Chains {
         let part = if failed + slow < all { "for example, " } else { "" };
         Some(format!("{part}{}", chain.describe(&harm)))
     }
-}
-
-/// Ranks the chains of one fault: an election says more than that one store had no leader.
-fn detail(chain: &Chain) -> (bool, usize, Option<&str>) {
-    let has_election = chain.effects.iter().any(|link| link.cause == CauseId::LeaderChange);
-    (has_election, chain.effects.len(), chain.effects.last().map(|link| &*link.text))
 }

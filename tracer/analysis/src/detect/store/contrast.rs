@@ -186,6 +186,11 @@ pub fn contrast_sums(slow: &Sums, normal: &Sums) -> Vec<Difference> {
         }
     };
     let mut found: Vec<Difference> = WaitState::ALL.iter().enumerate().map(of_state).collect();
+
+    // Slow reads may skip a wait that normal ones have. The shares are of the waits that they add.
+    let added: f64 = found.iter().map(|difference| difference.share.max(0.0)).sum();
+    found.iter_mut().for_each(|difference| difference.share /= added.max(1.0));
+
     for (what, slow_with, normal_with) in slow.values(normal) {
         let part = |with: usize, all: usize| with as f64 / all as f64;
         found.push(Difference {

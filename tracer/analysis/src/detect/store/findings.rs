@@ -1,13 +1,14 @@
-//! Turns the causes of slow Raft reads and writes into findings. A cause that slows both is one
-//! finding.
+//! Turns each fault behind slow and failed Raft reads and writes into a finding, and sorts those by harm.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
+use super::faults::{Group, faults};
 use super::{headline, outages, placement};
+use crate::account::timeline::store::MIN_SLOW_NS;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
@@ -33,21 +34,19 @@ const MAX_PLACES: usize = 4;
 /// A cause with this share of the excess time comes before unexplained waits for the same store.
 const MIN_NAMED_SHARE: f64 = 0.15;
 
-/// Returns the findings by descending excess time.
+/// Returns the findings by descending harm.
 pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> {
-    let populations = [("read", reads), ("write", writes)];
-    let mut by_cause: BTreeMap<CauseKey, Vec<Affected<'_>>> = BTreeMap::new();
-    for (noun, all) in populations {
-        for (cause, totals) in all.causes.iter().filter(|(key, _)| !key.is_logged) {
-            by_cause.entry(*cause).or_default().push(Affected { noun, all, totals });
-        }
-    }
-    let excess_ns: f64 = by_cause.values().flatten().map(|part| part.totals.excess_ns as f64).sum();
-    by_cause.retain(|_, parts| parts.iter().any(|part| part.totals.stands_out()));
-    let mut findings: Vec<Finding> = by_cause
-        .into_iter()
-        .filter_map(|(cause, parts)| finding(cause, parts, excess_ns))
-        .collect();
+    let all = reads.faults.values().chain(writes.faults.values());
+    let excess_ns: f64 = all.map(|totals| totals.excess_ns as f64).sum();
+    let faults: Vec<Fault<'_>> =
+        faults([reads, writes]).iter().map(|groups| Fault::new(groups)).collect();
+
+    // A failed request counts at least as much as the average request of any finding, however quickly
+    // it failed.
+    let parts = faults.iter().flat_map(|fault| &fault.parts);
+    let failure_ns = parts.map(|part| part.totals.mean_excess_ns()).fold(MIN_SLOW_NS, u64::max);
+    let mut findings: Vec<Finding> =
+        faults.into_iter().filter_map(|fault| finding(fault, excess_ns, failure_ns)).collect();
 
     // Where sampled spans show a cause for some waits for a store, the others are probably alike.
     let specific = findings.iter().filter(|finding| {
@@ -61,20 +60,15 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     findings.order_by_key(|finding| {
         let coarse = finding.cause_id().filter(|cause| cause.is_coarse());
         let of_writes = coarse.and_then(|cause| writes.causes.get(&CauseKey::traced(cause)));
-        let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
+        let harm_ns =
+            finding.harm_ns.saturating_sub(of_writes.map_or(0, |totals| totals.excess_ns));
         let is_vaguer =
             coarse.is_some() && finding.at_fault.first().is_some_and(|place| named.contains(place));
-        let time_ns = finding.confidence.discount(excess_ns);
-        (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((time_ns, finding.affected)))
+        let harm_ns = finding.confidence.discount(harm_ns);
+        (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((harm_ns, finding.affected)))
     });
     doubt_symptoms(&mut findings);
-
-    let max_ns = |finding: &Finding| {
-        let all = populations.iter().flat_map(|(_, totals)| &totals.causes);
-        let own = all.filter(|(key, _)| key.cause.as_str() == finding.label);
-        own.map(|(_, totals)| totals.max_ns).max().unwrap_or(0)
-    };
-    outages::add(&mut findings, &reads.outages, max_ns);
+    outages::add(&mut findings, &reads.outages);
     if reads.is_tail_sampled || writes.is_tail_sampled {
         doubt_network(&mut findings);
     }
@@ -145,15 +139,50 @@ fn doubt_network(findings: &mut [Finding]) {
     }
 }
 
-/// The reads or the writes that have one cause.
+/// The requests that met one fault.
+struct Fault<'a> {
+    /// The cause of most of them.
+    cause: CauseId,
+    /// The reads and then the writes, if there are any.
+    parts: Vec<Affected<'a>>,
+    /// Whether they are exactly the requests with that cause.
+    is_whole_cause: bool,
+}
+
+/// The reads or the writes that met one fault.
 struct Affected<'a> {
     noun: &'static str,
     all: &'a ReadTotals,
-    totals: &'a CauseTotals,
+    totals: CauseTotals,
 }
 
+impl<'a> Fault<'a> {
+    fn new(groups: &[Group<'a>]) -> Fault<'a> {
+        let cause = groups[0].cause;
+        let mut fault = Fault { cause, parts: Vec::new(), is_whole_cause: true };
+
+        for (noun, are_writes) in [("read", false), ("write", true)] {
+            let own: Vec<_> =
+                groups.iter().filter(|it| it.population.are_writes == are_writes).collect();
+            let Some(all) = own.first().map(|group| group.population) else { continue };
+            let mut totals = CauseTotals::default();
+            own.iter().for_each(|group| totals.merge(group.totals));
+
+            // The tests of a component are made for a whole cause.
+            let of_cause = all.causes.get(&CauseKey::traced(cause));
+            totals.evidence = of_cause.map(|it| it.evidence.clone()).unwrap_or_default();
+            fault.is_whole_cause &= of_cause.is_some_and(|it| it.count == totals.count);
+            fault.parts.push(Affected { noun, all, totals });
+        }
+        fault
+    }
+}
+
+/// Returns the finding on a fault. In its harm, a failed request counts as at least `failure_ns` nanoseconds.
 #[allow(deprecated, reason = "fills a released field")]
-fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Option<Finding> {
+fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Finding> {
+    let Fault { cause, mut parts, is_whole_cause } = fault;
+    let key = CauseKey::traced(cause);
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
 
@@ -172,7 +201,7 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
         (part.totals.callers.is_empty(), !has_story, Reverse(part.totals.excess_ns))
     });
     let mut totals = CauseTotals::default();
-    parts.iter().for_each(|part| totals.merge(part.totals));
+    parts.iter().for_each(|part| totals.merge(&part.totals));
 
     let places = totals.places();
     let main = places.first()?;
@@ -180,7 +209,7 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     let headline = headline::headline(&totals, &callers);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
-    finding.estimate = estimate;
+    finding.estimate = estimate.filter(|_| is_whole_cause);
     finding.callers = callers;
     if chain.is_some() {
         finding.chain = chain_labels(key.cause, &parts);
@@ -208,6 +237,12 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
 
     finding.novelty = novelty(key, &parts);
     finding.excess_ns = totals.excess_ns;
+    finding.max_ns = totals.max_ns;
+
+    // A client that cancels a request has not been failed.
+    let failures = if cause == CauseId::Cancelled { 0 } else { totals.failed };
+    let shortfall_ns = failures.saturating_mul(failure_ns).saturating_sub(totals.failed_excess_ns);
+    finding.harm_ns = totals.excess_ns.saturating_add(shortfall_ns);
     finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
     finding.affected = totals.count;
     finding.row = Some(CauseRow::new(totals.count, totals.failed, totals.excess_ns));

@@ -24,7 +24,8 @@ struct Alike<'a> {
     places: Vec<Place>,
 }
 
-/// Names the cause, its places, and the application's requests that it slows.
+/// Names the cause, its places, the application's requests that it slows, and the other voters that
+/// were missed.
 pub(super) fn headline(totals: &CauseTotals, callers: &[String]) -> String {
     let (cause, elsewhere) = describe(totals);
     let slows = match callers {
@@ -35,10 +36,20 @@ pub(super) fn headline(totals: &CauseTotals, callers: &[String]) -> String {
         }
     };
 
-    match elsewhere {
-        0 => format!("{cause}{slows}"),
-        _ => format!("{cause}{slows}; {} on other stores or regions", count(elsewhere, "request")),
+    let mut headline = format!("{cause}{slows}");
+    if elsewhere > 0 {
+        headline += &format!("; {} on other stores or regions", count(elsewhere, "request"));
     }
+
+    let at_fault = totals.at_fault();
+    let mut awaited = totals.awaited.clone();
+    awaited
+        .retain(|voter| !at_fault.iter().any(|place| place.ends().contains(&Place::Store(*voter))));
+    if !awaited.is_empty() {
+        headline +=
+            &format!("; the quorum also waited for {}", list_stores(&Vec::from_iter(awaited)));
+    }
+    headline
 }
 
 /// Returns the cause with its places, and the number of requests in other places.
@@ -104,7 +115,10 @@ fn shared_fault(main: &PlaceTotals, at_fault: &[Place]) -> Option<String> {
             Some(partition_sides(at_fault).unwrap_or(format!("network partition {names}")))
         }
         CauseId::Partition => Some(verdict.headline.clone()),
-        CauseId::QuorumNetwork if verdict.chain.is_some() => {
+        // Advice of its own means that the verdict names a mechanism, such as packet loss.
+        CauseId::QuorumNetwork
+            if verdict.chain.is_some() && verdict.help == verdict.id.next_step() =>
+        {
             let what = if verdict.at_fault.len() > 1 { "loss or delay" } else { "delay" };
             Some(format!("network {what} {names}"))
         }

@@ -9,8 +9,7 @@ use crate::results::place::Place;
 /// Adds a request and, if it has a verdict, its wait to each place at fault.
 pub(super) fn add(history: &mut History, request: &Attribution, verdict: Option<&Explanation>) {
     let (facts, period) = (&request.facts, request.start_ns..request.end_ns());
-    let judged =
-        verdict.map(|verdict| Judged { label: verdict.label, is_logged: facts.logged.is_some() });
+    let judged = verdict.map(|verdict| Judged::new(verdict.label, facts.logged.is_some()));
     history.add_request(judged, &period, request.trace_id);
     history.add_round(request);
 

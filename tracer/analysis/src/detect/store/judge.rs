@@ -28,11 +28,12 @@ use crate::account::logs::EVENT;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{RETRIED, ReadKind};
 use crate::account::raft::sampling::Selection;
-use crate::account::timeline::store::LONG_NS;
+use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::is_of_caller;
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, explain_traced};
+use crate::detect::raft::walk::outages::outages;
 use crate::detect::retention::thin;
 use crate::detect::store::read_totals::{Limit, ReadTotals};
 use crate::detect::store::tail::{Runs, Slowdown};
@@ -50,8 +51,6 @@ const BLOCK_BYTES: usize = 32 << 20;
 const SLOW: u64 = 3;
 /// The multiple of the median up to which a busy machine has a tail: twice the automatic threshold.
 const TAIL_RATIO: u64 = 2 * SLOW;
-/// The minimum automatic threshold, in nanoseconds.
-const MIN_NS: u64 = 1_000_000;
 
 /// Buffers, judges and counts the reads of a stream.
 #[derive(Debug)]
@@ -183,7 +182,7 @@ impl ReadJudge {
         }
 
         spans.timelines.add_request(&pending.read);
-        let read = spans.split_write(pending.read);
+        let read = spans.complete(pending.read);
         let selection = spans.selection(&read);
         self.totals.is_tail_sampled |= selection.is_some();
         let latencies = self.kinds.entry(read.facts.asked).or_default();
@@ -245,8 +244,14 @@ impl ReadJudge {
     pub(crate) fn finish(mut self, spans: &mut SpanContext) -> ReadTotals {
         self.judge_block(spans);
         self.totals.gaps = spans.timelines.gaps();
-        self.totals.outages = spans.timelines.outages();
-        self.totals.outages.keep_within(&self.period_ns);
+
+        // The reads have the outages, which belong to no request.
+        if !self.totals.are_writes {
+            let mut context = self.context.take().unwrap_or_default();
+            context.around.spans = mem::take(spans);
+            self.totals.outages = outages(&context, &self.period_ns);
+            *spans = context.around.spans;
+        }
         self.totals.finish();
         self.totals
     }
@@ -281,7 +286,7 @@ impl ReadJudge {
                 })
                 .map(|pending| &pending.read);
             self.totals.norms.update(reads, &context, |kind| {
-                limits.get(&kind).map_or(MIN_NS, |limit| limit.last_ns)
+                limits.get(&kind).map_or(MIN_SLOW_NS, |limit| limit.last_ns)
             });
         }
 
@@ -403,7 +408,7 @@ impl ReadJudge {
         // Retried reads can be most of their kind, as in an election, and so their own median.
         let limits = self.totals.limits.values();
         let limits = limits.filter(|limit| is_retried(read) || limit.asked == read.facts.asked);
-        limits.map(|limit| limit.last_ns).min().or(self.threshold_ns).unwrap_or(MIN_NS)
+        limits.map(|limit| limit.last_ns).min().or(self.threshold_ns).unwrap_or(MIN_SLOW_NS)
     }
 
     /// Returns the normal latency of a read: that of its series if it has one, or else of its kind.
@@ -456,7 +461,7 @@ impl ReadJudge {
         let peers =
             self.kinds.get(&facts.asked).map_or(0, |kind| kind.all.count() + kind.earlier.count());
         let is_compared = peers >= TUNING.min_median_requests as u64
-            || peers > 1 && pending.read.duration_ns < MIN_NS
+            || peers > 1 && pending.read.duration_ns < MIN_SLOW_NS
             || !self.is_automatic()
             || facts.logged.is_some()
             || selection.is_some_and(|selection| selection.is_baseline)
@@ -566,7 +571,7 @@ fn is_representative(spans: &SpanContext, read: &Attribution) -> bool {
 
 /// Returns the automatic threshold for a median latency, both in nanoseconds.
 pub(super) fn automatic_threshold_ns(median: u64) -> u64 {
-    median.saturating_mul(SLOW).max(MIN_NS)
+    median.saturating_mul(SLOW).max(MIN_SLOW_NS)
 }
 
 /// Returns the median latency of each kind of read, in nanoseconds.
@@ -608,6 +613,7 @@ fn retained(pending: &Pending, context: &ReadBaseline) -> Request {
 
     let in_store = InStore {
         leaders: read.facts.region.map(|region| context.around.leaders(region, read.end_ns())),
+        quorum: context.around.spans.timelines.quorum_of(&read).cloned(),
         logged_leader: context.around.logs.leader_of(&read).map(|node| node.name.clone()),
         waits: read,
     };

@@ -1,9 +1,10 @@
-//! Classifies the reads and writes of a store, traced or logged, and adds them up by cause.
+//! Classifies the reads and writes of a store, traced or logged, and adds them up by cause and by fault.
 
 pub(crate) mod cause_totals;
 mod chains;
 pub(crate) mod component_test;
 pub mod contrast;
+mod faults;
 pub(crate) mod findings;
 mod gains;
 mod headline;

@@ -20,9 +20,9 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::raft::shared_rounds::SharedRounds;
 use crate::account::timeline::history::History;
-use crate::account::timeline::outages::Outages;
 use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::logs::cluster::Logs;
+use crate::detect::raft::walk::outages::Outage;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::component_test::{StoreSpans, waits_stand_out};
 use crate::detect::store::contrast::{Sums, contrast_sums};
@@ -34,6 +34,7 @@ use crate::requests::request::Request;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause::CauseId;
 use crate::results::gap::Gap;
+use crate::results::place::Place;
 use crate::results::tables::Difference;
 pub use crate::results::tables::{GroupBy, StateTotal};
 use crate::results::verdict::Verdict;
@@ -115,12 +116,14 @@ pub struct ReadTotals {
     pub(super) placement: Placement,
     /// What the input lacks of the stores.
     pub(crate) gaps: Vec<Gap>,
-    /// The times in which a leader served nothing.
-    pub(crate) outages: Outages,
+    /// The times in which a store served nothing.
+    pub(super) outages: Vec<Outage>,
     /// The history of the stores, with their writes too.
     pub(crate) history: History,
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
+    /// The traced ones among those, by their main place at fault too.
+    pub(super) faults: BTreeMap<(CauseId, Option<Place>), CauseTotals>,
     pub(crate) baseline: Option<BaselineTotals>,
     /// The number of reads that are from logs.
     pub(crate) logged: usize,
@@ -224,8 +227,19 @@ impl ReadTotals {
         let cause = self.causes.entry(key).or_default();
         cause.add(read, explanation, excess_ns, self.keeps_requests);
         cause.test(read, explanation, slowdown);
+        if key.is_logged {
+            return;
+        }
+
+        let mut key = (explanation.id, explanation.at_fault.first().map(Place::undirected));
+        if self.faults.len() >= MAX_KINDS && !self.faults.contains_key(&key) {
+            key.1 = None;
+        }
+        let fault = self.faults.entry(key).or_default();
+        fault.add(read, explanation, excess_ns, self.keeps_requests);
+        fault.test(read, explanation, slowdown);
         if let Some(caller) = &pending.caller {
-            cause.add_caller(caller, 1);
+            fault.add_caller(caller, 1);
         }
     }
 
@@ -294,6 +308,9 @@ impl ReadTotals {
             }
         }
         self.causes = causes;
+        if !has_tail {
+            self.faults.values_mut().for_each(|fault| fault.tail.rule_out_tail());
+        }
 
         // Removing a cause gives the estimate of its finding.
         for outcome in self.outcomes.iter_mut().filter(|outcome| outcome.what_if.is_removal()) {
@@ -318,7 +335,10 @@ impl ReadTotals {
                 && !request.is_logged()
                 && let Some(waits) = request.waits()
             {
-                let durations = self.kinds.get(&waits.facts.asked).map(|kind| &kind.durations);
+                // Neither is the median of a kind that is mostly rejected any normal latency.
+                let kind = self.kinds.get(&waits.facts.asked);
+                let kind = kind.filter(|kind| kind.failed * 2 < kind.durations.count());
+                let durations = kind.map(|kind| &kind.durations);
                 request.p50_ns =
                     durations.filter(|all| all.count() > 1).and_then(|all| all.quantile_ns(0.5));
             }

@@ -8,6 +8,7 @@ use std::mem;
 
 use raftlens_model::client_names::ClientSpanNames;
 use raftlens_model::view::polls::{self, Polls};
+use raftlens_model::view::quorum::{self, RecordedQuorum};
 use raftlens_model::view::recorded::{self, Dropped, Sampling};
 use raftlens_model::view::store_facts::{self, StoreFact};
 use raftlens_model::view::targets::is_peer_key;
@@ -75,6 +76,8 @@ enum Field {
     Other(Key),
     /// The attributes of a fact of a store. Few spans are one, so they are boxed.
     Fact(Box<StoreFact>),
+    /// The attributes of a recorded quorum.
+    Quorum(Box<RecordedQuorum>),
 }
 
 impl Field {
@@ -89,7 +92,7 @@ impl Field {
     fn key(&self) -> Option<Key> {
         match self {
             Field::Number(key, _) | Field::Text(key, _) | Field::Other(key) => Some(*key),
-            Field::Fact(_) => None,
+            Field::Fact(_) | Field::Quorum(_) => None,
         }
     }
 }
@@ -148,7 +151,7 @@ impl CompactSpans {
         let mut seen = 0_u64;
         let (mut sampling, mut busy_percent, mut message_bytes) = (None, None, 0);
         let (mut has_peer, mut has_polls, mut has_dropped) = (false, false, false);
-        let mut is_fact = false;
+        let (mut is_fact, mut has_quorum) = (false, false);
         for Attribute { key: name, value } in &span.attributes {
             let Some(key) = self.keys.key(name) else {
                 match &**name {
@@ -160,6 +163,7 @@ impl CompactSpans {
                     recorded::DROPPED_ENTRIES | recorded::DROPPED_TRACES => has_dropped = true,
                     recorded::MESSAGE_BYTES => message_bytes = recorded::bytes(value).unwrap_or(0),
                     store_facts::ELAPSED => is_fact = true,
+                    quorum::COMPLETED_BY => has_quorum = true,
                     key => has_peer = has_peer || is_peer_key(key),
                 }
                 continue;
@@ -174,6 +178,9 @@ impl CompactSpans {
         }
         if is_fact && let Some(fact) = StoreFact::of(span) {
             push(&mut self.fields, Field::Fact(Box::new(fact)));
+        } else if has_quorum && let Some(quorum) = RecordedQuorum::of(span) {
+            text_bytes += size_of::<RecordedQuorum>();
+            push(&mut self.fields, Field::Quorum(Box::new(quorum)));
         }
         const READ_KEYS: u64 = 1 << Key::Store as u8 | 1 << Key::LogRequest as u8;
         self.has_reads |= seen & READ_KEYS != 0;
@@ -473,6 +480,13 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
     fn store_fact(self) -> Option<StoreFact> {
         match self.all.fields_of(self.record).last()? {
             Field::Fact(fact) => Some(**fact),
+            _ => None,
+        }
+    }
+
+    fn quorum(self) -> Option<RecordedQuorum> {
+        match self.all.fields_of(self.record).last()? {
+            Field::Quorum(quorum) => Some(RecordedQuorum::clone(quorum)),
             _ => None,
         }
     }

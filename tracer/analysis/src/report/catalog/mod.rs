@@ -203,7 +203,6 @@ mod tests {
     fn every_label_has_one_entry_and_every_entry_a_label() {
         let defects = DefectKind::ALL.iter().map(|defect| defect.label());
         let causes = CauseId::ALL.iter().map(|cause| cause.as_str());
-        let causes = causes.filter(|label| *label != "example_cause");
         let others = FindingLabel::all().map(FindingLabel::as_str);
         let labels: Vec<&str> = causes.chain(others).chain(defects).collect();
 

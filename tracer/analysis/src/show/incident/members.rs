@@ -14,7 +14,7 @@ use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
 use crate::results::evidence::Evidence;
 use crate::results::report::Scope;
 use crate::stats::peaks::{Peak, Peaks};
-use crate::stats::periods::{self, Period, hull, intersection, length, widened};
+use crate::stats::periods::{self, Period, hull, intersection, length, touching, widened};
 
 /// A log has no normal requests, so at least this much of it is drawn around the slow ones, in
 /// nanoseconds: five of etcd's default election timeouts.
@@ -68,7 +68,7 @@ pub(super) fn draw(analysis: &Analysis, finding: Option<&Finding>) -> Incident {
 }
 
 fn judged(finding: &Finding) -> Judged {
-    Judged { label: finding.label, is_logged: finding.basis.is_logged() }
+    Judged::new(finding.label, finding.basis.is_logged())
 }
 
 fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
@@ -76,7 +76,18 @@ fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
     let [mut own, mut other, mut rest] = std::array::from_fn(|_| Peaks::scatter());
     for (cause, peaks) in &analysis.history.requests {
         match cause {
-            Some(_) if *cause == finding.map(judged) => own.merge(peaks),
+            Some(cause) if Some(*cause) == finding.map(judged) => {
+                // Another fault may have the same cause, at another time.
+                let is_shared = findings.iter().filter(|found| judged(found) == *cause).count() > 1;
+                let Some(finding) = finding.filter(|_| is_shared && !cause.is_logged) else {
+                    own.merge(peaks);
+                    continue;
+                };
+                for peak in peaks.iter() {
+                    let is_own = !touching(&finding.windows_ns, &peak.period()).is_empty();
+                    if is_own { &mut own } else { &mut other }.add(&peak.period(), peak.trace_id);
+                }
+            }
             Some(cause) if findings.iter().any(|found| judged(found) == *cause) => {
                 other.merge(peaks)
             }
@@ -294,11 +305,8 @@ impl Drawing<'_> {
             let is_cause = finding.is_some_and(|finding| {
                 track_of(finding) == Some(track)
                     && peak.length_ns >= self.limit_ns
-                    && !periods::touching(
-                        &finding.windows_ns,
-                        &widened(&period, length(&self.time_ns) / 20),
-                    )
-                    .is_empty()
+                    && !touching(&finding.windows_ns, &widened(&period, length(&self.time_ns) / 20))
+                        .is_empty()
             });
             return Some(Mark { is_cause, ..Mark::new(period, MarkKind::Bar) });
         }

@@ -209,7 +209,7 @@ fn draw(
         {
             verdict::draw(&mut builder, cause, waits.facts.store);
         }
-        read::draw(&mut builder, &waits, &stages::find(&assembly, at), explanation);
+        read::draw(&mut builder, &waits, &stages::find(&assembly, at), request);
         builder.finish();
 
         if is_write(span) {

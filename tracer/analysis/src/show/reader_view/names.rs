@@ -49,7 +49,10 @@ pub(super) fn share_name(
         WaitState::Quorum if facts.mode.as_deref() == Some("replica_lease") => {
             "lease check at the leader".to_owned()
         }
-        WaitState::NoAnswer if cause == Some(Cause::NoLeader) => format!("{label}: no leader"),
+        // A follower that knows no leader sends no ReadIndex.
+        WaitState::NoAnswer if cause == Some(Cause::NoLeader) || facts.found_no_leader() => {
+            format!("{label}: no leader")
+        }
         WaitState::NoAnswer if facts.asked_leader() => format!("{label}: ReadIndex to {leader}"),
         _ => label.to_owned(),
     }

@@ -102,7 +102,7 @@ pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     read: &Attribution,
     stages: &[ReadStage<'_>],
-    explanation: Option<&Explanation>,
+    request: &Request,
 ) {
     let (root, store) = (builder.root(), read.facts.store);
     let whole = (read.start_ns, read.end_ns());
@@ -133,7 +133,7 @@ pub(super) fn draw(
         match row {
             Row::Interval(share) => {
                 let within = (from, end_of(share));
-                let drawn = draw_interval(builder, root, read, (share, within), explanation);
+                let drawn = draw_interval(builder, root, read, (share, within), request);
                 stages::draw_nested(builder, drawn.unwrap_or(root), &nested, store, within);
             }
             Row::Route { span, mailbox } => {
@@ -147,7 +147,7 @@ pub(super) fn draw(
                     Some(to) => (from, to),
                     None => (just_before, span.end_ns.min(whole.1).saturating_sub(US)),
                 };
-                draw_stage(builder, read, (span, &nested), (shares, within), explanation);
+                draw_stage(builder, read, (span, &nested), (shares, within), request);
             }
         }
     }
@@ -165,7 +165,7 @@ fn draw_stage(
     read: &Attribution,
     (span, nested): (&Span, &[&Span]),
     (shares, within): (&[Share], (u64, u64)),
-    explanation: Option<&Explanation>,
+    request: &Request,
 ) {
     let (root, store) = (builder.root(), read.facts.store);
     let is_own = |share: &&Share| matches!(share.state, WaitState::Propose | WaitState::Answer);
@@ -176,9 +176,9 @@ fn draw_stage(
     for share in shares {
         let within = (share.from_ns, share.to_ns.min(within.1));
         if is_own(&share) {
-            draw_details(builder, stage, read, (share, within), explanation);
+            draw_details(builder, stage, read, (share, within), request);
         } else {
-            draw_interval(builder, stage, read, (share, within), explanation);
+            draw_interval(builder, stage, read, (share, within), request);
         }
     }
 }
@@ -189,10 +189,10 @@ fn draw_interval(
     parent: SpanId,
     read: &Attribution,
     (share, within): (&Share, (u64, u64)),
-    explanation: Option<&Explanation>,
+    request: &Request,
 ) -> Option<SpanId> {
     let stay = mailbox_wait_during(read, share);
-    let name = names::share_name(share, &read.facts, stay, explanation.map(|it| it.cause));
+    let name = names::share_name(share, &read.facts, stay, explanation(request).map(|it| it.cause));
     let mut bar = Bar::new(name, store(read, share, stay), within);
     bar.attributes.push(text("wait.state", share.state.as_str()));
     explain(&mut bar, read, share);
@@ -213,7 +213,7 @@ fn draw_interval(
     if share.to_ns - share.from_ns >= read.duration_ns / MINOR_WAIT_DIVISOR {
         builder.keep(drawn);
     }
-    draw_details(builder, drawn, read, (share, within), explanation);
+    draw_details(builder, drawn, read, (share, within), request);
     Some(drawn)
 }
 
@@ -223,18 +223,21 @@ fn draw_details(
     under: SpanId,
     read: &Attribution,
     (share, within): (&Share, (u64, u64)),
-    explanation: Option<&Explanation>,
+    request: &Request,
 ) {
-    let blocker = explanation.and_then(|explanation| explanation.blocker.as_ref());
+    let blocker = explanation(request).and_then(|explanation| explanation.blocker.as_ref());
     if let Some(blocker) = blocker {
         draw_blocker(builder, under, blocker, within);
     }
 
     match share.state {
         WaitState::Quorum => {
-            let voters = [Cause::QuorumNetwork, Cause::QuorumVoter, Cause::QuorumSlow];
-            let is_cause = explanation.is_some_and(|it| voters.contains(&it.cause));
-            round::draw(builder, under, read, within, (is_cause, blocker));
+            // The fsyncs of a write divide its wait, and only the last part ends with the quorum.
+            let is_last =
+                read.shares.iter().all(|it| it.state != share.state || it.to_ns <= share.to_ns);
+            if is_last {
+                round::draw(builder, under, (read, request.quorum()), within, blocker);
+            }
         }
         WaitState::Mailbox | WaitState::HopMailbox => {
             draw_mailbox_wait(builder, under, mailbox_wait_during(read, share), within);

@@ -1,7 +1,5 @@
 //! Draws a quorum wait as the heartbeat round trip to each voter.
 
-use std::cmp::Ordering;
-
 use raftlens_model::SpanId;
 use raftlens_model::duration::write_duration;
 
@@ -9,18 +7,18 @@ use super::builder::{Bar, TraceBuilder, US, text};
 use super::read::draw_mailbox_wait;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Ack, MailboxWait};
+use crate::account::raft::quorum::Quorum;
 use crate::account::timeline::store::Activity;
 use crate::show::sequence::blockers::queued_from;
 
-/// Draws the activity of the leader and the voters from `from` until the quorum was reached.
-/// `is_cause` is set if the voters or their links made the read slow. `blocker` is the work that kept a
-/// store from reading its messages.
+/// Draws the round trip that ended a quorum wait, and a marker for each other voter. `blocker` is the work
+/// that kept a store from reading its messages.
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
-    read: &Attribution,
+    (read, quorum): (&Attribution, Option<&Quorum>),
     (from, to): (u64, u64),
-    (is_cause, blocker): (bool, Option<&Activity>),
+    blocker: Option<&Activity>,
 ) {
     // Keep each voter's first acknowledgement; a slow round is retried.
     let mut acks: Vec<&Ack> = Vec::new();
@@ -29,47 +27,63 @@ pub(super) fn draw(
             acks.push(ack);
         }
     }
-    // The leader counts itself, so the first ack completes a quorum of three voters, the second of
-    // five.
-    let deciding = acks.len().div_ceil(2).saturating_sub(1);
-    let Some(decided_ns) = acks.get(deciding).map(|ack| ack.at_ns.min(to)) else { return };
+
+    // Without a recorded quorum, the time is drawn for the last ack that arrived during the wait.
     let leader = read.facts.leader.or(read.facts.store);
-    for (at, ack) in acks.iter().enumerate() {
-        // Only the deciding ack ends last, so that the critical path goes through it.
-        let before_ns = decided_ns.saturating_sub(US);
-        let (names, until) = match at.cmp(&deciding) {
-            Ordering::Less => ("earlier ack", ack.at_ns.min(before_ns)),
-            Ordering::Equal => ("ack completed the quorum", decided_ns),
-            // Had this voter been fast, the read would have been fast too.
-            Ordering::Greater if is_cause => ("ack not needed", before_ns),
-            // Only a marker: viewers count a bar's duration as time that the read spent on that
-            // store.
-            Ordering::Greater => ("ack not needed", from.saturating_add(US)),
+    let mut in_time = acks.iter().filter(|ack| ack.at_ns <= to.saturating_add(2 * US));
+    let ending = match quorum {
+        Some(quorum) => Some(quorum.completed_by).filter(|store| Some(*store) != leader),
+        None => in_time.next_back().map(|ack| ack.store).filter(|_| read.facts.is_answered()),
+    };
+
+    // A viewer counts the duration of a bar as time that the read spent on its store, so these have none.
+    let marker = (from, from.saturating_add(US));
+    for ack in acks.iter().filter(|ack| Some(ack.store) != ending) {
+        let is_late = quorum.is_some_and(|quorum| quorum.missing().any(|voter| voter == ack.store))
+            || ack.at_ns > to.saturating_add(2 * US);
+        let name = match quorum {
+            Some(quorum) if quorum.is_learner(ack.store) => "ack of a learner",
+            // Nothing says if its store votes, and no ack ended the wait.
+            None if ending.is_none() => "ack",
+            _ if is_late => "later ack",
+            _ => "earlier ack",
         };
-        let mut bar = Bar::new(names, Some(ack.store), (from, until));
-        let late_ns = ack.at_ns.saturating_sub(decided_ns);
-        if late_ns > US {
-            let late = write_duration(late_ns);
-            bar.attributes.push(text("came", format!("{late} after the quorum")));
-        }
-        let Some(voter) = builder.draw(under, bar, false) else { continue };
-        if builder.is_for_viewer() {
-            builder.keep(voter);
-        }
-
-        if at <= deciding {
-            // A round that the read joined began earlier. The recorded heartbeat may be a later repetition,
-            // which shows neither when the first one left nor when it arrived.
-            let has_joined = read.facts.carrier.is_some() || read.facts.joined_renewal;
-            let is_unknown =
-                has_joined && (ack.at_ns > to.saturating_add(US) || ack.asked_ns > Some(from));
-            let ack = &Ack { asked_ns: if is_unknown { None } else { ack.asked_ns }, ..**ack };
-
-            let message = if read.facts.is_write() { "append" } else { "heartbeat" };
-            let trip = RoundTrip { builder, under: voter, now: from, until };
-            draw_round_trip(trip, (message, ack), leader, blocker);
+        let mut bar = Bar::new(name, Some(ack.store), marker);
+        let after = write_duration(ack.at_ns - from);
+        bar.attributes.push(text("came", format!("{after} after the start of the wait")));
+        draw_kept(builder, under, bar);
+    }
+    for voter in quorum.into_iter().flat_map(Quorum::missing) {
+        if Some(voter) != leader && acks.iter().all(|ack| ack.store != voter) {
+            draw_kept(builder, under, Bar::new("no ack before the quorum", Some(voter), marker));
         }
     }
+
+    let Some(store) = ending else { return };
+    let ack = acks.iter().find(|ack| ack.store == store);
+    let name = if quorum.is_some() { "ack completed the quorum" } else { "last ack of the wait" };
+    let until = ack.map_or(to, |ack| ack.at_ns.min(to));
+    let voter = draw_kept(builder, under, Bar::new(name, Some(store), (from, until)));
+    let Some((voter, ack)) = voter.zip(ack) else { return };
+
+    // A round that the read joined began earlier. The recorded heartbeat may be a later repetition,
+    // which shows neither when the first one left nor when it arrived.
+    let has_joined = read.facts.carrier.is_some() || read.facts.joined_renewal;
+    let is_unknown = has_joined && (ack.at_ns > to.saturating_add(US) || ack.asked_ns > Some(from));
+    let ack = &Ack { asked_ns: if is_unknown { None } else { ack.asked_ns }, ..**ack };
+
+    let message = if read.facts.is_write() { "append" } else { "heartbeat" };
+    let trip = RoundTrip { builder, under: voter, now: from, until };
+    draw_round_trip(trip, (message, ack), leader, blocker);
+}
+
+/// Draws a bar that a viewer gets however short it is.
+fn draw_kept(builder: &mut TraceBuilder<'_, '_>, under: SpanId, bar: Bar) -> Option<SpanId> {
+    let drawn = builder.draw(under, bar, false)?;
+    if builder.is_for_viewer() {
+        builder.keep(drawn);
+    }
+    Some(drawn)
 }
 
 /// Draws the stages of one voter's round trip: the heartbeat or append, and its ack.

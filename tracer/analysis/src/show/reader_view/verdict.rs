@@ -22,7 +22,8 @@ pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
     tags
 }
 
-/// Draws the cause as the first row. It gets the first microsecond, so that it adds little to a viewer's statistics.
+/// Draws the cause as the first row. It gets the first microsecond, so that it adds little to a
+/// viewer's statistics.
 ///
 /// The row is on a store at fault, or else on the `own` store of the request, as for a link. Its
 /// name has no place, so there are only as many names as causes.
@@ -35,6 +36,9 @@ pub(super) fn draw(
     let store = at_fault().find(|store| Some(*store) == own).or(at_fault().min()).or(own);
 
     let mut row = Bar::new(format!("cause: {}", explanation.id.traced_name()), store, (0, 0));
+
+    // The root has the nearest released cause, so a search for the label in a report finds this row.
+    row.attributes.push(text(stored_verdicts::CAUSE, explanation.label));
     row.attributes.push(text("detail", explanation.headline.as_str()));
     row.attributes.extend(evidence("evidence.", explanation));
     row.attributes.push(text("next_step", explanation.help));

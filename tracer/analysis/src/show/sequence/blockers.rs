@@ -229,8 +229,9 @@ fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
     for (wait, end_ns) in waits.into_iter().filter(|(wait, _)| wait.store == Some(store)) {
         let (activity, ns) = wait.largest();
         let (name, detail) = match (cause, activity, wait.region) {
+            // The store measured the sum of the fsyncs during the wait, and not each of them.
             (Cause::DiskSync, ThreadActivity::Disk, _) => {
-                ("fsync", "blocks the Raft thread".to_owned())
+                ("time in fsync", "blocks the Raft thread".to_owned())
             }
             (Cause::PollerBusy | Cause::QuorumVoter, ThreadActivity::Poller, region) => {
                 let with = region.map(|region| format!("with region {region}"));

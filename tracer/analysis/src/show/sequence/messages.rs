@@ -18,7 +18,8 @@ use super::model::{ActivationKind, Emphasis, Label, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores};
 use super::wording::{counted, timed};
 use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::Facts;
+use crate::account::raft::facts::{Facts, RETRIED};
+use crate::account::raft::quorum::Quorum;
 use crate::account::raft::stages::Stages;
 use crate::prepare::roles::MessageKind as RaftMessage;
 use crate::stats::periods::{length, overlap};
@@ -93,11 +94,16 @@ pub(super) fn steps(assembly: &Assembly<'_>, read: &Attribution) -> Vec<Step> {
     steps.filter(|step| step.from != step.to).collect()
 }
 
-pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
+pub(super) fn draw(
+    stores: &mut Stores<'_>,
+    steps: &[Step],
+    quorum: Option<&Quorum>,
+    work: &NodeWork,
+) {
     let read = stores.read;
     let all = steps.len();
     let steps = &steps[..all.min(MAX_COMPARED)];
-    let deciding = deciding_ack(read, steps);
+    let deciding = deciding_ack(read, quorum, steps);
     let drawn = steps.iter().filter(|step| !is_repetition(step, steps, deciding));
     let drawn: Vec<&Step> = drawn.take(MAX_MESSAGES).collect();
     if drawn.len() < all {
@@ -116,7 +122,12 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
         let is_needed = is_needed(step, deciding, read);
         let emphasis = if is_needed { Emphasis::Critical } else { Emphasis::Context };
         let is_slow = stores.sequence.covers(&transit_ns, LABEL_DIVISOR);
-        let label = label(step, deciding, read, is_slow.then_some(&transit_ns));
+        let label = label(
+            step,
+            deciding.filter(|_| quorum.is_some()),
+            read,
+            is_slow.then_some(&transit_ns),
+        );
         let message = stores.sequence.send(ends, transit_ns, MessageKind::Request);
         (message.emphasis, message.label) = (emphasis, label);
         let handling = format!("{} handler", step.name);
@@ -157,22 +168,23 @@ fn is_given_up(read: &Attribution, end_ns: u64) -> bool {
     }
 }
 
-/// Returns the ack that completed the quorum: the last one before the quorum wait ended.
-fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
+/// Returns the ack that ended the quorum wait: that of the recorded quorum, or else the last one in the wait.
+fn deciding_ack<'a>(
+    read: &Attribution,
+    quorum: Option<&Quorum>,
+    steps: &'a [Step],
+) -> Option<&'a Step> {
     let end_ns = read.shares.iter().rfind(|share| share.state == WaitState::Quorum)?.to_ns;
     if is_given_up(read, end_ns) {
         return None;
     }
 
-    let asked =
-        steps.iter().filter(|step| step.kind == Some(RaftMessage::Heartbeat)).map(|step| step.to);
-    let voters: BTreeSet<i64> =
-        steps.iter().filter(|step| step.is_ack()).map(|step| step.from).chain(asked).collect();
-
-    let in_time = steps.iter().filter(|step| step.is_ack() && step.handled_ns.start <= end_ns);
-    // The leader counts itself, so it needs the acks of half of the others.
     let mut seen = BTreeSet::new();
-    in_time.filter(|ack| seen.insert(ack.from)).take(voters.len().div_ceil(2)).last()
+    let mut in_time = steps.iter().filter(|step| step.is_ack() && step.handled_ns.start <= end_ns);
+    match quorum {
+        Some(quorum) => in_time.find(|ack| ack.from == quorum.completed_by),
+        None => in_time.filter(|ack| seen.insert(ack.from)).last(),
+    }
 }
 
 /// Whether a message repeats another of its kind between the same stores. Of those, the deciding
@@ -207,7 +219,14 @@ fn caused_ns(read: &Attribution, steps: &[Step], step: &Step, deciding: Option<&
         |cause: &&Step| cause.to == step.from && cause.handled_ns.start <= step.arrived_ns;
     let last_of = |kind| steps.iter().filter(earlier).rfind(|cause| cause.kind == Some(kind));
     let cause = match step.kind {
-        Some(RaftMessage::ReadIndex) => None,
+        // A request that was repeated left when the wait for the first one ended.
+        Some(RaftMessage::ReadIndex) => {
+            let mut transits = read.shares.iter().filter(|it| it.state == WaitState::AskLeader);
+            if let Some(transit) = transits.find(|share| share.to_ns == step.arrived_ns) {
+                return transit.from_ns.saturating_sub(step.kept_ns.unwrap_or(0));
+            }
+            None
+        }
         Some(RaftMessage::Heartbeat) => last_of(RaftMessage::ReadIndex),
         Some(RaftMessage::HeartbeatResponse) => {
             // A voter acks its heartbeats in order.
@@ -244,7 +263,8 @@ fn attempt_start_ns(read: &Attribution, at_ns: u64) -> u64 {
     firsts.map(|share| share.from_ns).rfind(|ns| *ns <= at_ns).unwrap_or(at_ns)
 }
 
-/// Names a message. `slow_ns` is its transit time, if that is worth stating.
+/// Names a message. `deciding` is the ack of a recorded quorum. `slow_ns` is its transit time, if that
+/// is worth stating.
 fn label(
     step: &Step,
     deciding: Option<&Step>,
@@ -281,16 +301,26 @@ fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
     };
     let has = |kind| steps.iter().any(|step| step.kind == Some(kind));
     if has(RaftMessage::ReadIndex) {
-        let response = read.longest_interval(WaitState::LeaderAnswer);
-        if let Some(wait) = response.filter(|_| !has(RaftMessage::ReadIndexResponse)) {
-            stores
-                .sequence
-                .infer((leader, home), wait.start, "ReadIndex response, never handled")
-                .kind = MessageKind::Lost;
+        // The request arrived, so a wait that follows it is for the response.
+        let asked_ns = read.facts.questions_ns.first().copied().unwrap_or(0);
+        let wait = read.longest_interval(WaitState::NoAnswer);
+        if let Some(wait) =
+            wait.filter(|wait| read.facts.mode.as_deref() != Some(RETRIED) && !wait.is_empty())
+        {
+            let (ends, name) = match asked_ns < wait.start.midpoint(wait.end) {
+                true => ((leader, home), "ReadIndex response, never handled"),
+                false => ((home, leader), "ReadIndex, never handled"),
+            };
+            stores.sequence.infer(ends, wait.start, name).kind = MessageKind::Lost;
         }
         return;
     }
-    let waits = [WaitState::Quorum, WaitState::AskLeader, WaitState::NoAnswer];
+
+    // A follower that knows no leader sends no ReadIndex.
+    if read.facts.found_no_leader() {
+        return;
+    }
+    let waits = [WaitState::Quorum, WaitState::NoAnswer];
     let wait = waits.into_iter().filter_map(|state| Some((state, read.longest_interval(state)?)));
     let Some((state, wait)) = wait.max_by_key(|(_, wait)| length(wait)) else { return };
     let sequence = &mut stores.sequence;
@@ -302,7 +332,7 @@ fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
         sequence.infer((home, leader), wait.start, "ReadIndex, never handled").kind =
             MessageKind::Lost;
     }
-    let is_confirmed = state != WaitState::NoAnswer && !is_given_up(read, wait.end);
+    let is_confirmed = !is_given_up(read, wait.end);
     if is_confirmed && !steps.iter().any(|step| Some(step.to) == read.facts.store) {
         sequence.infer((leader, home), wait.end, "ReadIndex response");
     }

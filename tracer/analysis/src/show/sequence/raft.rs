@@ -80,7 +80,7 @@ pub(super) fn draw(
     // The request, its waits and messages, what blocked it, and the response.
     draw_waits(&mut stores);
     callers.draw_request(&mut stores);
-    messages::draw(&mut stores, &steps, work);
+    messages::draw(&mut stores, &steps, request.quorum(), work);
     if let Some(explanation) = explanation {
         blockers::draw(&mut stores, explanation, &peers, work);
     }
@@ -157,6 +157,7 @@ fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reques
             "last known leader"
         }
         _ if id == leader => "leader",
+        Some(id) if request.quorum().is_some_and(|quorum| quorum.is_learner(id)) => "learner",
         _ => "follower",
     };
 

@@ -177,6 +177,13 @@ impl Text<'_> {
             Some(_) if first.has_baseline => {
                 format!("All requests together lost {lost} against the baseline.")
             }
+            // A store counts a failed request as failed only, however long it took.
+            Some(_)
+                if table.section == Section::Store
+                    && table.total.failed == table.total.requests =>
+            {
+                format!("No successful request was slow. The failed ones lost {lost} in all.")
+            }
             Some(_) if table.total.failed > 0 => {
                 format!("{definition} Slow and failed requests lost {lost} in all.")
             }

@@ -366,3 +366,117 @@ fn many_short_stalls_are_cited_with_their_sum() {
     assert_eq!(finding.label, "runtime_stall");
     assert!(format!("{finding:?}").contains("stalls add up to 210 ms"), "{finding:?}");
 }
+
+/// Store 2 leads and serves a read every 50 ms, except from 4 s to 5 s.
+fn with_pause() -> Cluster {
+    let mut cluster = Cluster::empty();
+    for at in (0..4 * T).chain(5 * T + 10..8 * T).step_by(50) {
+        cluster.served(READ, (2, 1), at..at + 2);
+    }
+    cluster
+}
+
+/// Adds reads on store 2 that time out in its mailbox. Only their process tells the store.
+fn add_untaken_reads(cluster: &mut Cluster) {
+    for at in (4 * T..4 * T + 600).step_by(50) {
+        cluster.background("raft.read", 2, at..at + 300);
+        cluster.set("error.type", Value::Str("deadline_exceeded".into()));
+        let root = cluster.spans.len() - 1;
+        cluster.span("raft.read_index", 2, Some(cluster.spans[root].span_id), at..5 * T);
+        for span in &mut cluster.spans[root..] {
+            span.attributes.retain(|attribute| &*attribute.key != "raft.store_id");
+        }
+    }
+}
+
+#[test]
+fn reads_that_time_out_in_the_mailbox_have_the_cause_that_blocked_the_thread() {
+    for (blocker, label) in
+        [("raft.apply", "apply_lag_leader"), ("raft.stall", "runtime_stall"), ("", "runtime_stall")]
+    {
+        let mut cluster = with_pause();
+        add_untaken_reads(&mut cluster);
+        cluster.background("raft.persist", 2, T..T + 1);
+        if blocker == "raft.apply" {
+            cluster.background(blocker, 2, 4 * T..5 * T);
+        }
+        // A thread that never resumes records no stall.
+        if !blocker.is_empty() {
+            cluster.stall(2, 4 * T..5 * T);
+        }
+
+        let analysis = cluster.analysis();
+        let [finding] = &analysis.report().findings[..] else { panic!("{analysis}") };
+        assert_eq!((finding.label, finding.affected), (label, 12), "{analysis}");
+        assert_eq!(finding.wait_state, Some(raftlens_model::WaitState::Mailbox));
+        assert_eq!(finding.chain_line().unwrap().contains("inferred"), blocker.is_empty());
+    }
+}
+
+#[test]
+fn a_stall_is_a_finding_from_100_ms_on_a_store_that_has_begun_to_serve_reads() {
+    let found = |store, ms| {
+        let mut cluster = with_pause();
+        cluster.stall(store, ms);
+        cluster.analysis().report().findings.iter().map(|it| it.label).collect::<Vec<_>>()
+    };
+
+    assert_eq!(found(2, 4 * T..4 * T + 100), ["runtime_stall"]);
+    assert_eq!(found(2, 4 * T..4 * T + 99), [""; 0]);
+    assert_eq!(found(3, 4 * T..5 * T), [""; 0]);
+}
+
+#[test]
+fn a_peer_that_is_created_again_has_restarted() {
+    let first_label = |has_sent_before: bool| {
+        let mut cluster = with_pause();
+        if has_sent_before {
+            cluster.background("raft.step", 2, T..T);
+            cluster.set("message.from_store", Value::Int(3));
+        }
+        cluster.background("raft.election", 3, 4 * T..4 * T + 50);
+        cluster.set("raft.elapsed_ns", Value::Int(0));
+        cluster.set("raft.reason", Value::Str("start".into()));
+        cluster.background("raft.read", 3, 4 * T + 10..4 * T + 10);
+        cluster.set("error.type", Value::Str("no_leader".into()));
+        cluster.analysis().report().findings[0].label
+    };
+
+    assert_eq!([first_label(true), first_label(false)], ["member_down", "no_leader"]);
+}
+
+#[test]
+fn attempts_that_time_out_during_an_apply_do_not_hide_that_it_blocked_the_thread() {
+    let mut cluster = with_pause();
+    cluster.background("raft.persist", 2, T..T + 1);
+    cluster.background("raft.apply", 2, 4 * T..5 * T);
+    cluster.stall(2, 4 * T..5 * T);
+    for at in (4 * T..4 * T + 600).step_by(50) {
+        cluster.background("raft.read", 2, at..at + 300);
+        let root = cluster.spans.last().map(|span| span.span_id);
+        cluster.span("raft.read_index", 2, root, at..at + 300);
+        cluster.set("error.type", Value::Str("deadline_exceeded".into()));
+    }
+
+    let analysis = cluster.analysis();
+    let found: Vec<_> =
+        analysis.report().findings.iter().map(|it| (it.label, it.affected)).collect();
+    assert_eq!(found, [("apply_lag_leader", 12)], "{analysis}");
+}
+
+#[test]
+fn the_backlog_after_a_pause_is_no_second_fault() {
+    let mut cluster = with_pause();
+    cluster.background("raft.persist", 2, T..T + 1);
+    cluster.stall(2, 4 * T..5 * T);
+    for queued_ms in 1..40 {
+        cluster.served(READ, (2, 1), 5 * T..5 * T + queued_ms + 2);
+        let attributes = &mut cluster.spans.last_mut().unwrap().attributes;
+        attributes.retain(|attribute| &*attribute.key != "wait.mailbox_ns");
+        cluster.set("wait.mailbox_ns", Value::Int((queued_ms * MS) as i64));
+    }
+
+    let analysis = cluster.analysis();
+    let [finding] = &analysis.report().findings[..] else { panic!("{analysis}") };
+    assert!(finding.label == "runtime_stall" && finding.affected > 20, "{analysis}");
+}

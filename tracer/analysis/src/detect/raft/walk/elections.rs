@@ -5,38 +5,54 @@ use raftlens_model::view::store_facts::{FactKind, FactReason};
 use super::Walk;
 use super::faults::Fault;
 use crate::account::timeline::states::{PeerRole, State};
+use crate::detect::raft::blame::Blame;
 use crate::requests::chain::ChainLink;
 use crate::results::cause::CauseId;
-use crate::stats::periods::{Period, length};
+use crate::stats::periods::{Period, length, overlap};
 
 /// Maximum number of elections in one walk: a higher term, the timeout behind it, the step-down behind
 /// that, and one more.
 pub(super) const MAX_FOLLOWED: usize = 4;
-/// A client that still uses a former leader this many nanoseconds after the election is at fault itself:
-/// twice the default deadline of a request.
-const STALE_ROUTE_NS: u64 = 10_000_000_000;
+/// A client learns of a new leader from its first rejection. That is part of the election for this many
+/// nanoseconds: the backoff of a retry in TiKV's and etcd's clients is shorter.
+const REDIRECT_NS: u64 = 100_000_000;
+/// A store creates its peers within this many nanoseconds of its start.
+const START_NS: u64 = 10_000_000_000;
 
 impl<'a> Walk<'a> {
-    /// Explains a request that failed for want of a leader.
-    pub(super) fn of_leader_error(&self, cause: CauseId) -> Option<Fault> {
-        let at_ns = self.failed_ns();
-        let recent = at_ns.saturating_sub(STALE_ROUTE_NS)..at_ns;
-        let mut elections = self.states.in_group(FactKind::Election, self.region, &recent);
-        let Some(store) = self.request.facts.store else {
-            return elections.into_iter().find_map(|election| self.of_election(election));
-        };
+    /// Explains a request that failed for want of a leader, given the fault that it waited for.
+    pub(super) fn of_leader_error(&self, cause: CauseId, of_wait: Option<Fault>) -> Option<Fault> {
+        // A cause precedes its effect, so a fault that began late in the election is not why it failed.
+        let is_late = of_wait.as_ref().is_some_and(|fault| {
+            let since_fault = fault.chain.fault.period.start..self.request.end_ns();
+            let winner = self.winner(&since_fault);
+            winner.is_some_and(|it| it.noticed_ns.midpoint(it.period.end) < since_fault.start)
+        });
+        if is_late {
+            return self.of_rejection(cause).map(|fault| self.with_election(fault)).or(of_wait);
+        }
+        Some(self.with_election(of_wait.or_else(|| self.of_rejection(cause))?))
+    }
 
-        // A store that knows another leader rejects a request only if the client expected it to lead, or
-        // was looking for the leader during an election.
-        if self.request.facts.first_error() == Some("not_leader") {
-            elections.retain(|election| {
-                election.peer == Some(store)
-                    || election.peer.is_some() && election.period.contains(&at_ns)
-            });
-            let own = elections.iter().filter(|election| election.store == store);
-            return own.chain(&elections).find_map(|election| self.of_election(election));
+    /// Explains such an error by the elections before it.
+    fn of_rejection(&self, cause: CauseId) -> Option<Fault> {
+        let (facts, at_ns) = (&self.request.facts, self.request.failed_ns());
+        let own = facts
+            .store
+            .and_then(|store| self.states.elections_around(store, self.region, at_ns)[0]);
+
+        // Without an election of its own store, any in its Raft group will do.
+        let Some(election) = own else {
+            let since_ns = self.request.start_ns.saturating_sub(REDIRECT_NS);
+            let elections =
+                self.states.in_group(FactKind::Election, self.region, &(since_ns..at_ns));
+            return elections.into_iter().find_map(|election| self.of_lost_leader(election));
+        };
+        if facts.first_error() == Some("not_leader") {
+            return self.of_redirect(election, at_ns);
         }
 
+        let store = election.store;
         // A new peer notices that it has no leader with its first message, which may be this request.
         let election = self.states.elections_around(store, self.region, at_ns)[0]?;
         if cause == CauseId::NoLeader
@@ -51,8 +67,72 @@ impl<'a> Walk<'a> {
             return Some(fault);
         }
         let fault =
-            self.of_long_election(election, at_ns).or_else(|| self.of_election(election))?;
+            self.of_long_election(election, at_ns).or_else(|| self.of_lost_leader(election))?;
         Some(self.with_absent_voters(fault, store, at_ns))
+    }
+
+    /// Explains a rejection by a store that knows another leader, given the last election of that store.
+    /// The client expected it to lead, or was looking for the leader during an election.
+    fn of_redirect(&self, own: &State, at_ns: u64) -> Option<Fault> {
+        let elections = self.states.in_group(FactKind::Election, self.region, &(0..at_ns));
+        let (of_store, of_others): (Vec<&State>, Vec<&State>) =
+            elections.iter().partition(|election| election.store == own.store);
+
+        // A store that restarts does not remember that it led.
+        if own.peer == Some(own.store) || own.reason == FactReason::Start {
+            let mut depositions =
+                of_store.iter().chain(&of_others).filter(|it| it.peer == Some(own.store));
+            let fault = depositions.find_map(|election| self.of_lost_leader(election));
+
+            // Once the fault and the election are over, the client is at fault itself.
+            if let Some(fault) = fault
+                && at_ns
+                    <= own.period.end.max(fault.chain.fault.period.end).saturating_add(REDIRECT_NS)
+            {
+                return Some(fault);
+            }
+        }
+
+        let is_ongoing =
+            |it: &&State| it.peer.is_some() && (it.noticed_ns..it.period.end).contains(&at_ns);
+        elections.into_iter().filter(is_ongoing).find_map(|election| self.of_lost_leader(election))
+    }
+
+    /// Explains a request that spent most of its time in an election, if its waits show nothing more specific.
+    pub(super) fn of_time_without_leader(&self, symptom: &Blame) -> Option<Fault> {
+        if !symptom.cause.is_coarse()
+            && !matches!(symptom.cause, CauseId::StillWaits | CauseId::Deadline | CauseId::Refused)
+        {
+            return None;
+        }
+
+        let request = self.request.start_ns..self.request.end_ns();
+        let mut elections = self.states.in_group(FactKind::Election, self.region, &request);
+        elections.retain(|election| overlap(&election.period, &request) >= length(&request) / 2);
+        elections.into_iter().find_map(|election| self.of_vanished_leader(election))
+    }
+
+    /// Explains an election whose lost leader shows no sign of life afterwards.
+    pub(super) fn of_vanished_leader(&self, election: &State) -> Option<Fault> {
+        let has_vanished =
+            self.timelines.liveness.has_vanished(election.peer?, election.period.end);
+        self.of_lost_leader(election).filter(|_| has_vanished)
+    }
+
+    /// Explains an election by its reason, or else says that it replaced the leader.
+    fn of_lost_leader(&self, election: &State) -> Option<Fault> {
+        if let Some(fault) = self.of_election(election) {
+            return Some(fault);
+        }
+
+        // A peer that is cut off also loses its leader, while the others keep it.
+        let lost = election.peer?;
+        let has_vanished = self.timelines.liveness.has_vanished(lost, election.period.end);
+        let is_replaced = match election.leader {
+            Some(leader) => leader != lost,
+            None => !election.is_recorded,
+        };
+        is_replaced.then(|| Fault::lost_leader(election, lost, has_vanished))
     }
 
     /// Explains why a store still had no leader at `at_ns`, although another one led and tried to reach it.
@@ -103,8 +183,10 @@ impl<'a> Walk<'a> {
                 let winner = earlier.iter().find(|other| Some(other.store) == election.leader);
                 walk.of_election(winner.or(earlier.first())?)
             }
-            FactReason::Start => {
-                walk.restarted(store, &(at_ns.saturating_sub(STALE_ROUTE_NS)..at_ns))
+            FactReason::Start => walk.restarted(store, &(at_ns.saturating_sub(START_NS)..at_ns)),
+            // An election without a reason began when its leader was last heard.
+            FactReason::Other if !election.is_recorded => {
+                walk.blocked(election.peer?, &election.period)
             }
             FactReason::Restart | FactReason::Other => None,
         }
@@ -150,15 +232,24 @@ impl<'a> Walk<'a> {
         })
     }
 
-    /// Adds the election that followed a fault, or else the time in which the request's store had no leader.
-    pub(super) fn with_election(&self, fault: Fault) -> Fault {
+    /// Adds the election that was won between a fault and the end of the request, or else the time in
+    /// which the request's store had no leader.
+    fn with_election(&self, fault: Fault) -> Fault {
+        // A transfer is the election itself.
+        if fault.blame.cause == CauseId::LeaderChange {
+            return fault;
+        }
+
         let since_fault = fault.chain.fault.period.start..self.request.end_ns();
-        if let Some(winner) = self.winner(&since_fault) {
+        if let Some(winner) =
+            self.winner(&since_fault).filter(|it| it.period.end <= since_fault.end)
+        {
             return fault.then(election_link(winner));
         }
 
         let Some(store) = self.request.facts.store else { return fault };
-        let [Some(own), _] = self.states.elections_around(store, self.region, self.failed_ns())
+        let [Some(own), _] =
+            self.states.elections_around(store, self.region, self.request.failed_ns())
         else {
             return fault;
         };

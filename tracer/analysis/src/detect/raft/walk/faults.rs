@@ -1,14 +1,18 @@
-//! The ends of a walk: the faults that stores record, with their headlines and advice.
+//! The ends of a walk: the faults, with their headlines and advice.
 
+use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::store_facts::{FactKind, FactReason};
 
 use super::Walk;
+use crate::account::raft::attribution::Share;
 use crate::account::raft::route::LinkId;
 use crate::account::timeline::engine_work::EngineCall;
-use crate::account::timeline::outages::VanishedLeader;
 use crate::account::timeline::states::State;
+use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::detect::raft::blame::Blame;
+use crate::detect::raft::threads::activity_cause;
+use crate::detect::raft::waits::Wait;
 use crate::requests::chain::{Chain, ChainLink};
 use crate::requests::explanation::Subject;
 use crate::results::cause::CauseId;
@@ -19,6 +23,12 @@ use crate::stats::periods::{Period, length, overlap};
 /// A state explains a wait if it covers 1/N of it. A round trip has three parts: two messages, and the
 /// store between them.
 pub(super) const COVERED_DIVISOR: u64 = 3;
+
+/// The name of a silence between two running stores.
+const NO_ROUND_TRIP: &str = "no round trip";
+
+/// The advice for a store that has no spans after some time.
+const GONE_HELP: &str = "check why that process ended or was cut off: its log, the OOM killer, or a restart of its host";
 
 /// A fault, and its consequences so far.
 pub(super) struct Fault {
@@ -37,6 +47,51 @@ impl Fault {
         let State { store, period, .. } = state;
         let text = format!("{name} of {} on store {store}", write_duration(length(period)));
         Fault::new(blame.on(*store), name, text, *store, period)
+    }
+
+    /// An activity in the timeline of a store that records all of its work.
+    pub(super) fn activity(blame: Blame, activity: &Activity) -> Fault {
+        let name = match activity.kind {
+            ActivityKind::Persist => "fsync",
+            ActivityKind::Apply => "apply",
+            ActivityKind::Blocked(_) => "blocking call",
+            ActivityKind::Busy | ActivityKind::Backlog => "backlog",
+            ActivityKind::Stall => "Raft thread stall",
+        };
+
+        // The span of an apply or a call is recorded, and only that it blocked the thread is inferred.
+        let (store, length) = (activity.store, write_duration(activity.length_ns()));
+        let mark = if activity.is_inferred && activity.kind == ActivityKind::Stall {
+            " (inferred)"
+        } else {
+            ""
+        };
+        let text = format!("{name} of {length} on store {store}{mark}");
+        Fault::new(blame, name, text, store, &activity.period())
+    }
+
+    /// A leader that another one replaced, for a reason that no state shows.
+    pub(super) fn lost_leader(election: &State, lost: i64, has_vanished: bool) -> Fault {
+        let gap = write_duration(length(&election.period));
+        let successor =
+            election.leader.map_or("another".to_owned(), |store| format!("store {store}"));
+        let blame = if has_vanished {
+            let sentence = format!(
+                "the leader, store {lost}, vanished; {successor} was first seen to lead {gap} later"
+            );
+            Blame::new(CauseId::LeaderChange, sentence)
+                .at_most(Confidence::Likely)
+                .advising(GONE_HELP)
+        } else {
+            let sentence = format!("leader election: {successor} took over from store {lost}");
+            Blame::new(CauseId::LeaderChange, sentence).naming(election.leader)
+        };
+
+        let text = match election.is_recorded {
+            true => format!("{gap} without a leader after store {lost}"),
+            false => format!("no leader seen for {gap} after store {lost}"),
+        };
+        Fault::new(blame.on(lost), "no leader", text, lost, &election.period)
     }
 
     /// A poll round that was long because of the reads that it served.
@@ -81,7 +136,7 @@ impl Fault {
         let blame = Blame::new(CauseId::StoreUnreachable, sentence)
             .on(store)
             .at_most(Confidence::Likely)
-            .advising(VanishedLeader::HELP);
+            .advising(GONE_HELP);
         Fault::new(blame, "silent", format!("store {store} went silent"), store, &silence.period)
     }
 
@@ -96,8 +151,9 @@ impl Fault {
         blame.at_fault = links.next();
         blame.also_at_fault = links.collect();
 
-        let text = format!("{} without a heartbeat {between}", write_duration(length(period)));
-        Fault::new(blame, "no heartbeat", text, store, period)
+        let text =
+            format!("{} without a heartbeat round trip {between}", write_duration(length(period)));
+        Fault::new(blame, NO_ROUND_TRIP, text, store, period)
     }
 
     /// The same, for so long that a store lost its leader or its quorum.
@@ -141,6 +197,11 @@ impl Fault {
         )
     }
 
+    /// Whether it only says that messages were lost or late, for too short a time to be a partition.
+    pub(super) fn is_loss_or_delay(&self) -> bool {
+        self.blame.cause == CauseId::QuorumNetwork && self.chain.fault.name == NO_ROUND_TRIP
+    }
+
     /// Adds a consequence, unless the chain has one of its kind.
     pub(super) fn then(mut self, effect: ChainLink) -> Fault {
         if self.chain.links().all(|link| link.cause != effect.cause) {
@@ -168,7 +229,7 @@ impl Walk<'_> {
     /// Returns the main state of one kind on a store, and the nanoseconds of a wait that all such cover.
     fn covering(&self, kind: FactKind, store: i64, wait: &Period) -> Option<(&State, u64)> {
         let states =
-            || self.states.on_store(kind, store, wait).filter(|it| !self.states.is_refuted(it));
+            || self.states.on_store(kind, store, wait).filter(|it| !self.timelines.is_refuted(it));
         let covered_ns =
             states().map(|state| overlap(&state.period, wait)).fold(0, u64::saturating_add);
         let main = states().max_by_key(|state| overlap(&state.period, wait))?;
@@ -177,7 +238,28 @@ impl Walk<'_> {
 
     /// Returns what kept the Raft threads of a store from handling messages during a wait.
     pub(super) fn blocked(&self, store: i64, wait: &Period) -> Option<Fault> {
-        // The adapters record a blocking fsync as a stall too, so the stall comes last.
+        self.recorded_blocker(store, wait).or_else(|| self.blocking_activity(store, wait))
+    }
+
+    /// Looks for that among the fsyncs, applies and stalls of a store that records all of them.
+    fn blocking_activity(&self, store: i64, wait: &Period) -> Option<Fault> {
+        // An fsync on another thread holds up writes, and reads only through what is not answered before it.
+        let (timeline, facts) = (self.timelines.store(store)?, &self.request.facts);
+        let needs_thread = facts.is_answered() && !facts.is_write();
+        let (activity, covered_ns) =
+            timeline.blocker(wait, |activity| needs_thread && timeline.is_parallel(activity))?;
+        if covered_ns <= length(wait) / COVERED_DIVISOR {
+            return None;
+        }
+
+        let share = Share { state: WaitState::Mailbox, from_ns: wait.start, to_ns: wait.end };
+        let blame = activity_cause(&Wait::new(self.request, self.context, &share), &activity);
+        Some(Fault::activity(blame, &activity))
+    }
+
+    /// Looks for that among the states of a store that records only its slow work.
+    fn recorded_blocker(&self, store: i64, wait: &Period) -> Option<Fault> {
+        // Work explains more than a stall, so the stall comes last.
         let work = [FactKind::Persist, FactKind::Poll].map(|kind| self.covering(kind, store, wait));
         let work = work.into_iter().flatten().max_by_key(|(_, covered_ns)| *covered_ns);
         let (state, _) = work.or_else(|| self.covering(FactKind::Stall, store, wait))?;
@@ -231,8 +313,15 @@ impl Walk<'_> {
 
     /// Returns the outage of a store that is known to have been down at `at_ns`.
     pub(super) fn down(&self, store: i64, at_ns: u64) -> Fault {
-        let period = self.states.down_around(store, at_ns).unwrap_or(at_ns..at_ns);
+        let period = self.timelines.liveness.down_around(store, at_ns).unwrap_or(at_ns..at_ns);
         let blame = Blame::new(CauseId::MemberDown, format!("store {store} was down")).on(store);
+
+        // An adapter does not see its store start, and the restart follows from a peer that was created again.
+        let mut starts = self.states.on_store(FactKind::Start, store, &period);
+        if starts.next().is_some_and(|start| !start.is_recorded) {
+            let text = format!("store {store} went down (inferred from its restart)");
+            return Fault::new(blame.at_most(Confidence::Likely), "down", text, store, &period);
+        }
         Fault::new(blame, "down", format!("store {store} went down"), store, &period)
     }
 

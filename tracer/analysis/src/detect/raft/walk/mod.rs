@@ -1,4 +1,4 @@
-//! Follows a slow or failed request back through the recorded facts, to the fault.
+//! Follows a slow or failed request back through the states of the stores, to the fault.
 //!
 //! ```text
 //! the read failed: not_leader             its outcome
@@ -9,11 +9,13 @@
 //! ```
 //!
 //! An election, an expired lease and a deadline are consequences. They remain the verdict only if nothing
-//! recorded explains them. Each step needs a span: where one is missing the walk stops, and the request
-//! keeps the smaller claim that its own trace supports.
+//! recorded explains them. Each step needs a state, which a store has recorded or the timelines
+//! have inferred. Where one is missing the walk stops, and the request keeps the smaller claim that its
+//! own trace supports.
 
 mod elections;
 mod faults;
+pub(crate) mod outages;
 mod silences;
 
 use raftlens_model::WaitState;
@@ -21,24 +23,23 @@ use raftlens_model::view::store_facts::FactKind;
 
 use self::faults::Fault;
 use super::blame::Blame;
-use super::quorum::completing_ack;
+use super::quorum::ending_ack;
+use super::verdict::ReadBaseline;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::known_error;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::states::{PeerRole, State, States};
-use crate::account::timeline::store::LONG_NS;
+use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::periods::{Period, length, overlap};
-
-/// A request that failed after a shorter wait was simply rejected, in nanoseconds: the minimum latency of
-/// a slow read.
-const MIN_WAIT_NS: u64 = 1_000_000;
 
 /// The walk of one request.
 #[derive(Clone, Copy)]
 struct Walk<'a> {
     request: &'a Attribution,
+    context: &'a ReadBaseline,
     timelines: &'a Timelines,
     states: &'a States,
     region: Option<i64>,
@@ -49,30 +50,42 @@ struct Walk<'a> {
 /// Returns the fault behind the `symptom` that a request's own trace shows, which is about the wait `state`.
 pub(super) fn walk_back(
     request: &Attribution,
-    timelines: &Timelines,
+    context: &ReadBaseline,
     symptom: &Blame,
     state: Option<WaitState>,
 ) -> Option<Blame> {
-    let (states, region) = (&timelines.states, request.facts.region);
-    let walk = Walk { request, timelines, states, region, elections_left: elections::MAX_FOLLOWED };
+    let walk = Walk::new(request, context);
     let error = request.facts.first_error().and_then(|error| known_error(Some(error), ""));
     let error = if request.facts.has_stale_term() { None } else { error.map(|(cause, _)| cause) };
 
-    // The timelines of other stores explain the waits of their successful requests.
-    let is_unanswered = !request.facts.is_answered();
-    let has_facts = states.has_facts || error == Some(CauseId::MemberDown);
-    if !(timelines.is_self_accounting || is_unanswered && has_facts) {
-        return None;
-    }
-
+    // The waits of an answered request have been divided among the activities already, and more exactly.
+    let is_settled = request.facts.is_answered() && symptom.confidence > Confidence::Possible;
     let of_wait = state.and_then(|state| walk.of_wait(symptom, state));
-    let mut fault = of_wait.or_else(|| walk.of_error(error?))?;
-    if matches!(error, Some(CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader)) {
-        fault = walk.with_election(fault);
+    let of_wait = of_wait.filter(|fault| !is_settled || fault.blame.blocker == symptom.blocker);
+
+    // A message of its own that did arrive shows the direction of a slow link, which a silence does not.
+    let is_measured = request.facts.is_answered() && symptom.cause == CauseId::QuorumNetwork;
+    let of_wait = of_wait.filter(|fault| !is_measured || !fault.is_loss_or_delay());
+
+    let mut fault = match error {
+        Some(cause @ (CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader)) => {
+            walk.of_leader_error(cause, of_wait)
+        }
+        Some(cause) => of_wait.or_else(|| walk.of_error(cause)),
+        None => of_wait,
     }
+    .or_else(|| walk.of_time_without_leader(symptom))?;
 
     // A transfer takes one round trip, so it is too small to explain a leader that cannot commit.
     if fault.blame.cause == CauseId::LeaderChange && symptom.cause == CauseId::NewLeader {
+        fault.blame = symptom.clone();
+    }
+
+    // The request's own waits may show the mechanism of the same fault, such as packet loss.
+    if fault.blame.cause == symptom.cause
+        && fault.blame.at_fault == symptom.at_fault
+        && symptom.help.is_some()
+    {
         fault.blame = symptom.clone();
     }
 
@@ -82,14 +95,34 @@ pub(super) fn walk_back(
     Some(fault.into_blame(symptoms))
 }
 
-impl Walk<'_> {
+impl<'a> Walk<'a> {
+    fn new(request: &'a Attribution, context: &'a ReadBaseline) -> Walk<'a> {
+        let timelines = &context.around.spans.timelines;
+        let (states, region) = (&timelines.states, request.facts.region);
+        Walk {
+            request,
+            context,
+            timelines,
+            states,
+            region,
+            elections_left: elections::MAX_FOLLOWED,
+        }
+    }
+
     /// Follows the longest wait of the request in one state.
     fn of_wait(&self, symptom: &Blame, state: WaitState) -> Option<Fault> {
         use WaitState::*;
 
+        // The symptom may be the activity that held up the wait.
+        if let Some(activity) = &symptom.blocker {
+            return (activity.length_ns() >= LONG_NS)
+                .then(|| Fault::activity(symptom.clone(), activity));
+        }
+
+        // A request that failed after a shorter wait was simply rejected.
         let store = self.request.facts.store?;
         let wait = self.request.longest_interval(state)?;
-        if length(&wait) < MIN_WAIT_NS && self.request.facts.first_error().is_some() {
+        if length(&wait) < MIN_SLOW_NS && self.request.facts.first_error().is_some() {
             return None;
         }
 
@@ -119,6 +152,7 @@ impl Walk<'_> {
 
         match state {
             Mailbox | PollBatch | Propose | RaftLog => self.blocked(store, &wait),
+            Unattributed if !self.request.facts.is_write() => self.blocked(store, &wait),
             ApplyLag | Applying | HeadOfLine | Install | Answer => self.of_apply_wait(store, &wait),
             NoAnswer | Unattributed if self.request.facts.is_write() => {
                 self.of_round(store, &wait, symptom).or_else(|| self.slow_apply(store, &wait))
@@ -132,12 +166,8 @@ impl Walk<'_> {
 
     /// Follows the error of a request that did not wait for a fault itself.
     fn of_error(&self, cause: CauseId) -> Option<Fault> {
-        let failed_ns = self.failed_ns();
+        let failed_ns = self.request.failed_ns();
         let moment = failed_ns.saturating_sub(1)..failed_ns;
-        if matches!(cause, CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader) {
-            return self.of_leader_error(cause);
-        }
-
         let store = self.request.facts.store?;
         match cause {
             CauseId::MemberDown => Some(self.with_successor(self.down(store, failed_ns))),
@@ -148,13 +178,6 @@ impl Walk<'_> {
             }
             _ => None,
         }
-    }
-
-    /// Returns the end of the attempt that failed.
-    fn failed_ns(&self) -> u64 {
-        let shares = &self.request.shares;
-        let backoff = shares.iter().find(|share| share.state == WaitState::Backoff);
-        backoff.map_or(self.request.end_ns(), |share| share.from_ns)
     }
 
     /// Explains why a store did not apply an entry: it could not, or it did not have it.
@@ -172,7 +195,9 @@ impl Walk<'_> {
     /// Explains a wait for the leader, or for its quorum.
     fn of_round(&self, store: i64, wait: &Period, symptom: &Blame) -> Option<Fault> {
         let leader = self.leader(store, wait);
-        let voter = completing_ack(self.request, wait).map(|ack| ack.store);
+        let recorded = self.timelines.quorum_of(self.request).map(|quorum| quorum.completed_by);
+        let voter =
+            recorded.or_else(|| Some(ending_ack(self.request, self.timelines, wait)?.store));
 
         let fault = self
             .blocked(store, wait)
@@ -184,6 +209,7 @@ impl Walk<'_> {
             (None, CauseId::LeaseSuspect | CauseId::Deadline) => None,
             (None, CauseId::LeaseExpired) => self.of_renewal(store, wait),
             (None, _) => voter
+                .filter(|voter| Some(*voter) != leader)
                 .and_then(|voter| self.of_round_trip(leader?, voter, wait))
                 .or_else(|| self.of_renewal(store, wait)),
         }
@@ -191,8 +217,8 @@ impl Walk<'_> {
 
     /// Returns the leader that a store relied on when a wait began.
     fn leader(&self, store: i64, wait: &Period) -> Option<i64> {
-        let recorded = self.states.leader_at(store, self.region, wait.start);
-        recorded.or_else(|| self.timelines.leader_of(self.request))
+        let followed = self.timelines.leader_at(store, self.region, wait.start);
+        followed.or_else(|| self.timelines.leader_of(self.request))
     }
 
     /// Explains the wait of a follower by its leader, or by the link between them.
@@ -203,9 +229,13 @@ impl Walk<'_> {
 
     /// Explains why one store waited for the response of another.
     fn of_round_trip(&self, store: i64, other: i64, wait: &Period) -> Option<Fault> {
-        if let Some(fault) =
-            self.blocked(other, wait).or_else(|| self.slow_link(store, other, wait))
-        {
+        if let Some(fault) = self.blocked(other, wait) {
+            return Some(fault);
+        }
+
+        // A paused process does not read its socket, which looks like a slow link.
+        let shows_threads = [store, other].iter().all(|it| self.timelines.shows_thread(*it, wait));
+        if shows_threads && let Some(fault) = self.slow_link(store, other, wait) {
             return Some(fault);
         }
 

@@ -11,9 +11,7 @@ use super::faults::Fault;
 use super::{Walk, holds_up};
 use crate::account::timeline::states::{PeerRole, State};
 use crate::account::timeline::store::LONG_NS;
-use crate::requests::chain::ChainLink;
 use crate::results::cause::CauseId;
-use crate::results::place::Place;
 use crate::stats::periods::{Period, hull, intersection, length, overlap};
 
 impl<'a> Walk<'a> {
@@ -42,35 +40,33 @@ impl<'a> Walk<'a> {
     pub(super) fn of_quorum(&self, leader: i64, wait: &Period) -> Option<Fault> {
         let mut silences = self.silences(wait);
         silences
-            .retain(|it| it.store == leader && it.role == PeerRole::Leader && holds_up(it, wait));
+            .retain(|it| it.store == leader && it.role == PeerRole::Leader && !it.is_of_learner);
+        silences.retain(|silence| holds_up(silence, wait));
         let silent: BTreeSet<_> = silences.iter().map(|silence| silence.peer).collect();
-        if (silent.len() as u64) < silences.first()?.voters?.div_ceil(2) {
+        let minority = silences.first()?.voters?.div_ceil(2).max(1) as usize;
+        if silent.len() < minority {
             return None;
         }
 
-        // The voter that went silent last broke the quorum. Those with the same fault share it.
-        let mut faults = silences.iter().filter_map(|silence| self.of_silence(silence, wait));
-        let mut last = faults.next()?;
-        for other in faults {
-            last.blame.share_with(&other.blame);
+        // The voter that went silent last broke the quorum, unless voters with other faults had done so anyway.
+        let mut faults: Vec<Fault> =
+            silences.iter().filter_map(|it| self.of_silence(it, wait)).collect();
+        let last_kind = faults.first()?.blame.cause.fault_kind();
+        let is_other = |fault: &Fault| fault.blame.cause.fault_kind() != last_kind;
+        if silences.len() == silent.len()
+            && faults.iter().filter(|it| is_other(it)).count() >= minority
+        {
+            faults.retain(is_other);
         }
 
-        // A voter with another fault is a part of the story, too.
-        let places = last.blame.at_fault.iter().chain(&last.blame.also_at_fault);
-        let named: Vec<i64> = places.flat_map(Place::ends).filter_map(Place::store_id).collect();
-        let since_ns = last.chain.fault.period.start;
-        let earlier = silences.iter().filter(|silence| silence.noticed_ns < since_ns);
-        let Some(store) = earlier.filter_map(|silence| silence.peer).find(|it| !named.contains(it))
-        else {
-            return Some(last);
-        };
-        Some(last.then(ChainLink {
-            cause: CauseId::StoreUnreachable,
-            text: format!("no quorum, as store {store} was silent too"),
-            name: "silent",
-            store,
-            period: since_ns.min(wait.start)..wait.end,
-        }))
+        // Those with the same fault share it.
+        let mut last = faults.remove(0);
+        faults.iter().for_each(|other| last.blame.share_with(&other.blame));
+
+        // A voter with another fault kept the quorum waiting too.
+        let silent = silent.into_iter().flatten();
+        last.blame.awaited = silent.filter(|voter| !last.blame.names(*voter)).collect();
+        Some(last)
     }
 
     /// Explains a silence, as far as it precedes the end of a wait.
@@ -92,9 +88,16 @@ impl<'a> Walk<'a> {
         let unseen = match self.creation(silence) {
             Some(created_ns) => silence.noticed_ns..created_ns.saturating_sub(LONG_NS),
             None if silence.is_answered || !self.would_have_spans(silence) => return None,
+            None if self
+                .timelines
+                .liveness
+                .has_responded(silent, silence.noticed_ns.midpoint(silence.period.end)) =>
+            {
+                return None;
+            }
             None => overdue(silence).start..u64::MAX,
         };
-        let is_gone = unseen.start < unseen.end && !self.states.was_up(silent, &unseen);
+        let is_gone = unseen.start < unseen.end && !self.timelines.liveness.was_up(silent, &unseen);
         is_gone.then(|| Fault::unreachable(silent, silence))
     }
 
@@ -104,6 +107,11 @@ impl<'a> Walk<'a> {
         let onset_ns = silence.noticed_ns - silence.period.start;
         if silence.role == PeerRole::Follower {
             return length(&silence.period) / 3 >= onset_ns / 2;
+        }
+
+        // A leader that keeps its quorum never steps down. An election timeout is ten heartbeats by default.
+        if length(&silence.period) / 10 >= onset_ns {
+            return true;
         }
 
         let [_, step_down] =
@@ -132,7 +140,7 @@ impl<'a> Walk<'a> {
         }
 
         // An idle store has no spans, so its outage may be a later one than this silence.
-        let outage = self.states.down_around(silent, silence.noticed_ns);
+        let outage = self.timelines.liveness.down_around(silent, silence.noticed_ns);
         let is_down = outage.is_some_and(|it| !silence.is_answered || it.end <= silence.period.end);
         if is_down && !self.is_mutual(silence) {
             return Some(self.down(silent, silence.noticed_ns));
@@ -173,7 +181,8 @@ impl<'a> Walk<'a> {
         if silence.is_answered {
             period.start = silence.period.start;
         }
-        let was_up = silence.peer.is_some_and(|store| self.states.was_up(store, &period));
+        let was_up =
+            silence.peer.is_some_and(|store| self.timelines.liveness.was_up(store, &period));
         was_up && silence.role == PeerRole::Leader && self.creation(silence).is_none()
     }
 
@@ -242,10 +251,10 @@ impl<'a> Walk<'a> {
         for silence in silences.iter().filter(|silence| silence.store == store) {
             if let Some(voter) = silence.peer
                 && silences.iter().all(|other| other.store != voter)
-                && !self.states.was_up(voter, &(silence.period.start..at_ns))
+                && !self.timelines.liveness.was_up(voter, &(silence.period.start..at_ns))
                 && self.blocked(voter, &silence.period).is_none()
                 && (fault.blame.cause == CauseId::StoreUnreachable
-                    || self.states.down_around(voter, at_ns).is_some())
+                    || self.timelines.liveness.down_around(voter, at_ns).is_some())
             {
                 fault.blame.share_with(&fault.blame.clone().on(voter));
             }

@@ -1,0 +1,113 @@
+//! Finds the stalls and outages of the stores that serve reads, whether or not a request shows them.
+//!
+//! A store's own spans cannot show what those cost: a killed process loses them, and a paused one starts
+//! the span of a request only when it reads its socket again.
+
+use raftlens_model::TraceId;
+use raftlens_model::view::store_facts::FactKind;
+
+use super::Walk;
+use super::faults::Fault;
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::facts::Facts;
+use crate::account::timeline::states::PeerRole;
+use crate::account::timeline::store::OUTAGE_NS;
+use crate::detect::raft::blame::Blame;
+use crate::detect::raft::verdict::ReadBaseline;
+use crate::requests::chain::ChainLink;
+use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
+use crate::stats::periods::{Period, intersection, length, overlap};
+
+/// A time in which a store served nothing.
+#[derive(Clone, Debug)]
+pub(crate) struct Outage {
+    /// Its fault, with the period in which the store was stalled or silent.
+    pub(crate) fault: ChainLink,
+    /// Whether the store led until then, so that the requests of all stores needed it.
+    pub(crate) was_leader: bool,
+    pub(crate) headline: String,
+    pub(crate) confidence: Confidence,
+    pub(crate) help: Option<&'static str>,
+}
+
+impl Walk<'_> {
+    /// Explains a stall by the work that blocked the thread. Without any, it is the fault itself.
+    fn of_stall(&self, store: i64, period: &Period) -> Option<Fault> {
+        let mut fault = self.blocked(store, period)?;
+        let Blame { cause, subject, .. } = &fault.blame;
+        if cause.is_coarse() || *cause == CauseId::RuntimeStall && subject.is_none() {
+            let sentence =
+                format!("store {store} stalled (blocked worker, GC pause or CPU starvation)");
+            fault.blame = Blame::new(CauseId::RuntimeStall, sentence);
+            fault.chain.fault.cause = CauseId::RuntimeStall;
+        }
+        Some(fault)
+    }
+
+    /// Returns the outage in which the request of this walk met a fault.
+    fn outage(&self, Fault { blame, chain }: Fault) -> Outage {
+        let period =
+            intersection(&chain.fault.period, &(self.request.start_ns..self.request.end_ns()));
+        let store = chain.fault.store;
+        Outage {
+            was_leader: self.timelines.is_any_leader(store, period.start),
+            fault: ChainLink { period, ..chain.fault },
+            headline: blame.sentence,
+            confidence: blame.confidence,
+            help: blame.help,
+        }
+    }
+}
+
+/// Returns the outages that overlap a period. Each is walked like a request that had waited for it.
+pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
+    let timelines = &context.around.spans.timelines;
+    let (states, liveness) = (&timelines.states, &timelines.liveness);
+    let mut found = Vec::new();
+    let mut add =
+        |store, region, period: &Period, walk_back: &dyn Fn(&Walk<'_>) -> Option<Fault>| {
+            if length(period) >= OUTAGE_NS && overlap(period, within) > 0 {
+                let request = stand_in(store, region, period);
+                let walk = Walk::new(&request, context);
+                found.extend(walk_back(&walk).map(|fault| walk.outage(fault)));
+            }
+        };
+
+    let recorded = states.all(FactKind::Stall).map(|stall| (stall.store, stall.period.clone()));
+    let of_timelines =
+        timelines.stores().flat_map(|it| it.long_stalls().map(|period| (it.store, period)));
+    for (store, period) in recorded.chain(of_timelines) {
+        if liveness.serves_reads(store, &period) {
+            add(store, None, &period, &|walk| walk.of_stall(store, &period));
+        }
+    }
+
+    for silence in states.all(FactKind::Silence).filter(|it| it.role != PeerRole::Candidate) {
+        if let Some(store) = silence.peer.filter(|it| liveness.serves_reads(*it, &silence.period)) {
+            add(store, silence.region, &silence.period, &|walk| {
+                let fault = walk.of_silence(silence, &silence.period)?;
+                (fault.blame.cause.fault_kind() == CauseId::StoreUnreachable).then_some(fault)
+            });
+        }
+    }
+
+    for election in states.all(FactKind::Election) {
+        add(election.store, election.region, &election.period, &|walk| {
+            walk.of_vanished_leader(election)
+        });
+    }
+    found
+}
+
+/// Returns a request that waited on a store for a whole period.
+fn stand_in(store: i64, region: Option<i64>, period: &Period) -> Attribution {
+    Attribution {
+        root: 0,
+        trace_id: TraceId::default(),
+        start_ns: period.start,
+        duration_ns: length(period),
+        shares: Vec::new(),
+        facts: Facts { store: Some(store), region, ..Facts::default() },
+    }
+}
