@@ -45,7 +45,10 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let lost = groups.iter().find(|group| group["name"] == "partition").unwrap();
     let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
     let story = text(&program::run(folder.path(), &["explain", trace, id]));
-    assert!(story.contains("cause[partition]") && story.contains("ms  ReadIndex wait"), "{story}");
+    assert!(
+        story.contains("cause[partition]") && story.contains("ms  wait without response"),
+        "{story}"
+    );
     assert!(!story.contains("none recorded"), "{story}");
     let story = json_of(&program::run(folder.path(), &["explain", trace, id, "--json"]));
     let told = story.to_string();

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, bail};
 use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId};
 use raftlens_tracer::analysis::figures::CauseId;
 
-use crate::cmd::demo::faults::{Fault, Symptom};
+use crate::cmd::demo::faults::Fault;
 use crate::cmd::demo::{Progress, conditions};
 
 /// Timeout for a scenario to reach its expected state.
@@ -119,36 +119,36 @@ impl Driver {
     async fn inject_faults(&self, progress: &Progress) -> Result<Vec<Fault>> {
         use conditions::{lag, leader, lease, refused};
         type Scenario<'a> = std::pin::Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
-        let scenarios: [(&str, Symptom, Scenario<'_>); 7] = [
+        let scenarios: [(&str, &[CauseId], Scenario<'_>); 7] = [
             (
                 "heartbeat acks delayed until the lease expires",
-                Symptom::Cause(&[CauseId::QuorumNetwork]),
+                &[CauseId::QuorumNetwork],
                 Box::pin(lease::expired(self)),
             ),
-            ("leader transfer stuck", Symptom::SuspectLease, Box::pin(lease::suspect(self))),
+            ("leader transfer stuck", &[CauseId::LeaseSuspect], Box::pin(lease::suspect(self))),
             (
                 "apply paused on the leader",
-                Symptom::Cause(&[CauseId::ApplyLagLeader]),
+                &[CauseId::ApplyLagLeader],
                 Box::pin(lag::leader_behind(self)),
             ),
             (
                 "apply paused on a follower",
-                Symptom::Cause(&[CauseId::ApplyLagReplica]),
+                &[CauseId::ApplyLagReplica],
                 Box::pin(lag::replica_behind(self)),
             ),
             (
                 "new leader cannot commit its first entry",
-                Symptom::Cause(&[CauseId::NewLeader]),
+                &[CauseId::NewLeader],
                 Box::pin(leader::uncommitted_no_op(self)),
             ),
             (
                 "follower partitioned",
-                Symptom::Cause(&[CauseId::Partition]),
+                &[CauseId::Partition],
                 Box::pin(leader::no_known_leader(self)),
             ),
             (
                 "requests with a wrong store, epoch or term",
-                Symptom::Cause(&[CauseId::Refused, CauseId::EpochChange]),
+                &[CauseId::Refused, CauseId::EpochChange],
                 Box::pin(async {
                     refused::invalid_context(self).await?;
                     refused::flashback(self).await
@@ -160,11 +160,11 @@ impl Driver {
             SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
         };
         let mut faults = Vec::new();
-        for (what, symptom, scenario) in scenarios {
+        for (what, causes, scenario) in scenarios {
             progress.step(what);
             let from_ns = now_ns();
             scenario.await?;
-            faults.push(Fault { what, symptom, active_ns: from_ns..now_ns() });
+            faults.push(Fault { what, causes, active_ns: from_ns..now_ns() });
         }
         Ok(faults)
     }

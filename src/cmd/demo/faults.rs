@@ -1,7 +1,7 @@
 //! The faults that the demo injects, what the analysis found while each was active, and what else it found.
 //!
-//! The analysis sees only the traces. A fault counts as found if reads that started during it have
-//! its symptom.
+//! The analysis sees only the traces. A fault counts as found if the report has a finding with its cause,
+//! and a request of that finding started during the fault.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,104 +11,85 @@ use raftlens_tracer::analysis::{Analysis, Population};
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::duration;
 use raftlens_tracer::document::{Document, Table};
-use raftlens_tracer::model::{Span, TraceSet, Value, stored_verdicts};
-use raftlens_tracer::view::SpanView as _;
 use serde::Serialize;
-use serde_json::json;
-
-/// The sign of a fault in the traces.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Symptom {
-    /// Reads are slow or fail, with one of these causes.
-    Cause(&'static [CauseId]),
-    /// Reads fall back to ReadIndex because the lease is suspect, which need not make them slow.
-    SuspectLease,
-}
 
 /// One injected fault.
 #[derive(Clone, Debug)]
 pub(crate) struct Fault {
     pub(crate) what: &'static str,
-    pub(crate) symptom: Symptom,
+    /// The causes that name it.
+    pub(crate) causes: &'static [CauseId],
     /// When it was active, in nanoseconds since the Unix epoch.
     pub(crate) active_ns: Range<u64>,
 }
 
-/// The reads that have the symptom of a fault.
-struct Matches {
-    /// Their causes, in the order of the symptom.
-    causes: Vec<String>,
+/// What the report has of one fault.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Found {
+    fault: &'static str,
+    /// The labels of its findings; empty if it was missed.
+    found: Vec<&'static str>,
     reads: usize,
+    writes: usize,
     max_ns: u64,
 }
 
 impl Fault {
-    /// Whether it accounts for a read that started at `start_ns` and has this cause.
+    /// Whether it accounts for a request that started at `start_ns` and has this cause.
     pub(crate) fn explains(&self, start_ns: u64, cause: CauseId) -> bool {
-        let is_symptom = match self.symptom {
-            Symptom::Cause(causes) => causes.contains(&cause),
-            Symptom::SuspectLease => cause == CauseId::LeaseSuspect,
-        };
-        is_symptom && self.active_ns.contains(&start_ns)
+        self.causes.contains(&cause) && self.active_ns.contains(&start_ns)
     }
 
-    /// Looks for the symptom among the root spans of the reader's view.
-    fn find(&self, view: &TraceSet) -> Matches {
-        let reads = view.spans.iter().filter(|span| &*span.name != "write");
-        let during = reads.filter(|span| self.active_ns.contains(&span.start_ns));
-        let is_bad =
-            |span: &Span| span.has_failed() || span.attribute("slow") == Some(&Value::Bool(true));
-        let mut found = Matches { causes: Vec::new(), reads: 0, max_ns: 0 };
-        let mut add = |name: String, has_symptom: &dyn Fn(&Span) -> bool| {
-            let before = found.reads;
-            for read in during.clone().filter(|span| has_symptom(span)) {
-                found.reads += 1;
-                found.max_ns = found.max_ns.max(read.duration_ns());
+    /// Looks for it among the requests of the findings.
+    pub(crate) fn find(&self, analysis: &Analysis) -> Found {
+        let mut found = Found { fault: self.what, ..Found::default() };
+        for request in analysis.requests() {
+            let finding =
+                request.findings.first().and_then(|at| analysis.report().findings.get(*at));
+            let Some(label) = finding.map(|finding| finding.label) else { continue };
+            if !CauseId::parse(label).is_some_and(|cause| self.explains(request.start_ns, cause)) {
+                continue;
             }
-            found.causes.extend((found.reads > before).then_some(name));
-        };
-        match self.symptom {
-            Symptom::Cause(causes) => {
-                for cause in causes {
-                    add(cause.as_str().to_owned(), &|span| {
-                        let verdict = span.text(stored_verdicts::LABEL).or(span.text("cause"));
-                        is_bad(span) && verdict == Some(cause.as_str())
-                    });
-                }
-            }
-            Symptom::SuspectLease => {
-                let name = "lease suspect, ReadIndex fallback".to_owned();
-                add(name, &|span| span.text("reject.reason") == Some("suspect"));
+
+            found.reads += usize::from(request.population == Population::Reads);
+            found.writes += usize::from(request.population == Population::Writes);
+            found.max_ns = found.max_ns.max(request.duration_ns);
+            if !found.found.contains(&label) {
+                found.found.push(label);
             }
         }
+        found.found.sort_by_key(|label| self.causes.iter().position(|it| it.as_str() == *label));
         found
     }
 }
 
-/// Returns the descriptions of the faults whose symptom no read has.
-pub(crate) fn missed(faults: &[Fault], view: &TraceSet) -> Vec<&'static str> {
-    let missed = faults.iter().filter(|fault| fault.find(view).reads == 0);
-    missed.map(|fault| fault.what).collect()
+/// Returns the descriptions of the faults that the report does not have.
+pub(crate) fn missed(found: &[Found]) -> Vec<&'static str> {
+    found.iter().filter(|it| it.found.is_empty()).map(|it| it.fault).collect()
 }
 
 /// Adds the table of faults.
-pub(crate) fn render(report: &mut Document, faults: &[Fault], view: &TraceSet) {
+pub(crate) fn render(report: &mut Document, all: &[Found]) {
     let mut table = Table::new([
         ("injected fault", Left),
-        ("reads", Right),
+        ("requests", Right),
         ("slowest", Right),
         ("cause found", Left),
     ]);
-    let mut hits = 0;
-    for fault in faults {
-        let Matches { causes, reads, max_ns } = fault.find(view);
-        hits += usize::from(reads > 0);
-        match reads {
-            0 => table.row([fault.what, "-", "-", "not found"]),
-            _ => table.row([fault.what, &reads.to_string(), &duration(max_ns), &causes.join(", ")]),
-        };
+    for Found { fault, found, reads, writes, max_ns } in all {
+        if found.is_empty() {
+            table.row([fault, "-", "-", "not found"]);
+        } else {
+            table.row([
+                fault,
+                &*(reads + writes).to_string(),
+                &duration(*max_ns),
+                &found.join(", "),
+            ]);
+        }
     }
-    let faults = faults.len();
+
+    let (faults, hits) = (all.len(), all.len() - missed(all).len());
     report.heading(format!(
         "raftlens found {hits} of {faults} injected faults, from the traces alone:"
     ));
@@ -162,39 +143,41 @@ pub(crate) fn render_unplanned(report: &mut Document, rows: &[Unplanned]) {
     report.table(table);
 }
 
-/// Returns the table of faults as JSON.
-pub(crate) fn json(faults: &[Fault], view: &TraceSet) -> serde_json::Value {
-    let row = |fault: &Fault| {
-        let Matches { causes, reads, max_ns } = fault.find(view);
-        json!({"fault": fault.what, "found": causes, "reads": reads, "max_ns": max_ns})
-    };
-    faults.iter().map(row).collect()
-}
-
 #[cfg(test)]
 mod tests {
-    use raftlens_tracer::model::{Attribute, Status};
+    use raftlens_tracer::analysis::{Options, Retain};
+    use raftlens_tracer::model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 
     use super::*;
 
     #[test]
-    fn only_the_expected_cause_during_the_fault_counts() {
-        let read = |start_ns: u64, cause: &str| Span {
+    fn only_a_finding_with_the_expected_cause_during_the_fault_counts() {
+        let read = |start_ns: u64, key: &str, value: &str| Span {
+            trace_id: TraceId(start_ns.into()),
+            span_id: SpanId(1),
+            name: "raft.read".into(),
             start_ns,
             end_ns: start_ns + 5,
-            status: Status::Error("".into()),
-            attributes: vec![Attribute { key: "cause".into(), value: Value::Str(cause.into()) }],
+            attributes: vec![Attribute { key: key.into(), value: Value::Str(value.into()) }],
             ..Span::default()
         };
-        let write = Span { name: "write".into(), ..read(17, "no_leader") };
-        let spans = vec![read(5, "no_leader"), read(15, "no_leader"), read(16, "refused"), write];
-        let view = TraceSet { spans, ..TraceSet::default() };
-        let fault = |active_ns| Fault {
-            what: "",
-            symptom: Symptom::Cause(&[CauseId::NoLeader]),
-            active_ns,
-        };
-        assert_eq!([10..20, 16..20].map(|active_ns| fault(active_ns).find(&view).reads), [1, 0]);
-        assert_eq!(missed(&[fault(10..20), fault(16..20)], &view).len(), 1);
+        let spans = vec![
+            read(5, "error.type", "no_leader"),
+            read(15, "error.type", "no_leader"),
+            read(16, "error.type", "epoch_not_match"),
+            read(17, "reject.reason", "suspect"),
+        ];
+        let mut options = Options::default();
+        options.retain = Retain::Requests;
+        let analysis = Analysis::from_traces(TraceSet { spans, ..TraceSet::default() }, &options);
+
+        let find = |causes, active_ns| Fault { what: "", causes, active_ns }.find(&analysis);
+        let found = [
+            find(&[CauseId::NoLeader], 10..20),
+            find(&[CauseId::NoLeader], 16..20),
+            find(&[CauseId::LeaseSuspect], 10..20),
+        ];
+        assert_eq!(found.each_ref().map(|it| it.reads), [1, 0, 0]);
+        assert_eq!(missed(&found).len(), 2);
     }
 }

@@ -73,6 +73,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     };
 
     progress.step("drawing");
+    let found = run.found();
     let Run { traces, faults, analysis, view } = run;
     let unplanned = faults::unplanned(&faults, &analysis);
     let written = results::write(&traces, analysis, &view, &faults, &args.out, args.layout.into())?;
@@ -81,13 +82,12 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     let table = report::Table::from_traces(&traces);
     if args.json {
         let mut json = table.json(&written, started.elapsed());
-        json["faults"] = faults::json(&faults, &view.traces);
+        json["faults"] = serde_json::json!(found);
         json["not_injected"] = serde_json::json!(unplanned);
         crate::output::json(json);
     } else {
         crate::output::document(&table.report(
-            (&faults, &unplanned),
-            &view.traces,
+            (&found, &unplanned),
             &args.out,
             &written,
             args.report.options(false),

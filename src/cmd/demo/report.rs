@@ -12,7 +12,7 @@ use raftlens_tracer::model::read_stages::StageRole;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 
-use super::faults::{self, Fault, Unplanned};
+use super::faults::{self, Found, Unplanned};
 use super::results;
 use crate::output::input_names::to_paste;
 
@@ -55,11 +55,10 @@ impl Table {
         table
     }
 
-    /// Builds the report. `view` is the reader's view, and `out` the directory of `written`.
+    /// Builds the report. `out` is the directory of `written`.
     pub(crate) fn report(
         &self,
-        (faults, unplanned): (&[Fault], &[Unplanned]),
-        view: &TraceSet,
+        (found, unplanned): (&[Found], &[Unplanned]),
         out: &Path,
         written: &[PathBuf],
         options: DocumentOptions,
@@ -74,7 +73,7 @@ impl Table {
             format!("p50 {}", percentile(0.5)),
             format!("p99 {}", percentile(0.99)),
         ]);
-        faults::render(&mut report, faults, view);
+        faults::render(&mut report, found);
         faults::render_unplanned(&mut report, unplanned);
 
         let path = |name: &str| out.join(name).display().to_string();

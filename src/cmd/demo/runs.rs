@@ -18,7 +18,7 @@ use tokio::runtime::Builder;
 use tracing::level_filters::LevelFilter;
 
 use super::drive::{Driver, Outcome, Plan};
-use super::faults::{self, Fault};
+use super::faults::{self, Fault, Found};
 use super::progress::Progress;
 use crate::cmd::interrupt::Interrupt;
 use crate::output::note;
@@ -48,7 +48,12 @@ impl Run {
 
     /// Returns the injected faults that the analysis did not find.
     fn missed(&self) -> Vec<&'static str> {
-        faults::missed(&self.faults, &self.view.traces)
+        faults::missed(&self.found())
+    }
+
+    /// Returns what the report has of each injected fault.
+    pub(super) fn found(&self) -> Vec<Found> {
+        self.faults.iter().map(|fault| fault.find(&self.analysis)).collect()
     }
 }
 

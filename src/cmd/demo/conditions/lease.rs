@@ -54,7 +54,7 @@ pub(crate) async fn expired(driver: &Driver) -> Result<()> {
 }
 
 /// Suspect lease: a leader transfer is in progress and its outcome is unknown. Every read needs a
-/// quorum, and reads are not batched (rule B2).
+/// quorum, reads are not batched (rule B2), and writes are rejected.
 pub(crate) async fn suspect(driver: &Driver) -> Result<()> {
     let leader = driver.leader().await?;
     let target = StoreId(leader.0 % 3 + 1);
@@ -72,10 +72,18 @@ pub(crate) async fn suspect(driver: &Driver) -> Result<()> {
             (answer.reject == Some(RejectReason::Suspect)).then_some(())
         })
         .await?;
+
     // The second read of a pair finds the request of the first in flight, and may not join it.
-    for _ in 0..10 {
-        tokio::try_join!(driver.read(ReadFrom::Leader), driver.read(ReadFrom::Leader))?;
-    }
+    let reads = async {
+        for _ in 0..10 {
+            tokio::try_join!(driver.read(ReadFrom::Leader), driver.read(ReadFrom::Leader))?;
+        }
+        anyhow::Ok(())
+    };
+    // The leader drops a write until it aborts the transfer, so the client has to retry.
+    let write = driver.client.write(b"key-transfer", Some(b"retried".to_vec()));
+    let (read, written) = tokio::join!(reads, write);
+    read.and(written.map(drop).map_err(Into::into))?;
     driver.cluster.network().remove_filter(dropped);
     // The transfer is aborted after one election timeout. A read then proposes its own entry, which
     // renews the lease and makes it valid again (rule L5).
