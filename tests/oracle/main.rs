@@ -3,6 +3,7 @@
 //! | property | holds if |
 //! |---|---|
 //! | sound | no finding claims a state that never was, or blames a store without a fault |
+//! | true figures | the truth has the same counts, period, lengths, chain and rank as each finding, and the same deciding acks as Jaeger |
 //! | complete | a fault that harmed reads is named, with its store |
 //! | monotone | a fault that is named is still named at four times its size |
 //! | counted | each read that was issued is in the report once, and so is each failure |
@@ -10,6 +11,8 @@
 //! `RAFTLENS_ORACLE_SEEDS=5000..6000` runs other seeds. With one seed, its script is printed.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that prints its score")]
 
+mod faults;
+mod figures;
 mod properties;
 mod run;
 mod scenario;
@@ -27,6 +30,7 @@ struct Score {
     runs: usize,
     unsound: Vec<String>,
     miscounted: Vec<String>,
+    false_figures: Vec<String>,
     harmful: usize,
     unnamed: Vec<String>,
     enlarged: usize,
@@ -70,6 +74,9 @@ impl Score {
         for finding in unsound_findings(faults, &run) {
             self.unsound.push(format!("seed {seed}: {faults:?}: {}", run::describe(finding)));
         }
+        for statement in figures::false_figures(scenario, &run) {
+            self.false_figures.push(format!("seed {seed}: {faults:?}: {statement}"));
+        }
         if run.reported != run.truth.counts {
             let (reported, issued) = (run.reported, run.truth.counts);
             self.miscounted.push(format!("seed {seed}: {reported:?} instead of {issued:?}"));
@@ -99,6 +106,7 @@ fn findings_agree_with_the_simulator() {
     let properties = [
         ("unsound", &score.unsound, score.runs, "runs"),
         ("miscounted", &score.miscounted, score.runs, "runs"),
+        ("false figures", &score.false_figures, score.runs, "runs"),
         ("unnamed", &score.unnamed, score.harmful, "harmful faults"),
         ("not monotone", &score.not_monotone, score.enlarged, "enlarged faults"),
     ];
@@ -110,6 +118,6 @@ fn findings_agree_with_the_simulator() {
     }
 
     assert!(score.unsound.is_empty() && score.miscounted.is_empty());
-    assert!(score.not_monotone.is_empty());
+    assert!(score.false_figures.is_empty() && score.not_monotone.is_empty());
     assert!(score.harmful > 0 && score.unnamed.len() * 20 <= score.harmful);
 }

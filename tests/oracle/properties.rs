@@ -9,7 +9,8 @@ use crate::scenario::{Fault, Kind};
 const ELECTION_TIMEOUT_MS: u64 = 100;
 
 /// The labels that say what a read met, and not why. They may name only a store with a fault.
-const SYMPTOMS: [&str; 9] = [
+const SYMPTOMS: [&str; 10] = [
+    "stale_leader",
     "lease_expired",
     "no_leader",
     "quorum_slow",
@@ -22,7 +23,7 @@ const SYMPTOMS: [&str; 9] = [
 ];
 
 /// Returns the labels that name a fault.
-fn family(fault: &Fault) -> &'static [&'static str] {
+pub(crate) fn family(fault: &Fault) -> &'static [&'static str] {
     match fault.kind {
         Kind::Disk => &["disk_sync"],
         Kind::Apply => &["apply_lag_leader", "apply_lag_replica"],
@@ -40,7 +41,7 @@ fn family(fault: &Fault) -> &'static [&'static str] {
 }
 
 /// Whether a place is the store of a fault, or a link with that store at one end.
-fn is_at(fault: &Fault, place: &Place) -> bool {
+pub(crate) fn is_at(fault: &Fault, place: &Place) -> bool {
     place.ends().contains(&Place::Store(fault.store as i64))
 }
 
@@ -56,8 +57,8 @@ pub(crate) fn unsound_findings<'a>(faults: &[Fault], run: &'a Run) -> Vec<&'a Fi
 }
 
 fn is_sound(finding: &Finding, faults: &[Fault], run: &Run) -> bool {
-    let claims_election = matches!(finding.label, "leader_change" | "new_leader");
-    if claims_election && !run.truth.has_election {
+    let claims_election = matches!(finding.label, "leader_change" | "new_leader" | "stale_leader");
+    if claims_election && !run.truth.has_election_after(run.truth.start_ns) {
         return false;
     }
 

@@ -1,12 +1,14 @@
 //! Plays a script, and returns both the simulator's truth and the findings on its spans.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use raftlens_core::Tracer;
 use raftlens_core::sim::script::play_with;
-use raftlens_core::sim::{AskRead, Asked, Happening, OpId, OpResult, Watch};
-use raftlens_tracer::analysis::{Analysis, Finding, Options, Population};
-use raftlens_tracer::model::TraceSet;
+use raftlens_core::sim::{AskRead, Asked, Happening, OpId, OpResult, ReadQuorum, Watch};
+use raftlens_tracer::analysis::{Analysis, Finding, Options, Population, Retain};
+use raftlens_tracer::model::{TraceId, TraceSet, Value};
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
 
@@ -28,13 +30,45 @@ pub(crate) struct Counts {
 #[derive(Debug, Default)]
 pub(crate) struct Truth {
     pub(crate) counts: Counts,
-    /// Whether a peer won an election after the first request.
-    pub(crate) has_election: bool,
+    /// When the first request was issued, in nanoseconds. The times of a script count from there.
+    pub(crate) start_ns: u64,
+    /// The elections that were won, in order.
+    pub(crate) elections: Vec<Election>,
+    /// The reads and writes.
+    pub(crate) requests: BTreeMap<OpId, Issued>,
+    /// The times in transit of all messages, in nanoseconds.
+    pub(crate) transits_ns: BTreeSet<u64>,
+    pub(crate) quorums: BTreeMap<OpId, ReadQuorum>,
     /// The reads that failed or were slow.
     harmed: BTreeSet<OpId>,
 }
 
+/// The moment at which a store became the leader of a region.
+#[derive(Debug)]
+pub(crate) struct Election {
+    pub(crate) at_ns: u64,
+    pub(crate) region: u64,
+    pub(crate) winner: u64,
+}
+
+/// One request, as its client saw it.
+#[derive(Debug)]
+pub(crate) struct Issued {
+    pub(crate) period_ns: Range<u64>,
+    pub(crate) store: u64,
+    pub(crate) region: u64,
+    pub(crate) is_read: bool,
+    /// Whether the client's wait ends with the store's response.
+    pub(crate) is_timed: bool,
+    pub(crate) has_failed: bool,
+}
+
 impl Truth {
+    /// Whether a peer won an election after a time.
+    pub(crate) fn has_election_after(&self, at_ns: u64) -> bool {
+        self.elections.iter().any(|election| election.at_ns > at_ns)
+    }
+
     /// Plays a script, and calls `at_end` while its stores still run.
     fn play_and<T>(script: &str, watch: &Watch, at_end: impl FnOnce() -> T) -> (Truth, T) {
         let played = play_with(script, &[], |config| {
@@ -44,7 +78,7 @@ impl Truth {
         let world = played.unwrap().world.unwrap();
         let story = world.story();
 
-        let mut truth = Truth::default();
+        let mut truth = Truth { quorums: world.read_quorums(), ..Truth::default() };
         let mut periods_ns = BTreeMap::new();
         for scene in &story.scenes {
             match &scene.what {
@@ -52,23 +86,36 @@ impl Truth {
                     periods_ns.insert(*op, scene.at_ns..watch.time.now_ns());
                 }
                 Happening::Answered(op, _) => periods_ns.get_mut(op).unwrap().end = scene.at_ns,
-                Happening::Leads { .. } => truth.has_election |= !periods_ns.is_empty(),
+                Happening::Leads { .. } => truth.elections.push(Election {
+                    at_ns: scene.at_ns,
+                    region: scene.region,
+                    winner: scene.node.unwrap(),
+                }),
+                Happening::Received(message) => {
+                    truth.transits_ns.insert(scene.at_ns - message.sent_ns);
+                }
                 _ => {}
             }
         }
 
+        truth.start_ns = periods_ns.values().map(|period| period.start).min().unwrap();
         for (op, period_ns) in periods_ns {
             let operation = &story.operations[&op];
-            let Asked::Read(ask) = operation.asked else { continue };
+            let is_read = matches!(operation.asked, Asked::Read(_));
             let has_failed = matches!(operation.result, OpResult::Failed(_));
-            truth.counts.reads += 1;
-            truth.counts.failed += u64::from(has_failed);
+            truth.counts.reads += u64::from(is_read);
+            truth.counts.failed += u64::from(is_read && has_failed);
 
             // The consumer of an index goes on waiting after the store has responded.
-            let is_timed = !matches!(ask, AskRead::Index { .. });
-            if has_failed || is_timed && period_ns.end - period_ns.start > HARMED_NS {
+            let is_timed = !matches!(operation.asked, Asked::Read(AskRead::Index { .. }));
+            if is_read && (has_failed || is_timed && period_ns.end - period_ns.start > HARMED_NS) {
                 truth.harmed.insert(op);
             }
+
+            let (store, region) = (operation.node, operation.region);
+            truth
+                .requests
+                .insert(op, Issued { period_ns, store, region, is_read, is_timed, has_failed });
         }
         (truth, at_end())
     }
@@ -79,6 +126,10 @@ pub(crate) struct Run {
     pub(crate) truth: Truth,
     pub(crate) reported: Counts,
     pub(crate) findings: Vec<Finding>,
+    /// The requests of each finding.
+    pub(crate) requests: Vec<Vec<OpId>>,
+    /// The store of each row in Jaeger that says that an ack completed a quorum, by its read.
+    pub(crate) completing_acks: Vec<(OpId, String)>,
 }
 
 impl Run {
@@ -95,10 +146,27 @@ impl Run {
             recorder.record(|| Truth::play_and(script, &watch, || recorder.take("store")));
         change(&mut traces);
 
-        let analysis = Analysis::from_traces(traces, &Options::default());
+        let mut options = Options::default();
+        options.retain = Retain::Requests;
+        let analysis = Analysis::from_traces(traces.clone(), &options);
         let budget = analysis.report().budget(Population::Reads).unwrap();
         let reported = Counts { reads: budget.requests, failed: budget.failed };
-        Run { truth, reported, findings: analysis.report().findings.clone() }
+
+        let (findings, operations) = (analysis.report().findings.clone(), operations(&traces));
+        let mut requests = vec![Vec::new(); findings.len()];
+        for request in analysis.requests() {
+            for finding in &request.findings {
+                requests[*finding].push(operations[&request.trace_id]);
+            }
+        }
+
+        let view = ReaderView::new(&traces, &analysis).traces;
+        let mut completing_acks = Vec::new();
+        for row in view.spans.iter().filter(|span| span.name.contains("completed the quorum")) {
+            let store = view.resources[row.resource as usize].service_name().unwrap();
+            completing_acks.extend(operations.get(&row.trace_id).map(|op| (*op, store.to_owned())));
+        }
+        Run { truth, reported, findings, requests, completing_acks }
     }
 
     /// Whether it has a harmed read that is healthy in the same script without one fault.
@@ -111,6 +179,17 @@ impl Run {
     pub(crate) fn headlines(&self) -> String {
         self.findings.iter().map(describe).collect::<Vec<_>>().join(" | ")
     }
+}
+
+/// Returns the operation of each trace.
+fn operations(traces: &TraceSet) -> BTreeMap<TraceId, OpId> {
+    let mut operations = BTreeMap::new();
+    for span in &traces.spans {
+        if let Some(Value::Int(op)) = span.attribute("sim.op") {
+            operations.insert(span.trace_id, OpId(*op as _));
+        }
+    }
+    operations
 }
 
 pub(crate) fn describe(finding: &Finding) -> String {

@@ -1,4 +1,4 @@
-//! Generates a script from a seed: a cluster, a steady load, and one or two faults.
+//! Generates a script from a seed: a cluster, a steady load, and up to two faults.
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
@@ -45,9 +45,9 @@ impl Fault {
     }
 
     /// Returns the commands that begin and end it.
-    fn commands(&self, voters: u64) -> [String; 2] {
+    fn commands(&self, stores: u64) -> [String; 2] {
         let node = format!("n{}", self.store);
-        let others = (1..=voters).filter(|other| *other != self.store);
+        let others = (1..=stores).filter(|other| *other != self.store);
         let others = others.map(|other| format!("n{other}")).collect::<Vec<_>>().join(",");
         let sizes = [self.size_ms, 0];
 
@@ -72,29 +72,32 @@ impl Fault {
 pub(crate) struct Scenario {
     pub(crate) seed: u64,
     pub(crate) faults: Vec<Fault>,
-    voters: u64,
+    pub(crate) voters: u64,
+    learners: u64,
     /// The first leader of each region.
     leaders: Vec<u64>,
     /// The read commands, which take turns.
     reads: Vec<String>,
-    interval_ms: usize,
+    pub(crate) interval_ms: usize,
     /// The time from the end of the last fault to that of the load; `None` if the script ends first.
-    recovery_ms: Option<u64>,
+    pub(crate) recovery_ms: Option<u64>,
 }
 
 impl Scenario {
     pub(crate) fn generate(seed: u64) -> Scenario {
         let rng = &mut SmallRng::seed_from_u64(seed);
         let voters = *[3, 5].choose(rng).unwrap();
+        let learners = *[0, 0, 1, 2].choose(rng).unwrap();
+        let stores = voters + learners;
         let regions = rng.random_range(1..=KEYS.len());
         let leaders: Vec<u64> = (0..regions).map(|_| rng.random_range(1..=voters)).collect();
 
         // Most faults are on a store that the reads need, and some on any.
-        let mut targets = vec![rng.random_range(1..=voters)];
+        let mut targets = vec![rng.random_range(1..=stores)];
         let mut reads = Vec::new();
         for _ in 0..rng.random_range(1..=3) {
             let region = rng.random_range(0..regions);
-            let (leader, any) = (leaders[region], rng.random_range(1..=voters));
+            let (leader, any) = (leaders[region], rng.random_range(1..=stores));
             let (node, option) = match rng.random_range(0..6) {
                 0 => (leader, String::new()),
                 1 => (leader, "scan".to_owned()),
@@ -116,9 +119,15 @@ impl Scenario {
             faults.push(Fault::generate(rng, store, start_ms));
         }
 
+        if rng.random_bool(0.08) {
+            faults.clear();
+        }
+
+        // Some clients go on for long after the fault, with the store that led before it.
         let interval_ms = rng.random_range(4..=12);
-        let recovery_ms = rng.random_bool(0.85).then(|| rng.random_range(20..300));
-        Scenario { seed, faults, voters, leaders, reads, interval_ms, recovery_ms }
+        let longest_ms = *[300, 300, 1500].choose(rng).unwrap();
+        let recovery_ms = rng.random_bool(0.85).then(|| rng.random_range(20..longest_ms));
+        Scenario { seed, faults, voters, learners, leaders, reads, interval_ms, recovery_ms }
     }
 
     /// Returns it with faults of `factor` times their size.
@@ -137,7 +146,9 @@ impl Scenario {
     /// Returns the script with the same requests, and without the fault of this index.
     pub(crate) fn script_without(&self, omitted: Option<usize>) -> String {
         let split = SPLITS[self.leaders.len() - 1];
-        let mut lines = vec![format!("world seed={} voters={} {split}", self.seed, self.voters)];
+        let Scenario { seed, voters, learners, .. } = self;
+        let mut lines =
+            vec![format!("world seed={seed} voters={voters} learners={learners} {split}")];
         for (region, leader) in (1..).zip(&self.leaders) {
             lines.push(format!("elect n{leader} r{region}"));
         }
@@ -158,13 +169,13 @@ impl Scenario {
 
     /// Returns the commands of the faults and of the load, with their times in milliseconds.
     fn commands(&self, omitted: Option<usize>) -> Vec<(u64, String)> {
-        let last_ms = self.faults.iter().map(|fault| fault.start_ms + fault.size_ms).max().unwrap();
-        let end_ms = last_ms + self.recovery_ms.unwrap_or(0);
+        let last_ms = self.faults.iter().map(|fault| fault.start_ms + fault.size_ms).max();
+        let end_ms = last_ms.unwrap_or(HEALTHY_MS) + self.recovery_ms.unwrap_or(0);
         let mut commands = Vec::new();
 
         for (index, fault) in self.faults.iter().enumerate() {
             if Some(index) != omitted {
-                let [begin, end] = fault.commands(self.voters);
+                let [begin, end] = fault.commands(self.voters + self.learners);
                 commands.extend([(fault.start_ms, begin), (fault.start_ms + fault.size_ms, end)]);
             }
 

@@ -10,13 +10,13 @@ const HUNG_DISK: &str = "stall disk n1 600ms; w: write n1 k w; run 1ms; stall di
 const CUT_OFF: &str = "isolate n3; repeat 10ms for 600ms read n3 k replica; heal; run 1s";
 
 /// Returns a script with a healthy start, and then these commands.
-fn script(world: &str, commands: &str) -> String {
+pub(crate) fn script(world: &str, commands: &str) -> String {
     let start = "elect n1; write n1 k v; repeat 10ms for 200ms read n1 k quorum; \
                  repeat 10ms for 200ms read n3 k replica";
     format!("world {world}; {start}; {commands}").replace("; ", "\n")
 }
 
-fn first(world: &str, commands: &str) -> Finding {
+pub(crate) fn first(world: &str, commands: &str) -> Finding {
     let mut findings = Run::new(&script(world, commands)).findings;
     assert!(!findings.is_empty(), "no finding: {commands}");
     findings.remove(0)
@@ -57,7 +57,7 @@ fn each_incident_has_its_headline() {
             "",
             "run 1ms",
             "repeat 10ms for 50ms read n2 k",
-            "reads sent to store 2, but the leader is store 1",
+            "requests sent to store 2, whose leader is store 1",
         ),
         ("deadline=50ms", "pause apply n3; write n1 k w", follower, "apply lag on store 3"),
         (
@@ -137,10 +137,10 @@ fn a_missing_kind_of_fact_never_leads_to_another_fault() {
 }
 
 #[test]
-fn a_voter_that_was_already_silent_is_in_the_chain() {
+fn a_voter_that_was_already_silent_is_named() {
     let finding =
         first("", "crash n3; run 200ms; isolate n2; repeat 10ms for 400ms read n1 k quorum");
-    assert!(finding.chain_line().unwrap().contains("store 3 was silent too"), "{finding:?}");
+    assert!(finding.headline.ends_with("the quorum also waited for store 3"), "{finding:?}");
 }
 
 #[test]

@@ -1,0 +1,146 @@
+//! One fault is one finding, with its own requests, voters and waits.
+
+use raftlens_tracer::model::WaitState;
+
+use crate::run::Run;
+use crate::stories::{first, script};
+
+fn labels(run: &Run) -> Vec<&str> {
+    run.findings.iter().map(|finding| finding.label).collect()
+}
+
+#[test]
+fn the_recorded_ack_completes_the_quorum_of_five_voters() {
+    let commands = "crash n4; crash n5; slow n1->n3 20ms; repeat 50ms for 500ms read n1 k quorum";
+    let run = Run::new(&script("voters=5", &format!("{commands}; run 100ms")));
+
+    let slow = &run.requests[0];
+    let acks = run.completing_acks.iter().filter(|(op, _)| slow.contains(op));
+    assert_eq!(Vec::from_iter(acks.map(|(_, store)| &**store)), ["store-3"; 10]);
+    assert!(
+        run.findings[0].headline.ends_with("also waited for stores 4 and 5"),
+        "{}",
+        run.headlines()
+    );
+}
+
+#[test]
+fn without_a_recorded_quorum_no_ack_completes_one() {
+    let commands = "slow n1->n2,n3 20ms; repeat 50ms for 500ms read n1 k quorum; run 100ms";
+    let run = Run::with_spans(&script("", commands), |traces| {
+        for span in &mut traces.spans {
+            span.attributes.retain(|attribute| !attribute.key.starts_with("quorum."));
+        }
+    });
+
+    assert_eq!(labels(&run), ["quorum_network"]);
+    assert!(run.completing_acks.iter().all(|(op, _)| !run.requests[0].contains(op)));
+}
+
+#[test]
+fn a_silent_learner_does_not_break_a_quorum() {
+    let load =
+        "repeat 5ms for 25ms read n1 k quorum; crash n4; repeat 5ms for 400ms read n1 k quorum";
+    let run = Run::new(&script("learners=1", &format!("cut n2,n3->n1; {load}; heal; run 1s")));
+
+    assert_eq!(labels(&run), ["partition"]);
+    assert!(!run.findings[0].headline.contains('4'), "{}", run.headlines());
+}
+
+#[test]
+fn a_client_that_keeps_a_former_leader_is_a_fault_of_its_own() {
+    let commands =
+        "isolate n1; repeat 10ms for 400ms read n1 k; heal; repeat 10ms for 3s read n1 k";
+    let run = Run::new(&script("", commands));
+
+    assert_eq!(labels(&run), ["stale_leader", "partition"]);
+    assert!(run.findings[1].affected <= 40 + 15, "{}", run.headlines());
+}
+
+#[test]
+fn requests_that_fail_at_once_rank_above_fewer_slow_ones() {
+    let slow =
+        "burden n3 snapshots 5ms; repeat 20ms for 200ms read n3 k replica; burden n3 snapshots 0ms";
+    let down = "run 2s; crash n3; repeat 20ms for 600ms read n3 k replica";
+    let run = Run::new(&script("", &format!("{slow}; {down}")));
+
+    assert_eq!(labels(&run), ["member_down", "engine_snapshot"]);
+}
+
+#[test]
+fn one_cause_on_two_stores_at_two_times_is_two_findings() {
+    let pause = |store: u64, ms: u64| {
+        format!(
+            "pause raft n{store}; repeat 5ms for {ms}ms read n{store} k replica; resume raft n{store}; run 1s"
+        )
+    };
+    let run = Run::new(&script("", &format!("{}; {}", pause(2, 80), pause(3, 60))));
+
+    let found: Vec<_> = run.findings.iter().map(|it| (&*it.headline, it.affected)).collect();
+    assert_eq!(
+        found,
+        [("Raft thread on store 2 off-CPU", 16), ("Raft thread on store 3 off-CPU", 12)]
+    );
+    assert_eq!(run.requests.iter().map(Vec::len).collect::<Vec<_>>(), [16, 12]);
+}
+
+#[test]
+fn the_wait_for_a_retry_is_no_time_in_transit() {
+    for message in ["MsgReadIndex n3->n1", "MsgReadIndexResp n1->n3"] {
+        let commands =
+            format!("hold {message}; r: read n3 k replica; run 2ms; drop {message}; run 1s");
+        let finding = first("renew-by-tick=on", &commands);
+
+        assert_eq!(
+            (finding.label, finding.wait_state),
+            ("read_index_late", Some(WaitState::NoAnswer))
+        );
+        assert_eq!(finding.headline.contains("response"), message.contains("Resp"), "{finding:?}");
+    }
+}
+
+#[test]
+fn a_new_leader_holds_follower_reads_until_its_first_commit() {
+    let commands = "hold MsgAppendResponse n1,n3->n2; transfer n2; run 5ms; \
+                    repeat 4ms for 80ms read n3 k replica; release MsgAppendResponse n1,n3->n2; run 1s";
+    assert_eq!(first("", commands).label, "new_leader");
+}
+
+#[test]
+fn an_outage_of_a_store_that_serves_reads_is_a_finding_without_requests() {
+    let outage = |store: u64| {
+        let commands = format!("crash n{store}; run 300ms; restart n{store}; run 1s");
+        Run::new(&script("", &format!("{commands}; repeat 10ms for 200ms read n3 k replica")))
+    };
+
+    let run = outage(3);
+    assert_eq!((labels(&run), run.findings[0].affected), (vec!["member_down"], 0));
+    assert_eq!(labels(&outage(2)), [""; 0], "no read went to store 2");
+}
+
+#[test]
+fn a_follower_read_has_the_first_of_two_acks_that_arrive_together() {
+    // Without a lease, the leader needs a quorum. Both acks are handled in one batch, the one of n3 first.
+    let commands = "run 200ms; hold MsgHeartbeatResponse n2,n3->n1; r: read n3 k replica; run 5ms; \
+                    release MsgHeartbeatResponse n3->n1; release MsgHeartbeatResponse n2->n1; run 1s";
+    let run = Run::new(&script("", commands));
+
+    assert_eq!(run.completing_acks.iter().max().map(|(_, store)| &**store), Some("store-3"));
+}
+
+#[test]
+fn a_response_that_is_lost_after_the_quorum_is_no_quorum_wait() {
+    let commands =
+        "run 200ms; hold MsgReadIndexResp n1->n3; repeat 50ms for 200ms read n3 k replica; run 3s";
+    let finding = first("", commands);
+
+    assert_eq!(finding.wait_state, Some(WaitState::NoAnswer), "{finding:?}");
+}
+
+#[test]
+fn an_election_that_ends_the_failures_is_not_in_their_chain() {
+    let commands = "crash n2; crash n3; repeat 10ms for 600ms read n1 k quorum; restart n2; run 1s";
+    let finding = first("", commands);
+
+    assert!(!finding.chain_line().unwrap().contains("an election"), "{finding:?}");
+}
