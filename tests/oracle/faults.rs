@@ -3,6 +3,7 @@
 use raftlens_tracer::model::WaitState;
 
 use crate::run::Run;
+use crate::scenario::Scenario;
 use crate::stories::{first, script};
 
 fn labels(run: &Run) -> Vec<&str> {
@@ -143,4 +144,12 @@ fn an_election_that_ends_the_failures_is_not_in_their_chain() {
     let finding = first("", commands);
 
     assert!(!finding.chain_line().unwrap().contains("an election"), "{finding:?}");
+}
+
+#[test]
+fn a_leader_that_steps_down_after_its_fault_has_one_finding() {
+    // A follower times out just before a busy leader returns, and a learner's ReadIndex finds no leader.
+    let run = Run::new(&Scenario::generate(60429).script());
+    assert_eq!(labels(&run), ["poller_busy"], "{}", run.headlines());
+    assert!(run.findings[0].chain_line().unwrap().contains("then an election"));
 }

@@ -57,6 +57,7 @@ pub(super) fn recorded_cause(wait: &Wait<'_>, recorded: Option<&MailboxWait>) ->
     let Some(store) = recorded.and_then(|recorded| recorded.store) else { return blame };
 
     if blame.cause == CauseId::QuorumSlow
+        && !wait.request.facts.is_write()
         && wait.timelines.is_new_leader(store, wait.request.facts.region, &wait.period)
     {
         let line =

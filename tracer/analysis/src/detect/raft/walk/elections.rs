@@ -112,6 +112,16 @@ impl<'a> Walk<'a> {
         elections.into_iter().find_map(|election| self.of_vanished_leader(election))
     }
 
+    /// Explains a follower's wait by the election in which its leader stepped down. A store that does not
+    /// lead drops a ReadIndex request.
+    pub(super) fn of_deposed_leader(&self, leader: i64, wait: &Period) -> Option<Fault> {
+        let election = self.states.elections_around(leader, self.region, wait.start)[0]?;
+        if election.peer != Some(leader) || !election.period.contains(&wait.start) {
+            return None;
+        }
+        self.of_election(election)
+    }
+
     /// Explains an election whose lost leader shows no sign of life afterwards.
     pub(super) fn of_vanished_leader(&self, election: &State) -> Option<Fault> {
         let has_vanished =
@@ -180,6 +190,9 @@ impl<'a> Walk<'a> {
                     self.states.in_group(FactKind::Election, self.region, &(0..at_ns));
                 earlier
                     .retain(|it| it.peer == election.peer && it.reason != FactReason::HigherTerm);
+
+                // A timeout that ran out afterwards is an effect. Only clock skew can make it the cause.
+                earlier.sort_by_key(|it| it.noticed_ns > at_ns);
                 let winner = earlier.iter().find(|other| Some(other.store) == election.leader);
                 walk.of_election(winner.or(earlier.first())?)
             }

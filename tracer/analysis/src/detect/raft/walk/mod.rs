@@ -211,7 +211,8 @@ impl<'a> Walk<'a> {
             (None, _) => voter
                 .filter(|voter| Some(*voter) != leader)
                 .and_then(|voter| self.of_round_trip(leader?, voter, wait))
-                .or_else(|| self.of_renewal(store, wait)),
+                .or_else(|| self.of_renewal(store, wait))
+                .or_else(|| self.of_deposed_leader(leader.filter(|it| *it != store)?, wait)),
         }
     }
 
