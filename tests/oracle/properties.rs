@@ -7,6 +7,8 @@ use crate::scenario::{Fault, Kind};
 
 /// The shortest election timeout of a script, in milliseconds.
 const ELECTION_TIMEOUT_MS: u64 = 100;
+/// The heartbeat interval of a script, in milliseconds.
+const HEARTBEAT_MS: u64 = 20;
 
 /// The labels that say what a read met, and not why. They may name only a store with a fault.
 const SYMPTOMS: [&str; 10] = [
@@ -29,8 +31,9 @@ pub(crate) fn family(fault: &Fault) -> &'static [&'static str] {
         Kind::Apply => &["apply_lag_leader", "apply_lag_replica"],
         Kind::Thread => &["runtime_stall"],
         Kind::Busy => &["poller_busy", "quorum_voter"],
-        // Until its first message arrives, no observer can tell a slower link from a cut one.
-        Kind::SlowFrom | Kind::SlowTo if fault.size_ms < ELECTION_TIMEOUT_MS => {
+        // Until its first message arrives, no observer can tell a slower link from a cut one. The
+        // timeout runs from the last heartbeat before the delay.
+        Kind::SlowFrom | Kind::SlowTo if fault.size_ms + HEARTBEAT_MS < ELECTION_TIMEOUT_MS => {
             &["quorum_network", "read_index_late"]
         }
         Kind::SlowFrom | Kind::SlowTo | Kind::CutFrom | Kind::CutTo | Kind::Isolated => {
