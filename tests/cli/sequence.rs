@@ -353,7 +353,7 @@ fn only_a_message_that_was_late_has_a_time_in_transit() {
         "stall disk n2,n3 20ms; w: repeat 7ms for 100ms write n1 k; repeat 5ms for 100ms read n1 k quorum",
     ] {
         let script = format!("{healthy}; {fault}; run 1s").replace("; ", "\n");
-        std::fs::write(directory.path().join("a.sim"), script).unwrap();
+        fs::write(directory.path().join("a.sim"), script).unwrap();
         program::stdout_of_line(directory.path(), "sim --script a.sim -o .");
 
         let text =

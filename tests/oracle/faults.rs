@@ -151,5 +151,12 @@ fn a_leader_that_steps_down_after_its_fault_has_one_finding() {
     // A follower times out just before a busy leader returns, and a learner's ReadIndex finds no leader.
     let run = Run::new(&Scenario::generate(60429).script());
     assert_eq!(labels(&run), ["poller_busy"], "{}", run.headlines());
-    assert!(run.findings[0].chain_line().unwrap().contains("then an election"));
+    assert!(run.findings[0].evidence[0].contains(&format!("{} failed", run.truth.counts.failed)));
+}
+
+#[test]
+fn a_former_leader_behind_a_slow_link_has_no_outage() {
+    // The leader is cut off and replaced. Then its incoming messages take 368 ms.
+    let run = Run::new(&Scenario::generate(61784).script());
+    assert!(run.findings.iter().all(|finding| finding.affected > 0), "{}", run.headlines());
 }

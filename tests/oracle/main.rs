@@ -3,7 +3,7 @@
 //! | property | holds if |
 //! |---|---|
 //! | sound | no finding claims a state that never was, or blames a store without a fault |
-//! | true figures | the truth has the same counts, period, lengths, chain and rank as each finding, and the same deciding acks as Jaeger |
+//! | true figures | counts, periods, lengths, chains, ranks and deciding acks are the simulator's |
 //! | complete | a fault that harmed reads is named, with its store |
 //! | monotone | a fault that is named is still named at four times its size |
 //! | counted | each read that was issued is in the report once, and so is each failure |

@@ -94,7 +94,10 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
 
     for election in states.all(FactKind::Election) {
         add(election.store, election.region, &election.period, &|walk| {
-            walk.of_vanished_leader(election)
+            // A leader behind a slow or cut link goes on running.
+            walk.of_vanished_leader(election).filter(|fault| {
+                !matches!(fault.blame.cause, CauseId::QuorumNetwork | CauseId::Partition)
+            })
         });
     }
     found
