@@ -1,5 +1,7 @@
 //! Executes scripted and random commands, and maps requests back to commands.
 
+use std::time::Duration;
+
 use crate::ids::RegionId;
 use crate::region::PeerRole;
 use crate::request::admin::{AdminCommand, PeerChange, PeerChangeKind};
@@ -152,6 +154,13 @@ impl World {
             }
             Command::Burden { nodes, burden } => each(nodes, &mut |node| match *burden {
                 Burden::Snapshots { each } => self.slow_snapshots(node, each),
+                // A duration of zero ends the fault, whatever the count is.
+                Burden::Blocks { each: Duration::ZERO, .. } => {
+                    self.lose_cache(node, 0, Duration::ZERO)
+                }
+                Burden::Tombstones { each: Duration::ZERO, .. } => {
+                    self.add_tombstones(node, 0, Duration::ZERO);
+                }
                 Burden::Blocks { count, each } => self.lose_cache(node, count.into(), each),
                 Burden::Tombstones { count, each } => self.add_tombstones(node, count.into(), each),
                 Burden::Rounds { region, each } => self.burden_raft(node, region, each),
