@@ -160,3 +160,28 @@ fn a_former_leader_behind_a_slow_link_has_no_outage() {
     let run = Run::new(&Scenario::generate(61784).script());
     assert!(run.findings.iter().all(|finding| finding.affected > 0), "{}", run.headlines());
 }
+
+#[test]
+fn an_ack_without_a_quorum_does_not_end_a_quorum_wait() {
+    // The leader keeps one of its four followers, whose ack takes 40 ms.
+    let commands = "slow n1<->n3 20ms; cut n1,n3<->n2,n4,n5; run 10ms; read n3 k replica; run 1s";
+    let finding = first("voters=5 lease=5ms deadline=70ms", commands);
+
+    assert_eq!(finding.wait_state, Some(WaitState::NoAnswer), "{finding:?}");
+}
+
+#[test]
+fn a_burden_of_zero_duration_reads_no_blocks() {
+    let commands = "burden n1 blocks 30 1ms; burden n1 blocks 30 0ms; read n1 k; run 1s";
+    let counts_blocks = |script: &str| {
+        let mut is_counted = false;
+        Run::with_spans(script, |traces| {
+            let mut attributes = traces.spans.iter().flat_map(|span| &span.attributes);
+            is_counted = attributes.any(|attribute| attribute.key == "engine.block_reads");
+        });
+        is_counted
+    };
+
+    assert!(counts_blocks(&script("", &commands.replace("0ms", "2ms"))));
+    assert!(!counts_blocks(&script("", commands)));
+}

@@ -33,7 +33,7 @@ causes! {
     /// A split or merge was in progress.
     SplitOrMerge = "split_or_merge", "split or merge", [], "retry after the split or merge";
     /// Network delay between the leader and a voter.
-    QuorumNetwork = "quorum_network", "network delay to the quorum", [Inferred, Scheduling], "check RTT and packet loss between those stores";
+    QuorumNetwork = "quorum_network", "network delay or loss", [Inferred, Scheduling], "check RTT and packet loss between those stores";
     /// A voter's Raft thread was slow to ack.
     QuorumVoter = "quorum_voter", "slow voter", [Inferred, Scheduling], "check the load of that store, and why no other voter acked sooner";
     /// A slow quorum that the spans cannot break down.

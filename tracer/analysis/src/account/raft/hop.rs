@@ -147,6 +147,8 @@ fn quorum_ack<'a, S: SpanSet>(
     let recorded = acks().filter(|ack| ack.quorum().is_some()).chain(cause).find(is_ack);
 
     recorded.or_else(|| {
+        // Only a response shows that a quorum ever formed.
+        response?;
         let asked = stages.steps_of(MessageKind::Heartbeat).map(|step| step.number(Key::Store));
         let peers: BTreeSet<_> =
             asked.chain(acks().map(|ack| ack.number(Key::MessageFrom))).flatten().collect();

@@ -112,10 +112,11 @@ fn mailbox_wait(wait: &MailboxWait) -> Option<String> {
     let activity = match (activity, wait.region) {
         (ThreadActivity::Disk, _) => "in fsync".to_owned(),
         (ThreadActivity::Poller, Some(region)) => format!("busy with region {region}"),
-        (ThreadActivity::Poller, None) => "busy with other regions".to_owned(),
+        (ThreadActivity::Poller, None) => "busy polling regions".to_owned(),
         (ThreadActivity::Nobody, _) if !wait.with_sender => "off-CPU".to_owned(),
         (ThreadActivity::Nobody | ThreadActivity::Unknown, _) => return None,
     };
     let (waited, part) = (write_duration(wait.wait_ns), write_duration(ns));
-    Some(format!("{waited} mailbox wait on store {store}; Raft thread {activity} for {part}"))
+    let what = if wait.with_sender { "wait of an outgoing message" } else { "mailbox wait" };
+    Some(format!("{waited} {what} on store {store}; Raft thread {activity} for {part}"))
 }

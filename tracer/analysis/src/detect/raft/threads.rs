@@ -33,7 +33,7 @@ pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
                 .about(Subject::Region(region))
         }
         (ThreadActivity::Poller, None) => {
-            Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy with other regions"))
+            Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy polling regions"))
         }
         // An idle thread holds a message for a reason of the protocol, which its span does not have.
         (ThreadActivity::Nobody, _) if wait.with_sender => {

@@ -38,7 +38,7 @@ pub(super) fn headline(totals: &CauseTotals, callers: &[String]) -> String {
 
     let mut headline = format!("{cause}{slows}");
     if elsewhere > 0 {
-        headline += &format!("; {} on other stores or regions", count(elsewhere, "request"));
+        headline += &format!("; {} on other stores, links or regions", count(elsewhere, "request"));
     }
 
     let at_fault = totals.at_fault();

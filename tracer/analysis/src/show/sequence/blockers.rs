@@ -235,7 +235,7 @@ fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
             }
             (Cause::PollerBusy | Cause::QuorumVoter, ThreadActivity::Poller, region) => {
                 let with = region.map(|region| format!("with region {region}"));
-                ("Raft thread busy", with.unwrap_or("with other regions".to_owned()))
+                ("Raft thread busy", with.unwrap_or("polling regions".to_owned()))
             }
             (Cause::RuntimeStall | Cause::QuorumVoter, ThreadActivity::Nobody, _) => {
                 ("Raft thread off-CPU", String::new())
