@@ -185,3 +185,11 @@ fn a_burden_of_zero_duration_reads_no_blocks() {
     assert!(counts_blocks(&script("", &commands.replace("0ms", "2ms"))));
     assert!(!counts_blocks(&script("", commands)));
 }
+
+#[test]
+fn an_election_before_a_crash_is_not_in_its_chain() {
+    let run = Run::new(&script("", "isolate n1; w: write n1 k w; run 600ms; crash n1; run 500ms"));
+    let crash = run.findings.iter().find(|finding| finding.label == "member_down").unwrap();
+
+    assert_eq!(crash.chain_line(), Some("store 1 went down, then 1 failed write"));
+}

@@ -277,7 +277,8 @@ impl<'a> Walk<'a> {
 
     /// Adds the election that replaced a store that was down, if the request waited for it.
     pub(super) fn with_successor(&self, fault: Fault) -> Fault {
-        let request = self.request.start_ns..self.request.end_ns();
+        // The store may have been up until it failed the request, so an earlier election is no effect.
+        let request = self.request.failed_ns()..self.request.end_ns();
         match self.winner(&request).filter(|winner| request.contains(&winner.period.end)) {
             Some(winner) => fault.then(election_link(winner)),
             None => fault,
