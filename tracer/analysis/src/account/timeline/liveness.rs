@@ -37,7 +37,7 @@ struct Signs {
 
 impl Signs {
     fn add_read(&mut self, at_ns: u64) {
-        self.reads = self.reads.take().into_iter().chain([at_ns..at_ns]).reduce(hull);
+        self.reads = self.reads.take().into_iter().chain(Some(at_ns..at_ns)).reduce(hull);
     }
 }
 

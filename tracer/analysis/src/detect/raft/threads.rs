@@ -14,7 +14,7 @@ use crate::requests::explanation::Subject;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::gap::GapKind;
-use crate::stats::periods::Period;
+use crate::stats::periods::{self, Period};
 
 /// A store that is known to have been blocked is compared with its sampled activities within this
 /// many nanoseconds: a minute, for faults that recur.
@@ -84,9 +84,11 @@ pub(super) fn activity_cause(wait: &Wait<'_>, activity: &Activity) -> Blame {
     let (store, period) = (activity.store, activity.period());
 
     // The backlog after a pause is a part of that fault, and of whatever blocked the thread then.
+    // A request that took much longer than the pause met a thread that cannot keep up.
     if matches!(activity.kind, ActivityKind::Busy | ActivityKind::Backlog)
         && let Some(timeline) = wait.timelines.store(store)
         && let Some(stall) = timeline.stall_before(&period)
+        && wait.request.duration_ns / 2 <= periods::length(&stall)
         && let Some((blocker, _)) = timeline.blocker(&stall, |it| timeline.is_parallel(it))
     {
         return activity_cause(wait, &blocker).citing("it waited in the backlog that followed");

@@ -118,7 +118,10 @@ impl SteadyCost {
 /// Whether a request waited long for a fault of a store that records its state. That is never normal,
 /// however many do.
 pub(crate) fn is_in_recorded_fault(request: &Attribution, context: &ReadBaseline) -> bool {
-    context.around.spans.timelines.states.has_facts
+    // Without recorded waits, the fault of an answered request is an inference, and may be a small part.
+    let timelines = &context.around.spans.timelines;
+    timelines.states.has_facts
+        && (timelines.is_self_accounting || !request.facts.is_answered())
         && request.duration_ns >= LONG_NS
         && explain_traced(request, context).chain.is_some()
 }
