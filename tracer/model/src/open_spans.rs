@@ -9,6 +9,23 @@ use crate::{Resource, Span, SpanId};
 /// The attribute of a span that had not ended when it was copied.
 pub const OPEN: &str = "raftlens.open";
 
+/// The attribute of a span that looks cancelled, before later calls have proven or refuted that. Its value is the
+/// number of its callsite. No file has it.
+#[doc(hidden)]
+pub const UNPROVEN_CANCELLATION: &str = "raftlens.unproven_cancellation";
+
+/// What a running chart has not recorded.
+#[derive(Clone, Copy, Debug, Default)]
+#[doc(hidden)]
+pub struct Unrecorded {
+    /// The number of root spans.
+    pub requests: u64,
+    /// The number of spans with a recorded parent.
+    pub subtrees: u64,
+    /// The number of both, and of all spans below them.
+    pub spans: u64,
+}
+
 /// A set of span IDs of one recorder.
 pub type SpanIds = HashSet<SpanId, RandomState>;
 
@@ -34,4 +51,9 @@ pub trait OpenSpans {
 
     /// Returns at least the IDs that undelivered spans name as their parent or link, outside their own batch.
     fn referenced(&self) -> SpanIds;
+
+    /// Whether the spans of a callsite that look cancelled are so.
+    fn proves_cancellations(&self, _callsite: u32) -> bool {
+        false
+    }
 }

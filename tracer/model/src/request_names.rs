@@ -10,12 +10,15 @@
 
 use crate::client_names::{MAX_NAME_BYTES, http_method, split_url};
 use crate::operation_names::{has_word, shape, words};
+use crate::view::recorded::ROUTE;
 use crate::{Span, SpanKind};
 
 /// The attributes that hold the method: in the semantic conventions, and in tower-http.
-const METHOD_KEYS: [&str; 3] = ["http.request.method", "http.method", "method"];
+#[doc(hidden)]
+pub const METHOD_KEYS: [&str; 3] = ["http.request.method", "http.method", "method"];
 /// The attributes that hold the route template: in the semantic conventions, and in examples of axum.
-const ROUTE_KEYS: [&str; 3] = ["http.route", "route", "matched_path"];
+#[doc(hidden)]
+pub const ROUTE_KEYS: [&str; 3] = ["http.route", "route", "matched_path"];
 /// The attributes that hold the path or the URL, most exact first.
 const URL_KEYS: [&str; 7] =
     ["url.path", "http.target", "http.path", "path", "uri", "url.full", "http.url"];
@@ -71,7 +74,11 @@ pub(crate) fn request_span_name(span: &Span) -> Option<String> {
 
     let recorded_method = METHOD_KEYS.iter().find_map(|key| http_method(span.text(key)?));
     let method = recorded_method.or(named_method.filter(|method| *method != "REQUEST"))?;
-    Some(format!("{method} {}", route(span)?))
+    match route(span) {
+        Some(route) => Some(format!("{method} {route}")),
+        // The one-line chart records no path.
+        None => span.text(ROUTE).map(str::to_owned),
+    }
 }
 
 /// Returns the route template of a request, or else its path without IDs.

@@ -1,58 +1,63 @@
-//! Decides when the files of a chart are written: early, from time to time, at exit, and when its guard is dropped.
+//! The part of a chart that runs on the program's threads: it starts our thread, asks it to finish, and waits.
 
 use std::path::Path;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use raftlens_record::background;
-use raftlens_record::recorder::FlightRecorder;
 
-use crate::writer::{self, Writer};
+use crate::shared::{Chart, Ending};
+use crate::{owner, warnings};
 
-/// The time until the first drawing, and between the first two: less than it takes to press Ctrl-C.
-const FIRST_INTERVAL: Duration = Duration::from_millis(100);
-/// The time to which that doubles: about that of a change to the terminal to press Ctrl-C.
-const INTERVAL: Duration = Duration::from_secs(2);
-/// The number of drawings without a span until stderr says so: ten seconds, in which a first request can be sent.
-const MAX_ATTEMPTS_WITHOUT_SPAN: u32 = 100;
-/// Writing each file takes at most 1/N of one core.
-const LOAD_DIVISOR: u32 = 20;
+/// The pause of a program that waits for our thread. It takes no lock, which a signal handler might hold.
+const WAIT_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The chart of this process, for its exit. It is the global subscriber's, so there is only one.
-static RUNNING: OnceLock<Weak<Writer>> = OnceLock::new();
+static RUNNING: OnceLock<Arc<Chart>> = OnceLock::new();
 
-/// Writes the chart when it is dropped. Bind it to a name such as `_chart`: `let _ =` drops it at once.
+/// Ends the chart when it is dropped, and waits for its file, at most for [`Options::exit_timeout`]. Bind it to a name
+/// such as `_chart`: `let _ =` drops it at once.
+///
+/// [`Options::exit_timeout`]: crate::Options::exit_timeout
 #[must_use = "the chart is written, and ends, when this is dropped"]
-pub struct Guard(Option<Arc<Writer>>);
+pub struct Guard(State);
+
+enum State {
+    Running(Arc<Chart>),
+    /// There is no chart, and this thread says why.
+    Refused(Option<Printer>),
+}
+
+/// The handle of a thread that prints. It has no other state, so a guard stays unwind-safe.
+type Printer = std::panic::AssertUnwindSafe<JoinHandle<()>>;
 
 impl Guard {
-    /// `selector` is what selects the spans, for advice.
-    pub(crate) fn start(
-        recorder: FlightRecorder,
-        path: &Path,
-        saved_bytes: usize,
-        selector: &'static str,
-    ) -> Guard {
-        let writer = Arc::new(Writer::new(recorder, path, saved_bytes, selector));
-        if RUNNING.set(Arc::downgrade(&writer)).is_ok() {
-            background::at_exit(end_at_exit);
+    pub(crate) fn start(chart: Chart) -> Guard {
+        let chart = Arc::new(chart);
+        let own = Arc::clone(&chart);
+        if let Err(error) = chart.recorder.start_chart(move || owner::run(&own)) {
+            chart.recorder.stop_chart();
+            let path = chart.path.display();
+            return Guard::refused(format!("{path} is not written: no thread can start: {error}"));
         }
 
-        // Without the thread, the files are still written at the end.
-        let weak = Arc::downgrade(&writer);
-        let _ = background::spawn("raftlens-chart", move || {
-            repeat(&weak, Writer::write_chart, Writer::warn_of_no_span)
-        });
-        Guard(Some(writer))
+        if RUNNING.set(Arc::clone(&chart)).is_ok() {
+            background::at_exit(end_at_exit);
+        }
+        Guard(State::Running(chart))
     }
 
     pub(crate) fn without_chart(path: &Path) -> Guard {
-        writer::warn(&format!(
+        Guard::refused(format!(
             "{} is not written, because the program already has a subscriber; pass that to \
              `chart_beside` in place of its `init()`",
             path.display()
-        ));
-        Guard(None)
+        ))
+    }
+
+    fn refused(reason: String) -> Guard {
+        Guard(State::Refused(warnings::print(&[reason]).map(std::panic::AssertUnwindSafe)))
     }
 
     /// Also keeps the spans, and writes them to `path` as OTLP protobuf, whose conventional extension is
@@ -62,14 +67,8 @@ impl Guard {
     /// Of their fields, the spans have only numbers, booleans and those that name them. Beyond
     /// [their memory](crate::Options::memory_bytes) the oldest are dropped, and slow or failed requests last.
     pub fn save_spans(self, path: impl AsRef<Path>) -> Guard {
-        // The spans may take seconds to write, which must not hold up the chart.
-        if let Some(writer) = &self.0
-            && writer.start_saving(path.as_ref())
-        {
-            let weak = Arc::downgrade(writer);
-            let _ = background::spawn("raftlens-spans", move || {
-                repeat(&weak, Writer::write_spans, |_| {})
-            });
+        if let State::Running(chart) = &self.0 {
+            chart.set_spans_path(path.as_ref());
         }
         self
     }
@@ -77,45 +76,47 @@ impl Guard {
 
 impl Drop for Guard {
     fn drop(&mut self) {
-        if let Some(writer) = &self.0 {
-            writer.end();
+        match &self.0 {
+            State::Running(chart) => end(chart, Ending::Guard),
+            State::Refused(Some(printer)) => {
+                wait_until(Instant::now(), warnings::TIMEOUT, || printer.is_finished());
+            }
+            State::Refused(None) => {}
         }
     }
 }
 
 impl std::fmt::Debug for Guard {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Guard").field(&self.0.as_ref().map(|writer| writer.path())).finish()
+        let path = match &self.0 {
+            State::Running(chart) => Some(&chart.path),
+            State::Refused(_) => None,
+        };
+        f.debug_tuple("Guard").field(&path).finish()
     }
 }
 
-/// Ends the chart of a program that exits without dropping the guard. A forked child leaves it to its parent.
+/// Ends the chart of a program that exits without dropping the guard.
 extern "C" fn end_at_exit() {
-    if let Some(writer) = RUNNING.get().and_then(Weak::upgrade).filter(|writer| !writer.is_forked())
-    {
-        writer.end();
+    if let Some(chart) = RUNNING.get() {
+        end(chart, Ending::Exit);
     }
 }
 
-/// Writes a file until the guard is dropped, since a signal ends a program without that. `write` returns whether
-/// there was any span, and `warn` is called once if there is long none.
-fn repeat(writer: &Weak<Writer>, write: fn(&Writer) -> bool, warn: fn(&Writer)) {
-    let (mut interval, mut pause) = (FIRST_INTERVAL, FIRST_INTERVAL);
-    let mut attempts_without_span: u32 = 0;
-    loop {
-        std::thread::sleep(pause);
-        let Some(writer) = writer.upgrade() else { return };
+/// Asks our thread to finish. All callers share one deadline, and need hardly any stack.
+fn end(chart: &Chart, ending: Ending) {
+    // A forked child without a span of its own has no thread, and nothing to draw.
+    if !chart.recorder.stop_chart() {
+        return;
+    }
 
-        let start = Instant::now();
-        if write(&writer) {
-            pause = interval.max(start.elapsed() * LOAD_DIVISOR);
-            interval = INTERVAL.min(interval * 2);
-            continue;
-        }
+    let requested = chart.request_end(ending);
+    wait_until(requested, chart.exit_timeout, || chart.is_finished());
+}
 
-        attempts_without_span = attempts_without_span.saturating_add(1);
-        if attempts_without_span == MAX_ATTEMPTS_WITHOUT_SPAN {
-            warn(&writer);
-        }
+/// Sleeps until a condition holds, or until `timeout` has passed since `start`.
+pub(crate) fn wait_until(start: Instant, timeout: Duration, mut is_done: impl FnMut() -> bool) {
+    while !is_done() && start.elapsed() < timeout {
+        std::thread::sleep(WAIT_INTERVAL);
     }
 }

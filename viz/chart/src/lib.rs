@@ -17,17 +17,23 @@
 //! |---|---|
 //! | keep the program's logger | [`chart_beside`] |
 //! | save the spans for `raftlens slow` and Jaeger | [`Guard::save_spans`] |
-//! | set the level, the memory or the span of a request | [`Options`] |
+//! | set the level, the memory or the span of a request, or get exact counts under any load | [`Options`] |
 //! | keep a chart in the docs current | [`TestChart`] |
 //!
-//! A chart never ends the program: whatever goes wrong is one line on stderr.
+//! A chart never ends or blocks the program. A thread of its own does the work, and drops whole requests if it cannot
+//! keep up. The end of the program waits for the file for at most ten seconds. Whatever goes wrong is one line on
+//! stderr.
 
 mod file;
 mod guard;
+mod jobs;
 mod options;
+mod output;
+mod owner;
+mod shared;
 mod test_chart;
 mod tree;
-mod writer;
+mod warnings;
 
 use std::path::Path;
 

@@ -1,18 +1,26 @@
 //! Configures and installs the recorder of a chart.
 
 use std::path::Path;
+use std::time::Duration;
 
-use raftlens_record::recorder::{Builder, FlightRecorder};
+use raftlens_record::recorder::{Builder, FlightRecorder, Overload};
 use tracing::level_filters::LevelFilter;
 use tracing::{Level, Metadata, Subscriber};
 
 use crate::guard::Guard;
+use crate::shared::{Chart, Requests, absolute};
 use crate::tree::Tree;
 
 /// The default limit on the memory for spans, in bytes. It is taken only as they come.
 const DEFAULT_BYTES: usize = 256 << 20;
-/// 1/N of that is for the requests in progress: by default 32,768 of them. The rest is for saved spans.
+/// 1/N of that is for the requests in progress: by default 32,768 of them.
 const POOL_DIVISOR: usize = 4;
+/// So many eighths are for saved spans. The last one is for what their allocations waste, and for writing them.
+const SAVED_EIGHTHS: usize = 5;
+/// The default wait for the files at the end. An unoptimized build needs half of it for the largest chart.
+const DEFAULT_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The target of the DEBUG span in which tower-http serves a request.
+const TOWER_HTTP_TARGET: &str = "tower_http::trace::make_span";
 
 /// The settings of a chart.
 ///
@@ -28,17 +36,33 @@ pub struct Options {
     level: Option<Level>,
     bytes: usize,
     request_spans: Vec<String>,
+    overload: Overload,
+    exit_timeout: Duration,
+}
+
+/// What a recorder is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Use {
+    Alone,
+    BesideLogger,
+    Test,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { level: None, bytes: DEFAULT_BYTES, request_spans: Vec::new() }
+        Options {
+            level: None,
+            bytes: DEFAULT_BYTES,
+            request_spans: Vec::new(),
+            overload: Overload::Drop,
+            exit_timeout: DEFAULT_EXIT_TIMEOUT,
+        }
     }
 }
 
 impl Options {
-    /// Sets the finest level of the spans to record. By default it is INFO, and beside a logger any level
-    /// that the logger enables.
+    /// Sets the finest level of the spans to record. By default it is INFO, with the DEBUG span `request` of
+    /// tower-http. Beside a logger, it is any level that the logger enables.
     pub fn level(mut self, level: Level) -> Options {
         self.level = Some(level);
         self
@@ -58,11 +82,24 @@ impl Options {
         self
     }
 
+    /// Makes the program wait whenever it ends spans faster than the chart adds them up. By default it never waits:
+    /// whole requests are then dropped, and the title says how many were recorded.
+    pub fn exact_counts(mut self) -> Options {
+        self.overload = Overload::Wait;
+        self
+    }
+
+    /// Sets how long the end of the program waits for the files; by default ten seconds.
+    pub fn exit_timeout(mut self, timeout: Duration) -> Options {
+        self.exit_timeout = timeout;
+        self
+    }
+
     /// Starts a chart as [`chart`](crate::chart) does.
     pub fn chart(self, path: impl AsRef<Path>) -> Guard {
-        let (saved_bytes, recorder) = (self.saved_bytes(), keeping_all(self.builder(Level::INFO)));
+        let recorder = keeping_all(self.builder(Use::Alone));
         match recorder.install_alone() {
-            Ok(_) => Guard::start(recorder, path.as_ref(), saved_bytes, "`Options::level`"),
+            Ok(_) => self.start(recorder, path.as_ref(), "`Options::level`"),
             Err(_) => Guard::without_chart(path.as_ref()),
         }
     }
@@ -73,23 +110,41 @@ impl Options {
         path: impl AsRef<Path>,
         logger: impl Subscriber + Send + Sync,
     ) -> Guard {
-        let (saved_bytes, recorder) = (self.saved_bytes(), keeping_all(self.builder(Level::TRACE)));
+        let recorder = keeping_all(self.builder(Use::BesideLogger));
         match recorder.beside(logger).only_logged().install() {
-            Ok(()) => Guard::start(recorder, path.as_ref(), saved_bytes, "the logger's filter"),
+            Ok(()) => self.start(recorder, path.as_ref(), "the logger's filter"),
             Err(_) => Guard::without_chart(path.as_ref()),
         }
     }
 
-    /// Returns the memory for the spans that are saved, in bytes.
-    fn saved_bytes(&self) -> usize {
-        self.bytes - self.bytes / POOL_DIVISOR
+    /// `selector` is what selects the spans, for advice.
+    fn start(self, recorder: FlightRecorder, path: &Path, selector: &'static str) -> Guard {
+        Guard::start(Chart {
+            recorder,
+            path: absolute(path),
+            saved_bytes: self.bytes / 8 * SAVED_EIGHTHS,
+            selector,
+            exit_timeout: self.exit_timeout,
+            process_id: std::process::id(),
+            requests: Requests::default(),
+        })
     }
 
     /// Returns the settings of a recorder for these options.
-    pub(crate) fn builder(self, default_level: Level) -> Builder {
-        // Of the events, only an error matters: it marks its span as failed.
+    pub(crate) fn builder(&self, kind: Use) -> Builder {
+        let (default_level, tree, overload) = match kind {
+            Use::Alone => (Level::INFO, Tree::default(), self.overload),
+            Use::BesideLogger => (Level::TRACE, Tree::default(), self.overload),
+            Use::Test => (Level::INFO, Tree::for_test(), Overload::Collect),
+        };
+
+        // Without the span of tower-http, the spans of a request would have no parent.
         let level = self.level.unwrap_or(default_level);
+        let adds_request = kind == Use::Alone && self.level.is_none();
+
+        // Of the events, only an error matters: it marks its span as failed.
         let is_needed = move |callsite: &Metadata<'_>| match callsite.is_span() {
+            true if adds_request && callsite.target() == TOWER_HTTP_TARGET => true,
             true => *callsite.level() <= level,
             false => *callsite.level() == Level::ERROR,
         };
@@ -101,14 +156,14 @@ impl Options {
             .level(LevelFilter::TRACE)
             .filter(is_needed)
             .memory_bytes(pool_bytes * 2)
-            .for_chart(Tree::default());
-        self.request_spans.into_iter().fold(builder, Builder::request_span)
+            .for_chart(tree, overload);
+        self.request_spans.iter().fold(builder, Builder::request_span)
     }
 }
 
 /// Builds a recorder that keeps every trace.
 pub(crate) fn keeping_all(builder: Builder) -> FlightRecorder {
     let recorder = builder.build();
-    recorder.keep_all_for(std::time::Duration::MAX);
+    recorder.keep_all_for(Duration::MAX);
     recorder
 }

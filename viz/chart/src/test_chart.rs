@@ -4,11 +4,12 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use raftlens_graph::internal::ContextTree;
 use raftlens_record::recorder::FlightRecorder;
+use tracing::Dispatch;
 use tracing::subscriber::{DefaultGuard, NoSubscriber};
-use tracing::{Dispatch, Level};
 
-use crate::options::{Options, keeping_all};
+use crate::options::{Options, Use, keeping_all};
 use crate::{file, tree};
 
 /// The environment variable that lets a test write its file.
@@ -48,7 +49,7 @@ impl Options {
         let readings = AtomicU64::new(1);
         let clock = move || readings.fetch_add(1, Ordering::Relaxed) * TICK_NS;
 
-        let recorder = keeping_all(self.builder(Level::INFO).time(clock).seed(0).poll_every(None));
+        let recorder = keeping_all(self.builder(Use::Test).time(clock).seed(0));
         TestChart { _default: tracing::subscriber::set_default(recorder.clone()), recorder }
     }
 }
@@ -72,23 +73,34 @@ impl TestChart {
     }
 
     fn compare(&self, path: &Path, is_update: bool) -> Result<(), String> {
-        let no_span = "the test's thread has recorded no span at the chart's level";
-        let mut tree = tree::snapshot(&self.recorder).map_err(|_| no_span)?;
-        tree.forget_times();
-        let graph = tree.default_chart(&Default::default()).map_err(|_| no_span)?;
-
-        let new = file::render(&graph, path).map_err(|error| error.to_string())?;
+        let trees = self.recorder.sink_snapshot().map(tree::finish).unwrap_or_default();
+        let new = render(trees.current, path)?;
         if is_update {
             return file::write(path, &new).map_err(|error| error.to_string());
         }
 
         let advice = format!("run this test with {UPDATE}=1 to write it");
         let old = std::fs::read(path).map_err(|error| format!("{error}; {advice}"))?;
-        match difference(&old, &new) {
-            Some(difference) => Err(format!("the chart has changed; {advice}\n{difference}")),
+        let Some(listed) = difference(&old, &new) else { return Ok(()) };
+
+        // A file of version 0.1.4 has other words for the same calls.
+        let mut released = trees.released;
+        released.iter_mut().for_each(ContextTree::use_released_words);
+        match difference(&old, &render(released, path)?) {
+            Some(_) => Err(format!("the chart has changed; {advice}\n{listed}")),
             None => Ok(()),
         }
     }
+}
+
+/// Returns the content of a test's file.
+fn render(tree: Option<ContextTree>, path: &Path) -> Result<Vec<u8>, String> {
+    let no_span = "the test's thread has recorded no span at the chart's level";
+    let mut tree = tree.ok_or(no_span)?;
+    tree.forget_times();
+
+    let graph = tree.default_chart(&Default::default()).map_err(|_| no_span)?;
+    file::render(&graph, path).map_err(|error| error.to_string())
 }
 
 /// Lists the lines that only one of two files has. Git may have changed the line endings.

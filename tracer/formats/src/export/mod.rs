@@ -24,6 +24,26 @@ pub fn write_otlp_protobuf(traces: &TraceSet, path: &Path) -> Result<(), WriteFi
         .map_err(|source| WriteFileError { path: path.to_owned(), source })
 }
 
+/// Writes parts of a trace set as one file, without holding them all. The first error ends it.
+///
+/// # Errors
+///
+/// Returns [`WriteFileError`], which names the file.
+#[doc(hidden)]
+pub fn write_otlp_protobuf_parts(
+    parts: &mut dyn Iterator<Item = io::Result<TraceSet>>,
+    path: &Path,
+) -> Result<(), WriteFileError> {
+    // In protobuf, messages in a row are one message with all their repeated fields.
+    let written = write_atomically(path, |output| {
+        for part in parts {
+            otlp_protobuf::document(&part?, &mut *output)?;
+        }
+        Ok(())
+    });
+    written.map_err(|source| WriteFileError { path: path.to_owned(), source })
+}
+
 /// An error while writing a trace file. No partial file is left behind.
 #[derive(Debug)]
 pub struct WriteFileError {

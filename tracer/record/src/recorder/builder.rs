@@ -14,6 +14,7 @@ use tracing::level_filters::LevelFilter;
 use crate::clock::TimeSource;
 use crate::fork::ForkMutex;
 use crate::level::LevelSwitch;
+use crate::recorder::admission::{Admission, Overload};
 use crate::recorder::collect::attributes::set;
 use crate::recorder::collect::backlog::Backlog;
 use crate::recorder::collect::collector::{Collector, Storing};
@@ -21,6 +22,7 @@ use crate::recorder::collect::span_sink::SpanSink;
 use crate::recorder::collect::thread::CollectorThread;
 use crate::recorder::counts::Counters;
 use crate::recorder::frontend::log_bridge;
+use crate::recorder::frontend::log_loss::LogWatch;
 use crate::recorder::histogram::Histograms;
 use crate::recorder::memory::address::{IdMixer, MAX_BLOCKS};
 use crate::recorder::memory::block::BLOCK_BYTES;
@@ -51,6 +53,9 @@ const DEFAULT_MAX_BLOCKS: usize = 64;
 /// Default poll interval of the collector thread.
 const DEFAULT_POLL: Duration = Duration::from_millis(20);
 
+/// The number of recorders that this process has built.
+pub(super) static RECORDERS: AtomicU32 = AtomicU32::new(0);
+
 /// A builder for a flight recorder.
 ///
 /// By default it keeps:
@@ -64,6 +69,7 @@ const DEFAULT_POLL: Duration = Duration::from_millis(20);
 pub struct Builder {
     bytes: usize,
     span_sink: Option<Box<dyn SpanSink>>,
+    overload: Overload,
     max_blocks: usize,
     rules: Rules,
     quotas: HashMap<Reason, Option<u32>>,
@@ -96,6 +102,7 @@ impl Default for Builder {
         Builder {
             bytes: DEFAULT_BYTES,
             span_sink: None,
+            overload: Overload::default(),
             max_blocks: DEFAULT_MAX_BLOCKS,
             rules,
             quotas: HashMap::new(),
@@ -255,12 +262,15 @@ impl Builder {
     }
 
     /// Records for a chart: passes every span to `sink`, with only the fields that a chart needs. The memory for
-    /// traces in progress is taken as they come.
+    /// traces in progress is taken as they come. The chart starts the thread.
     #[doc(hidden)]
-    pub fn for_chart(mut self, sink: impl SpanSink) -> Self {
+    pub fn for_chart(mut self, sink: impl SpanSink, overload: Overload) -> Self {
         self.rules.is_for_chart = true;
         self.span_sink = Some(Box::new(sink));
-        self.max_blocks_per_trace(fragments::MAX_BLOCKS_PER_TRACE).show_open_after(None)
+        self.overload = overload;
+        self.max_blocks_per_trace(fragments::MAX_BLOCKS_PER_TRACE)
+            .show_open_after(None)
+            .poll_every(None)
     }
 
     /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
@@ -291,7 +301,6 @@ impl Builder {
 
     /// Builds the recorder and starts its collector thread.
     pub fn build(self) -> FlightRecorder {
-        static NUMBER: AtomicU32 = AtomicU32::new(0);
         let blocks = (self.bytes / 2 / BLOCK_BYTES).clamp(64, MAX_BLOCKS - 1);
         let key = match self.seed {
             // Scramble the seed: a small seed and a small address would cancel out in the XOR.
@@ -313,13 +322,15 @@ impl Builder {
                 _ => Some(DEFAULT_QUOTA),
             },
         };
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
+        let number = RECORDERS.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
         let store = Store::new(self.bytes / 8 * 3);
         let total_baseline = baseline_per_second.unwrap_or(0);
         let mut collector =
             Collector::new(store, resource, self.open_after, total_baseline, self.pace);
 
+        // A chart drops a trace at its start or never, so its queue must take all.
+        let max_queued = if self.span_sink.is_some() { blocks } else { blocks / 2 };
         let max_blocks = self.max_blocks.min(blocks);
         let pool = if self.span_sink.is_some() {
             collector.store.set_max_bytes(FIRST_SPANS_BYTES.min(self.bytes));
@@ -341,8 +352,9 @@ impl Builder {
                 quotas: Quotas::new(quota),
                 histograms: Histograms::new(self.bytes / 8),
                 parked: Parked::new(blocks / 8),
-                kept: KeptQueue::new(blocks / 2),
+                kept: KeptQueue::new(max_queued),
                 backlog: Backlog::new(blocks),
+                admission: Arc::new(Admission::new(self.overload)),
                 drops_seen: Arc::new(DropsSeen::new()),
                 counters: Counters::new(),
                 kept_ids: KeptIds::default(),
@@ -352,6 +364,7 @@ impl Builder {
             },
             level: LevelSwitch::new(self.level),
             is_interest_stale: AtomicBool::new(false),
+            log_watch: LogWatch::default(),
             filter: self.filter,
             also_record: self.also_record,
             collector: ForkMutex::new(collector.clone()),

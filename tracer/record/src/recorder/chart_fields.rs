@@ -63,15 +63,22 @@ impl Visit for ChartFields<'_> {
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        // A formatted `owner` or `method` is an argument of the function, except in the span of tower-http.
-        let is_needed = match field.name() {
-            "method" => field.callsite().0.metadata().target().starts_with("tower_http::"),
-            name => NEEDED.contains(&name),
-        };
-        if is_needed {
+        // A formatted `owner` or `method` is an argument of the function, except in the span of HTTP middleware.
+        if field.name() == "method" && is_of_http_request(field) {
+            self.record_str(field, &format!("{value:?}"));
+        } else if NEEDED.contains(&field.name()) {
             self.0.record_debug(field, value);
         }
     }
+}
+
+/// Whether a field belongs to the span of tower-http, or to one with a route or a URI, as in axum's examples.
+fn is_of_http_request(field: &Field) -> bool {
+    let callsite = field.callsite().0.metadata();
+    let is_of_url = |other: Field| matches!(other.name(), "matched_path" | "http.route" | "uri");
+    callsite.is_span()
+        && (callsite.target().starts_with("tower_http::")
+            || callsite.fields().iter().any(is_of_url))
 }
 
 /// Whether any of some values is one of those text fields. It formats none.

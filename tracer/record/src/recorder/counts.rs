@@ -32,6 +32,8 @@ struct PerThread {
     traces: AtomicU64,
     /// The number of traces until the next baseline sample.
     until_sample: AtomicU64,
+    /// The number of spans that were dropped, also below others that were.
+    unrecorded: Counter,
 }
 
 /// All counters of a recorder.
@@ -48,6 +50,8 @@ pub(super) struct Counters {
     pub(super) entries_lost: Counter,
     pub(super) kept_without_room: Counter,
     pub(super) evicted: Counter,
+    /// The traces and spans without room that a chart had admitted.
+    pub(super) refusals_of_pool: Counter,
 }
 
 impl Counters {
@@ -63,7 +67,31 @@ impl Counters {
             entries_lost: Counter::default(),
             kept_without_room: Counter::default(),
             evicted: Counter::default(),
+            refusals_of_pool: Counter::default(),
         }
+    }
+
+    /// Counts a span that is dropped.
+    pub(super) fn count_unrecorded(&self, thread: usize) {
+        self.threads[thread.min(SHARED_NUMBER)].unrecorded.add();
+    }
+
+    /// Returns the number of spans that a chart has dropped.
+    pub(super) fn unrecorded(&self) -> u64 {
+        self.threads.iter().map(|thread| thread.unrecorded.get()).sum()
+    }
+
+    /// Resets the losses that a chart reports.
+    pub(super) fn forget_losses(&self) {
+        let by_thread = self.threads.iter().map(|thread| &thread.unrecorded);
+        let shared = [
+            &self.traces_without_room,
+            &self.spans_without_room,
+            &self.spans_in_full_traces,
+            &self.evicted,
+            &self.refusals_of_pool,
+        ];
+        by_thread.chain(shared).for_each(|counter| counter.0.store(0, Ordering::Relaxed));
     }
 
     /// Counts a finished trace, and returns how many this thread had before.

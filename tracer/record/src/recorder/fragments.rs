@@ -37,7 +37,9 @@ impl Recording {
             return false;
         };
 
-        let is_scarce = self.pool.issued() > self.pool.len() / SCARCE_DIVISOR;
+        // A backlog is no reason: fragments would make it longer.
+        let open_blocks = self.pool.issued().saturating_sub(self.backlog.peak_blocks() as usize);
+        let is_scarce = open_blocks > self.pool.len() / SCARCE_DIVISOR;
         tail.get(HEAD_DEPTH) + 1 >= if is_scarce { LONG_BLOCKS_IF_SCARCE } else { LONG_BLOCKS }
     }
 

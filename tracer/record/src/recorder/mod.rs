@@ -57,6 +57,7 @@
 //! span than `tracing-opentelemetry`. [Beside a logger](FlightRecorder::beside) it also pays for a table
 //! of span ids.
 
+mod admission;
 mod builder;
 mod callsites;
 mod chart_fields;
@@ -84,8 +85,12 @@ use std::time::Duration;
 use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
 
+#[doc(hidden)]
+pub use admission::Overload;
 pub use builder::Builder;
 pub use collect::dump::{DumpError, DumpTo};
+#[doc(hidden)]
+pub use collect::saved_spans::SavedSpans;
 pub use collect::sinks::KeptSink;
 #[doc(hidden)]
 pub use collect::span_sink::{SinkSnapshot, SpanSink};
@@ -104,6 +109,7 @@ pub use rules::shared_ids::KeptCursor;
 
 use self::collect::collector::Collector;
 use self::collect::dump::DumpRequest;
+use self::frontend::log_loss::LogWatch;
 use self::frontend::lookup::Lookup;
 use self::memory::address::SpanRef;
 use self::recording::Recording;
@@ -123,6 +129,7 @@ struct Shared {
     level: LevelSwitch,
     /// Whether a listener has lost interest in a callsite that is still enabled.
     is_interest_stale: AtomicBool,
+    log_watch: LogWatch,
     filter: Option<Filter>,
     also_record: Option<Filter>,
     collector: ForkMutex<Collector>,

@@ -13,6 +13,7 @@ use tracing::field::Visit;
 use tracing::span::Record;
 
 use crate::context::TraceContext;
+use crate::recorder::admission::Admission;
 use crate::recorder::callsites::{self, UNKNOWN};
 use crate::recorder::chart_fields::ChartFields;
 use crate::recorder::collect::backlog::Backlog;
@@ -57,6 +58,7 @@ pub(super) struct Recording {
     pub(super) parked: Parked,
     pub(super) kept: KeptQueue,
     pub(super) backlog: Backlog,
+    pub(super) admission: Arc<Admission>,
     pub(super) drops_seen: Arc<DropsSeen>,
     pub(super) quotas: Quotas,
     pub(super) collector_thread: CollectorThread,

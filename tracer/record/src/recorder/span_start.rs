@@ -18,7 +18,7 @@ use crate::recorder::memory::entry::{
 use crate::recorder::memory::fields::Fields;
 use crate::recorder::memory::lease::LeasedCells;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
-use crate::recorder::memory::thread::Thread;
+use crate::recorder::memory::thread::{self, Thread};
 use crate::recorder::polls::words::PollState;
 use crate::recorder::recording::{Parent, Recording};
 
@@ -37,6 +37,10 @@ impl Recording {
         callsite: u32,
         visit: impl FnOnce(&mut Fields<'_>),
     ) -> SpanRef {
+        if self.rules.is_for_chart && !self.admits(thread, (parent, callsite), false) {
+            return SpanRef::NOTHING;
+        }
+
         // `visit` may run arbitrary code, so claim cells only afterwards.
         let mut fields = thread.scratch.fields();
         visit(&mut fields);
@@ -52,9 +56,13 @@ impl Recording {
         attributes: &Attributes<'_>,
     ) -> SpanRef {
         let callsite = callsites::number(attributes.metadata());
-        let is_request = |name: &String| is_name_of(name, attributes.metadata());
-        let parent =
-            if self.rules.request_spans.iter().any(is_request) { Parent::None } else { parent };
+        let is_request =
+            self.rules.request_spans.iter().any(|name| is_name_of(name, attributes.metadata()));
+        let parent = if is_request { Parent::None } else { parent };
+        if self.rules.is_for_chart && !self.admits(thread, (parent, callsite), is_request) {
+            return SpanRef::NOTHING;
+        }
+
         let leased = match parent {
             Parent::Span(parent) if !self.is_long_trace(parent) => {
                 self.leased_cells(thread, parent)
@@ -230,6 +238,7 @@ impl Recording {
     #[cold]
     fn drop_trace(&self) -> SpanRef {
         self.counters.traces_without_room.add();
+        self.count_refusal();
         SpanRef::NOTHING
     }
 
@@ -244,7 +253,17 @@ impl Recording {
             ClaimError::TraceFull => counters.spans_in_full_traces.add(),
             ClaimError::PoolEmpty => counters.spans_without_room.add(),
         }
+
+        if reason != ClaimError::Finished {
+            self.count_refusal();
+        }
         SpanRef::NOTHING
+    }
+
+    /// Counts a span for which the pool had no room.
+    fn count_refusal(&self) {
+        self.counters.refusals_of_pool.add();
+        self.counters.count_unrecorded(thread::with(Thread::number));
     }
 }
 

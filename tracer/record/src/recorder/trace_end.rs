@@ -2,8 +2,10 @@
 //! is decided, or freed.
 //!
 //! This runs on the thread that closed the last span, which owns the trace exclusively. It never
-//! blocks, except to help a chart that cannot keep up (`collect/backlog.rs`).
+//! blocks. Only in the chart of a test, which has no thread, does it run the collector.
 
+use crate::recorder::admission::Overload;
+use crate::recorder::collect::backlog::{CELLS_PER_TRACE, Size};
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::block::{
     CELL_WORDS, CELLS, FIRST_CELL, HEAD_ATTACHED, HEAD_FLAGS, HEAD_FOLLOWS, HEAD_KEPT, HEAD_LIST,
@@ -23,6 +25,8 @@ const MAX_LINK_DEPTH: u32 = 2;
 /// Maximum number of finished traces attached to an open one, which holds their blocks until it ends.
 /// A worker loop that hands off jobs never does, so further ones are decided on their own.
 const MAX_ATTACHED: u64 = 256;
+/// The number of cells from which a test adds up its spans, which then takes some milliseconds.
+const TEST_BATCH_CELLS: u64 = 4_096;
 
 impl TraceEndHandler for Recording {
     #[inline]
@@ -42,22 +46,39 @@ impl TraceEndHandler for Recording {
             }
         }
 
-        // The blocks are another thread's once the trace is kept.
-        let needs_assist = self.rules.is_for_chart
-            && reasons.has(Reason::Manual)
-            && self.backlog.add(self.cells(root));
+        let is_batch_due = self.admission.overload == Overload::Collect
+            && self.backlog.cells() >= TEST_BATCH_CELLS.min(self.pool.len() as u64);
         self.decide(SpanRef(block.get(HEAD_ROOT)), reasons, number);
-        if needs_assist {
-            self.collector_thread.assist();
+        if is_batch_due {
+            self.collector_thread.poll_here();
         }
     }
 }
 
 impl Recording {
-    /// Returns about the number of cells in a finished trace.
-    fn cells(&self, root: u32) -> usize {
-        let further_blocks = self.pool.chain(root).count() - 1;
-        self.pool.block(root).get(HEAD_USED) as usize + further_blocks * CELLS
+    /// Returns about the size of a finished trace, with those attached to it.
+    fn size(&self, root: u32) -> Size {
+        let root_span = self.pool.block(root).get(FIRST_CELL * CELL_WORDS + SPAN_STATE);
+        let mut size = Size { callsite: SpanState(root_span).callsite(), blocks: 0, cells: 0 };
+
+        for first in std::iter::once(root).chain(self.pool.attached(root)) {
+            let blocks = self.pool.chain(first).count() as u64;
+            let first_cells = self.pool.block(first).get(HEAD_USED);
+            size.blocks += blocks;
+            size.cells += first_cells + (blocks - 1) * CELLS as u64 + CELLS_PER_TRACE;
+        }
+        size
+    }
+
+    /// Takes a trace that the collector has copied out of the backlog of a chart, and returns its cells.
+    pub(super) fn leave_backlog(&self, root: u32) -> u64 {
+        let size = self.size(root);
+        self.backlog.remove(size);
+
+        for first in std::iter::once(root).chain(self.pool.attached(root)) {
+            self.pool.block(first).set(HEAD_USED, 0);
+        }
+        size.cells
     }
 
     /// Adds every span to the histograms, and returns the reasons to keep the trace.
@@ -198,6 +219,11 @@ impl Recording {
         self.mark_kept(root.block(), root.generation());
         if steps > 0 {
             self.keep_linked(root.block(), root.generation(), steps - 1, list);
+        }
+
+        // The blocks are another thread's once the trace is queued.
+        if self.rules.is_for_chart {
+            self.backlog.add(self.size(root.block()));
         }
         if !self.kept.push(&self.pool, root.block()) {
             self.counters.kept_without_room.add();

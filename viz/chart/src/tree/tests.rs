@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use raftlens_graph::FlowGraph;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
-use tracing::{Level, Span, info_span};
+use tracing::{Span, info_span};
 
-use crate::options::{Options, keeping_all};
+use crate::options::{Options, Use, keeping_all};
 
 /// Makes spans, and counts them by name.
 struct Program {
@@ -130,8 +130,7 @@ fn it_has_the_counts_of_the_program_and_the_chart_of_its_spans() {
     for seed in 0..seeds {
         let readings = AtomicU64::new(1);
         let clock = move || readings.fetch_add(1, Ordering::Relaxed) * 1_009;
-        let recorder =
-            keeping_all(Options::default().builder(Level::INFO).time(clock).poll_every(None));
+        let recorder = keeping_all(Options::default().builder(Use::Test).time(clock));
         recorder.keep_spans(usize::MAX);
         let _default = tracing::subscriber::set_default(recorder.clone());
 
@@ -148,10 +147,13 @@ fn it_has_the_counts_of_the_program_and_the_chart_of_its_spans() {
         };
         program.end_tasks();
 
-        let running =
-            super::snapshot(&recorder).unwrap().default_chart(&Default::default()).unwrap();
-        let whole =
-            FlowGraph::call_flow(&recorder.snapshot().unwrap(), &Default::default()).unwrap();
+        let tree = super::finish(recorder.sink_snapshot().unwrap()).current.unwrap();
+        let running = tree.default_chart(&Default::default()).unwrap();
+
+        let mut parts = recorder.saved_spans();
+        let mut saved = parts.next().unwrap();
+        saved.spans.extend(parts.flat_map(|part| part.spans));
+        let whole = FlowGraph::call_flow(&saved, &Default::default()).unwrap();
         assert_eq!(contents(&running), contents(&whole), "seed {seed}");
         assert_eq!(counts(&running), counts(&whole), "seed {seed}");
 

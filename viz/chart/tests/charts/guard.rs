@@ -1,7 +1,6 @@
-//! A whole program with a chart. It sets the global subscriber, so each runs in a child process.
+//! The files and the warnings of a whole program with a chart.
 
 use std::fs;
-use std::process::Command;
 use std::time::Duration;
 
 use raftlens_chart::{Options, chart, chart_beside};
@@ -9,36 +8,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::{Instrument as _, debug_span, info_span};
 use tracing_subscriber::prelude::*;
 
-const CHILD: &str = "RAFTLENS_TEST_CHILD";
-
-/// What a program has left.
-struct Outcome {
-    directory: tempfile::TempDir,
-    stderr: String,
-}
-
-impl Outcome {
-    fn read(&self, file: &str) -> String {
-        String::from_utf8_lossy(&fs::read(self.directory.path().join(file)).unwrap()).into_owned()
-    }
-}
-
-/// Runs `program` in a child process, in a new directory.
-fn run(program: fn()) -> Outcome {
-    if std::env::var_os(CHILD).is_some() {
-        program();
-        std::process::exit(0);
-    }
-
-    let directory = tempfile::tempdir().unwrap();
-    let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--exact", std::thread::current().name().unwrap(), "--nocapture"]);
-    let output = child.env(CHILD, "1").current_dir(&directory).output().unwrap();
-
-    let stderr = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.success(), "{stderr}");
-    Outcome { directory, stderr }
-}
+use crate::child::{number_after, run};
 
 /// A field that ends the program if it is formatted.
 struct Secret;
@@ -67,7 +37,7 @@ fn it_draws_open_and_failed_spans_and_formats_no_field() {
 #[test]
 fn a_trace_has_no_limit_on_its_spans_or_on_its_open_tasks() {
     let outcome = run(|| {
-        let _chart = chart("flow.dot");
+        let _chart = Options::default().exact_counts().chart("flow.dot");
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let job = async {
             (0..5_000).for_each(|_| info_span!("parse").in_scope(|| {}));
@@ -86,9 +56,9 @@ fn a_trace_has_no_limit_on_its_spans_or_on_its_open_tasks() {
 }
 
 #[test]
-fn threads_that_outrun_the_tree_have_exact_counts_in_little_memory() {
+fn threads_that_outrun_the_tree_can_have_exact_counts_in_little_memory() {
     let outcome = run(|| {
-        let _chart = Options::default().memory_bytes(32 << 20).chart("flow.dot");
+        let _chart = Options::default().memory_bytes(32 << 20).exact_counts().chart("flow.dot");
         let connection = || {
             let _connection = info_span!("connection").entered();
             (0..20_000).for_each(|_| info_span!("command").in_scope(|| {}));
@@ -124,18 +94,18 @@ fn open_spans_that_its_memory_cannot_hold_are_counted() {
         drop(Vec::from_iter((0..2_000).map(|_| info_span!("request"))));
     });
 
-    let dot = outcome.read("flow.dot").replace(',', "");
-    let number_after =
-        |text| dot.split_once(text).unwrap().1.split(' ').next().unwrap().parse::<u32>().unwrap();
-    assert_eq!(number_after("request: ") + number_after("the recorder dropped "), 2_000);
+    let dot = outcome.read("flow.dot");
+    let recorded = number_after(&dot, "request: ");
+    assert_eq!(recorded + number_after(&dot, "the recorder dropped "), 2_000);
+    assert!(dot.contains(" of 2,000 requests recorded"), "{dot}");
     assert!(outcome.stderr.contains("`Options::memory_bytes`"), "{}", outcome.stderr);
 }
 
 #[test]
 fn saved_spans_keep_the_slow_request_and_name_their_loss() {
     let outcome = run(|| {
-        let _chart =
-            Options::default().memory_bytes(16 << 20).chart("flow.dot").save_spans("spans.otlp.pb");
+        let options = Options::default().memory_bytes(16 << 20).exact_counts();
+        let _chart = options.chart("flow.dot").save_spans("spans.otlp.pb");
         let request = |route: &str| info_span!("request", http.route = route);
         request("/slow").in_scope(|| std::thread::sleep(Duration::from_millis(30)));
         (0..50_000).for_each(|_| request("/fast").in_scope(|| {}));
@@ -241,7 +211,78 @@ fn a_chart_that_cannot_be_written_is_one_line_on_stderr() {
 
     let lines = Vec::from_iter(outcome.stderr.lines());
     assert_eq!(lines.len(), 3, "{lines:#?}");
-    for (line, text) in lines.iter().zip(["its extension", "`chart_beside`", "spans.otlp.pb"]) {
-        assert!(line.contains(text), "{line}");
+    for text in ["its extension", "`chart_beside`", "spans.otlp.pb"] {
+        assert!(lines.iter().any(|line| line.contains(text)), "{lines:#?}");
     }
+}
+
+#[test]
+fn a_later_subscriber_whose_logs_are_lost_is_named() {
+    let outcome = run(|| {
+        let _chart = chart("flow.dot");
+        let _ = tracing_subscriber::registry().try_init();
+        info_span!("serve").in_scope(|| {});
+    });
+    assert!(outcome.stderr.contains("its logs are lost"), "{}", outcome.stderr);
+}
+
+#[test]
+fn an_idle_program_causes_no_write() {
+    run(|| {
+        let _chart = chart("flow.dot").save_spans("spans.otlp.pb");
+        let _server = info_span!("server").entered();
+        let wait_for = |file: &str, name: &[u8]| {
+            let has = |bytes: Vec<u8>| bytes.windows(name.len()).any(|window| window == name);
+            while !fs::read(file).is_ok_and(has) {
+                std::thread::sleep(Duration::from_millis(10));
+            }
+        };
+
+        // Each file is complete before it is removed, and comes back only with a further span.
+        for file in ["flow.dot", "spans.otlp.pb"] {
+            wait_for(file, b"server");
+            fs::remove_file(file).unwrap();
+        }
+        std::thread::sleep(Duration::from_millis(1_500));
+        assert_eq!(fs::read_dir(".").unwrap().count(), 0);
+
+        info_span!("reload").in_scope(|| {});
+        wait_for("flow.dot", b"reload");
+        wait_for("spans.otlp.pb", b"reload");
+    });
+}
+
+/// Spells a number in letters. Digits would be taken for an ID.
+fn word(number: u32) -> String {
+    number.to_string().bytes().map(|digit| char::from(digit - b'0' + b'k')).collect()
+}
+
+#[test]
+fn names_beyond_the_limit_are_counted_and_the_limit_is_named() {
+    let outcome = run(|| {
+        let _chart =
+            Options::default().exact_counts().exit_timeout(Duration::MAX).chart("flow.dot");
+        for number in (0..20_000).flat_map(|number| [number; 2]) {
+            info_span!("job", otel.name = word(number)).in_scope(|| drop(info_span!("step")));
+        }
+    });
+
+    let dot = outcome.read("flow.dot");
+    assert!(dot.contains(" of 40,000 calls"), "{dot}");
+    assert!(outcome.stderr.contains("limit of 10,000 names"), "{}", outcome.stderr);
+}
+
+#[test]
+fn the_limit_on_the_depth_is_named() {
+    fn descend(depth: u32) {
+        if depth < 600 {
+            info_span!("level", otel.name = word(depth)).in_scope(|| descend(depth + 1));
+        }
+    }
+
+    let outcome = run(|| {
+        let _chart = chart("flow.dot");
+        descend(0);
+    });
+    assert!(outcome.stderr.contains("limit of 500 levels"), "{}", outcome.stderr);
 }

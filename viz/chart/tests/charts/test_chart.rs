@@ -80,3 +80,32 @@ fn it_has_a_span_that_another_thread_reaches_first() {
     );
     assert!(text.contains("digraph \"knead\""), "{text}");
 }
+
+/// Version 0.1.4 wrote that file. It has one node for all routes, no mark on the open call, and "1 cancelled".
+#[tokio::test]
+async fn a_file_of_an_earlier_release_still_matches() {
+    // That variable would replace it.
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    let chart = TestChart::start();
+    for (route, is_stuck) in [("/cart", false), ("/pay", true)] {
+        let request = async {
+            let mail = async move {
+                if is_stuck {
+                    std::future::pending().await
+                }
+            };
+            let task = tokio::spawn(mail.instrument(info_span!("mail")));
+            yield_now().await;
+            task.abort();
+            let _ = task.await;
+        };
+        request.instrument(info_span!("request", method = "GET", http.route = route)).await;
+    }
+
+    tokio::spawn(std::future::pending::<()>().instrument(info_span!("watch")));
+    yield_now().await;
+    chart.assert_matches("tests/charts/released.svg");
+}

@@ -186,7 +186,7 @@ impl Writer<'_> {
         match polls().filter(|polls| polls.is_cancelled).count() {
             0 => {}
             all if all == node.spans.len() => suffix += " [cancelled]",
-            some => suffix += &format!(" [{some} cancelled]"),
+            some => suffix += &format!(" [at least {some} cancelled]"),
         }
 
         match node.failed {

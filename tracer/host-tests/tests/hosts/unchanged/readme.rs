@@ -77,7 +77,7 @@ fn each_line_of_the_readme_formats_and_evaluates_what_the_host_does_alone() {
 #[test]
 #[cfg(target_os = "linux")]
 fn our_threads_take_no_signal_and_leave_the_mask_of_the_host() {
-    let Some(_) = child() else { return assert_eq!(run("chart", 0).observations, ["threads 2"]) };
+    let Some(_) = child() else { return assert_eq!(run("chart", 0).observations, ["threads 1"]) };
 
     let own_mask = || {
         let status = std::fs::read_to_string("/proc/thread-self/status").unwrap();
@@ -87,10 +87,6 @@ fn our_threads_take_no_signal_and_leave_the_mask_of_the_host() {
     let _chart = raftlens_chart::chart(path());
     assert_eq!(own_mask(), before);
 
-    // A thread names itself once it runs.
-    while masks_of_our_threads().len() < 2 {
-        std::thread::yield_now();
-    }
     let masks = masks_of_our_threads();
     assert!(masks.iter().all(|mask| mask & 1 << (libc::SIGTERM - 1) != 0), "{masks:x?}");
     observe("threads", masks.len());

@@ -1,89 +1,113 @@
-//! Keeps the finished spans of a chart from piling up, so that its counts are exact in bounded memory.
+//! Measures the finished traces that wait for the thread of a chart. `admission.rs` keeps them few.
 //!
-//! A program can end spans faster than one thread adds them up. The thread that finds the backlog long then
-//! does that work itself, like the mutator assist of Go's garbage collector. If another thread is at it, this
-//! one waits for that batch, which is only computation. It gives up after a timeout, and spans may then be lost.
+//! The backlog has two limits. Its blocks are memory. Its cells are work, which the end of the program waits for.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
-use crate::fork::try_lock;
-use crate::recorder::Shared;
+use crate::recorder::callsites::ByCallsite;
 
-/// The number of cells from which the backlog of a large pool is long. A span has one or two, so that a batch takes some
-/// milliseconds.
-const LONG_CELLS: u64 = 4_096;
-/// The cells that a trace counts for beyond its own, so that a backlog of single spans has at most 2 MB.
-const CELLS_PER_TRACE: u64 = 2;
-/// The collector thread hurries from 1/N of a long backlog.
-const BUSY_DIVISOR: u64 = 8;
-/// The longest wait for a batch: several times what it takes in a debug build.
-const TIMEOUT: Duration = Duration::from_secs(1);
-const RETRY_INTERVAL: Duration = Duration::from_micros(250);
+/// The limit on its blocks: 16 MiB, half of what a chart may add to a program at full load.
+const MAX_BLOCKS: u64 = 8_192;
+/// The limit on its cells is the work of this time, a small part of the wait at exit.
+const MAX_WORK: Duration = Duration::from_secs(1);
+/// The least limit on its cells, which an unoptimized build adds up in about that time. A span has one or two.
+const MIN_CELL_LIMIT: u64 = 32_768;
+/// The number of cells from which a batch shows the speed of the thread: two windows of the running tree.
+const MIN_TIMED_CELLS: u64 = 4_096;
+/// The cells that a trace counts for beyond its own.
+pub(crate) const CELLS_PER_TRACE: u64 = 2;
+/// Each callsite may have 1/N of the blocks, however many the others have.
+const ALLOWANCE_DIVISOR: u64 = 128;
 
-/// The size of the finished traces that wait for the collector.
-#[derive(Default)]
+/// The size of one finished trace.
+#[derive(Clone, Copy)]
+pub(crate) struct Size {
+    /// The callsite of its root span.
+    pub(crate) callsite: u32,
+    pub(crate) blocks: u64,
+    pub(crate) cells: u64,
+}
+
+/// The size of all finished traces that wait.
 pub(crate) struct Backlog {
+    blocks: AtomicU64,
     cells: AtomicU64,
-    /// The number of cells from which it is long.
-    limit: u64,
-    /// Whether a wait has timed out, and the collector has not run since.
-    is_stuck: AtomicBool,
-    /// The number of threads that wait for the collector to take a snapshot.
-    snapshots: AtomicU64,
+    blocks_by_callsite: ByCallsite<AtomicU64>,
+    peak_blocks: AtomicU64,
+    block_limit: u64,
+    cell_limit: AtomicU64,
 }
 
 impl Backlog {
-    /// Returns that of a pool. A block counts for five cells or more, so two batches take less than half of it.
-    pub(crate) fn new(blocks: usize) -> Backlog {
-        Backlog { limit: LONG_CELLS.min(blocks as u64), ..Backlog::default() }
+    /// Returns that of a pool, of which it leaves at least half to open spans.
+    pub(crate) fn new(pool_blocks: usize) -> Backlog {
+        Backlog {
+            blocks: AtomicU64::new(0),
+            cells: AtomicU64::new(0),
+            blocks_by_callsite: ByCallsite::new(AtomicU64::default),
+            peak_blocks: AtomicU64::new(0),
+            block_limit: MAX_BLOCKS.min(pool_blocks as u64 / 2),
+            cell_limit: AtomicU64::new(MIN_CELL_LIMIT),
+        }
     }
 
-    /// Adds a trace, and returns whether the backlog is long.
-    pub(crate) fn add(&self, cells: usize) -> bool {
-        self.cells.fetch_add(cells as u64 + CELLS_PER_TRACE, Ordering::Relaxed) >= self.limit
+    pub(crate) fn add(&self, size: Size) {
+        self.cells.fetch_add(size.cells, Ordering::Relaxed);
+        self.blocks_by_callsite.at(size.callsite).fetch_add(size.blocks, Ordering::Relaxed);
+
+        // A new peak is rare, so the cache line usually stays shared.
+        let blocks = self.blocks.fetch_add(size.blocks, Ordering::Relaxed) + size.blocks;
+        if blocks > self.peak_blocks() {
+            self.peak_blocks.fetch_max(blocks, Ordering::Relaxed);
+        }
     }
 
+    pub(crate) fn remove(&self, size: Size) {
+        subtract(&self.cells, size.cells);
+        subtract(&self.blocks, size.blocks);
+        subtract(self.blocks_by_callsite.at(size.callsite), size.blocks);
+    }
+
+    /// Forgets all traces, as a forked child must.
     pub(crate) fn clear(&self) {
-        self.cells.store(0, Ordering::Relaxed);
-        self.is_stuck.store(false, Ordering::Relaxed);
+        for count in self.blocks_by_callsite.all().iter().chain([&self.blocks, &self.cells]) {
+            count.store(0, Ordering::Relaxed);
+        }
     }
 
-    /// Whether it would soon be long at the usual interval of the collector thread.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.cells.load(Ordering::Relaxed) >= self.limit / BUSY_DIVISOR
+    /// Sets the limit on its cells by the time that a batch of them took.
+    pub(crate) fn note_batch(&self, cells: u64, time: Duration) {
+        if cells >= MIN_TIMED_CELLS {
+            let limit = (cells as f64 * MAX_WORK.div_duration_f64(time)) as u64;
+            self.cell_limit.store(limit.max(MIN_CELL_LIMIT), Ordering::Relaxed);
+        }
     }
 
-    /// Runs a wait for the collector's lock, which assisting threads leave to it. They would starve it otherwise.
-    pub(super) fn while_preferred<T>(&self, wait: impl FnOnce() -> T) -> T {
-        self.snapshots.fetch_add(1, Ordering::Relaxed);
-        let result = wait();
-        self.snapshots.fetch_sub(1, Ordering::Relaxed);
-        result
+    /// Returns its size as a share of the nearer limit.
+    pub(crate) fn fill(&self) -> f64 {
+        let blocks = self.blocks.load(Ordering::Relaxed) as f64 / self.block_limit as f64;
+        blocks.max(self.cells() as f64 / self.cell_limit.load(Ordering::Relaxed) as f64)
     }
 
-    fn needs_help(&self) -> bool {
-        self.cells.load(Ordering::Relaxed) >= self.limit && !self.is_stuck.load(Ordering::Relaxed)
+    /// Returns the blocks of a callsite as a share of its allowance.
+    pub(crate) fn fill_of(&self, callsite: u32) -> f64 {
+        let blocks = self.blocks_by_callsite.at(callsite).load(Ordering::Relaxed);
+        blocks as f64 / self.block_limit.div_ceil(ALLOWANCE_DIVISOR) as f64
+    }
+
+    pub(crate) fn cells(&self) -> u64 {
+        self.cells.load(Ordering::Relaxed)
+    }
+
+    /// Returns the most blocks that it has had at once.
+    pub(crate) fn peak_blocks(&self) -> u64 {
+        self.peak_blocks.load(Ordering::Relaxed)
     }
 }
 
-impl Shared {
-    /// Runs the collector on a thread of the program, unless another thread takes the backlog first.
-    #[cold]
-    pub(in crate::recorder) fn assist(&self) {
-        let (backlog, start) = (&self.recording.backlog, Instant::now());
-        let collector = self.collector.get(|| self.empty_collector.clone());
-
-        while backlog.needs_help() {
-            if backlog.snapshots.load(Ordering::Relaxed) == 0
-                && let Some(mut collector) = try_lock(collector)
-            {
-                return collector.poll(&self.recording, false);
-            }
-            if start.elapsed() > TIMEOUT {
-                return backlog.is_stuck.store(true, Ordering::Relaxed);
-            }
-            std::thread::sleep(RETRY_INTERVAL);
-        }
-    }
+/// Saturates, since another thread of a forked child may end a trace while the backlog is cleared.
+fn subtract(count: &AtomicU64, amount: u64) {
+    let rest = |count: u64| Some(count.saturating_sub(amount));
+    let _ = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, rest);
 }

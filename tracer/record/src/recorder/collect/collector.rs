@@ -8,11 +8,10 @@
 
 use std::time::{Duration, Instant};
 
-use raftlens_model::open_spans::OPEN;
 use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
 
 use crate::recorder::collect::attributes::set;
-use crate::recorder::collect::decode::Decoder;
+use crate::recorder::collect::decode::{Decoder, is_open};
 use crate::recorder::collect::span_sink::{SpanSink, deliver};
 use crate::recorder::memory::copy::{copy_finished, copy_open, open_root};
 use crate::recorder::memory::thread;
@@ -32,6 +31,8 @@ const MAX_SHARED_LINKS: usize = 16;
 
 /// Maximum number of batches that wait for a blocked sink. Only dumps on panic add any meanwhile.
 const MAX_UNDELIVERED: usize = 64;
+/// The number of spans from which those of a chart go to the store at once: about 1 MB.
+const CHART_BATCH_SPANS: usize = 2_048;
 /// The time after which a rule that has matched no span is reported, unless a dump comes first.
 const UNMATCHED_RULE_DELAY: Duration = Duration::from_secs(60);
 
@@ -128,8 +129,8 @@ impl Collector {
 
         let mut roots = Vec::new();
         let mut traces = self.collect(recording, &mut roots);
-        recording.kept_ids.extend(&ids_to_share(&traces));
         if self.span_sink.is_none() {
+            recording.kept_ids.extend(&ids_to_share(&traces));
             recording.keep_parked_fragments();
             traces.extend(self.collect(recording, &mut roots));
         }
@@ -184,11 +185,11 @@ impl Collector {
 
     /// Decodes the finished traces that are to be kept, and frees their blocks. Adds their roots to `addresses`.
     fn collect(&mut self, recording: &Recording, addresses: &mut Vec<u64>) -> Vec<KeptTrace> {
-        recording.backlog.clear();
         let list = thread::with(thread::Thread::number);
         let mut decoder = Decoder::new(recording);
+        let (start, mut cells) = (Instant::now(), 0);
 
-        let mut traces = Vec::new();
+        let (mut traces, mut span_count) = (Vec::new(), 0);
         for root in recording.kept.take_all(&recording.pool) {
             let copied = copy_finished(&recording.pool, root);
             let mut spans = decoder.spans(&copied);
@@ -198,19 +199,34 @@ impl Collector {
                 spans.extend(decoder.spans(&copied));
                 addresses.push(copied.root.0);
             }
+
+            if self.span_sink.is_some() {
+                cells += recording.leave_backlog(root);
+            }
             recording.pool.recycle(root, list);
 
+            // The store gets the copy, which has no spare capacity.
             let is_stored = self.storing != Storing::Never || self.has_sinks;
             if let Some(sink) = &mut self.span_sink {
-                let own = if is_stored { spans.clone() } else { std::mem::take(&mut spans) };
+                let copy = if is_stored { spans.clone() } else { Vec::new() };
+                let own = std::mem::replace(&mut spans, copy);
                 deliver(&mut **sink, own, recording, &self.resource);
             }
             if !is_stored {
                 recording.counters.evicted.add();
             } else if !spans.is_empty() {
+                span_count += spans.len();
                 traces.push(kept(Decoder::reasons(&copied), spans));
             }
+
+            // Decoded, the backlog of a chart would take several times its memory.
+            if self.span_sink.is_some() && span_count >= CHART_BATCH_SPANS {
+                self.keep(recording, std::mem::take(&mut traces));
+                span_count = 0;
+            }
         }
+
+        recording.backlog.note_batch(cells, start.elapsed());
         traces
     }
 
@@ -263,23 +279,13 @@ fn ids_to_share(traces: &[KeptTrace]) -> Vec<TraceId> {
 /// Takes a snapshot of an unfinished trace.
 fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
     let copied = copy_open(&recording.pool, root_block)?;
-    let mut spans = Decoder::new(recording).spans(&copied);
+    let mut spans = Decoder::new(recording).spans_until_now(&copied);
     let waits_in = innermost_open(&spans).map(|span| Value::Str(span.name.clone()));
-    let now_ns = recording.timer.scale().unix_ns(recording.timer.clock.now());
-    for span in &mut spans {
-        if is_open(span) {
-            span.end_ns = span.end_ns.max(now_ns);
-        }
-    }
     let root = spans.first_mut()?;
     if let Some(waits_in) = waits_in {
         set(&mut root.attributes, "raftlens.waits_in".into(), waits_in);
     }
     Some(kept(Reasons::only(Reason::Open), spans))
-}
-
-fn is_open(span: &Span) -> bool {
-    span.attribute(OPEN) == Some(&Value::Bool(true))
 }
 
 /// Returns the most recently started open span, which shows where the trace is waiting.
@@ -290,6 +296,7 @@ fn innermost_open(spans: &[Span]) -> Option<&Span> {
 fn kept(reasons: Reasons, mut spans: Vec<Span>) -> KeptTrace {
     if let Some(root) = spans.first_mut() {
         let text = Value::Str(reasons.to_string().into());
+        root.attributes.reserve_exact(1);
         set(&mut root.attributes, "raftlens.kept".into(), text);
     }
     KeptTrace { reasons, spans }

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _};
 
+use crate::recorder::admission::Admission;
 use crate::recorder::callsites::{self, Callsite};
 use crate::recorder::collect::attributes::{
     FieldTarget, apply_special_fields, mark_failed, name_event, set,
 };
 use crate::recorder::collect::polls::{self, Polls};
+use crate::recorder::collect::routes::set_route;
 use crate::recorder::contexts::ADOPTED_ID;
 use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{
@@ -29,9 +31,9 @@ use crate::recorder::rules::reasons::Reasons;
 use crate::recorder::timer::Scale;
 use crate::source_path::relative_to_crate;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
-use raftlens_model::open_spans::OPEN;
+use raftlens_model::open_spans::{OPEN, UNPROVEN_CANCELLATION};
 use raftlens_model::sorting::Order as _;
-use raftlens_model::view::recorded::DROPPED_ENTRIES;
+use raftlens_model::view::recorded::{DROPPED_ENTRIES, SAMPLED};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
 /// The attributes of a span without fields: its file and line, and its busy and idle times.
@@ -44,6 +46,8 @@ pub(crate) struct Decoder {
     /// The current time in ticks, used as the end of open spans.
     now_ticks: u64,
     drops_seen: Arc<DropsSeen>,
+    /// The decisions of a chart, if the spans are for one.
+    admission: Option<Arc<Admission>>,
     names: NameInterner,
 }
 
@@ -60,16 +64,28 @@ impl NameInterner {
 
 impl Decoder {
     pub(in crate::recorder) fn new(recording: &Recording) -> Self {
+        let admission = &recording.admission;
         Decoder {
             mixer: recording.mixer(),
-            now_ticks: recording.timer.clock.now(),
+            now_ticks: admission.stopped_at().unwrap_or_else(|| recording.timer.clock.now()),
             scale: recording.timer.scale(),
             drops_seen: Arc::clone(&recording.drops_seen),
+            admission: recording.rules.is_for_chart.then(|| Arc::clone(admission)),
             names: NameInterner::default(),
         }
     }
 
-    /// Returns the spans of a trace, root first.
+    /// Returns the spans of an unfinished trace. The open ones end now.
+    pub(crate) fn spans_until_now(&mut self, copied: &TraceCopy) -> Vec<Span> {
+        let mut spans = self.spans(copied);
+        let now_ns = self.scale.unix_ns(self.now_ticks);
+        for span in spans.iter_mut().filter(|span| is_open(span)) {
+            span.end_ns = span.end_ns.max(now_ns);
+        }
+        spans
+    }
+
+    /// Returns the spans of a trace, root first. An open one ends at its latest exit.
     pub(crate) fn spans(&mut self, copied: &TraceCopy) -> Vec<Span> {
         let trace_id = self.trace_id(copied);
         let mut spans: Vec<Span> = Vec::new();
@@ -117,6 +133,9 @@ impl Decoder {
         }
         polls::apply(&mut spans, &polls, &mut |key| self.names.get(key));
         use_adopted_ids(&mut spans);
+        if self.admission.is_some() {
+            spans.iter_mut().for_each(set_route);
+        }
         for (index, marks) in marks {
             let stages = self.stages(&spans[index], &marks);
             spans.extend(stages);
@@ -191,7 +210,25 @@ impl Decoder {
 
         apply_special_fields(&mut span);
         polls::apply_failure(&mut span, words);
-        (span, Polls::new(words, self.scale, is_open, self.drops_seen.has(span_state.callsite())))
+        let shows_drops = self.drops_seen.has(span_state.callsite());
+        self.add_facts_for_chart(&mut span, words, shows_drops);
+        (span, Polls::new(words, self.scale, is_open, shows_drops))
+    }
+
+    /// Says whether a span is one of a sample, and whether later calls may prove that it was cancelled.
+    fn add_facts_for_chart(&mut self, span: &mut Span, words: &[u64], shows_drops: bool) {
+        let Some(admission) = &self.admission else { return };
+        let span_state = SpanState(words[SPAN_STATE]);
+        let callsite = span_state.callsite();
+
+        let is_subtree = span_state.is_root() && span.parent_span_id.is_some();
+        if is_subtree && admission.has_dropped(callsite) {
+            set(&mut span.attributes, self.names.get(SAMPLED), Value::Bool(true));
+        }
+        if !shows_drops && PollState(words[POLL_STATE]).has(PollState::CANCELLED) {
+            let key = self.names.get(UNPROVEN_CANCELLATION);
+            set(&mut span.attributes, key, Value::Int(callsite.into()));
+        }
     }
 
     fn fields(&mut self, callsite: Option<Callsite>, words: &[u64], into: &mut FieldTarget<'_>) {
@@ -280,6 +317,11 @@ impl Decoder {
         });
         stages.collect()
     }
+}
+
+/// Whether a span had not ended when it was copied.
+pub(crate) fn is_open(span: &Span) -> bool {
+    span.attribute(OPEN) == Some(&Value::Bool(true))
 }
 
 /// Replaces the recorder's ids by those adopted from another tracer.

@@ -78,8 +78,6 @@ impl std::error::Error for DumpError {
 
 /// Timeout for a panicking thread to get the collector's lock, which it may hold itself.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
-/// The same for a chart, whose program may exit in a signal handler. A batch on a starved machine takes less.
-pub(super) const CHART_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_micros(500);
 /// Minimum interval between dumps on panic. A server catches the panics of its handlers, and a full
 /// dump takes tens of milliseconds.
@@ -128,12 +126,6 @@ impl FlightRecorder {
         let written = to.write(&traces);
         self.0.deliver(false);
         written
-    }
-
-    /// Returns what a dump would have, or `None` if the collector is stuck.
-    #[doc(hidden)]
-    pub fn snapshot(&self) -> Option<TraceSet> {
-        self.0.snapshot_within(CHART_LOCK_TIMEOUT)
     }
 
     /// Writes a dump when a thread panics, after running the previous panic hook. The hook runs no
@@ -197,22 +189,15 @@ impl Shared {
 
     /// Takes a [`snapshot`], or returns `None` if waiting for the collector times out.
     fn snapshot_within(&self, timeout: Duration) -> Option<TraceSet> {
-        Some(snapshot(self.collector_within(timeout)?, &self.recording))
-    }
-
-    /// Locks the collector, unless that times out.
-    pub(super) fn collector_within(&self, timeout: Duration) -> Option<MutexGuard<'_, Collector>> {
         let (start, collector) =
             (Instant::now(), self.collector.get(|| self.empty_collector.clone()));
-        self.recording.backlog.while_preferred(|| {
-            while start.elapsed() <= timeout {
-                if let Some(collector) = try_lock(collector) {
-                    return Some(collector);
-                }
-                std::thread::sleep(LOCK_RETRY_INTERVAL);
+        while start.elapsed() <= timeout {
+            if let Some(collector) = try_lock(collector) {
+                return Some(snapshot(collector, &self.recording));
             }
-            None
-        })
+            std::thread::sleep(LOCK_RETRY_INTERVAL);
+        }
+        None
     }
 
     /// Writes the dumps that signals and rate-limited panics have requested.

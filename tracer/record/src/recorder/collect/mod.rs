@@ -2,10 +2,13 @@
 
 pub(crate) mod attributes;
 pub(crate) mod backlog;
+mod chart_thread;
 pub(crate) mod collector;
 pub(crate) mod decode;
 pub(crate) mod dump;
 mod polls;
+mod routes;
+pub(crate) mod saved_spans;
 pub(crate) mod sinks;
 pub(crate) mod span_sink;
 pub(crate) mod thread;

@@ -2,26 +2,25 @@
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
-use raftlens_model::open_spans::{OpenSpans, SpanIds, SpanState};
-use raftlens_model::view::recorded::Dropped;
+use raftlens_model::open_spans::{OpenSpans, SpanIds, SpanState, Unrecorded};
 use raftlens_model::{Resource, Span, SpanId};
 
 use crate::recorder::FlightRecorder;
-use crate::recorder::collect::collector::Storing;
+use crate::recorder::admission::Overload;
 use crate::recorder::collect::decode::Decoder;
-use crate::recorder::collect::dump::CHART_LOCK_TIMEOUT;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{
     CELL_WORDS, CELLS, FIRST_CELL, HEAD_REMOTE_PARENT, HEAD_ROOT,
 };
-use crate::recorder::memory::copy::{TraceCopy, copy_open, open_root};
+use crate::recorder::memory::copy::{TraceCopy, copy_open, copy_queued, open_root};
 use crate::recorder::memory::entry::{Kind, LINK_SPAN, Tag};
+use crate::recorder::polls::DropsSeen;
 use crate::recorder::recording::Recording;
 use crate::warn::warn;
 
-/// Adds up all spans of a recorder. It runs under the collector's lock, possibly on a thread of the program, and
-/// so must only compute.
+/// Adds up all spans of a recorder. It runs under the collector's lock, and so must only compute.
 pub trait SpanSink: Any + Send + Sync {
     /// Receives the spans of one finished trace or fragment.
     fn add(&mut self, spans: Vec<Span>, recorder: &dyn OpenSpans);
@@ -73,7 +72,9 @@ impl OpenSpans for LivePool<'_> {
             return SpanState::Foreign;
         };
 
-        let copied = copy_open(pool, SpanRef(block.get(HEAD_ROOT)).block());
+        // A finished trace may wait behind thousands of its own fragments.
+        let root = SpanRef(block.get(HEAD_ROOT));
+        let copied = copy_open(pool, root.block()).or_else(|| copy_queued(pool, root));
         let spans = copied.map(|copied| Decoder::new(self.recording).spans(&copied));
         match spans.filter(|spans| spans.iter().any(|span| span.span_id == id)) {
             Some(spans) => SpanState::Open(spans),
@@ -106,6 +107,10 @@ impl OpenSpans for LivePool<'_> {
         }
         ids
     }
+
+    fn proves_cancellations(&self, callsite: u32) -> bool {
+        self.recording.drops_seen.has(callsite)
+    }
 }
 
 /// The state of a recorder at one moment, for one picture.
@@ -114,17 +119,22 @@ pub struct SinkSnapshot {
     /// A copy of the sink, with all spans that had finished.
     pub sink: Box<dyn SpanSink>,
     /// The spans of each other trace or fragment, after those of its parent. An open span ends at that moment.
-    pub open: Box<dyn Iterator<Item = Vec<Span>>>,
+    pub open: Box<dyn Iterator<Item = Vec<Span>> + Send>,
     /// The recorder, which the sink may query while it gets those.
-    pub recorder: Box<dyn OpenSpans>,
-    /// The traces that the sink has missed.
-    pub lost: Dropped,
+    pub recorder: Box<dyn OpenSpans + Send>,
+    /// The spans that the sink has missed.
+    pub unrecorded: Unrecorded,
+    /// Whether any were dropped because the sink was too slow.
+    pub was_overloaded: bool,
+    /// Whether any were dropped because too many were open.
+    pub was_full: bool,
 }
 
 /// The answers of a recorder whose open spans are all on their way.
 struct StoppedPool {
     resource: Resource,
     referenced: SpanIds,
+    drops_seen: Arc<DropsSeen>,
 }
 
 impl OpenSpans for StoppedPool {
@@ -139,43 +149,53 @@ impl OpenSpans for StoppedPool {
     fn referenced(&self) -> SpanIds {
         self.referenced.clone()
     }
+
+    fn proves_cancellations(&self, callsite: u32) -> bool {
+        self.drops_seen.has(callsite)
+    }
 }
 
 #[doc(hidden)]
 impl FlightRecorder {
-    /// Copies the sink of a chart and the open traces. Returns `None` without a sink, or if the collector is stuck.
+    /// Copies the sink of a chart and the open traces. Returns `None` without a sink.
     pub fn sink_snapshot(&self) -> Option<SinkSnapshot> {
         let recording = &self.0.recording;
-        let mut collector = self.0.collector_within(CHART_LOCK_TIMEOUT)?;
+        let mut collector = self.0.collector();
 
         // A trace that finishes between the two steps is then in both, and not in neither.
         let mut copies = open_copies(recording);
         let mut decoder = Decoder::new(recording);
+        let Recording { counters, admission, .. } = recording;
+        let unrecorded = Unrecorded {
+            requests: counters.traces_without_room.get(),
+            subtrees: counters.spans_without_room.get() + counters.spans_in_full_traces.get(),
+            spans: counters.unrecorded(),
+        };
         let delivered = collector.poll_roots(recording, false);
         copies.retain(|copied| delivered.binary_search(&copied.root.0).is_err());
 
+        // The chart of a test has no times, and its stored files have the order of the last polls.
+        let has_times = admission.overload != Overload::Collect;
+        let open = copies.into_iter().map(move |copied| {
+            if has_times { decoder.spans_until_now(&copied) } else { decoder.spans(&copied) }
+        });
+
         let resource = collector.resource.clone();
         let referenced = LivePool { recording, resource: &resource }.referenced();
-        let lost = recording.counters.traces_without_room.get()
-            + recording.counters.kept_without_room.get();
+        let drops_seen = Arc::clone(&recording.drops_seen);
         Some(SinkSnapshot {
             sink: collector.span_sink.clone()?,
-            open: Box::new(copies.into_iter().map(move |copied| decoder.spans(&copied))),
-            recorder: Box::new(StoppedPool { resource, referenced }),
-            lost: Dropped { entries: 0, traces: u32::try_from(lost).unwrap_or(u32::MAX) },
+            open: Box::new(open),
+            recorder: Box::new(StoppedPool { resource, referenced, drops_seen }),
+            unrecorded,
+            was_overloaded: admission.has_dropped_any(),
+            was_full: counters.refusals_of_pool.get() > 0,
         })
-    }
-
-    /// Lets the recorder of a chart also keep its spans, up to a number of bytes.
-    pub fn keep_spans(&self, bytes: usize) {
-        let mut collector = self.0.collector();
-        collector.store.set_max_bytes(bytes);
-        collector.storing = Storing::Always;
     }
 }
 
 /// Copies the open traces in the order of their start.
-fn open_copies(recording: &Recording) -> Vec<TraceCopy> {
+pub(super) fn open_copies(recording: &Recording) -> Vec<TraceCopy> {
     let pool = &recording.pool;
     let mut roots =
         Vec::from_iter((0..pool.issued() as u32).filter_map(|number| open_root(pool, number)));

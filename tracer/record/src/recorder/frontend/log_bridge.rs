@@ -99,14 +99,16 @@ impl FlightRecorder {
     /// # Errors
     /// If a global subscriber is already installed.
     pub fn install_alone(&self) -> Result<Dispatch, SetGlobalDefaultError> {
-        let subscriber = if log_records::tracing_logs() && self.0.recording.pool.len() <= MAX_BLOCKS
-        {
+        let had_log_records = log_records::tracing_logs();
+        let subscriber = if had_log_records && self.0.recording.pool.len() <= MAX_BLOCKS {
             let find = |_: &Dispatch, id: &Id| Handle::of(id).address();
             Dispatch::new(LogBridge { lookup: Lookup::new(self.clone(), find, |_, _| None, find) })
         } else {
             Dispatch::new(self.clone())
         };
         set_global_default(subscriber.clone())?;
+
+        self.0.log_watch.start(had_log_records && !log_records::tracing_logs());
         Ok(subscriber)
     }
 }
@@ -173,6 +175,7 @@ impl Subscriber for LogBridge {
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
+        self.recorder().0.log_watch.note_level_query();
         Some(LevelFilter::TRACE)
     }
 

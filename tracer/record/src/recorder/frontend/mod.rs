@@ -5,6 +5,7 @@ pub(crate) mod layer;
 pub(crate) mod listener;
 pub(crate) mod log_bridge;
 pub(crate) mod log_level;
+pub(crate) mod log_loss;
 pub(crate) mod log_records;
 pub(crate) mod lookup;
 pub(crate) mod setup;

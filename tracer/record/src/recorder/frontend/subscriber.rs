@@ -5,6 +5,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
 use tracing::{Event, Level, Metadata, Subscriber};
+use tracing_core::callsite::DefaultCallsite;
 use tracing_core::span::Current;
 
 use crate::recorder::FlightRecorder;
@@ -13,6 +14,17 @@ use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread::{self, Thread};
 use crate::recorder::polls;
 use crate::recorder::recording::{Parent, Recording};
+
+/// The callsite of `Span::current()` within a span that a chart has dropped.
+static DROPPED_CALLSITE: DefaultCallsite = DefaultCallsite::new(&DROPPED_SPAN);
+static DROPPED_SPAN: Metadata<'static> = tracing_core::metadata! {
+    name: "raftlens.dropped",
+    target: module_path!(),
+    level: Level::INFO,
+    fields: &[],
+    callsite: &DROPPED_CALLSITE,
+    kind: tracing_core::metadata::Kind::SPAN,
+};
 
 impl Recording {
     /// Returns the explicit or contextual parent of a new span.
@@ -74,6 +86,7 @@ impl Subscriber for FlightRecorder {
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
+        self.0.log_watch.note_level_query();
         Some(self.level())
     }
 
@@ -119,6 +132,13 @@ impl Subscriber for FlightRecorder {
     }
 
     fn current_span(&self) -> Current {
+        // A task that a dropped request spawns with `in_current_span` must be dropped too.
+        let recording = &self.0.recording;
+        if recording.rules.is_for_chart
+            && thread::with(|thread| recording.current(thread)) == Some(SpanRef::NOTHING)
+        {
+            return Current::new(SpanRef::NOTHING.id(), &DROPPED_SPAN);
+        }
         self.0.current_span()
     }
 }

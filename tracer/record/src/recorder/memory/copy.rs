@@ -53,6 +53,26 @@ pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<TraceCopy> {
     (after.is_open() && after.generation() == before.generation()).then_some(copied)
 }
 
+/// Copies a finished trace that waits for the collector, which the caller is. Returns `None` if it does not.
+#[cfg(not(loom))]
+pub(crate) fn copy_queued(pool: &Pool, root: SpanRef) -> Option<TraceCopy> {
+    use crate::recorder::memory::address::GENERATION_MASK;
+
+    // Closing the block has advanced its generation. The collector clears the size of a trace that it takes.
+    let block = pool.blocks().get(root.block() as usize)?;
+    let before = block.state();
+    let used = block.get(HEAD_USED) as usize;
+    let is_next_generation = before.generation() == (root.generation() + 1) & GENERATION_MASK;
+    if before.is_open() || !is_next_generation || used == 0 {
+        return None;
+    }
+
+    let copied = copy(pool, root, used);
+    fence(Ordering::Acquire);
+    let after = block.state();
+    (!after.is_open() && after.generation() == before.generation()).then_some(copied)
+}
+
 /// Returns the root span of the open trace that begins in this block, and its start time in ticks.
 ///
 /// A block opens before its root span is written. Until the span's tag is published, the start time is

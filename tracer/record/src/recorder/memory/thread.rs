@@ -11,6 +11,8 @@ use crate::recorder::memory::scratch::Scratch;
 
 /// The depth of the inline span stack. Deeper entries spill to the heap.
 const INLINE_DEPTH: usize = 64;
+/// The number of innermost entries in which a span is looked for. Searching all would make deep recursion quadratic.
+const SEARCH_DEPTH: usize = 2 * INLINE_DEPTH;
 /// The number of concurrent threads with an exclusive number. All others share one.
 pub(crate) const EXCLUSIVE_NUMBERS: usize = 64;
 /// The number shared by threads without an exclusive one.
@@ -180,10 +182,16 @@ impl Thread {
 
     #[inline(never)]
     fn enter_slow(&self, recorder: u32, span: SpanRef, depth: usize) -> bool {
-        let is_reentered =
-            self.spans[..depth.min(INLINE_DEPTH)].iter().any(|entered| entered.get() == span)
-                || depth > INLINE_DEPTH;
-        let is_reentered = is_reentered && (0..depth).any(|depth| self.is(depth, recorder, span));
+        // All dropped spans have one address, and each of them must become current.
+        let is_fresh = self.fresh.get() == span && self.fresh_recorder.get() == recorder;
+        let may_be_entered = !is_fresh
+            && !span.is_nothing()
+            && (depth > INLINE_DEPTH || self.spans[..depth].iter().any(|it| it.get() == span));
+        let is_reentered = may_be_entered && self.has_entered(recorder, span);
+        if is_fresh {
+            self.fresh.set(SpanRef::NOTHING);
+        }
+
         let owner = Owner(recorder | if is_reentered { Owner::REENTERED } else { 0 });
         self.put(depth, Entered { span, owner, poll: Poll::NONE });
         self.depth.set(depth as u32 + 1);
@@ -207,9 +215,9 @@ impl Thread {
         }
     }
 
-    /// Whether a span is anywhere on the stack.
+    /// Whether a span is among the innermost entries.
     pub(crate) fn has_entered(&self, recorder: u32, span: SpanRef) -> bool {
-        (0..self.depth()).rev().any(|depth| self.is(depth, recorder, span))
+        (0..self.depth()).rev().take(SEARCH_DEPTH).any(|depth| self.is(depth, recorder, span))
     }
 
     /// Exits a span, and returns the poll that this ends; `None` if the thread has not entered it.

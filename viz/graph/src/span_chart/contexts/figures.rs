@@ -15,7 +15,14 @@ pub(crate) struct Figures {
     /// Those of the calls that came from the context itself or from below it, and not from its caller.
     pub(crate) recursive_calls: u64,
     pub(crate) failures: u64,
+    /// A lower bound: a future that is dropped directly after a poll looks like one that has completed.
     pub(crate) cancellations: u64,
+    /// The number of its spans that had not ended, and their longest time until then, in nanoseconds.
+    pub(crate) unfinished: u64,
+    pub(crate) longest_unfinished_ns: u64,
+    /// Whether the recorder has dropped some of its calls, and some of those of a callee.
+    pub(crate) is_sample: bool,
+    pub(crate) lacks_callees: bool,
     /// The time in which its async spans hold a thread outside their callees, and their longest poll, in
     /// nanoseconds.
     pub(crate) busy_ns: u128,
@@ -40,6 +47,10 @@ impl Figures {
         self.recursive_calls += other.recursive_calls;
         self.failures += other.failures;
         self.cancellations += other.cancellations;
+        self.unfinished += other.unfinished;
+        self.longest_unfinished_ns = self.longest_unfinished_ns.max(other.longest_unfinished_ns);
+        self.is_sample |= other.is_sample;
+        self.lacks_callees |= other.lacks_callees;
         self.busy_ns += other.busy_ns;
         self.longest_poll_ns = self.longest_poll_ns.max(other.longest_poll_ns);
         self.latency.merge(&other.latency);
@@ -74,18 +85,20 @@ impl Figures {
     /// overhead of a future, even if the system has preempted a few of them.
     pub(crate) fn is_busy(&self) -> bool {
         let mean_ns = self.busy_ns / u128::from(self.calls.max(1));
-        self.busy_ns * 2 > self.latency.sum_ns()
+        !self.lacks_callees
+            && self.busy_ns * 2 > self.latency.sum_ns()
             && mean_ns.min(self.longest_poll_ns.into()) > WAKE_UP_NS.into()
     }
 
     /// Keeps the counts, and gives it the weight of any other step.
     pub(super) fn forget_times(&mut self) {
-        let Figures { calls, recursive_calls, failures, cancellations, .. } = *self;
+        let Figures { calls, recursive_calls, failures, cancellations, unfinished, .. } = *self;
         *self = Figures {
             calls,
             recursive_calls,
             failures,
             cancellations,
+            unfinished,
             open_ns: 1,
             ..Figures::default()
         };
@@ -106,6 +119,11 @@ impl Figures {
     /// Returns the part of the open time that no callee covers, in nanoseconds. Spans that overlap each
     /// other share their time.
     pub(crate) fn self_ns(&self) -> u128 {
+        // The time of a dropped callee would look like its own.
+        if self.lacks_callees {
+            return 0;
+        }
+
         let share = self.self_times.sum_ns() as f64 / self.latency.sum_ns().max(1) as f64;
         (self.open_ns as f64 * share.min(1.0)) as u128
     }

@@ -9,6 +9,7 @@ mod data;
 mod drops;
 mod figures;
 mod forest;
+mod marks;
 mod operations;
 mod order;
 mod overlaps;
@@ -24,11 +25,13 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::open_spans::Unrecorded;
 use raftlens_model::view::recorded::Dropped;
 
 use super::names;
 use crate::graph::flow_graph::Omitted;
 use crate::graph::span_source::SpanSource;
+use crate::graph::units;
 use crate::input::from_trace::Scope;
 pub(crate) use data::{DataEdge, QueueId};
 pub(crate) use figures::{Arrivals, Figures, Merged};
@@ -126,8 +129,22 @@ pub struct ContextTree {
     pub(crate) left_out: Omitted,
     /// What the recorder had no room for.
     pub(crate) dropped: Dropped,
+    /// The same for a running program, which also knows how much it has recorded.
+    pub(crate) sample: Option<Sample>,
+    /// The number of spans that look cancelled, by context and callsite.
+    unproven_cancellations: BTreeMap<(ContextId, u32), u64>,
     /// Whether its chart must not depend on any duration.
     pub(crate) is_timeless: bool,
+    pub(crate) has_released_words: bool,
+}
+
+/// How much of a running program is in its tree.
+#[derive(Clone, Copy)]
+pub(crate) struct Sample {
+    /// The numbers of recorded root spans, and of all recorded spans.
+    pub(crate) requests: u64,
+    pub(crate) spans: u64,
+    pub(crate) unrecorded: Unrecorded,
 }
 
 /// The mode in which spans are added to a tree.
@@ -280,9 +297,24 @@ impl ContextTree {
             .count()
     }
 
-    /// Whether a root operation came after the tree was full.
-    pub(crate) fn has_further_roots(&self) -> bool {
-        (0..self.contexts.len()).any(|id| self.is_root(id) && self.operation(id).is_rest)
+    /// Returns the number of root spans whose operations came after the tree was full.
+    pub(crate) fn further_roots(&self) -> u64 {
+        let ids = (0..self.contexts.len()).filter(|id| self.is_root(*id));
+        let further = ids.filter(|id| self.operation(*id).is_rest);
+        further.map(|id| self.contexts[id].arrivals.count).sum()
+    }
+
+    /// Names the limit that the tree has reached, if any. Beyond it, spans are counted without their names.
+    pub fn reached_limit(&self) -> Option<String> {
+        let further = (0..self.contexts.len()).filter(|id| self.operation(*id).is_rest);
+        let depth = further.map(|id| self.contexts[id].depth).min()?;
+
+        let names = self.operations.max_count.filter(|max| self.operations.all.len() >= *max);
+        Some(match names {
+            Some(max) => format!("{} names", units::count(max as u64)),
+            None if depth >= MAX_DEPTH => format!("{MAX_DEPTH} levels of calls"),
+            None => format!("{} call paths", units::count(MAX_CONTEXTS as u64)),
+        })
     }
 
     /// Returns the time in which any span of a context is open, in nanoseconds, over all requests.

@@ -10,6 +10,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::{FILE, FUNCTION, LINE, OWNER, TITLE};
 use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::view::SpanView as _;
+use raftlens_model::view::recorded::ROUTE;
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, profile};
 
 use crate::graph::flow_graph::{EdgeKind, FlowNode};
@@ -33,7 +34,7 @@ pub(crate) struct Operation {
     pub(crate) module: String,
     /// The database system that it calls, such as `redis`.
     pub(crate) database: Option<String>,
-    /// The name of its spans, if a recipe names it by their attributes instead.
+    /// The name of its spans, if a recipe or its route names it instead.
     pub(crate) renamed_from: Option<String>,
     pub(crate) is_client: bool,
     pub(crate) is_wait: bool,
@@ -270,7 +271,7 @@ impl<'a> Namer<'a> {
             is_slice: profile::is_slice(span),
             may_be_poll: span.may_be_poll(),
             is_async_slice: span.attribute(profile::TASK).is_some(),
-            is_request: is_request(span),
+            is_request: is_request(span) || span.attribute(ROUTE).is_some(),
             is_run: span.name == profile::RUN,
             pattern: without_ids.map(|_| OperationName::new(name.as_str().into())),
             ..Operation::default()
@@ -319,12 +320,13 @@ impl<'a> Namer<'a> {
 
     fn key(&self, span: &'a Span) -> SpanKey<'a> {
         let mut place = Place { is_client: span.kind == SpanKind::Client, ..Place::default() };
-        let mut function = None;
+        let (mut function, mut route) = (None, None);
 
         // The second names are those of earlier semantic conventions.
         for attribute in &span.attributes {
             match &*attribute.key {
                 OWNER => place.owner = attribute.value.as_str(),
+                ROUTE => route = attribute.value.as_str(),
                 FUNCTION => function = attribute.value.as_str(),
                 "code.module.name" | "code.namespace" => place.module = attribute.value.as_str(),
                 profile::CATEGORY => place.module = profile::module_of(span),
@@ -346,7 +348,9 @@ impl<'a> Namer<'a> {
             function.filter(|function| place.owner.is_some() || function.ends_with(&*span.name));
         place.line = place.line.filter(|_| place.owner.is_none() || self.has_source);
 
-        if let Some(name) = self.templates.get(&*span.name).and_then(|it| names::filled(it, span)) {
+        // An author's name comes before the route that the recorder has found.
+        let new_name = self.templates.get(&*span.name).and_then(|it| names::filled(it, span));
+        if let Some(name) = new_name.as_deref().or(route) {
             return SpanKey {
                 resource: span.resource,
                 name: name.into(),

@@ -8,7 +8,7 @@
 
 use foldhash::HashMap;
 use raftlens_model::assemble::Assembly;
-use raftlens_model::open_spans::{OPEN, OpenSpans, SpanIds, SpanState};
+use raftlens_model::open_spans::{OPEN, OpenSpans, SpanIds, SpanState, Unrecorded};
 use raftlens_model::view::recorded::Dropped;
 use raftlens_model::{Span, SpanId, TraceSet};
 
@@ -16,12 +16,14 @@ use super::split::{Split, Splits, Turn};
 use super::subject::Roots;
 use super::walk::Chunk;
 use super::whole_run::RootTimes;
-use super::{ContextTree, Feed, MAX_CONTEXTS, Subject};
+use super::{ContextTree, Feed, Sample, Subject};
 use crate::input::from_trace::{Options, Scope};
 
 /// The number of spans up to which a program is drawn as a whole input, with the tasks that run during its
 /// steps. They take about 5 MB.
 const FIRST_WINDOW_SPANS: usize = 10_000;
+/// Maximum number of operations. The first window alone can have that many.
+const MAX_NAMES: usize = FIRST_WINDOW_SPANS;
 /// The number of spans of any later window: about 1 MB, which stays in the CPU cache.
 const WINDOW_SPANS: usize = 2_048;
 /// Maximum number of spans that wait for a caller which is on its way: several of the recorder's largest batches.
@@ -39,6 +41,9 @@ pub struct RunningTree {
     splits: HashMap<SpanId, Split>,
     roots: Roots,
     root_times: RootTimes,
+    /// The numbers of root spans and of all spans so far.
+    root_count: u64,
+    span_count: u64,
 }
 
 /// The spans of a window, followed by copies of their callers from outside it.
@@ -52,6 +57,8 @@ struct Batch {
 impl RunningTree {
     /// Adds spans that have ended.
     pub fn add(&mut self, spans: Vec<Span>, recorder: &dyn OpenSpans) {
+        self.root_count += spans.iter().filter(|span| span.parent_span_id.is_none()).count() as u64;
+        self.span_count += spans.len() as u64;
         self.window.extend(spans);
 
         // Doubling keeps the work per span constant, however many wait.
@@ -63,18 +70,29 @@ impl RunningTree {
     }
 
     /// Returns the tree, or `None` without any span. The caller has added the open spans, as if they had ended.
-    pub fn finish(mut self, recorder: &dyn OpenSpans, lost: Dropped) -> Option<ContextTree> {
-        self.tree.dropped.add(lost);
+    pub fn finish(
+        mut self,
+        recorder: &dyn OpenSpans,
+        unrecorded: Unrecorded,
+    ) -> Option<ContextTree> {
+        // A trace counts its own dropped subtrees.
+        let traces = u32::try_from(unrecorded.requests).unwrap_or(u32::MAX);
+        self.tree.dropped.add(Dropped { entries: 0, traces });
+        let sample = Sample { requests: self.root_count, spans: self.span_count, unrecorded };
+        self.tree.sample = Some(sample).filter(|_| unrecorded.requests + unrecorded.subtrees > 0);
+
         if self.tree.feed == Feed::Whole {
             let traces =
                 TraceSet { resources: vec![recorder.resource().clone()], spans: self.window };
             let scope = Scope::new(&traces, &Options::default(), |_| true).ok()?;
             self.tree.add(&Assembly::new(&traces), &scope);
+            self.tree.settle_cancellations(recorder);
             return Some(self.tree);
         }
 
         self.end_lost_callers();
         self.count_window(recorder, false);
+        self.tree.settle_cancellations(recorder);
         self.tree.subject = self.roots.subject();
         if self.tree.subject == Subject::Run && self.roots.are_several() {
             self.tree.insert_run(&self.root_times);
@@ -96,7 +114,7 @@ impl RunningTree {
     /// Counts the spans of the window. If they `may_wait`, those stay whose caller is still on its way.
     fn count_window(&mut self, recorder: &dyn OpenSpans, may_wait: bool) {
         self.tree.feed = Feed::Running;
-        self.tree.operations.max_count = Some(MAX_CONTEXTS);
+        self.tree.operations.max_count = Some(MAX_NAMES);
 
         let mut batch = self.take_window();
         let unresolved = self.add_callers(&mut batch, recorder);

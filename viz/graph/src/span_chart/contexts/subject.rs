@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use raftlens_model::adoption::is_request;
 use raftlens_model::assemble::Place;
+use raftlens_model::view::recorded::ROUTE;
 use raftlens_model::{SpanKind, profile};
 
 use super::forest::{Callee, Forest};
@@ -87,7 +88,7 @@ impl Roots {
             root.total_ns += u128::from(span.duration_ns());
             root.period_ns =
                 root.period_ns.start.min(span.start_ns)..root.period_ns.end.max(span.end_ns);
-            root.is_request |= is_request(span);
+            root.is_request |= is_request(span) || span.attribute(ROUTE).is_some();
             root.has_callees |= forest.has_callees(top.span);
 
             self.is_part |= forest.assembly.place(top.span) == Place::Orphan;

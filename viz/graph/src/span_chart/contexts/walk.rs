@@ -273,7 +273,7 @@ impl Walk<'_, '_, '_> {
         times.fold(0, u64::saturating_add)
     }
 
-    /// Counts what the flight recorder says about a span: losses, its cancellation and its busy time.
+    /// Counts what the flight recorder says about a span: losses, its outcome and its busy time.
     fn add_recorded_facts(&mut self, at: usize, callees: &[Callee]) {
         let (span, id) = (self.forest.span(at), self.contexts.0[at] as ContextId);
 
@@ -285,6 +285,7 @@ impl Walk<'_, '_, '_> {
 
         let polls = span.polls();
         self.tree.contexts[id].figures.cancellations += u64::from(polls.is_cancelled);
+        self.tree.add_marks(id, span);
 
         // Outside a runtime, every span holds its thread.
         if !polls.has_task && !polls.is_future {

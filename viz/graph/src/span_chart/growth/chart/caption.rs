@@ -7,7 +7,7 @@ use super::{Builder, total_time};
 use crate::graph::emphasis::ReportSummary;
 use crate::graph::span_source::Placement;
 use crate::graph::units;
-use crate::span_chart::contexts::{Aside, Subject};
+use crate::span_chart::contexts::{Aside, Sample, Subject};
 use crate::span_chart::names;
 use crate::span_chart::steps::{Call, CallId};
 
@@ -19,7 +19,7 @@ impl Builder<'_> {
     pub(super) fn describe(&mut self, roots: &[CallId]) {
         // Only the caller knows what two runs are called.
         if !self.tree.is_comparison {
-            self.graph.title = self.chart_title(roots);
+            self.graph.title = self.with_sample(self.chart_title(roots));
         }
 
         let mut subtitle =
@@ -40,9 +40,9 @@ impl Builder<'_> {
         let operations = || self.nodes.keys().map(|step| self.steps.operation(*step));
         let has_chains = self.nodes.values().collect::<HashSet<_>>().len() < self.nodes.len();
         let entries = [
-            // A diagnosis has a subtitle of its own.
+            // A diagnosis and a sample have subtitles of their own.
             (
-                self.tree.total_ns > 0 || self.tree.is_comparison,
+                self.tree.total_ns > 0 || self.tree.is_comparison || self.tree.sample.is_some(),
                 if self.steps.has_totals { "times: total" } else { "times: median" },
             ),
             (has_chains, "→: then calls this"),
@@ -67,7 +67,7 @@ impl Builder<'_> {
     fn left_out(&self, roots: &[CallId]) -> Option<String> {
         let mut parts = Vec::new();
 
-        let has_rest = self.tree.has_further_roots();
+        let has_rest = self.tree.further_roots() > 0;
         let others = self.growth.roots.len() - roots.len() + usize::from(has_rest);
         if others > 0 {
             let count = units::pluralize(others, "other root operation", "other root operations");
@@ -92,6 +92,29 @@ impl Builder<'_> {
 
         let is_wanted = !parts.is_empty() && self.growth.edits.show.is_empty();
         is_wanted.then(|| format!("not drawn: {}", parts.join(", ")))
+    }
+
+    /// Adds to a title how much of a running program was recorded, unless that is all.
+    fn with_sample(&self, mut title: String) -> String {
+        let Some(Sample { requests, spans, unrecorded }) = self.tree.sample else { return title };
+        let share = |recorded: u64, others: u64, noun: &str| {
+            format!("{} of {}", units::count(recorded), counted(recorded + others, noun))
+        };
+
+        let mut shares = Vec::new();
+        let mut separator = ";";
+        if unrecorded.requests > 0 {
+            shares.push(share(requests, unrecorded.requests, "request"));
+
+            // The title need not count the same requests twice.
+            if let Some(name) = title.strip_suffix(&format!(": {}", counted(requests, "request"))) {
+                (title, separator) = (name.to_owned(), ":");
+            }
+        }
+        if unrecorded.subtrees > 0 {
+            shares.push(share(spans, unrecorded.spans, "span"));
+        }
+        format!("{title}{separator} {} recorded", listed(&shares))
     }
 
     /// Names the program or its drawn requests, and counts them.
@@ -123,7 +146,12 @@ impl Builder<'_> {
             };
         }
 
-        let all = self.count_roots(&self.growth.roots, roots.len());
+        // The roots beyond the limits of the tree have no operation, and so count as the last kind.
+        let mut all = self.count_roots(&self.growth.roots, roots.len());
+        if let Some((_, count)) = all.last_mut() {
+            *count += self.tree.further_roots();
+        }
+
         let counts = drawn.iter().map(|(noun, count)| match all.iter().find(|it| it.0 == *noun) {
             Some((_, all)) if all > count && roots.len() > 1 => {
                 format!("{} of {}", units::count(*count), counted(*all, noun))

@@ -85,6 +85,8 @@ impl Builder<'_> {
                 && self.share(step.figures.own_ns) < MIN_PRINTED_SHARE
                 && step.recursion.is_none()
                 && step.figures.cancellations == 0
+                && step.figures.unfinished == 0
+                && !step.figures.is_sample
                 && !step.figures.is_busy()
                 && self.change(id).is_none()
         };

@@ -66,7 +66,7 @@ impl<'a> Builder<'a> {
             measurement = Some(format!("{figures} (+{} more)", undrawn.len()).trim().to_owned());
         }
 
-        let has_durations = node.latency.count() > 0;
+        let has_self_times = node.latency.count() > 0 && !figures.lacks_callees;
         let id = self.add_distinct(node);
         self.nodes.extend(chain.steps.iter().map(|step| (*step, id)));
         self.graph.add_failures(id, step.figures.failures);
@@ -90,7 +90,7 @@ impl<'a> Builder<'a> {
         timings.path_ns.insert(id, step.figures.own_ns);
         timings
             .self_times
-            .insert(id, if has_durations { figures.self_times.clone() } else { Latency::new() });
+            .insert(id, if has_self_times { figures.self_times.clone() } else { Latency::new() });
     }
 
     /// Returns the lines of a node that say how its step runs.
@@ -115,14 +115,14 @@ impl<'a> Builder<'a> {
                 (to, _) => format!("leads to {} again", self.title(to)),
             });
         }
-        let Figures { calls, cancellations, longest_poll_ns, .. } = *step.figures;
-        match cancellations {
-            0 => {}
-            _ if cancellations == calls => notes.push("cancelled".to_owned()),
-            _ => notes.push(format!("{} cancelled", units::count(cancellations))),
+        notes.extend(self.cancellation_note(&step.figures));
+        notes.extend(self.unfinished_note(&step.figures));
+        if step.figures.is_sample {
+            notes.push("a sample of its calls".to_owned());
         }
         if step.figures.is_busy() && self.has_times() {
-            notes.push(format!("busy; longest poll {}", units::duration(longest_poll_ns)));
+            let longest = units::duration(step.figures.longest_poll_ns);
+            notes.push(format!("busy; longest poll {longest}"));
         }
         if let Some(other) = step.follows {
             // The first span of an operation cannot follow another of it.
@@ -135,6 +135,33 @@ impl<'a> Builder<'a> {
             notes.push("also called elsewhere".to_owned());
         }
         notes
+    }
+
+    /// Counts the cancelled calls. Any other call may have been cancelled too, so only "all" is exact.
+    fn cancellation_note(&self, figures: &Figures) -> Option<String> {
+        let count = units::count(figures.cancellations);
+        match figures.cancellations {
+            0 => None,
+            all if all == figures.calls => Some("cancelled".to_owned()),
+            _ if self.tree.has_released_words => Some(format!("{count} cancelled")),
+            _ => Some(format!("at least {count} cancelled")),
+        }
+    }
+
+    /// Counts the calls that had not ended, and gives their longest time until then.
+    fn unfinished_note(&self, figures: &Figures) -> Option<String> {
+        let calls = match figures.unfinished {
+            0 => return None,
+            1 if figures.calls == 1 => "still open".to_owned(),
+            count => format!("{} still open", units::count(count)),
+        };
+
+        let time = units::duration(figures.longest_unfinished_ns);
+        Some(match figures.unfinished {
+            _ if !self.has_times() => calls,
+            1 => format!("{calls} after {time}"),
+            _ => format!("{calls}, the oldest after {time}"),
+        })
     }
 
     /// Adds a node that is not merged with another step of its operation.

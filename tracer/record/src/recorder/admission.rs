@@ -1,0 +1,184 @@
+//! Decides which spans a chart records while its thread cannot keep up.
+//!
+//! The decision falls at the start of a request, or of a subtree below a span that stays open, and holds for all
+//! spans in it. So what is recorded is whole.
+//!
+//! The method is Flow Random Early Drop (Lin and Morris, SIGCOMM 1997), with a callsite as the flow. The share that
+//! is recorded falls as the backlog grows, until that is steady. A callsite with little in the backlog is always
+//! recorded, which keeps the phases of a program and its rare requests. Dropping only at a full backlog would
+//! favour whatever follows a long request.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use crate::recorder::callsites::ByCallsite;
+use crate::recorder::memory::address::SpanRef;
+use crate::recorder::memory::thread::Thread;
+use crate::recorder::recording::{Parent, Recording};
+
+/// The fill of the backlog from which requests are dropped. Below it, the thread may pause for tens of milliseconds.
+const REQUEST_FILL: f64 = 0.625;
+/// The same for subtrees. They go later, so that a request of thousands of spans stays whole if it can.
+const SUBTREE_FILL: f64 = 0.8125;
+/// The share that is recorded halves with each such step of the fill: twelve times from one of those to the next.
+const HALVING_STEP: f64 = (SUBTREE_FILL - REQUEST_FILL) / 12.0;
+/// 2^64 over the golden ratio. Its multiples are evenly spread, also for every Nth call (Weyl, 1916).
+const GOLDEN_STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// The longest wait for an exact count. The thread adds up a full backlog in about a second.
+const MAX_WAIT: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_micros(250);
+
+/// What a program does if its chart cannot keep up.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Overload {
+    /// It goes on, and whole requests or subtrees are not recorded.
+    #[default]
+    Drop,
+    /// It waits for the chart's thread.
+    Wait,
+    /// There is no such thread: the program is a test, which adds up its spans itself.
+    Collect,
+}
+
+/// The spans that are recorded or dropped together.
+#[derive(Clone, Copy)]
+enum Unit {
+    Request,
+    Subtree,
+}
+
+/// The draws for one callsite.
+#[derive(Default)]
+struct Flow {
+    position: AtomicU64,
+    has_dropped: AtomicBool,
+}
+
+/// The state of the decision.
+pub(super) struct Admission {
+    pub(super) overload: Overload,
+    flows: ByCallsite<Flow>,
+    /// The tick at which the chart has ended, or zero.
+    stopped_at: AtomicU64,
+    /// Whether a wait has timed out. No thread waits after that.
+    is_stuck: AtomicBool,
+}
+
+impl Admission {
+    pub(super) fn new(overload: Overload) -> Admission {
+        Admission {
+            overload,
+            flows: ByCallsite::new(Flow::default),
+            stopped_at: AtomicU64::new(0),
+            is_stuck: AtomicBool::new(false),
+        }
+    }
+
+    /// Admits nothing after this tick, unless it has stopped before.
+    pub(super) fn stop(&self, now: u64) {
+        let _ = self.stopped_at.compare_exchange(0, now, Ordering::Relaxed, Ordering::Relaxed);
+    }
+
+    pub(super) fn stopped_at(&self) -> Option<u64> {
+        Some(self.stopped_at.load(Ordering::Relaxed)).filter(|tick| *tick != 0)
+    }
+
+    /// Whether only a sample of the spans of a callsite is recorded.
+    pub(super) fn has_dropped(&self, callsite: u32) -> bool {
+        self.flows.at(callsite).has_dropped.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn has_dropped_any(&self) -> bool {
+        self.flows.all().iter().any(|flow| flow.has_dropped.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn forget_drops(&self) {
+        self.flows.all().iter().for_each(|flow| flow.has_dropped.store(false, Ordering::Relaxed));
+    }
+}
+
+impl Recording {
+    /// Whether a chart records a new span. One that `is_request` by its name is no part of the span around it.
+    #[inline(never)]
+    pub(super) fn admits(
+        &self,
+        thread: &Thread,
+        (parent, callsite): (Parent, u32),
+        is_request: bool,
+    ) -> bool {
+        self.collector_thread.restart_after_fork();
+
+        // A root span that a request starts, such as that of a background job, shares the fate of the request.
+        let (outer, is_root) = match parent {
+            Parent::Span(parent) => (Some(parent), false),
+            Parent::None => (self.current(thread).filter(|_| !is_request), true),
+        };
+        let is_in_dropped = outer.is_some_and(SpanRef::is_nothing);
+        if !is_root && !is_in_dropped && !outer.is_some_and(|parent| self.is_long_trace(parent)) {
+            return true;
+        }
+
+        if self.admission.stopped_at().is_some() {
+            return false;
+        }
+        let unit = if outer.is_some() { Unit::Subtree } else { Unit::Request };
+        if !is_in_dropped && self.has_room_for(unit, callsite) {
+            return true;
+        }
+
+        self.counters.count_unrecorded(thread.number());
+        if is_root {
+            self.counters.traces_without_room.add();
+        } else if let Some(parent) = outer.filter(|_| !is_in_dropped) {
+            self.counters.spans_without_room.add();
+            self.count_dropped(parent);
+        }
+        false
+    }
+
+    fn has_room_for(&self, unit: Unit, callsite: u32) -> bool {
+        let fill = self.backlog.fill();
+        let first_fill = match unit {
+            Unit::Request => REQUEST_FILL,
+            Unit::Subtree => SUBTREE_FILL,
+        };
+        match self.admission.overload {
+            Overload::Collect => return true,
+            _ if fill < first_fill => return true,
+            Overload::Wait if self.wait_for_room() => return true,
+            Overload::Wait | Overload::Drop => {}
+        }
+
+        // The allowances of many callsites add up, so a full backlog takes only one trace of each.
+        let own_fill = self.backlog.fill_of(callsite);
+        let is_full = fill >= 1.0;
+        if own_fill == 0.0 || own_fill < 1.0 && !is_full {
+            return true;
+        }
+
+        let flow = self.admission.flows.at(callsite);
+        let draw = flow.position.fetch_add(GOLDEN_STEP, Ordering::Relaxed) as f64 / u64::MAX as f64;
+        if !is_full && draw < ((first_fill - fill) / HALVING_STEP).exp2() {
+            return true;
+        }
+
+        flow.has_dropped.store(true, Ordering::Relaxed);
+        false
+    }
+
+    /// Sleeps until the backlog is short. Returns `false` if the chart's thread is stuck.
+    #[cold]
+    fn wait_for_room(&self) -> bool {
+        let (admission, start) = (&self.admission, Instant::now());
+        while self.backlog.fill() >= REQUEST_FILL && admission.stopped_at().is_none() {
+            if admission.is_stuck.load(Ordering::Relaxed) || start.elapsed() > MAX_WAIT {
+                admission.is_stuck.store(true, Ordering::Relaxed);
+                return false;
+            }
+            std::thread::sleep(RETRY_INTERVAL);
+        }
+        true
+    }
+}

@@ -1,0 +1,49 @@
+//! Counts the spans that a recorder has marked as unfinished, as one of a sample, or as possibly cancelled.
+
+use raftlens_model::open_spans::{OPEN, OpenSpans, UNPROVEN_CANCELLATION};
+use raftlens_model::view::recorded::SAMPLED;
+use raftlens_model::{Span, Value};
+
+use super::{ContextId, ContextTree};
+
+impl ContextTree {
+    /// Adds the marks of a span to its context.
+    pub(super) fn add_marks(&mut self, id: ContextId, span: &Span) {
+        for attribute in &span.attributes {
+            match (&*attribute.key, &attribute.value) {
+                (OPEN, Value::Bool(true)) => {
+                    let figures = &mut self.contexts[id].figures;
+                    figures.unfinished += 1;
+                    figures.longest_unfinished_ns =
+                        figures.longest_unfinished_ns.max(span.duration_ns());
+                }
+                (SAMPLED, Value::Bool(true)) => {
+                    self.contexts[id].figures.is_sample = true;
+                    if let Some(caller) = self.contexts[id].caller {
+                        self.contexts[caller].figures.lacks_callees = true;
+                    }
+                }
+                (UNPROVEN_CANCELLATION, Value::Int(callsite)) => {
+                    *self.unproven_cancellations.entry((id, *callsite as u32)).or_default() += 1;
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Counts the cancellations that later calls have proven.
+    pub(super) fn settle_cancellations(&mut self, recorder: &dyn OpenSpans) {
+        for ((id, callsite), count) in std::mem::take(&mut self.unproven_cancellations) {
+            if recorder.proves_cancellations(callsite) {
+                self.contexts[id].figures.cancellations += count;
+            }
+        }
+    }
+
+    /// Lets its chart have the words of version 0.1.4, which the stored files of tests have: no mark on an unfinished
+    /// call, and a plain count of cancellations.
+    pub fn use_released_words(&mut self) {
+        self.has_released_words = true;
+        self.contexts.iter_mut().for_each(|context| context.figures.unfinished = 0);
+    }
+}
