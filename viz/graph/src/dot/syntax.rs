@@ -64,11 +64,15 @@ fn escaped(text: &str) -> Id {
     Id::Escaped(quoted(text))
 }
 
+/// Passes all attributes as one. Before 0.9.7, graphviz-rust puts a comma between them, and a stored file must not
+/// depend on its version.
 fn list(attributes: Attributes) -> Vec<Attribute> {
-    let entry = |(key, value): (&str, String)| {
-        // A value in angle brackets is an HTML-like label, all others come quoted.
-        let value = if value.starts_with('<') { Id::Html(value) } else { Id::Escaped(value) };
-        Attribute(Id::Plain(key.to_owned()), value)
-    };
-    attributes.into_iter().map(entry).collect()
+    let mut attributes = attributes.into_iter();
+    let Some((first_key, mut text)) = attributes.next() else { return Vec::new() };
+
+    // Each value is quoted already, or an HTML-like label.
+    for (key, value) in attributes {
+        text.extend([" ", key, "=", &value]);
+    }
+    vec![Attribute(Id::Plain(first_key.to_owned()), Id::Plain(text))]
 }
