@@ -86,9 +86,8 @@ pub(crate) fn save(chart: &Arc<Chart>) -> Job {
 
 fn advice_without_spans(chart: &Chart, version: &Version) -> String {
     format!(
-        "{} is not written, because no span was recorded before its guard was dropped. Bind that with \
-         `let _chart =`, since `let _ =` drops it at once; add `#[instrument]` to some functions, or \
-         enable their level in {}",
+        "{} is not written, because no span was recorded. Add `#[instrument]` to some functions, or enable their \
+         level in {}. If the guard is not bound with `let _chart =`, do that, since `let _ =` drops it at once",
         version.path.display(),
         chart.selector
     )

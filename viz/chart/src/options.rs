@@ -19,6 +19,9 @@ const POOL_DIVISOR: usize = 4;
 const SAVED_EIGHTHS: usize = 5;
 /// The default wait for the files at the end. An unoptimized build needs half of it for the largest chart.
 const DEFAULT_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// What selects the spans beside a logger. Its usual level leaves out the only span of many web services.
+const LOGGER_FILTER: &str =
+    "the logger's filter (for tower-http, as in `RUST_LOG=info,tower_http=debug`)";
 /// The target of the DEBUG span in which tower-http serves a request.
 const TOWER_HTTP_TARGET: &str = "tower_http::trace::make_span";
 
@@ -112,7 +115,7 @@ impl Options {
     ) -> Guard {
         let recorder = keeping_all(self.builder(Use::BesideLogger));
         match recorder.beside(logger).only_logged().install() {
-            Ok(()) => self.start(recorder, path.as_ref(), "the logger's filter"),
+            Ok(()) => self.start(recorder, path.as_ref(), LOGGER_FILTER),
             Err(_) => Guard::without_chart(path.as_ref()),
         }
     }

@@ -88,13 +88,14 @@ fn each_route_is_a_node_and_no_path_is_recorded() {
         }
 
         // The default span of tower-http has no route, and is finer than the default level.
-        let target = "/hunter2?token=hunter2";
-        drop(
-            debug_span!(target: "tower_http::trace::make_span", "request", method = %"PUT", uri = %target),
-        );
+        for method in ["PUT", "hunter2"] {
+            let uri = "/hunter2?token=hunter2";
+            drop(debug_span!(target: "tower_http::trace::make_span", "request", %method, %uri));
+        }
     });
 
     let dot = outcome.read("flow.dot");
+    assert!(dot.contains("8 requests") && dot.contains("other method"), "{dot}");
     for node in ["GET /users/{id}\\n3×", "POST /users\\n3×", "label=\"PUT\\n"] {
         assert!(dot.contains(node), "{node}: {dot}");
     }

@@ -11,6 +11,8 @@ pub(super) fn set_route(span: &mut Span) {
     let method = METHOD_KEYS.iter().find_map(|key| span.text(key));
     let route = ROUTE_KEYS.iter().find_map(|key| span.text(key)).filter(|route| !route.is_empty());
     let name = match (method, route) {
+        // A method that is not a standard one is text of the client, and so is not recorded either.
+        (None, None) if span.scope_name.starts_with("tower_http::") => "other method".to_owned(),
         (None, None) => return,
         (Some(method), Some(route)) => format!("{method} {route}"),
         (Some(part), None) | (None, Some(part)) => part.to_owned(),
