@@ -31,7 +31,7 @@ RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 SWEEPS := all_outputs_agree_on_raft_reads all_outputs_print_the_figure the_rules_hold_for_ the_headline_names_the_mechanism \
 	each_kind_of_violation_has_its_picture twelve_questions:: seeds::fixed_ \
 	fixtures_convert_as_released released_subcommands_and_flags_are_accepted \
-	a_truncated_file_yields_its_complete_spans every_pair_of_formats_round_trips findings_agree_with_the_simulator \
+	a_truncated_file_yields_its_complete_spans every_pair_of_formats_round_trips findings_agree_with_the_simulator maps_agree_with_the_spans \
 	every_output_shows_each_cause
 # Name filters of the tests that only `test-full` runs. Each takes about 5 s or more.
 # Searches and accuracy rates, which need all their seeds:

@@ -65,7 +65,11 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     assert!(diagram.contains("eartbeat"), "no Raft message in {diagram}");
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
     assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
-    assert!(overview.contains(">quorum wait<") && overview.contains(">Confirms leadership.<"));
+    assert!(overview.contains(">quorum wait<") && overview.contains(">engine read<"));
+
+    // The map and the findings come before the links to other files.
+    let opening = &index[..index.find("<h2>One slow read").unwrap()];
+    assert!(opening.contains("<svg") && opening.contains("<small>"), "{opening}");
     // One request is addressed to a store that does not exist.
     let recorded =
         raftlens_tracer::format::read(&fs::read(out.join("traces.otlp.jsonl")).unwrap()[..])

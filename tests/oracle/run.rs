@@ -121,6 +121,14 @@ impl Truth {
     }
 }
 
+/// Plays a script, and returns its truth and its spans.
+pub(crate) fn record(script: &str) -> (Truth, TraceSet) {
+    let watch = Watch::default();
+    let time = watch.time.clone();
+    let recorder = Recorder::with_level(move || time.now_ns(), 0..u64::MAX, LevelFilter::INFO);
+    recorder.record(|| Truth::play_and(script, &watch, || recorder.take("store")))
+}
+
 /// One recorded and analyzed run.
 pub(crate) struct Run {
     pub(crate) truth: Truth,
@@ -139,11 +147,7 @@ impl Run {
 
     /// Analyzes the spans after `change` has edited them.
     pub(crate) fn with_spans(script: &str, change: impl FnOnce(&mut TraceSet)) -> Run {
-        let watch = Watch::default();
-        let time = watch.time.clone();
-        let recorder = Recorder::with_level(move || time.now_ns(), 0..u64::MAX, LevelFilter::INFO);
-        let (truth, mut traces) =
-            recorder.record(|| Truth::play_and(script, &watch, || recorder.take("store")));
+        let (truth, mut traces) = record(script);
         change(&mut traces);
 
         let mut options = Options::default();

@@ -98,26 +98,17 @@ fn link_source(graph: &mut FlowGraph, out: &Path) {
     }
 }
 
-/// Returns the call flow of the reads, with each stage linked to its chart.
+/// Returns the map of the reads, with each stage linked to its chart.
 fn overview(traces: &TraceSet, analysis: &Analysis, out: &Path) -> Result<FlowGraph> {
     let mut options = CallFlowOptions::default();
-    options.title =
-        Some("A read, from request to response: click a stage for its chart".to_owned());
-    for stage in STAGES {
-        options.stage_notes.push((stage.function.to_owned(), stage.note.to_owned()));
-    }
+    options.title = Some("The read path: click a stage for its chart".to_owned());
 
     let mut flow = CallFlow::from_spans(analysis, traces, &[], &options)
-        .context("cannot build the overview chart")?;
+        .context("cannot build the map of the reads")?;
     link_source(&mut flow.graph, out);
     for stage in STAGES {
         flow.link(stage.function, format!("{}.svg", stage.chart));
     }
     flow.link("LocalReader::inspect", "async_snapshot.svg".to_owned());
-
-    // The page has the latency over time. Here, it would make all text smaller.
-    if let Some(report) = &mut flow.graph.annotations.report {
-        report.distribution = None;
-    }
     Ok(flow.graph)
 }

@@ -46,7 +46,8 @@ pub(crate) fn write(
     let mut written = vec![out.join(INDEX), out.join(PAGE)];
     let diagram = slow_read::diagram(&analysis, faults);
     let (charts, overview) = super::charts::write(traces, &analysis, out, engine)?;
-    output::write_file(&out.join(INDEX), super::index::page(&overview, diagram.is_some()))?;
+    let index = super::index::page(&overview, &analysis.report().findings, diagram.is_some());
+    output::write_file(&out.join(INDEX), index)?;
     if let Some(diagram) = diagram {
         let path = out.join(SLOW_READ);
         output::write_file(&path, sequence::svg(&diagram))?;

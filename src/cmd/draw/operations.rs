@@ -57,7 +57,7 @@ pub(super) fn report(args: &DrawArgs, flow: Result<CallFlow, CallFlowError>) -> 
     match &flow.drawn {
         Drawn::Reads => {
             note!(
-                "the chart shows the stages, waits and messages of the reads; --max-nodes 100 adds their functions"
+                "drew the stages and waits of the reads; --max-nodes 100 draws their functions and Raft's messages"
             );
             return Ok(flow.graph);
         }

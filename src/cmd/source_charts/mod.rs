@@ -115,6 +115,7 @@ impl<'a> Loader<'a> {
         (options.max_nodes, options.max_depth) = (recipe.max_nodes, recipe.depth);
         options.expand.clone_from(&recipe.expand);
         (options.edits, options.source) = (recipe.edits(), source);
+        options.draws_calls = true;
 
         let ChartSpans { traces, analysis } = &self.spans[&name];
         Ok(CallFlow::of_program(traces, analysis.as_ref(), &options).map(|flow| flow.graph))

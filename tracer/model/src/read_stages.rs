@@ -46,23 +46,21 @@ pub struct Stage {
     pub function: &'static str,
     /// The reference chart that has this function, by its name for `--chart`.
     pub chart: &'static str,
-    /// The note on its node in the demo's overview.
-    pub note: &'static str,
 }
 
 /// The stages, in the order in which a read passes them.
 #[rustfmt::skip]
 pub const STAGES: &[Stage] = &[
-    row("async_snapshot", Request, "RaftKv::async_snapshot", "async_snapshot", "Accepts the read."),
-    row("route", Route, "RaftRouter::send", "router_send", "To the region's mailbox."),
-    row("propose", Propose, "Peer::propose", "inspect", "On the Raft thread."),
-    row("inspect", Inspect, "Peer::inspect", "inspect", "Lease or ReadIndex?"),
-    row("read_local", ReadLocal, "Peer::read_local", "read_local", "Serves under the lease."),
-    row("read_index", ReadIndex, "Peer::read_index", "read_index", "Confirms leadership."),
-    row("apply_reads", ApplyReads, "Peer::apply_reads", "apply_reads", "Serves the read."),
-    row("raft.read_index", Attempt, "", "", ""),
-    row("raft.apply_wait", ApplyWait, "", "", ""),
-    row("raft.storage_read", StorageRead, "", "", ""),
+    row("async_snapshot", Request, "RaftKv::async_snapshot", "async_snapshot"),
+    row("route", Route, "RaftRouter::send", "router_send"),
+    row("propose", Propose, "Peer::propose", "inspect"),
+    row("inspect", Inspect, "Peer::inspect", "inspect"),
+    row("read_local", ReadLocal, "Peer::read_local", "read_local"),
+    row("read_index", ReadIndex, "Peer::read_index", "read_index"),
+    row("apply_reads", ApplyReads, "Peer::apply_reads", "apply_reads"),
+    row("raft.read_index", Attempt, "", ""),
+    row("raft.apply_wait", ApplyWait, "", ""),
+    row("raft.storage_read", StorageRead, "", ""),
 ];
 
 const fn row(
@@ -70,9 +68,8 @@ const fn row(
     role: StageRole,
     function: &'static str,
     chart: &'static str,
-    note: &'static str,
 ) -> Stage {
-    Stage { name, role, function, chart, note }
+    Stage { name, role, function, chart }
 }
 
 impl StageRole {

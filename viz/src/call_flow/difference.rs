@@ -6,10 +6,12 @@ use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
-use super::reads::ReadFlow;
+use super::read_map::ReadMap;
+use super::reads::{ReadFlow, attributed};
 use super::requests::RequestFlow;
 use super::{
-    CallFlow, CallFlowError, CallFlowOptions, Waits, distribution, finding, retained_waits,
+    CallFlow, CallFlowError, CallFlowOptions, Drawn, Waits, distribution, finding, retained_waits,
+    slows_only_writes, store_requests,
 };
 
 impl CallFlow {
@@ -31,6 +33,9 @@ impl CallFlow {
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
         let scopes = [options.scope(runs[0])?, options.scope(runs[1])?];
+        if let Some(flow) = map_of_two_runs(runs, &scopes, finding, waits, options) {
+            return Ok(flow);
+        }
         let distribution = finding.and_then(|finding| before_and_after(runs, finding, options));
 
         // A finding on a store is about a wait, which only the stages of reads have.
@@ -59,6 +64,33 @@ impl CallFlow {
     }
 }
 
+/// Returns the map of two runs, if the picture of each is one.
+fn map_of_two_runs(
+    runs: [&TraceSet; 2],
+    scopes: &[Scope<'_>; 2],
+    finding: Option<&Finding>,
+    later_waits: Waits<'_>,
+    options: &CallFlowOptions,
+) -> Option<CallFlow> {
+    if options.asks_for_calls() {
+        return None;
+    }
+
+    let mut map = ReadMap::new(finding);
+    let has_only_writes =
+        finding.is_some_and(|finding| slows_only_writes(finding, runs[1], &scopes[1]));
+    let waits: [Waits<'_>; 2] = [&|assembly, root| attribute(assembly, root), later_waits];
+    for (run, traces) in runs.into_iter().enumerate() {
+        let (assembly, roots) =
+            (assemble(traces), store_requests(traces, &scopes[run], has_only_writes));
+        let reads = attributed(&assembly, &roots, waits[run], finding, options)?;
+        map.add_run(&assembly, &reads, run == 1);
+    }
+
+    let graph = map.finish(options, true);
+    Some(CallFlow { full_node_count: graph.node_count(), graph, drawn: Drawn::Reads })
+}
+
 /// Returns the chart of the stages of a run, if that is about Raft reads.
 fn stages(
     traces: &TraceSet,
@@ -73,7 +105,7 @@ fn stages(
     }
 
     let flow = ReadFlow::of(&assemble(traces), &reads, waits, None, options);
-    flow.map(|flow| flow.without_diagnosis().finish(options)).transpose()
+    flow.map(|flow| flow.finish(options, false)).transpose()
 }
 
 /// Returns the latencies of the finding's calls in both runs.

@@ -6,17 +6,13 @@ use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
 use raftlens_tracer::analysis::{Finding, Part, Predicate, Test};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::incident::{call_time_ns, plotted_part};
-use raftlens_tracer::model::{Attribute, Span, TraceId, Value, find};
+use raftlens_tracer::model::{Attribute, TraceId, Value, find};
 use raftlens_tracer::view::SpanView as _;
 
 /// Minimum number of calls for a plot; fewer have no distribution.
 const MIN_SAMPLES: usize = 10;
 /// Bounds the search for the root span of a call, so that a deep trace takes linear time.
 const MAX_DEPTH: usize = 64;
-
-pub(super) fn sample(span: &Span) -> Sample {
-    Sample { start_ns: span.start_ns, duration_ns: span.duration_ns() }
-}
 
 /// Measures the time of a call that a finding is about: its self time, its transit time, its queue
 /// wait, or else its duration.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use raftlens_graph::internal::{Distribution, ReportSummary, Scope, units};
+use raftlens_graph::internal::{Distribution, ReportSummary, Scope};
 use raftlens_graph::{FlowGraph, NodeId};
 use raftlens_tracer::analysis::{Basis, Component, Confidence, Finding, Part, Pattern, Place};
 use raftlens_tracer::assemble::Assembly;
@@ -192,7 +192,7 @@ pub(super) fn describe(
     }
 
     let details = match (finding, own) {
-        (Some(finding), _) => details(finding, distribution.as_ref()),
+        (Some(finding), _) => details(finding),
         (None, Some(own)) => Vec::from_iter(Some(own.subtitle).filter(|line| !line.is_empty())),
         (None, None) => largest_share(graph).into_iter().collect(),
     };
@@ -207,15 +207,10 @@ pub(super) fn describe(
 }
 
 /// Returns the confidence and the size of a finding.
-fn details(finding: &Finding, plot: Option<&Distribution>) -> Vec<String> {
+fn details(finding: &Finding) -> Vec<String> {
     let mut details = vec![finding.confidence.to_string()];
     details.extend(finding.size());
 
-    // A finding on a store may have both reads and writes, but its plot has only one kind.
-    let plotted = plot.map_or(0, |plot| plot.series[1].samples.len() as u64);
-    if finding.is_on_store() && (1..finding.affected).contains(&plotted) {
-        details.push(format!("{} of them plotted", units::count(plotted)));
-    }
     details
 }
 

@@ -1,17 +1,18 @@
 //! The call flow of an analysis: the chart of `draw`, with the diagnosis of `slow -o`, `diff -o` and the page.
 //!
-//! Raft reads are drawn by their stages and waits (`reads.rs`), and any other request by its calling
-//! contexts (`requests.rs`). A diagnosis adds shares of the time and the first finding, whose node or edge
-//! has the one accent colour and is never collapsed. `finding.rs` marks it, and `distribution.rs` collects
-//! the latencies that are plotted beside the graph. `program.rs` builds the chart without a diagnosis, and
-//! `streamed.rs` does so for the reads of an input that exceeds the window.
+//! Raft reads are drawn as their map (`read_map/`), and any other request by its calling contexts (`requests.rs`).
+//! A diagnosis adds shares of the time and the first finding, whose node or edge has the one accent colour and is
+//! never collapsed. `finding.rs` marks it, and `distribution.rs` collects the latencies that are plotted beside the
+//! graph. `program.rs` builds the chart without a diagnosis, and `streamed.rs` does so for the reads of an input that
+//! exceeds the window.
 
-mod blocking_work;
 mod difference;
 mod distribution;
 mod finding;
 mod program;
 pub(crate) mod read_budget;
+mod read_calls;
+mod read_map;
 mod read_stages;
 mod read_walk;
 mod reads;
@@ -45,7 +46,8 @@ pub struct CallFlowOptions {
     pub operation: Option<RootOperation>,
     /// A title that stays in place; a finding is then stated in the subtitle.
     pub title: Option<String>,
-    /// Maximum number of nodes. By default, as many as are legible on a page.
+    /// Maximum number of nodes. By default, as many as are legible on a page. With this or the next two, Raft reads
+    /// are drawn as the chart of their calls, and not as their map.
     pub max_nodes: Option<usize>,
     /// Maximum call depth of a node, from the chart's entry points.
     pub max_depth: Option<usize>,
@@ -54,9 +56,9 @@ pub struct CallFlowOptions {
     /// The source of the program, for the words of [`FlowGraph::call_flow_with_source`]. Raft reads are
     /// then drawn by their functions too.
     pub source: Option<SpanSource>,
-    /// Notes on the stages of reads, by identity. They take space, so they precede the choice of waits.
+    /// Whether Raft reads are drawn as the chart of their calls even without any edit, as in a recipe.
     #[doc(hidden)]
-    pub stage_notes: Vec<(String, String)>,
+    pub draws_calls: bool,
     /// The steps that an author hides, shows, renames or explains.
     #[doc(hidden)]
     pub edits: Edits,
@@ -112,7 +114,7 @@ impl From<StepError> for CallFlowError {
 pub enum Drawn {
     /// All of them.
     All,
-    /// The stages, waits and messages of the Raft reads.
+    /// The stages and waits of the Raft reads.
     Reads,
     /// The requests of the first `drawn` of these root operations.
     Operations {
@@ -209,24 +211,14 @@ impl CallFlow {
     ) -> Result<CallFlow, CallFlowError> {
         let scope = options.scope(traces)?;
         let assembly = assemble(traces);
-        let mut reads: Vec<usize> =
-            scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect();
         let is_selection = scope.is_selection();
         let is_shown = |finding: &&Finding| {
             finding::is_shown(finding)
                 && (!is_selection || finding::is_about(finding, &assembly, &scope))
         };
         let finding = findings.iter().find(is_shown);
-        // A finding that slows only writes is drawn on the writes.
-        if let Some(finding) = finding.filter(|finding| finding.is_on_store()) {
-            let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
-            let is_affected = |at: &usize| affected.contains(&traces.spans[*at].trace_id);
-            let writes: Vec<usize> =
-                scope.spans.iter().copied().filter(|at| is_write(&traces.spans[*at])).collect();
-            if !reads.iter().any(is_affected) && writes.iter().any(is_affected) {
-                reads = writes;
-            }
-        }
+        let has_only_writes = finding.is_some_and(|it| slows_only_writes(it, traces, &scope));
+        let reads = store_requests(traces, &scope, has_only_writes);
 
         // Named nodes are operations, whoever calls them.
         if options.spans.boxes.is_some() {
@@ -245,7 +237,7 @@ impl CallFlow {
         }
 
         if let Some(flow) = ReadFlow::of(&assembly, &reads, waits, finding, options) {
-            return flow.finish(options);
+            return flow.finish(options, true);
         }
 
         let mut flow = RequestFlow::new(finding, options);
@@ -261,6 +253,22 @@ impl CallFlow {
             (node.file, node.line) = (Some(file), None);
         }
     }
+}
+
+/// Returns the selected reads, or else the writes.
+fn store_requests(traces: &TraceSet, scope: &Scope<'_>, are_writes: bool) -> Vec<usize> {
+    let is_wanted = |span| if are_writes { is_write(span) } else { is_read(span) };
+    scope.spans.iter().copied().filter(|at| is_wanted(&traces.spans[*at])).collect()
+}
+
+/// Whether a finding on a store has writes and no read. It is then drawn on the writes.
+fn slows_only_writes(finding: &Finding, traces: &TraceSet, scope: &Scope<'_>) -> bool {
+    let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
+    let has_any = |are_writes| {
+        let requests = store_requests(traces, scope, are_writes);
+        requests.iter().any(|at| affected.contains(&traces.spans[*at].trace_id))
+    };
+    finding.is_on_store() && !has_any(false) && has_any(true)
 }
 
 /// Whether the chart is about Raft reads: its finding is, or without one most reads are requests of
@@ -285,6 +293,12 @@ fn draws_reads(
 }
 
 impl CallFlowOptions {
+    /// Whether they name, limit or restyle steps. The map of reads has fixed ones.
+    fn asks_for_calls(&self) -> bool {
+        let has_limit = self.max_nodes.is_some() || self.max_depth.is_some();
+        self.draws_calls || has_limit || !self.expand.is_empty() || self.edits != Edits::default()
+    }
+
     /// Selects the spans to draw.
     fn scope<'a>(&self, traces: &'a TraceSet) -> Result<Scope<'a>, FromTraceError> {
         let operation = self.operation.as_ref();

@@ -53,7 +53,7 @@ impl CallFlow {
             && let Some(flow) =
                 ReadFlow::of(&assemble(traces), &reads, &retained_waits(analysis), None, options)
         {
-            return flow.without_diagnosis().finish(options);
+            return flow.finish(options, false);
         }
 
         let mut flow = ProgramFlow::new(options);

@@ -18,8 +18,8 @@ use raftlens_tracer::model::read_stages::StageRole::{self, *};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
+use super::read_calls::StateTimes;
 use super::read_walk::{Stages, Walk};
-use super::reads::StateTimes;
 
 /// The position of waits and messages among the callees of a node. It is the number of stages below the
 /// root span, without calls, so that those come first.

@@ -12,7 +12,8 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::logs::tell_nodes_apart;
 use raftlens_tracer::model::TraceSet;
 
-use super::reads::{ReadFlow, StateTimes};
+use super::read_calls::StateTimes;
+use super::reads::ReadFlow;
 use super::{CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, draws_reads};
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
@@ -28,7 +29,7 @@ impl CallFlow {
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
         if let Some(flow) = of_reads(analysis, reopen, options)? {
-            return flow.without_diagnosis().finish(options);
+            return flow.finish(options, false);
         }
 
         let mut flow = ProgramFlow::new(options);
@@ -57,7 +58,7 @@ fn of_reads(
     for total in reads.states.iter().chain(logged_writes) {
         *totals_ns.entry(total.state).or_default() += total.times.sum_ns();
     }
-    let mut flow = ReadFlow::new(&totals_ns, std::iter::empty(), None, options);
+    let mut flow = ReadFlow::new(&totals_ns, &[], None, options);
 
     let mut has_reads = false;
     replay(analysis, reopen, &mut |chunk| {

@@ -7,6 +7,7 @@ use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{ChartKind, EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind, Tone};
 use crate::graph::heat::HeatMap;
+use crate::graph::route_map::Track;
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, CLUSTER_SIZE, EDGE_LABEL_SIZE, FONT, TITLE_SIZE};
 
@@ -16,10 +17,17 @@ const DOTTED_WIDTH: &str = "2.2";
 /// Graph-level default attributes.
 pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
     let title = &graph.title;
-    let subtitle = graph.annotations.report.iter().map(|report| report.subtitle.clone());
+    let subtitle = graph.annotations.report.iter().flat_map(|report| match graph.route_map() {
+        // Graphviz wraps no label, and a map has several sentences there.
+        Some(_) => {
+            Vec::from_iter(report.subtitle.split_inclusive(". ").map(|it| it.trim_end().to_owned()))
+        }
+        None => vec![report.subtitle.clone()],
+    });
     let heading: Vec<String> =
         [title.clone()].into_iter().chain(subtitle.filter(|line| !line.is_empty())).collect();
     let rankdir = match graph.reading {
+        ChartKind::Flow if graph.route_map().is_some() && graph.direction().is_none() => "TB",
         ChartKind::Flow => graph.direction().unwrap_or_default().rankdir(),
         ChartKind::Time => "TB",
     };
@@ -135,6 +143,10 @@ pub(super) fn for_node(
     if graph.annotations.call_tree.is_some() {
         // Clusters reorder the statements, so each node states its position.
         attributes.push(("sortv", quoted(&id.index().to_string())));
+    }
+    if graph.route_map().is_some_and(|map| map.rows[id.index()].track == Track::Main) {
+        // Graphviz keeps the nodes of a group on a straight line.
+        attributes.push(("group", quoted("main")));
     }
     let is_record = matches!(node.kind, NodeKind::Struct { .. });
     if is_record && node.note.is_some() && graph.annotations.is_for_column() {

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::graph::cluster::Frames;
 use crate::graph::emphasis::ReportSummary;
+use crate::graph::route_map::RouteMap;
 use crate::graph::span_source::DrawnWords;
 
 /// Hints that refer to nodes and clusters by name, so they survive selection and collapsing.
@@ -26,6 +27,8 @@ pub struct Annotations {
     pub screen_width: Option<u32>,
     /// For a chart of spans: whether only its tooltips have times, and it has no shading or bold path.
     pub(crate) omits_times: bool,
+    /// Set if the graph is drawn as a route map.
+    pub route_map: Option<Box<RouteMap>>,
     /// For a tree of contexts: its frames.
     pub(crate) frames: Frames,
     /// For a tree of contexts: what `check` compares.

@@ -14,7 +14,10 @@ const MAX_LENGTH: usize = 4_000;
 /// Returns the lines below a node's title: measurements, then notes.
 pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
     let node = graph.node(id);
-    let mut lines: Vec<String> = measurements(graph, id).into_iter().collect();
+    let mut lines = match graph.route_map() {
+        Some(map) => map.lines(id),
+        None => Vec::from_iter(measurements(graph, id)),
+    };
     lines.extend(node.note.iter().flat_map(|note| note.split('\n')).map(str::to_owned));
 
     if let Some(context) = graph.timings.contexts.get(&id) {
@@ -114,6 +117,16 @@ pub(crate) fn node_tooltip(graph: &FlowGraph, id: NodeId) -> Vec<String> {
     lines.extend(
         graph.timings.contexts.get(&id).into_iter().flat_map(|context| context.tooltip.clone()),
     );
+    lines
+}
+
+/// Returns the tooltip of a node that has these lines in place of its measurements.
+pub(crate) fn node_tooltip_with(node: &FlowNode, lines: Vec<String>) -> Vec<String> {
+    let mut lines = Vec::from_iter(lines.iter().map(|line| isolate_bidi(line)));
+    if let Some(file) = &node.file {
+        let line = node.line.map(|line| format!(":{line}")).unwrap_or_default();
+        lines.push(format!("{}{line}", truncate(file)));
+    }
     lines
 }
 

@@ -400,6 +400,7 @@ impl FlowGraph {
                 is_context_tree: false,
                 frames: Default::default(),
                 calls: None,
+                route_map: None,
                 ..self.annotations.clone()
             },
             direction: self.direction,

@@ -22,7 +22,12 @@ impl FlowNode {
 impl FlowGraph {
     /// Returns the graph with shares of the time, error rates and transit times in its labels.
     pub(crate) fn labelled(&self) -> Cow<'_, FlowGraph> {
+        // A map has all its figures already.
         let mut graph = Cow::Borrowed(self);
+        if self.route_map().is_some() {
+            return graph;
+        }
+
         for (id, _) in self.nodes() {
             if let Some(line) = self.share_line(id) {
                 graph.to_mut().node_mut(id).add_note(line);

@@ -16,6 +16,7 @@ pub(crate) mod labels;
 pub(crate) mod latency;
 mod node;
 pub(crate) mod provenance;
+pub(crate) mod route_map;
 pub(crate) mod source_link;
 pub(crate) mod span_source;
 #[cfg(feature = "stored-words")]

@@ -4,13 +4,15 @@ use thiserror::Error;
 
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
+use crate::graph::heat::Heat;
+use crate::graph::route_map::RouteMap;
 use crate::layout::{
     self, Direction, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size,
     SizedGraph,
 };
 use crate::output::legible::place_on_screen;
 use crate::output::measure::measure;
-use crate::output::{call_order, mermaid, svg};
+use crate::output::{call_order, mermaid, route_map, svg};
 
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
 
@@ -27,6 +29,12 @@ pub enum DrawError {
 /// # Errors
 /// Fails if layout fails: `dot` is requested but missing, or the engine cannot handle the graph.
 pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawError> {
+    // A map has a fixed layout, which only a direction or another engine replaces.
+    let map = graph.route_map().filter(|_| graph.direction().is_none());
+    if let (Some(map), Engine::Embedded) = (map, options.engine) {
+        return Ok(draw_map(graph, map, options));
+    }
+
     if let (Some(tree), Engine::Embedded, None) =
         (graph.call_tree(), options.engine, &options.previous)
     {
@@ -46,6 +54,20 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
         (Engine::Embedded, ChartKind::Flow) => draw_with(graph, options, &Embedded),
         (Engine::Embedded, ChartKind::Time) => draw_with(graph, options, &Lanes),
         (Engine::Dot, _) => draw_with(graph, options, &Graphviz::default()),
+    }
+}
+
+fn draw_map(graph: &FlowGraph, map: &RouteMap, options: &DrawOptions) -> String {
+    let source_url = options.source_url.as_deref();
+    match options.format {
+        Format::Dot => dot::write(graph, source_url, Heat::None),
+        Format::Mermaid => mermaid::write(graph, source_url),
+        Format::Svg => svg::route_map::write(graph, map, &route_map::place(graph, map), source_url),
+        Format::LayoutJson => {
+            let (mut sized, placed) = (measure(graph).sized, route_map::place(graph, map).placed);
+            sized.hints.direction = Direction::TopDown;
+            layout::layout_json(&sized, &placed, &dot::node_names(graph))
+        }
     }
 }
 
@@ -79,6 +101,13 @@ pub fn draw_with_geometry(
     graph: &FlowGraph,
     options: &DrawOptions,
 ) -> Result<(String, Geometry), DrawError> {
+    if let Some(map) = graph.route_map() {
+        let layout = route_map::place(graph, map);
+        let svg = svg::route_map::write(graph, map, &layout, options.source_url.as_deref());
+        let (size, origin) = (layout.placed.size, Point { x: 0.0, y: 0.0 });
+        return Ok((svg, Geometry { size, origin, placed: layout.placed }));
+    }
+
     let graph = &*graph.labelled();
     let mut scene = measure(graph);
     let placed = match graph.direction() {

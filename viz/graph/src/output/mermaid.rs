@@ -55,7 +55,9 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
 }
 
 fn direction(graph: &FlowGraph) -> &'static str {
-    if graph.reading == ChartKind::Time {
+    if graph.reading == ChartKind::Time
+        || graph.route_map().is_some() && graph.direction().is_none()
+    {
         return "TB";
     }
     graph.direction().unwrap_or_default().rankdir()

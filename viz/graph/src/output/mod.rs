@@ -10,5 +10,6 @@ pub(crate) mod measure;
 pub(crate) mod mermaid;
 #[cfg(feature = "png")]
 pub(crate) mod picture;
+pub(crate) mod route_map;
 pub(crate) mod svg;
 mod tighten;

@@ -14,7 +14,7 @@ use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::input::from_trace::similar_names;
 
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize), serde(default))]
 #[doc(hidden)]
 pub struct Edits {

@@ -24,6 +24,6 @@ mod names;
 mod source_words;
 mod steps;
 
-pub use contexts::{ContextId, ContextTree, RunningTree};
+pub use contexts::{ContextId, ContextTree, RunningTree, is_tail_sampled};
 pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};

@@ -6,7 +6,7 @@
 //! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;
-mod stages;
+pub(crate) mod stages;
 
 use std::collections::HashMap;
 

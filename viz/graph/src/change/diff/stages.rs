@@ -4,6 +4,7 @@ use super::{ChangeKind, FAMILY_WISE_ERROR_RATE, MIN_RELATIVE_CHANGE, classify};
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId};
+use crate::graph::latency::Latency;
 use crate::graph::provenance::Provenance;
 
 impl FlowGraph {
@@ -62,6 +63,12 @@ impl FlowGraph {
             }
         }
     }
+}
+
+/// Returns whether a step has become slower or faster, as one of several `steps` that are tested.
+pub fn change_between(before: &Latency, after: &Latency, steps: usize) -> Provenance {
+    let change = classify([before, after], FAMILY_WISE_ERROR_RATE / steps.max(1) as f64);
+    change.map(ChangeKind::provenance).unwrap_or_default()
 }
 
 fn counterpart(graph: &FlowGraph, node: &FlowNode) -> Option<NodeId> {

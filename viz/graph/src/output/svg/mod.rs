@@ -13,6 +13,7 @@ pub(crate) mod markup;
 mod nodes;
 mod page_layout;
 mod plot;
+pub(crate) mod route_map;
 mod stylesheet;
 
 use raftlens_model::sorting::Order as _;
@@ -73,7 +74,10 @@ pub(crate) fn write(
     let page = PageLayout::new(graph, placed, &shading);
     let Size { width, height } = page.size;
     let mut out = Markup::new();
-    open(&mut out, graph, scene, (width, height));
+
+    // A small report opens enlarged, so that it fills a window.
+    let zoom = if graph.is_report() { screen_scale(graph, page.size).max(1.0) } else { 1.0 };
+    open(&mut out, graph, &summary(graph, scene.sized.hints.direction), (page.size, zoom));
     let background = Rect { x: 0.0, y: 0.0, width, height };
     out.rect("ground", &background, 0.0, &[("fill", BACKGROUND.light)]);
     page.write_heading(&mut out, graph);
@@ -98,10 +102,8 @@ pub(crate) fn write(
 }
 
 /// Writes the root element with the description for screen readers.
-fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f64, f64)) {
-    // A small report opens enlarged, so that it fills a window.
-    let zoom =
-        if graph.is_report() { screen_scale(graph, Size { width, height }).max(1.0) } else { 1.0 };
+fn open(out: &mut Markup, graph: &FlowGraph, summary: &str, (size, zoom): (Size, f64)) {
+    let Size { width, height } = size;
     let view_box = format!("0 0 {} {}", number(width), number(height));
     let (width, height) = (number(width * zoom), number(height * zoom));
     out.open(
@@ -119,8 +121,7 @@ fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f6
     );
     let title = if graph.title.is_empty() { "Flow chart" } else { &graph.title };
     out.element("title", &[("id", "chart-title")], &describe::truncate(title));
-    let summary = summary(graph, scene.sized.hints.direction);
-    out.element("desc", &[("id", "chart-desc")], &summary);
+    out.element("desc", &[("id", "chart-desc")], summary);
     if let Some(snapshot) = &graph.annotations.snapshot {
         out.element("metadata", &[("class", "raftlens-snapshot")], snapshot);
     }

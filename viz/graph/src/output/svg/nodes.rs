@@ -155,7 +155,7 @@ fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &
 }
 
 /// Returns a node's data attributes, for scripts.
-fn data_attributes(node: &FlowNode) -> Vec<(&'static str, String)> {
+pub(super) fn data_attributes(node: &FlowNode) -> Vec<(&'static str, String)> {
     let mut data = vec![("data-identity", describe::truncate(&node.identity))];
     if node.calls > 0 {
         data.push(("data-calls", node.calls.to_string()));

@@ -3,6 +3,7 @@
 //! It is wrapped in `@supports`, so viewers without CSS variables skip it entirely and use the
 //! elements' presentation attributes.
 
+use super::route_map;
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::graph::heat::{self, STEPS};
@@ -66,6 +67,9 @@ pub(super) fn css(graph: &FlowGraph) -> String {
     if graph.is_from_spans() {
         out.push_str(SHADE_RULES);
     }
+    if graph.route_map().is_some() {
+        out.push_str(route_map::RULES);
+    }
     out.push_str("}\n </style>\n");
     out
 }
@@ -111,6 +115,9 @@ fn variables(
         let colors =
             [("finding", accent.stroke), ("finding-fill", accent.fill), ("main", style::MAIN_PATH)];
         all.extend(colors.map(|(name, color)| (name.to_owned(), color)));
+    }
+    if graph.route_map().is_some() {
+        all.extend(route_map::COLORS.map(|(name, color)| (name.to_owned(), color)));
     }
     for (step, (fill, line)) in heat::scale(graph).iter().copied().enumerate() {
         all.push((format!("heat{step}-fill"), fill));

@@ -1,10 +1,17 @@
 //! Counts the spans that a recorder has marked as unfinished, as one of a sample, or as possibly cancelled.
 
 use raftlens_model::open_spans::{OPEN, OpenSpans, UNPROVEN_CANCELLATION};
-use raftlens_model::view::recorded::SAMPLED;
+use raftlens_model::view::recorded::{KEPT, SAMPLED};
 use raftlens_model::{Span, Value};
 
 use super::{ContextId, ContextTree};
+
+/// Whether the flight recorder has selected a trace for these reasons, and has not kept all.
+pub fn is_tail_sampled(reasons: &Value) -> bool {
+    reasons
+        .as_str()
+        .is_some_and(|reasons| reasons.split(',').all(|it| it != "manual" && it != "open"))
+}
 
 impl ContextTree {
     /// Adds the marks of a span to its context.
@@ -23,6 +30,7 @@ impl ContextTree {
                         self.contexts[caller].figures.lacks_callees = true;
                     }
                 }
+                (KEPT, reasons) => self.is_tail_sample |= is_tail_sampled(reasons),
                 (UNPROVEN_CANCELLATION, Value::Int(callsite)) => {
                     *self.unproven_cancellations.entry((id, *callsite as u32)).or_default() += 1;
                 }

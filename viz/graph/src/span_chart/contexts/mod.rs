@@ -35,6 +35,7 @@ use crate::graph::units;
 use crate::input::from_trace::Scope;
 pub(crate) use data::{DataEdge, QueueId};
 pub(crate) use figures::{Arrivals, Figures, Merged};
+pub use marks::is_tail_sampled;
 pub(crate) use operations::Operation;
 use operations::Operations;
 use order::CallOrder;
@@ -131,6 +132,8 @@ pub struct ContextTree {
     pub(crate) dropped: Dropped,
     /// The same for a running program, which also knows how much it has recorded.
     pub(crate) sample: Option<Sample>,
+    /// Whether its spans are those that a flight recorder has kept of many more.
+    pub(crate) is_tail_sample: bool,
     /// The number of spans that look cancelled, by context and callsite.
     unproven_cancellations: BTreeMap<(ContextId, u32), u64>,
     /// Whether its chart must not depend on any duration.

@@ -5,9 +5,10 @@ use std::ops::Range;
 use raftlens_model::assemble::{Assembly, Place};
 use raftlens_model::conventions::{EVENT_DATA, FROM, PORT};
 use raftlens_model::coverage::Coverage;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::view::polls::{LONGEST_POLL, nanoseconds};
 use raftlens_model::view::recorded::BUSY;
+use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Link, Span, SpanKind};
 
 use super::forest::{Callee, Forest, Relation};
@@ -479,7 +480,14 @@ impl Walk<'_, '_, '_> {
             return;
         }
 
-        for (name, wait_ns) in times::waits(span) {
+        // The root of a Raft read has the waits that follow its calls. Its quorum wait is any wait for a read index.
+        let is_read = StageRole::of(&span.name) == Some(StageRole::Request);
+        let has_leader_lease = span.text(Key::Mode.as_str()) == Some("replica_lease");
+
+        for (position, (name, wait_ns)) in (1..).zip(times::waits(span)) {
+            let name = if name == "quorum" && has_leader_lease { "leader_lease" } else { name };
+            let order_ns =
+                if is_read { span.end_ns.saturating_add(position) } else { span.start_ns };
             let operation =
                 self.tree.operations.of_wait(self.tree.contexts[caller].operation, name);
             let id = self.tree.callee(Call::new(Some(caller), operation), false);
@@ -487,7 +495,7 @@ impl Walk<'_, '_, '_> {
                 let time_ns = span.start_ns..span.start_ns.saturating_add(wait_ns);
                 self.count(id, Some(time_ns), direct_from);
                 self.tree.contexts[id].figures.self_times.record(wait_ns);
-                self.tree.order.add(id, span.start_ns);
+                self.tree.order.add(id, order_ns);
             }
         }
     }

@@ -45,11 +45,15 @@ impl Builder<'_> {
                 self.tree.total_ns > 0 || self.tree.is_comparison || self.tree.sample.is_some(),
                 if self.steps.has_totals { "times: total" } else { "times: median" },
             ),
+            (
+                self.tree.is_tail_sample,
+                "a sample: the flight recorder keeps mostly slow and failed requests",
+            ),
             (has_chains, "→: then calls this"),
             (
                 self.has_times()
                     && self.nodes.keys().any(|step| self.steps.steps[*step].figures.is_busy()),
-                "busy: mostly holds a thread, and does not await",
+                "busy: holds a thread for most of its time",
             ),
             (operations().any(|one| one.may_be_poll), "n×: a future counts once for each poll"),
             (
@@ -236,7 +240,7 @@ impl Builder<'_> {
             let steps = self.drawn.iter().map(|call| self.steps.calls[*call].step);
             let mut crates =
                 steps.filter_map(|it| self.steps.operation(it).module.split("::").next());
-            return crates.find(|name| !name.is_empty()).map(str::to_owned);
+            return crates.find(|name| !matches!(*name, "" | "tower_http")).map(str::to_owned);
         }
         if services.len() == 1 || listed(&services).chars().count() <= MAX_NAMES {
             return Some(listed(&services));

@@ -1,0 +1,250 @@
+//! Writes the figures beside the map, and marks the row that a finding held up.
+//!
+//! A mean is over all reads of its column, also those that did not pass the row. So a column adds up to its total.
+
+use raftlens_graph::internal::{MapCell, MapColumn, RouteMap, change_between, units};
+use raftlens_graph::{FlowGraph, Latency, NodeId};
+use raftlens_tracer::analysis::Finding;
+
+use crate::canvas::with_arrows;
+
+use super::caption::counted;
+use super::stops::Stop;
+use super::tally::{Tally, Visits};
+use super::{ReadMap, Row, View};
+
+/// Maximum number of places in a note: a Raft group of five.
+const MAX_PLACES: usize = 5;
+
+fn column(title: &str, label: &str, has_bars: bool) -> MapColumn {
+    MapColumn { title: title.to_owned(), label: label.to_owned(), has_bars, is_accent: false }
+}
+
+/// Writes a time. Zero has no unit.
+fn time(ns: u64) -> String {
+    if ns == 0 { "0".to_owned() } else { units::duration(ns) }
+}
+
+impl Tally {
+    /// Returns its time in each row, in nanoseconds; `None` where it has no read, or the row no time.
+    fn times_ns(&self, rows: &[Row]) -> Vec<Option<u128>> {
+        let visits = |row: &Row| self.visits(*row).filter(|_| row.has_time());
+        rows.iter().map(|row| visits(row).map(|visits| visits.times.sum_ns())).collect()
+    }
+
+    /// Returns its mean time in each row, in nanoseconds.
+    fn means_ns(&self, rows: &[Row]) -> Vec<Option<u64>> {
+        let count = u128::from(self.count().max(1));
+        let mean = |sum_ns: u128| u64::try_from((sum_ns + count / 2) / count).unwrap_or(u64::MAX);
+        self.times_ns(rows).into_iter().map(|sum_ns| sum_ns.map(mean)).collect()
+    }
+}
+
+impl ReadMap<'_> {
+    pub(super) fn add_columns(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
+        let columns = match self.view() {
+            View::All => self.distribution_columns(rows),
+            View::Finding | View::Difference => self.mean_columns(rows),
+        };
+        for (column, cells) in columns {
+            map.columns.push(column);
+            map.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.cells.push(cell));
+        }
+
+        // A wait of zero says something. The same beside each stage, as in a simulation, would hide those.
+        for (row, map_row) in rows.iter().zip(&mut map.rows).skip(1) {
+            let tallies = [&self.reference, &self.subject];
+            let has_time = tallies.iter().filter_map(|it| it.visits(*row)).any(|it| it.waited > 0);
+            if !has_time && !row.is_wait() {
+                map_row.cells.fill(MapCell::default());
+            }
+        }
+        map.total = format!("whole {}", self.noun.trim_start_matches("logged "));
+
+        // The graph answers for the share of each node, as that of any other chart does.
+        for (id, ns) in Vec::from_iter(graph.nodes().map(|(id, node)| (id, node.latency.sum_ns())))
+        {
+            match id.index() {
+                0 => graph.annotations.total_ns = ns,
+                _ => _ = graph.timings.path_ns.insert(id, ns),
+            }
+        }
+
+        if self.view() == View::Difference {
+            self.mark_changes(rows, graph);
+        }
+    }
+
+    /// Returns the p50 and the p99 of the reads in each row, and its share of the time. One read has only its time.
+    fn distribution_columns(&self, rows: &[Row]) -> Vec<(MapColumn, Vec<MapCell>)> {
+        let all = &self.reference;
+        let cells = |figure: fn(&Latency) -> Option<u64>| {
+            let visits = rows.iter().map(|row| all.visits(*row).filter(|_| row.has_time()));
+            let text = |visits: Option<&Visits>| figure(&visits?.times).map(time);
+            Vec::from_iter(
+                visits.map(|visits| MapCell { text: text(visits).unwrap_or_default(), bar: 0.0 }),
+            )
+        };
+
+        let mut columns = match all.count() {
+            1 => vec![(column("time", "time", false), cells(Latency::p50_ns))],
+            _ => vec![
+                (column("p50", "p50", false), cells(Latency::p50_ns)),
+                (column("p99", "p99", false), cells(Latency::p99_ns)),
+            ],
+        };
+        columns.push((
+            column("share of the time", "share of the time", true),
+            shares(&all.times_ns(rows)),
+        ));
+        columns
+    }
+
+    /// Returns the mean time of two groups in each row. Their bars have one scale.
+    fn mean_columns(&self, rows: &[Row]) -> Vec<(MapColumn, Vec<MapCell>)> {
+        let columns = if self.view() == View::Difference {
+            [column("before: mean", "mean before", true), column("after: mean", "mean after", true)]
+        } else {
+            let own =
+                format!("the {} of this finding: mean", counted(self.subject.count(), self.noun));
+            [
+                column("all others: mean", "mean of the others", false),
+                column(&own, "mean in this finding", true),
+            ]
+        };
+
+        let means_ns = [&self.reference, &self.subject].map(|tally| tally.means_ns(rows));
+        let with_bars = columns.iter().zip(&means_ns).filter(|(column, _)| column.has_bars);
+        let longest_ns =
+            with_bars.flat_map(|(_, means_ns)| &means_ns[1..]).flatten().max().copied();
+
+        let mut result = Vec::new();
+        for (at, (mut column, means_ns)) in columns.into_iter().zip(&means_ns).enumerate() {
+            column.is_accent = at == 1 && self.finding.is_some();
+            let cell = |(index, mean_ns): (usize, &Option<u64>)| match mean_ns {
+                Some(ns) if index == 0 => MapCell { text: time(*ns), bar: 0.0 },
+                Some(ns) => MapCell {
+                    text: time(*ns),
+                    bar: *ns as f64 / longest_ns.unwrap_or(0).max(1) as f64,
+                },
+                None => MapCell::default(),
+            };
+            result.push((column, means_ns.iter().enumerate().map(cell).collect()));
+        }
+
+        // A finding may have all reads.
+        result.retain(|(_, cells): &(_, Vec<MapCell>)| !cells[0].text.is_empty());
+        result
+    }
+
+    /// Gives each node whose times differ significantly between two runs the class of that change.
+    fn mark_changes(&self, rows: &[Row], graph: &mut FlowGraph) {
+        for (index, row) in rows.iter().enumerate().skip(1).filter(|(_, row)| row.has_time()) {
+            if let Some((before, after)) =
+                self.reference.visits(*row).zip(self.subject.visits(*row))
+            {
+                let change = change_between(&before.times, &after.times, rows.len());
+                graph.node_mut(NodeId::new(index)).provenance = change;
+            }
+        }
+    }
+
+    /// Marks the wait that a finding held up, and the exit of its reads if most of them failed.
+    pub(super) fn mark_finding(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
+        let Some(finding) = self.finding else { return };
+        let exits = self.subject.exits.iter().filter(|_| self.view() == View::Finding);
+        let exit = exits.max_by_key(|(_, exit)| exit.visits.times.count());
+        let exit = exit.filter(|_| self.subject.failed() * 2 > self.subject.count());
+
+        let mut marked = Vec::from_iter(self.blamed_row(rows, finding));
+        marked.extend(exit.map(|(index, _)| Row::Exit(*index)));
+        marked.dedup();
+
+        for (number, row) in marked.into_iter().enumerate() {
+            let Some(index) = rows.iter().position(|own| *own == row) else { continue };
+            graph.emphasis.finding_nodes.insert(NodeId::new(index));
+
+            let notes = &mut map.rows[index].notes;
+            notes.extend((number == 0).then(|| fault(finding)));
+            notes.extend(self.subject.visits(row).and_then(|visits| self.waits_in(row, visits)));
+        }
+    }
+
+    /// Returns the row with the wait state that a finding names or, if its reads never entered that, with most of their
+    /// time.
+    fn blamed_row(&self, rows: &[Row], finding: &Finding) -> Option<Row> {
+        if self.view() == View::All {
+            return finding.wait_state.map(|state| Row::Stop(Stop::Wait(state)));
+        }
+
+        let blamed = self.blamed_ns.iter().filter(|(_, ns)| **ns > 0).max_by_key(|(_, ns)| **ns);
+        if let Some(((index, is_exit), _)) = blamed {
+            return Some(if *is_exit { Row::Exit(*index) } else { Row::Stop(Stop::at(*index)) });
+        }
+
+        let times = rows.iter().zip(self.subject.times_ns(rows)).skip(1);
+        times
+            .filter_map(|(row, ns)| Some((*row, ns.filter(|ns| *ns > 0)?)))
+            .max_by_key(|(_, ns)| *ns)
+            .map(|(row, _)| row)
+    }
+
+    /// Says how many reads of the subject waited in a row and for how long, which their mean does not show.
+    fn waits_in(&self, row: Row, visits: &Visits) -> Option<String> {
+        let (count, longest) = (counted(visits.waited, self.noun), time(visits.max_ns));
+        let limit = match visits.waited {
+            0 => return None,
+            1 => longest,
+            _ => format!("up to {longest}"),
+        };
+        Some(match row {
+            Row::Stop(_) => format!("{count} waited here for {limit}"),
+            Row::Exit(_) => format!("{count} first waited for {limit} without a response"),
+        })
+    }
+}
+
+/// Names the cause of a finding, and its places.
+fn fault(finding: &Finding) -> String {
+    let mut places = Vec::from_iter(
+        finding.at_fault.iter().take(MAX_PLACES).map(|place| with_arrows(&place.to_string())),
+    );
+    if finding.at_fault.len() > MAX_PLACES {
+        places.push(format!("and {} more", finding.at_fault.len() - MAX_PLACES));
+    }
+
+    match places.is_empty() {
+        true => finding.label.to_owned(),
+        false => format!("{} at {}", finding.label, places.join(", ")),
+    }
+}
+
+/// Returns the share of each row in the time of the first, in percentages that add up to 100.
+///
+/// This is the largest remainder method (Hamilton): each gets its whole percent, and the rest go to those that
+/// rounding down has cost most.
+fn shares(times_ns: &[Option<u128>]) -> Vec<MapCell> {
+    let Some(total_ns) = times_ns[0].filter(|ns| *ns > 0) else {
+        return vec![MapCell::default(); times_ns.len()];
+    };
+
+    let hundredfold = |index: usize| times_ns[index].unwrap_or(0) * 100;
+    let mut percents =
+        Vec::from_iter((0..times_ns.len()).map(|index| hundredfold(index) / total_ns));
+    let rest = 100_u128.saturating_sub(percents[1..].iter().sum());
+
+    let mut by_remainder = Vec::from_iter(1..times_ns.len());
+    by_remainder.sort_by_key(|index| std::cmp::Reverse(hundredfold(*index) % total_ns));
+    by_remainder.into_iter().take(rest as usize).for_each(|index| percents[index] += 1);
+
+    let longest_ns = times_ns[1..].iter().flatten().max().copied().unwrap_or(0).max(1);
+    let cell = |(index, ns): (usize, &Option<u128>)| match (*ns, percents[index]) {
+        (None, _) => MapCell::default(),
+        (Some(1..), 0) => MapCell { text: "<1%".to_owned(), bar: 0.0 },
+        (Some(ns), percent) => {
+            let bar = if index == 0 { 0.0 } else { ns as f64 / longest_ns as f64 };
+            MapCell { text: format!("{percent}%"), bar }
+        }
+    };
+    times_ns.iter().enumerate().map(cell).collect()
+}

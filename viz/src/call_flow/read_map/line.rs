@@ -1,0 +1,346 @@
+//! Makes the nodes and the edges of the map. A stop that no read shows is left out, and the others keep their order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftlens_graph::internal::{MapRow, Mark, RouteMap, Track, units};
+use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
+use raftlens_tracer::analysis::WaitState;
+use raftlens_tracer::model::read_stages::StageRole;
+
+use super::stops::{Stop, Stops};
+use super::tally::{Exit, Tally, TextCounts, Visits};
+use super::way::{Branch, Recording};
+use super::{ReadMap, Row, View};
+
+/// Maximum number of errors in the node of an exit, and of reasons on the edge to `route`.
+const MAX_ERRORS: usize = 3;
+const MAX_REASONS: usize = 4;
+
+/// The reads on one edge.
+#[derive(Default)]
+struct Traffic {
+    count: u64,
+    /// The name of each one's branch, if that begins here.
+    names: BTreeSet<Option<&'static str>>,
+    is_lease: bool,
+}
+
+impl Tally {
+    /// Returns its reads in a row, if it has any.
+    pub(super) fn visits(&self, row: Row) -> Option<&Visits> {
+        let visits = match row {
+            Row::Stop(stop) => self.at(stop),
+            Row::Exit(index) => &self.exits.get(&index)?.visits,
+        };
+        Some(visits).filter(|visits| visits.times.count() > 0)
+    }
+}
+
+impl ReadMap<'_> {
+    fn shown(&self) -> Stops {
+        let mut shown = self.reference.shown;
+        shown.add_all(self.subject.shown);
+        shown
+    }
+
+    /// Returns the rows from top to bottom.
+    pub(super) fn rows(&self) -> Vec<Row> {
+        let mut rows = Vec::new();
+        for stop in self.shown().iter() {
+            rows.push(Row::Stop(stop));
+            if [&self.reference, &self.subject]
+                .iter()
+                .any(|it| it.exits.contains_key(&stop.index()))
+            {
+                rows.push(Row::Exit(stop.index()));
+            }
+        }
+        rows
+    }
+
+    /// Returns the reads that the nodes and edges count: all, or those of the later run.
+    fn counted(&self) -> Vec<&Tally> {
+        match self.view() {
+            View::Difference => vec![&self.subject],
+            View::All | View::Finding => vec![&self.reference, &self.subject],
+        }
+    }
+
+    /// Adds a node for each row, and the edges between them.
+    pub(super) fn draw_line(&self, rows: &[Row], graph: &mut FlowGraph) -> RouteMap {
+        let mut map = RouteMap::default();
+        for row in rows {
+            let (mut node, map_row) = match *row {
+                Row::Stop(stop) => self.stop_node(stop, graph),
+                Row::Exit(index) => self.exit_node(index),
+            };
+            for visits in self.counted().iter().filter_map(|tally| tally.visits(*row)) {
+                node.calls += visits.times.count();
+                node.latency.merge(&visits.times);
+            }
+
+            // A stage without a time of its own would otherwise seem to take none.
+            if !row.has_time() {
+                node.latency = Default::default();
+            }
+            let id = graph.add_node(node);
+            if let Row::Exit(index) = row {
+                graph.add_failures(id, self.exit(*index).errors.total());
+            }
+            map.rows.push(map_row);
+        }
+
+        self.add_edges(rows, graph, &mut map);
+        map
+    }
+
+    fn stop_node(&self, stop: Stop, graph: &mut FlowGraph) -> (FlowNode, MapRow) {
+        let named = |identity: &str, title: &str, kind| FlowNode {
+            identity: identity.to_owned(),
+            title: title.to_owned(),
+            kind,
+            ..FlowNode::default()
+        };
+        let mut wait = |title: &str| {
+            let identity = format!("{title} of a read");
+            graph.annotations.marks.insert(identity.clone(), Mark::Wait);
+            named(&identity, title, NodeKind::Function)
+        };
+
+        let mut node = match stop {
+            Stop::Request | Stop::Stage(_) => {
+                self.nodes.get(&stop.index()).cloned().unwrap_or_default()
+            }
+            Stop::Wait(WaitState::LocalReader) => {
+                named("LocalReader::inspect", "local reader", NodeKind::Case)
+            }
+            Stop::Wait(state) => {
+                wait(self.wait_titles.get(&stop.index()).unwrap_or(&state.as_str()))
+            }
+            Stop::LeaderLease => {
+                named("lease check of the leader", "leader's lease valid", NodeKind::Case)
+            }
+            Stop::Engine => wait("engine read"),
+            Stop::Response => named("response of a read", "response", NodeKind::Variable),
+        };
+        node.owner = self.owner(stop);
+
+        let is_minor = matches!(stop, Stop::Stage(StageRole::ReadIndex | StageRole::ReadLocal));
+        let row = MapRow {
+            // A log or a write has no branches.
+            track: if self.recordings.contains(&Recording::Waits) {
+                Track::Main
+            } else {
+                stop.track()
+            },
+            is_stage: matches!(stop, Stop::Request | Stop::Stage(_)) && !is_minor,
+            count: self.count_text(Row::Stop(stop)),
+            details: Vec::new(),
+            cells: Vec::new(),
+            notes: self.shared_rounds(stop),
+        };
+        (node, row)
+    }
+
+    fn owner(&self, stop: Stop) -> Vec<String> {
+        let has_threads = self.recordings == [Recording::Stages] && !stop.thread().is_empty();
+        Vec::from_iter(has_threads.then(|| stop.thread().to_owned()))
+    }
+
+    /// Says how many reads shared a ReadIndex round. Two tallies would each count a part of a round.
+    fn shared_rounds(&self, stop: Stop) -> Vec<String> {
+        let is_wanted = stop == Stop::Wait(WaitState::Quorum) && self.view() == View::All;
+        Vec::from_iter(self.reference.shared_rounds.describe().filter(|_| is_wanted))
+    }
+
+    fn count_text(&self, row: Row) -> String {
+        let count = |tally: &Tally| tally.visits(row).map_or(0, |visits| visits.times.count());
+        self.joined_counts([count(&self.reference), count(&self.subject)])
+    }
+
+    /// Writes the sum of a count in both tallies or, for two runs, each if they differ.
+    fn joined_counts(&self, [reference, subject]: [u64; 2]) -> String {
+        match self.view() {
+            View::Difference if reference != subject => {
+                format!("{} → {}", units::count(reference), units::count(subject))
+            }
+            View::Difference => units::count(subject),
+            View::All | View::Finding => units::count(reference + subject),
+        }
+    }
+
+    /// Returns the counted reads that left the line after a stop.
+    fn exit(&self, index: usize) -> Exit {
+        let mut sum = Exit::default();
+        for exit in self.counted().iter().filter_map(|tally| tally.exits.get(&index)) {
+            sum.errors.merge(&exit.errors);
+            sum.unfinished += exit.unfinished;
+        }
+        sum
+    }
+
+    fn exit_node(&self, index: usize) -> (FlowNode, MapRow) {
+        let exits = [&self.reference, &self.subject].map(|tally| tally.exits.get(&index));
+        let failed = exits.map(|exit| exit.map_or(0, |exit| exit.errors.total()));
+        let unfinished = exits.map(|exit| exit.map_or(0, |exit| exit.unfinished));
+
+        let mut lines = Vec::new();
+        if failed != [0, 0] {
+            lines.push(format!("{} failed", self.joined_counts(failed)));
+            lines.extend(error_lines(&self.exit(index).errors));
+        }
+        if self.view() == View::Finding && failed[0] > 0 {
+            let own = if failed[1] == 0 { "none".to_owned() } else { units::count(failed[1]) };
+            lines.push(format!("{own} in this finding"));
+        }
+        if unfinished != [0, 0] {
+            lines.push(format!("{} unfinished", self.joined_counts(unfinished)));
+        }
+
+        let node = FlowNode {
+            identity: format!("exit after {}", self.identity_of(Stop::at(index))),
+            title: lines.remove(0),
+            tone: Tone::Wrong,
+            owner: self.owner(Stop::at(index)),
+            ..FlowNode::default()
+        };
+        let (cells, notes) = (Vec::new(), Vec::new());
+        (
+            node,
+            MapRow {
+                track: Track::Exit,
+                is_stage: false,
+                count: String::new(),
+                details: lines,
+                cells,
+                notes,
+            },
+        )
+    }
+
+    fn identity_of(&self, stop: Stop) -> String {
+        self.stop_node(stop, &mut FlowGraph::default()).0.identity
+    }
+
+    fn add_edges(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
+        for ((from, to), traffic) in self.traffic(rows) {
+            let has_failed = matches!(rows[to], Row::Exit(_));
+            let is_call =
+                [from, to].iter().all(|at| matches!(rows[*at], Row::Stop(Stop::Stage(_))));
+            let mut edge = FlowEdge::new(if is_call { EdgeKind::Call } else { EdgeKind::Data });
+            (edge.count, edge.tone) =
+                (traffic.count, if has_failed { Tone::Wrong } else { Tone::Plain });
+
+            // A name must hold for every read on the edge.
+            if let [Some(name)] = Vec::from_iter(traffic.names)[..] {
+                edge.words.push(name.to_owned());
+            }
+            if rows[to] == Row::Stop(Stop::ROUTE) {
+                edge.words = self.reasons();
+            }
+
+            let id = graph.add_parallel_edge(NodeId::new(from), NodeId::new(to), edge);
+            map.shortcuts.extend(traffic.is_lease.then_some(id));
+        }
+    }
+
+    /// Counts the reads between each two rows. An edge that only the earlier of two runs has gets no count.
+    fn traffic(&self, rows: &[Row]) -> BTreeMap<(usize, usize), Traffic> {
+        let position = |row: Row| rows.iter().position(|own| *own == row);
+        let is_counted = [self.view() != View::Difference, true];
+
+        let mut edges: BTreeMap<(usize, usize), Traffic> = BTreeMap::new();
+        for (tally, is_counted) in [&self.reference, &self.subject].into_iter().zip(is_counted) {
+            for ((passed, branch), count) in &tally.ways {
+                let mut way = Vec::from_iter(passed.among(self.shown()).iter().map(Row::Stop));
+                if let Some(Row::Stop(last)) = way.last().filter(|_| !passed.has(Stop::Response)) {
+                    way.push(Row::Exit(last.index()));
+                }
+
+                let fork = way.iter().rposition(|row| branch.can_begin_at(*row));
+                for (at, ends) in way.windows(2).enumerate() {
+                    let Some(ends) = position(ends[0]).zip(position(ends[1])) else { continue };
+                    let name = branch.name().filter(|_| fork == Some(at));
+
+                    let traffic = edges.entry(ends).or_default();
+                    traffic.count += if is_counted { *count } else { 0 };
+                    traffic.names.insert(name);
+                    traffic.is_lease =
+                        traffic.names.iter().all(|name| *name == Branch::LocalLease.name());
+                }
+            }
+        }
+        edges
+    }
+
+    fn reasons(&self) -> Vec<String> {
+        let mut reasons = TextCounts::default();
+        self.counted().iter().for_each(|tally| reasons.merge(&tally.reasons));
+
+        let reasons = reasons.most_frequent(MAX_REASONS);
+        let with_count =
+            |(reason, count): &(&str, u64)| format!("{reason}: {}", units::count(*count));
+        match reasons[..] {
+            [("no recorded reason", _)] => Vec::new(),
+            [(only, _)] => vec![only.to_owned()],
+            _ => reasons.iter().map(with_count).collect(),
+        }
+    }
+}
+
+impl Branch {
+    fn name(self) -> Option<&'static str> {
+        match self {
+            Branch::LocalLease | Branch::PeerLease => Some("lease valid"),
+            Branch::Leader => Some("on the leader"),
+            Branch::Follower => Some("on a follower"),
+            Branch::Direct => Some("no ReadIndex"),
+            Branch::Unknown => None,
+        }
+    }
+
+    /// Whether a row may be the last before this branch.
+    fn can_begin_at(self, row: Row) -> bool {
+        use StageRole::{Attempt, Inspect, Propose, ReadIndex};
+
+        match (self, row) {
+            (Branch::LocalLease, Row::Stop(stop)) => stop == Stop::Wait(WaitState::LocalReader),
+            (Branch::Direct, Row::Stop(stop)) => stop == Stop::Request,
+            (_, Row::Stop(Stop::Stage(role))) => {
+                matches!(role, Propose | Inspect | ReadIndex | Attempt)
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Row {
+    pub(super) fn is_wait(self) -> bool {
+        match self {
+            Row::Stop(Stop::Wait(state)) => state != WaitState::LocalReader,
+            Row::Stop(stop) => stop == Stop::Engine,
+            Row::Exit(_) => true,
+        }
+    }
+
+    /// Whether reads spend time in it. The time of the other stages is part of a row nearby.
+    pub(super) fn has_time(self) -> bool {
+        match self {
+            Row::Stop(Stop::Stage(role)) => {
+                matches!(role, StageRole::Propose | StageRole::ApplyReads)
+            }
+            Row::Stop(Stop::Response) => false,
+            Row::Stop(_) | Row::Exit(_) => true,
+        }
+    }
+}
+
+/// Lists the errors of an exit. A single one needs no count.
+fn error_lines(errors: &TextCounts) -> Vec<String> {
+    match errors.most_frequent(MAX_ERRORS)[..] {
+        [(only, _)] => vec![only.to_owned()],
+        ref all => {
+            all.iter().map(|(error, count)| format!("{} {error}", units::count(*count))).collect()
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! The map of the read path: the stages on one line, the waits between them, and their times in columns beside it.
+//!
+//! A read takes one of a few known ways, so each stop has a fixed place (`stops.rs`). `way.rs` finds the way of a read,
+//! and `tally.rs` adds those up. `line.rs` makes the nodes and edges, `columns.rs` the figures, and `caption.rs` the
+//! sentences. All formats are drawn from that one graph.
+
+mod caption;
+mod columns;
+mod line;
+mod stops;
+mod tally;
+mod way;
+
+use std::collections::BTreeMap;
+
+use raftlens_graph::internal::{is_tail_sampled, span_to_node};
+use raftlens_graph::{FlowGraph, FlowNode};
+use raftlens_tracer::analysis::Finding;
+use raftlens_tracer::analysis::inputs::TraceIds;
+use raftlens_tracer::analysis::spans::Attribution;
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::conventions::FUNCTION;
+use raftlens_tracer::model::view::recorded::KEPT;
+use raftlens_tracer::model::{Span, TraceSet};
+
+use super::CallFlowOptions;
+use stops::Stop;
+use tally::Tally;
+use way::{Recording, Way};
+
+/// Bounds the search for the root span of a read's trace, so that a deep trace takes linear time.
+const MAX_DEPTH: usize = 64;
+
+/// What the columns compare.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum View {
+    /// Nothing: they describe all reads.
+    All,
+    /// The reads of a finding with the others.
+    Finding,
+    /// A later run with an earlier one.
+    Difference,
+}
+
+/// A row of the map: a stop, or the exit after the stop with an index.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Row {
+    Stop(Stop),
+    Exit(usize),
+}
+
+/// The reads so far.
+pub(super) struct ReadMap<'a> {
+    finding: Option<&'a Finding>,
+    affected: TraceIds,
+    is_difference: bool,
+    /// The reads that are compared with: the others, or the earlier ones. In a plain map, all.
+    reference: Tally,
+    /// The reads of the finding, or the later ones.
+    subject: Tally,
+    /// The nodes of the request and of the stages, and the titles of the waits, by the index of their stop.
+    nodes: BTreeMap<usize, FlowNode>,
+    wait_titles: BTreeMap<usize, &'static str>,
+    /// The subject's time in the finding's wait state, in nanoseconds, by the index of the stop and whether it is
+    /// the exit after that.
+    blamed_ns: BTreeMap<(usize, bool), u64>,
+    recordings: Vec<Recording>,
+    noun: &'static str,
+    is_tail_sample: bool,
+}
+
+impl<'a> ReadMap<'a> {
+    pub(super) fn new(finding: Option<&'a Finding>) -> ReadMap<'a> {
+        ReadMap {
+            finding,
+            affected: finding.iter().flat_map(|finding| &finding.requests).copied().collect(),
+            is_difference: false,
+            reference: Tally::default(),
+            subject: Tally::default(),
+            nodes: BTreeMap::new(),
+            wait_titles: BTreeMap::new(),
+            blamed_ns: BTreeMap::new(),
+            recordings: Vec::new(),
+            noun: "read",
+            is_tail_sample: false,
+        }
+    }
+
+    /// Adds some reads of the only run.
+    pub(super) fn add(&mut self, assembly: &Assembly<'_>, reads: &[Attribution]) {
+        for read in reads {
+            self.add_read(assembly, read, self.affected.contains(&read.trace_id));
+        }
+    }
+
+    /// Adds the reads of one of two runs.
+    pub(super) fn add_run(
+        &mut self,
+        assembly: &Assembly<'_>,
+        reads: &[Attribution],
+        is_later: bool,
+    ) {
+        self.is_difference = true;
+        reads.iter().for_each(|read| self.add_read(assembly, read, is_later));
+    }
+
+    fn add_read(&mut self, assembly: &Assembly<'_>, read: &Attribution, is_subject: bool) {
+        let way = Way::of(assembly, read);
+        self.add_names(assembly.traces(), &way, read);
+        self.is_tail_sample |= is_of_tail_sample(assembly, read.root);
+        if !self.recordings.contains(&way.recording) {
+            self.recordings.push(way.recording);
+        }
+        if !is_subject {
+            return self.reference.add(&way, read);
+        }
+
+        self.subject.add(&way, read);
+        if let Some(state) = self.finding.and_then(|finding| finding.wait_state) {
+            let last = way.shown.iter().next_back().unwrap_or(Stop::Request);
+            let stop = way.stop_of(read, state);
+            let row = (stop.unwrap_or(last).index(), stop.is_none());
+            *self.blamed_ns.entry(row).or_default() += read.in_state_ns(state);
+        }
+    }
+
+    /// Takes the names and the source locations of the stops from the first read that has them.
+    fn add_names(&mut self, traces: &TraceSet, way: &Way<'_>, read: &Attribution) {
+        let root = &traces.spans[read.root];
+        if read.facts.logged.is_some() {
+            self.noun = "logged request";
+        } else if read.facts.is_write() {
+            self.noun = "write";
+        }
+
+        // A log has several kinds of request.
+        let request = self.nodes.entry(0).or_insert_with(|| node_of(traces, root));
+        if request.title != *root.name {
+            *request = FlowNode {
+                identity: "request".into(),
+                title: "request".into(),
+                ..FlowNode::default()
+            };
+        }
+
+        for (role, span) in &way.stages {
+            let stop = Stop::Stage(*role);
+            if way.shown.has(stop) {
+                self.nodes.entry(stop.index()).or_insert_with(|| node_of(traces, span));
+            }
+        }
+        for stop in way.shown.iter() {
+            if let Stop::Wait(state) = stop {
+                self.wait_titles.entry(stop.index()).or_insert(read.facts.wait_label(state));
+            }
+        }
+    }
+
+    fn view(&self) -> View {
+        match self.subject.count() {
+            _ if self.is_difference => View::Difference,
+            0 => View::All,
+            _ => View::Finding,
+        }
+    }
+
+    /// Returns the map. A diagnosis also names its input.
+    pub(super) fn finish(&self, options: &CallFlowOptions, is_diagnosis: bool) -> FlowGraph {
+        let rows = self.rows();
+        let mut graph = FlowGraph::default();
+        let mut map = self.draw_line(&rows, &mut graph);
+
+        self.add_columns(&rows, &mut graph, &mut map);
+        self.mark_finding(&rows, &mut graph, &mut map);
+        graph.annotations.route_map = Some(Box::new(map));
+        self.describe(&mut graph, options, is_diagnosis);
+        graph
+    }
+}
+
+/// Returns the node of a stage, which has the name of its span and the identity of its function.
+fn node_of(traces: &TraceSet, span: &Span) -> FlowNode {
+    let FlowNode { identity, file, line, .. } =
+        span_to_node(traces, span, span.text(FUNCTION).unwrap_or(&span.name), None);
+    FlowNode { identity, title: span.name.to_string(), file, line, ..FlowNode::default() }
+}
+
+/// Whether a flight recorder has selected the trace of a span from many more.
+fn is_of_tail_sample(assembly: &Assembly<'_>, span: usize) -> bool {
+    let ancestors = std::iter::successors(Some(span), |at| assembly.parent(*at)).take(MAX_DEPTH);
+    let mut reasons = ancestors.filter_map(|at| assembly.traces().spans[at].attribute(KEPT));
+    reasons.next().is_some_and(is_tail_sampled)
+}

@@ -1,0 +1,169 @@
+//! Adds up the ways of some requests: those of one run, or those of a finding.
+
+use std::collections::BTreeMap;
+
+use raftlens_graph::Latency;
+use raftlens_tracer::analysis::WaitState;
+use raftlens_tracer::analysis::spans::{Attribution, SharedRounds};
+
+use super::stops::{Stop, Stops};
+use super::way::{Branch, Outcome, Recording, Way};
+
+/// Maximum number of distinct texts that are counted; a faulty input may have any number.
+const MAX_TEXTS: usize = 16;
+
+/// The requests at one stop or exit.
+#[derive(Clone, Default)]
+pub(super) struct Visits {
+    /// The time of each there.
+    pub(super) times: Latency,
+    pub(super) max_ns: u64,
+    /// The number that spent any.
+    pub(super) waited: u64,
+}
+
+impl Visits {
+    fn add(&mut self, ns: u64) {
+        self.times.record(ns);
+        self.max_ns = self.max_ns.max(ns);
+        self.waited += u64::from(ns > 0);
+    }
+}
+
+/// How often each of some texts has occurred.
+#[derive(Clone, Default)]
+pub(super) struct TextCounts(BTreeMap<String, u64>);
+
+impl TextCounts {
+    pub(super) fn add(&mut self, text: &str, count: u64) {
+        let is_full = self.0.len() >= MAX_TEXTS && !self.0.contains_key(text);
+        *self.0.entry(if is_full { "other" } else { text }.to_owned()).or_default() += count;
+    }
+
+    pub(super) fn merge(&mut self, other: &TextCounts) {
+        other.0.iter().for_each(|(text, count)| self.add(text, *count));
+    }
+
+    pub(super) fn total(&self) -> u64 {
+        self.0.values().sum()
+    }
+
+    /// Returns at most `limit` entries, the most frequent first. The last may stand for all others.
+    pub(super) fn most_frequent(&self, limit: usize) -> Vec<(&str, u64)> {
+        let mut all = Vec::from_iter(self.0.iter().map(|(text, count)| (text.as_str(), *count)));
+        all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        if all.len() > limit {
+            let others = all.drain(limit - 1..).map(|(_, count)| count).sum();
+            all.push(("others", others));
+        }
+        all
+    }
+}
+
+/// The requests that left the line after one stop.
+#[derive(Clone, Default)]
+pub(super) struct Exit {
+    /// Their times from there to their end.
+    pub(super) visits: Visits,
+    pub(super) errors: TextCounts,
+    pub(super) unfinished: u64,
+}
+
+/// The sums of some requests.
+#[derive(Clone)]
+pub(super) struct Tally {
+    /// By stop. Those of the request have the whole latency.
+    stops: Vec<Visits>,
+    /// By the index of the last stop.
+    pub(super) exits: BTreeMap<usize, Exit>,
+    pub(super) ways: BTreeMap<(Stops, Branch), u64>,
+    /// The stops that any span or wait shows.
+    pub(super) shown: Stops,
+    /// Why the local reader routed reads to the Raft thread.
+    pub(super) reasons: TextCounts,
+    pub(super) shared_rounds: SharedRounds,
+}
+
+impl Default for Tally {
+    fn default() -> Tally {
+        Tally {
+            stops: vec![Visits::default(); Stop::COUNT],
+            exits: BTreeMap::new(),
+            ways: BTreeMap::new(),
+            shown: Stops::default(),
+            reasons: TextCounts::default(),
+            shared_rounds: SharedRounds::default(),
+        }
+    }
+}
+
+impl Tally {
+    pub(super) fn add(&mut self, way: &Way<'_>, read: &Attribution) {
+        self.shown.add_all(way.shown);
+        *self.ways.entry((way.passed, way.branch)).or_default() += 1;
+        self.shared_rounds.add(&read.facts);
+
+        for stop in way.passed.iter() {
+            let ns =
+                if stop == Stop::Request { read.duration_ns } else { way.times_ns[stop.index()] };
+
+            // The line leads all requests past these, but only some have such a wait.
+            let is_optional = match stop {
+                Stop::Request | Stop::Response => false,
+                Stop::Wait(WaitState::Unattributed) => true,
+                _ => way.recording == Recording::Waits,
+            };
+            if ns > 0 || !is_optional {
+                self.stops[stop.index()].add(ns);
+            }
+        }
+
+        if way.outcome != Outcome::Served {
+            self.add_exit(way);
+        }
+        if way.passed.has(Stop::ROUTE) {
+            self.reasons.add(&reason(read), 1);
+        }
+    }
+
+    fn add_exit(&mut self, way: &Way<'_>) {
+        let last = way.shown.iter().next_back().unwrap_or(Stop::Request);
+        let exit = self.exits.entry(last.index()).or_default();
+
+        exit.visits.add(way.exit_ns);
+        match way.outcome {
+            Outcome::Failed(error) => exit.errors.add(error, 1),
+            Outcome::Unfinished | Outcome::Served => exit.unfinished += 1,
+        }
+    }
+
+    pub(super) fn at(&self, stop: Stop) -> &Visits {
+        &self.stops[stop.index()]
+    }
+
+    /// Returns the number of its requests.
+    pub(super) fn count(&self) -> u64 {
+        self.at(Stop::Request).times.count()
+    }
+
+    pub(super) fn failed(&self) -> u64 {
+        self.exits.values().map(|exit| exit.errors.total()).sum()
+    }
+}
+
+/// Returns in words why the local reader has not served a read.
+fn reason(read: &Attribution) -> String {
+    // After a retry, the recorded reason is the error of the first attempt.
+    if read.facts.mode.as_deref() == Some("read_index_retried") {
+        return "retried".to_owned();
+    }
+
+    match read.facts.reject.as_deref() {
+        Some("replica_read") => "follower read".to_owned(),
+        Some("read_quorum") => "quorum read".to_owned(),
+        Some("suspect") => "lease suspect".to_owned(),
+        Some("lease_expire") => "lease expired".to_owned(),
+        Some(other) => other.replace('_', " "),
+        None => "no recorded reason".to_owned(),
+    }
+}

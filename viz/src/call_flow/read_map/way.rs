@@ -1,0 +1,271 @@
+//! Finds the way of one request through the map, and its time at each stop.
+//!
+//! A stop is on the way if a span or a wait of the request shows it. The stops between two of those follow: a read
+//! that reached `propose` has passed the mailbox, even if it lost no time there.
+
+use foldhash::HashSet;
+use raftlens_tracer::analysis::WaitState::{self, *};
+use raftlens_tracer::analysis::spans::{Attribution, is_read};
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::Span;
+use raftlens_tracer::model::read_stages::StageRole;
+use raftlens_tracer::view::{Key, SpanView as _};
+
+use super::stops::Stop::{self, Engine, LeaderLease, Request, Response, Stage, Wait};
+use super::stops::Stops;
+
+/// The waits of a follower for its leader, in order.
+const ROUND_TRIP: [WaitState; 3] = [AskLeader, HopMailbox, LeaderAnswer];
+
+/// What is recorded of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Recording {
+    /// The five stages of TiKV.
+    Stages,
+    /// The spans of the convention for other stores.
+    Convention,
+    /// Only its waits, as of a write or of a line in a log.
+    Waits,
+}
+
+/// How a read was confirmed, which names its branch of the map.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Branch {
+    /// By the lease, on the caller's thread or on the Raft thread.
+    LocalLease,
+    PeerLease,
+    Leader,
+    Follower,
+    /// In another store: without a ReadIndex.
+    Direct,
+    Unknown,
+}
+
+/// How a request ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outcome<'a> {
+    Served,
+    Failed(&'a str),
+    /// It was recorded before its end.
+    Unfinished,
+}
+
+/// One request on the map.
+pub(super) struct Way<'a> {
+    pub(super) recording: Recording,
+    /// The stops that its spans and waits show, and all that it passed.
+    pub(super) shown: Stops,
+    pub(super) passed: Stops,
+    pub(super) branch: Branch,
+    pub(super) outcome: Outcome<'a>,
+    /// Its time at each stop, and after the last until it failed, in nanoseconds.
+    pub(super) times_ns: [u64; Stop::COUNT],
+    pub(super) exit_ns: u64,
+    /// The spans of its stages.
+    pub(super) stages: Vec<(StageRole, &'a Span)>,
+}
+
+impl<'a> Way<'a> {
+    pub(super) fn of(assembly: &Assembly<'a>, read: &'a Attribution) -> Way<'a> {
+        let root = &assembly.traces().spans[read.root];
+        let recording = match StageRole::of(&root.name) {
+            _ if read.facts.logged.is_some() || !is_read(root) => Recording::Waits,
+            Some(StageRole::Request) => Recording::Stages,
+            _ => Recording::Convention,
+        };
+        let outcome = match (&read.facts.error, &read.facts.waits_in) {
+            (Some(error), _) => Outcome::Failed(read.facts.error_type.as_ref().unwrap_or(error)),
+            (None, Some(_)) => Outcome::Unfinished,
+            (None, None) => Outcome::Served,
+        };
+
+        let mut way = Way {
+            recording,
+            shown: Stops::default(),
+            passed: Stops::default(),
+            branch: Branch::Unknown,
+            outcome,
+            times_ns: [0; Stop::COUNT],
+            exit_ns: 0,
+            stages: if recording == Recording::Waits { Vec::new() } else { stages(assembly, read) },
+        };
+        way.add_stages();
+        way.add_times(read);
+        way.add_outcome(read);
+        way.add_stops_between(read);
+        way.branch = way.find_branch(read);
+        way
+    }
+
+    fn add_stages(&mut self) {
+        self.shown.add(Request);
+        if self.recording == Recording::Stages {
+            self.shown.add(Wait(LocalReader));
+        }
+
+        for (role, _) in &self.stages {
+            self.shown.add(match role {
+                StageRole::ApplyWait => Wait(ApplyLag),
+                StageRole::StorageRead => Engine,
+                role => Stage(*role),
+            });
+        }
+    }
+
+    fn add_times(&mut self, read: &Attribution) {
+        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > 0) {
+            let Some(stop) = self.stop_of(read, state) else {
+                self.exit_ns += ns;
+                continue;
+            };
+            self.shown.add(stop);
+            self.times_ns[stop.index()] += ns;
+        }
+    }
+
+    /// Returns the stop that has the time of a wait state; `None` if that is the wait for its error.
+    pub(super) fn stop_of(&self, read: &Attribution, state: WaitState) -> Option<Stop> {
+        let has_stages = self.recording == Recording::Stages;
+        let ends_early = self.outcome != Outcome::Served;
+        let or_wait = |role| if self.shown.has(Stage(role)) { Stage(role) } else { Wait(state) };
+
+        Some(match state {
+            // These say nothing about the place at which it failed.
+            NoAnswer | Unattributed | Wake if ends_early => return None,
+            LocalReader if !has_stages && ends_early => return None,
+            // The local reader takes a snapshot before it checks the lease.
+            EngineSnapshot if has_stages && !self.is_confirmed(read) => Wait(LocalReader),
+            EngineSnapshot | EngineRead => Engine,
+            Propose => or_wait(StageRole::Propose),
+            Answer => or_wait(StageRole::ApplyReads),
+            Quorum if mode(read) == "replica_lease" => LeaderLease,
+            state => Wait(state),
+        })
+    }
+
+    /// Whether a store with TiKV's stages has served the attempt that is drawn.
+    fn is_confirmed(&self, read: &Attribution) -> bool {
+        !matches!(mode(read), "" | "read_index_retried")
+            || self.shown.has(Stage(StageRole::ApplyReads))
+    }
+
+    /// Adds the stops that the mode of a served read names.
+    fn add_outcome(&mut self, read: &Attribution) {
+        if self.outcome == Outcome::Served {
+            self.shown.add(Response);
+        }
+        if self.recording != Recording::Stages || !self.is_confirmed(read) {
+            return;
+        }
+
+        self.shown.add(Engine);
+        match mode(read) {
+            "replica_lease" => self.shown.add(LeaderLease),
+            "read_index" | "read_index_batched" | "read_quorum" | "replica_quorum" => {
+                self.shown.add(Wait(Quorum));
+            }
+            _ => {}
+        }
+        if self.shown.has(Stage(StageRole::ApplyReads)) {
+            self.shown.add(Wait(ApplyLag));
+        }
+        if self.shown.has(Stage(StageRole::Propose)) {
+            self.shown.add(Wait(Mailbox));
+        }
+    }
+
+    /// Adds the waits that it must have passed on the way to its last stop.
+    fn add_stops_between(&mut self, read: &Attribution) {
+        let shown = self.shown;
+        let has_round =
+            [Wait(Quorum), LeaderLease, Wait(LeaderAnswer)].iter().any(|it| shown.has(*it));
+        let has_attempt = shown.has(Stage(StageRole::Attempt));
+
+        let mut between = vec![Wait(Unattributed)];
+        match self.recording {
+            Recording::Waits => {
+                between = WaitState::ALL.iter().copied().map(Wait).chain([Engine]).collect()
+            }
+            Recording::Convention if has_attempt => between.extend([Wait(Mailbox), Engine]),
+            Recording::Convention => between.push(Engine),
+            Recording::Stages if shown.has(Stage(StageRole::Propose)) => {
+                between.extend([Wait(Mailbox), Wait(PollBatch)]);
+            }
+            Recording::Stages => {}
+        }
+        if self.recording == Recording::Convention && has_round {
+            between.push(Wait(ApplyLag));
+        }
+
+        // Another store may record no message. Its whole round trip is then the quorum wait.
+        let has_messages =
+            self.recording == Recording::Stages || ROUND_TRIP.iter().any(|it| shown.has(Wait(*it)));
+        if read.facts.asked_leader() && has_messages && (has_round || shown.has(Wait(HopMailbox))) {
+            between.extend(ROUND_TRIP.map(Wait));
+        }
+
+        self.passed = shown;
+        between
+            .into_iter()
+            .filter(|stop| shown.goes_beyond(*stop))
+            .for_each(|stop| self.passed.add(stop));
+    }
+
+    fn find_branch(&self, read: &Attribution) -> Branch {
+        let has_asked =
+            [Wait(AskLeader), Wait(Quorum), LeaderLease].iter().any(|it| self.passed.has(*it));
+        let has_attempt = self.passed.has(Stage(StageRole::Attempt));
+
+        match (self.recording, mode(read)) {
+            (Recording::Waits, _) => Branch::Unknown,
+            (Recording::Stages, "lease_local" | "lease_shared") => Branch::LocalLease,
+            (Recording::Stages, "read_local") => Branch::PeerLease,
+            (Recording::Convention, _) if !has_attempt && !has_asked => Branch::Direct,
+            _ if has_asked && read.facts.asked_leader() => Branch::Follower,
+            _ if has_asked && read.facts.role.is_some() => Branch::Leader,
+            _ => Branch::Unknown,
+        }
+    }
+}
+
+fn mode(read: &Attribution) -> &str {
+    read.facts.mode.as_deref().unwrap_or("")
+}
+
+/// Returns the stages of a read, each once: among its descendants, and the spans that follow from those in its trace.
+fn stages<'a>(assembly: &Assembly<'a>, read: &Attribution) -> Vec<(StageRole, &'a Span)> {
+    let spans = &assembly.traces().spans;
+    let mut found: Vec<(StageRole, &Span)> = Vec::new();
+    let mut seen = HashSet::from_iter([read.root]);
+
+    // Each span to visit, with whether it lies in `propose`.
+    let mut open = vec![(read.root, false)];
+    while let Some((at, is_in_propose)) = open.pop() {
+        let span = &spans[at];
+        let role = StageRole::of(&span.name);
+
+        // Functions of the lease, of raft-rs and of a whole batch have the names of stages too.
+        let is_stage = |role: &StageRole| match role {
+            StageRole::Request | StageRole::Call => false,
+            StageRole::Inspect | StageRole::ReadIndex | StageRole::ReadLocal => is_in_propose,
+            StageRole::ApplyReads => span.has(Key::AppliedIndex),
+            _ => true,
+        };
+        if let Some(role) =
+            role.filter(is_stage).filter(|role| found.iter().all(|it| it.0 != *role))
+        {
+            found.push((role, span));
+        }
+
+        // Further attempts count as backoff, and other stores have stages of their own.
+        if &*span.name == "raft.retry" || span.has(Key::MessageType) {
+            continue;
+        }
+        let is_inner = is_in_propose || role == Some(StageRole::Propose);
+        let children = assembly.children(at).iter().map(|child| (*child, is_inner));
+        let followers = assembly.followers(at).iter().map(|link| (link.to, false));
+        let own = children.chain(followers).filter(|(at, _)| spans[*at].trace_id == read.trace_id);
+        open.extend(own.filter(|(at, _)| seen.insert(*at)));
+    }
+    found
+}
