@@ -31,6 +31,12 @@ pub(crate) const MEMBERS: [Paint; 5] = [
 pub(crate) const PAINTS: [Paint; 10] =
     [GROUND, INK, QUIET, FINDING, FAINT, WAIT, GRID, FAILED, EPISODE, OTHER];
 
+/// The width of a picture, which is that of the column of a README on GitHub, and its margin, in pixels.
+pub(crate) const WIDTH: f64 = 880.0;
+pub(crate) const MARGIN: f64 = 16.0;
+/// The font of axes, tables, legends and notes. No text is smaller, as in a chart.
+pub(crate) const SMALL: Font = Font::new(11.0, QUIET);
+
 /// The width of Liberation Sans Bold relative to the regular face, on English text.
 pub(crate) const BOLD_FACTOR: f64 = 1.08;
 

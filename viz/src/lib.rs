@@ -81,6 +81,7 @@
 
 mod call_flow;
 mod canvas;
+mod captions;
 mod compat;
 mod incident;
 pub mod page;

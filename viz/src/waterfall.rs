@@ -13,59 +13,57 @@ use raftlens_tracer::waterfall::{Lane, Waterfall};
 use raftlens_tracer::write_duration;
 
 use crate::canvas::{
-    Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, OTHER, Paint, QUIET, Svg, WAIT,
-    with_arrows,
+    Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL,
+    Svg, WAIT, WIDTH,
 };
+use crate::captions::{Legend, TextBlock, draw_swatch};
 use crate::scale::{Scale, round_duration, round_step};
 use crate::short_names::shorten;
 
-/// Sizes in pixels. With the most lanes, the picture fits a screen of 1440 x 800.
-const WIDTH: f64 = 1400.0;
-const MARGIN: f64 = 28.0;
-const ROW_HEIGHT: f64 = 24.0;
-const LANE_HEIGHT: f64 = 22.0;
-const BAR_HEIGHT: f64 = 14.0;
-const MARK_HEIGHT: f64 = 8.0;
-const TEXT_SIZE: f64 = 14.0;
-const INDENT: f64 = 12.0;
+/// Sizes in pixels.
+const ROW_HEIGHT: f64 = 19.0;
+const LANE_HEIGHT: f64 = 19.0;
+const BAR_HEIGHT: f64 = 12.0;
+const MARK_HEIGHT: f64 = 7.0;
+const TEXT_SIZE: f64 = SMALL.size;
+const ROW_TEXT_SIZE: f64 = 12.0;
+const INDENT: f64 = 9.0;
 /// Deeper levels are not indented further.
 const MAX_INDENT: usize = 12;
 
 /// The right ends of the columns of a lane, and the extent of the time axis.
-const NAME_END: f64 = 470.0;
-const TOTAL_END: f64 = 545.0;
-const CRITICAL_END: f64 = 635.0;
-const AXIS: Range<f64> = 680.0..WIDTH - MARGIN;
+const NAME_END: f64 = 366.0;
+const TOTAL_END: f64 = 416.0;
+const CRITICAL_END: f64 = 484.0;
+const AXIS: Range<f64> = 512.0..WIDTH - MARGIN - 8.0;
+/// The right ends of the figures of a largest row, and the extent of its name.
+const FIGURE_ENDS: [f64; 3] = [86.0, 128.0, 212.0];
+const ROW_NAME: Range<f64> = 224.0..WIDTH - MARGIN;
 /// The largest number of steps on the time axis.
-const TICKS: u64 = 8;
+const TICKS: u64 = 6;
 
-/// Returns `waterfall` as an SVG document, 1400 pixels wide.
+/// Returns `waterfall` as an SVG document, 880 pixels wide.
 pub fn waterfall_svg(waterfall: &Waterfall) -> String {
-    let (title_font, subtitle_font) = (Font::bold(22.0, INK), Font::new(15.0, QUIET));
-    let text_width = WIDTH - 2.0 * MARGIN;
-    let title = title_font.wrap(&with_arrows(&waterfall.title), text_width, 2);
-    let subtitle = subtitle_font.wrap(&with_arrows(&waterfall.subtitle.join(" · ")), text_width, 2);
+    let heading = TextBlock::heading(&waterfall.title, &waterfall.subtitle, WIDTH - 2.0 * MARGIN);
+    let (texts, legend) = (row_texts(waterfall), legend(waterfall));
 
     // The baselines of the parts, from the top down.
-    let subtitle_y = 36.0 + 26.0 * title.len() as f64;
-    let rows_y = subtitle_y + 19.0 * subtitle.len() as f64 + 12.0;
-    let axis_y = rows_y + ROW_HEIGHT * waterfall.rows.len() as f64 + 12.0;
+    let rows_y = (MARGIN + heading.height() + 22.0).round();
+    let axis_y = rows_y + texts.iter().map(RowText::height).sum::<f64>() + 10.0;
     let bottom = axis_y + 8.0 + LANE_HEIGHT * waterfall.lanes.len() as f64;
+    let height = (bottom + legend.height() + 20.0).ceil();
 
-    let mut out = Svg::new("raftlens-waterfall", &waterfall.title, WIDTH, bottom + 40.0);
-    for (at, line) in title.iter().enumerate() {
-        out.text(line, title_font, Anchor::Start, Point { x: MARGIN, y: 38.0 + 26.0 * at as f64 });
-    }
-    for (at, line) in subtitle.iter().enumerate() {
-        let y = subtitle_y + 19.0 * at as f64;
-        out.text(line, subtitle_font, Anchor::Start, Point { x: MARGIN, y });
-    }
+    let mut out = Svg::new("raftlens-waterfall", &waterfall.title, WIDTH, height);
+    heading.draw(&mut out, Anchor::Start, Point { x: MARGIN, y: MARGIN });
 
     let scale = Scale { time_ns: waterfall.time_ns.clone(), left: AXIS.start, right: AXIS.end };
-    largest_rows(&mut out, waterfall, rows_y);
+    largest_rows(&mut out, waterfall, &texts, rows_y);
     axis(&mut out, &scale, axis_y, bottom);
     lanes(&mut out, waterfall, &scale, axis_y + 8.0);
-    legend(&mut out, waterfall, bottom + 26.0);
+
+    out.0.open("g", &[("class", "legend")]);
+    legend.draw(&mut out, Point { x: MARGIN, y: bottom + 10.0 }, draw_swatch);
+    out.0.close("g");
     out.finish()
 }
 
@@ -80,44 +78,65 @@ fn paint_of(rank: Option<usize>) -> Paint {
 /// Draws the number of a row in its colour, centred on `x` and on the baseline `y`.
 fn badge(out: &mut Svg, rank: usize, Point { x, y }: Point) {
     out.rect(
-        &Rect { x: x - 8.0, y: y - 13.0, width: 16.0, height: 16.0 },
-        8.0,
+        &Rect { x: x - 7.5, y: y - 11.8, width: 15.0, height: 15.0 },
+        7.5,
         paint_of(Some(rank)),
     );
-    let at = Point { x, y: y - 0.8 };
-    out.label(&(rank + 1).to_string(), Font::bold(12.0, GROUND), Anchor::Middle, at, WIDTH);
+    let at = Point { x, y: y - 0.3 };
+    out.label(&(rank + 1).to_string(), Font::bold(TEXT_SIZE, GROUND), Anchor::Middle, at, WIDTH);
 }
 
-fn largest_rows(out: &mut Svg, waterfall: &Waterfall, top: f64) {
-    const NAME_X: f64 = 290.0;
-    const NAME_WIDTH: f64 = 720.0;
+/// The name of one of the largest rows, and the remark below it.
+struct RowText {
+    name: String,
+    remark: TextBlock,
+}
 
+impl RowText {
+    fn height(&self) -> f64 {
+        ROW_HEIGHT + self.remark.height()
+    }
+}
+
+fn row_texts(waterfall: &Waterfall) -> Vec<RowText> {
+    let width = ROW_NAME.end - ROW_NAME.start;
     let names: Vec<String> = waterfall.rows.iter().map(|row| row.name()).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let names = shorten(&names, |_, name| Font::bold(15.0, INK).width(name) <= NAME_WIDTH);
+    let names = shorten(&names, |_, name| Font::bold(ROW_TEXT_SIZE, INK).width(name) <= width);
 
-    for (rank, (row, name)) in waterfall.rows.iter().zip(names).enumerate() {
-        let y = top + ROW_HEIGHT * rank as f64;
-        let font = if rank == 0 { Font::bold(15.0, FINDING) } else { Font::new(15.0, INK) };
+    let mut texts = Vec::new();
+    for (row, name) in waterfall.rows.iter().zip(names) {
+        texts.push(RowText { name, remark: TextBlock::new(width).with(&row.remark(), SMALL) });
+    }
+    texts
+}
+
+/// Draws the largest rows, the first on the baseline `y`.
+fn largest_rows(out: &mut Svg, waterfall: &Waterfall, texts: &[RowText], mut y: f64) {
+    for (rank, (row, text)) in waterfall.rows.iter().zip(texts).enumerate() {
+        let font = if rank == 0 {
+            Font::bold(ROW_TEXT_SIZE, FINDING)
+        } else {
+            Font::new(ROW_TEXT_SIZE, INK)
+        };
         out.0.open("g", &[("class", if rank == 0 { "row finding" } else { "row" })]);
         badge(out, rank, Point { x: MARGIN + 8.0, y });
 
         let figures = [write_duration(row.ns), percent(row.share), count(row.calls, row.noun())];
-        for (figure, x) in figures.iter().zip([124.0, 176.0, 272.0]) {
+        for (figure, x) in figures.iter().zip(FIGURE_ENDS) {
             out.label(figure, font, Anchor::End, Point { x, y }, WIDTH);
         }
 
-        let x =
-            NAME_X + out.label(&name, font, Anchor::Start, Point { x: NAME_X, y }, WIDTH) + 16.0;
-        let room = WIDTH - MARGIN - x;
-        out.label(&row.remark(), Font::new(15.0, QUIET), Anchor::Start, Point { x, y }, room);
+        out.label(&text.name, font, Anchor::Start, Point { x: ROW_NAME.start, y }, WIDTH);
+        text.remark.draw(out, Anchor::Start, Point { x: ROW_NAME.start, y: y + 4.0 });
         out.0.close("g");
+        y += text.height();
     }
 }
 
 /// Draws the column titles and the times on the baseline `y`, and the grid down to `bottom`.
 fn axis(out: &mut Svg, scale: &Scale, y: f64, bottom: f64) {
-    let font = Font::new(13.0, QUIET);
+    let font = SMALL;
     out.0.open("g", &[("class", "axis")]);
     out.label("span", font, Anchor::Start, Point { x: MARGIN, y }, WIDTH);
     out.label("total", font, Anchor::End, Point { x: TOTAL_END, y }, WIDTH);
@@ -148,7 +167,7 @@ fn lanes(out: &mut Svg, waterfall: &Waterfall, scale: &Scale, top: f64) {
 
     for (at, (lane, name)) in waterfall.lanes.iter().zip(names).enumerate() {
         let middle = top + LANE_HEIGHT * (at as f64 + 0.5);
-        let y = middle + 5.0;
+        let y = middle + 4.0;
         let rank = lane.marks.iter().filter_map(|mark| mark.rank).min();
         let font = match rank {
             _ if lane.row.is_collapsed => Font::new(TEXT_SIZE, QUIET),
@@ -250,8 +269,8 @@ fn marks(out: &mut Svg, lane: &Lane, scale: &Scale, middle: f64) {
     }
 }
 
-/// Draws the keys that the picture uses, on the baseline `y`.
-fn legend(out: &mut Svg, waterfall: &Waterfall, y: f64) {
+/// Returns the keys that the picture uses.
+fn legend(waterfall: &Waterfall) -> Legend<Option<Paint>> {
     let bars = || waterfall.lanes.iter().flat_map(|lane| &lane.bars);
     let marks = || waterfall.lanes.iter().flat_map(|lane| &lane.marks);
     let largest =
@@ -266,15 +285,6 @@ fn legend(out: &mut Svg, waterfall: &Waterfall, y: f64) {
         (None, "dotted span: parent inferred", bars().any(|bar| bar.has_inferred_parent)),
     ];
 
-    out.0.open("g", &[("class", "legend")]);
-    let (font, mut x) = (Font::new(13.0, QUIET), MARGIN);
-    for (paint, name, _) in keys.into_iter().filter(|(.., is_used)| *is_used) {
-        let key = Rect { x, y: y - 10.5, width: 12.0, height: 12.0 };
-        match paint {
-            Some(paint) => out.rect(&key, 2.0, paint),
-            None => out.inferred(&key, QUIET),
-        }
-        x += out.label(name, font, Anchor::Start, Point { x: x + 18.0, y }, WIDTH) + 36.0;
-    }
-    out.0.close("g");
+    let used = keys.into_iter().filter(|(.., is_used)| *is_used);
+    Legend::new(used.map(|(paint, name, _)| (paint, name.to_owned())), WIDTH - 2.0 * MARGIN)
 }

@@ -112,7 +112,7 @@ pub(super) fn draw_heading(out: &mut Svg, plot: &SignalPlot, scale: &Scale, y: f
     let text = format!("{} (every lane: 0 to {})", plot.name, plot.unit.format(highest(plot)));
     out.label(
         &text,
-        Font::bold(13.0, INK),
+        Font::bold(SMALL.size, INK),
         Anchor::Start,
         Point { x: scale.left, y },
         scale.right - scale.left,
@@ -143,7 +143,7 @@ pub(super) fn draw_figures(
 ) {
     let [before, during] = [curve.before, curve.during]
         .map(|value| value.map(|value| plot.unit.format(value)).unwrap_or_default());
-    let font = if is_at_fault { Font::bold(13.0, FINDING) } else { SMALL };
+    let font = if is_at_fault { Font::bold(SMALL.size, FINDING) } else { SMALL };
 
     draw_cells(out, scale, ["", &before, ""], SMALL, y);
     draw_cells(out, scale, [name, "", &during], font, y);

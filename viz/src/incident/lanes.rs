@@ -1,4 +1,4 @@
-//! Draws the lanes of a timeline, their table and their legend.
+//! Draws the lanes of a timeline and their table.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,18 +11,22 @@ use raftlens_tracer::incident::{Incident, Lane, Mark, MarkKind};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 
-use super::{NAME_WIDTH, SMALL, TABLE_WIDTH, curves, draw_cells};
+use super::{COLUMN_ENDS, NAME, SMALL, TABLE_WIDTH, curves, draw_cells};
 use crate::canvas::{
-    Anchor, EPISODE, FAILED, FAINT, FINDING, Font, GRID, INK, Paint, QUIET, Svg, WAIT, with_arrows,
+    Anchor, FAILED, FAINT, FINDING, Font, GRID, INK, Paint, QUIET, Svg, WAIT, with_arrows,
 };
 use crate::scale::{Scale, round_duration};
 use crate::short_names::shorten;
 
 /// The heights of a line of text and of the table's header, in pixels.
-const LINE: f64 = 17.0;
+const LINE: f64 = 15.0;
 const HEADER: f64 = 20.0;
+/// The gap between the names and the plot, in pixels.
+const NAME_GAP: f64 = 8.0;
+/// Maximum number of lines of one caption.
+const MAX_CAPTION_LINES: usize = 4;
 /// The least and the greatest height of the marks of a lane, in pixels.
-const TRACK_HEIGHTS: [f64; 2] = [26.0, 70.0];
+const TRACK_HEIGHTS: [f64; 2] = [24.0, 54.0];
 /// Maximum number of rows of labels below the marks of a lane.
 const MAX_LABEL_ROWS: usize = 3;
 /// Maximum number of marks in all lanes. Each takes about 25 bytes, and a file should stay below 1 MB.
@@ -35,12 +39,14 @@ const SLOW_FSYNC_NS: u64 = 10_000_000;
 struct Texts<'a> {
     /// The lines above its marks.
     captions: Vec<(Line, Font)>,
+    /// The x at which those lines start.
+    caption_x: f64,
     /// The rows of labels below them, each label with its horizontal extent.
     labels: Vec<Vec<(&'a Mark, Range<f64>)>>,
 }
 
 /// Marks that look the same: whether they show the cause, their kind, and whether they are inferred.
-type Style = (bool, MarkKind, bool);
+pub(super) type Style = (bool, MarkKind, bool);
 
 /// The layout of all lanes.
 pub(super) struct Lanes<'a> {
@@ -57,7 +63,8 @@ pub(super) struct Lanes<'a> {
 impl<'a> Lanes<'a> {
     /// Lays the lanes out, within `height` if they fit.
     pub(super) fn new(incident: &'a Incident, scale: &'a Scale, height: f64) -> Lanes<'a> {
-        let texts: Vec<Texts<'_>> = incident.lanes.iter().map(|lane| texts(lane, scale)).collect();
+        let texts: Vec<Texts<'_>> =
+            incident.lanes.iter().map(|lane| texts(incident, lane, scale)).collect();
         let lines: usize =
             texts.iter().map(|texts| texts.captions.len() + texts.labels.len()).sum();
 
@@ -121,8 +128,8 @@ impl<'a> Lanes<'a> {
         kept
     }
 
-    /// Draws the lanes from `top`, and returns their rectangles.
-    pub(super) fn draw(&self, out: &mut Svg, top: f64) -> Vec<Rect> {
+    /// Draws the lanes from the top left corner of their names, and returns their rectangles.
+    pub(super) fn draw(&self, out: &mut Svg, Point { x, y: top }: Point) -> Vec<Rect> {
         let Lanes { incident, scale, .. } = *self;
         if let Some(plot) = &incident.signal {
             curves::draw_heading(out, plot, scale, top + 14.0);
@@ -138,17 +145,18 @@ impl<'a> Lanes<'a> {
             );
         }
 
+        let name_width = scale.left - x - NAME_GAP;
         let names: Vec<String> =
             incident.lanes.iter().map(|lane| with_arrows(&lane.name)).collect();
         let names = shorten(&Vec::from_iter(names.iter().map(String::as_str)), |_, name| {
-            Font::bold(14.0, INK).width(name) < NAME_WIDTH - 8.0
+            NAME.width(name) <= name_width
         });
         let roles =
             shorten(&Vec::from_iter(incident.lanes.iter().map(|lane| &*lane.role)), |_, role| {
-                SMALL.width(role) < NAME_WIDTH - 8.0
+                SMALL.width(role) <= name_width
             });
 
-        let (x, mut y, mut rects) = (scale.left - NAME_WIDTH, top + HEADER, Vec::new());
+        let (mut y, mut rects) = (top + HEADER, Vec::new());
         for (at, (lane, texts)) in incident.lanes.iter().zip(&self.texts).enumerate() {
             let (class, paint) =
                 if lane.is_at_fault() { ("lane finding", FINDING) } else { ("lane", INK) };
@@ -161,12 +169,12 @@ impl<'a> Lanes<'a> {
             out.line(&[x, scale.right + TABLE_WIDTH].map(|x| Point { x, y }), WAIT, 1.0, "");
             out.label(
                 &names[at],
-                Font::bold(14.0, paint),
+                Font::bold(NAME.size, paint),
                 Anchor::Start,
-                Point { x, y: y + 15.0 },
+                Point { x, y: y + 14.0 },
                 scale.right,
             );
-            out.label(&roles[at], SMALL, Anchor::Start, Point { x, y: y + 30.0 }, scale.right);
+            out.label(&roles[at], SMALL, Anchor::Start, Point { x, y: y + 27.0 }, scale.right);
             self.draw_lane(out, lane, texts, y);
             out.0.close("g");
 
@@ -184,7 +192,7 @@ impl<'a> Lanes<'a> {
     fn draw_lane(&self, out: &mut Svg, lane: &Lane, texts: &Texts<'_>, mut y: f64) {
         for (line, font) in &texts.captions {
             y += LINE;
-            out.text(line, *font, Anchor::Start, Point { x: self.scale.left, y: y - 2.0 });
+            out.text(line, *font, Anchor::Start, Point { x: texts.caption_x, y: y - 1.0 });
         }
 
         let (top, bottom) = (y.round() + 4.0, y.round() + 4.0 + self.track_of(lane));
@@ -207,20 +215,12 @@ impl<'a> Lanes<'a> {
                 let at = Point { x: extent.start, y: bottom + LINE * (at + 1) as f64 - 3.0 };
                 out.label(
                     &mark.label,
-                    Font::new(13.0, if mark.is_cause { FINDING } else { INK }),
+                    Font::new(SMALL.size, if mark.is_cause { FINDING } else { INK }),
                     Anchor::Start,
                     at,
-                    self.scale.right - self.scale.left,
+                    self.scale.right + TABLE_WIDTH - self.scale.left,
                 );
             }
-        }
-    }
-
-    /// Returns what a period without records means.
-    fn unobserved(&self) -> &'static str {
-        match self.incident.signal {
-            Some(_) => "scrapes failed",
-            None => "nothing recorded (quiet or down)",
         }
     }
 
@@ -231,13 +231,14 @@ impl<'a> Lanes<'a> {
                 Rect { x, y, width: self.scale.x(period.end) - x, height: self.track_of(lane) };
             out.rect(&rect, 0.0, GRID);
 
+            let text_end = x + SMALL.width(unobserved(self.incident)) + 20.0;
             let is_empty = lane
                 .marks
                 .iter()
-                .all(|mark| !(x + 8.0..x + 220.0).contains(&self.scale.x(mark.time_ns.end)));
-            if rect.width > 225.0 && is_empty {
+                .all(|mark| !(x + 8.0..text_end).contains(&self.scale.x(mark.time_ns.end)));
+            if text_end < x + rect.width && is_empty {
                 out.label(
-                    self.unobserved(),
+                    unobserved(self.incident),
                     SMALL,
                     Anchor::Start,
                     Point { x: x + 12.0, y: y + rect.height / 2.0 + 4.0 },
@@ -270,78 +271,55 @@ impl<'a> Lanes<'a> {
     fn draw_figures(&self, out: &mut Svg, lane: &Lane, y: f64) {
         let Some(p50_ns) = lane.lengths.quantile_ns(0.5) else { return };
         let all = units::count(lane.lengths.count());
-        let count = match self.incident.limit_ns {
-            Some(ns) => {
-                format!("{} of {all}", units::count(lane.lengths.count_above(ns.saturating_sub(1))))
-            }
-            None => all,
-        };
-
         let is_cause = lane.marks.iter().any(|mark| mark.is_cause && mark.kind == MarkKind::Bar);
-        let font = if is_cause { Font::bold(13.0, FINDING) } else { SMALL };
+        let font = if is_cause { Font::bold(SMALL.size, FINDING) } else { SMALL };
+
+        let mut count = all.clone();
+        if let Some(ns) = self.incident.limit_ns {
+            let slow = units::count(lane.lengths.count_above(ns.saturating_sub(1)));
+            count = format!("{slow} of {all}");
+
+            // Large counts take two lines.
+            if font.width(&count) > COLUMN_ENDS[2] - COLUMN_ENDS[1] - 4.0 {
+                draw_cells(out, self.scale, ["", "", &slow], font, y - SMALL.size - 1.0);
+                count = format!("of {all}");
+            }
+        }
+
         draw_cells(out, self.scale, [&write_duration(p50_ns), "", ""], SMALL, y);
         draw_cells(out, self.scale, ["", &write_duration(lane.lengths.most_ns()), &count], font, y);
     }
+}
 
-    /// Draws a key for each style that occurs, on the baseline at `at`.
-    pub(super) fn draw_legend(&self, out: &mut Svg, mut at: Point) {
-        let Incident { lanes, measure, episodes, .. } = self.incident;
-        let mut styles: BTreeMap<(MarkKind, bool), bool> = BTreeMap::new();
-        for mark in lanes.iter().flat_map(|lane| &lane.marks) {
-            *styles.entry((mark.kind, mark.is_inferred)).or_insert(true) &= mark.is_cause;
-        }
+/// Returns the width that the longest name or role of a lane needs, in pixels.
+pub(super) fn widest_name(incident: &Incident) -> f64 {
+    let lanes = incident.lanes.iter();
+    let widths =
+        lanes.map(|lane| NAME.width(&with_arrows(&lane.name)).max(SMALL.width(&lane.role)));
+    widths.fold(0.0, f64::max) + NAME_GAP
+}
 
-        out.0.open("g", &[("class", "legend")]);
-        for ((kind, is_inferred), is_cause) in styles {
-            let (name, offset, height) = match kind {
-                MarkKind::Bar => {
-                    (format!("{measure} (height: duration; orange: cause)"), 0.0, 12.0)
-                }
-                MarkKind::Series => {
-                    ("all calls of one request, and their wait".to_owned(), 0.0, 12.0)
-                }
-                MarkKind::Failure if self.incident.signal.is_some() => {
-                    ("failed requests".to_owned(), 6.0, 6.0)
-                }
-                MarkKind::Failure => ("failed call".to_owned(), 6.0, 6.0),
-                MarkKind::Wait => ("wait caused by this node".to_owned(), 0.0, 12.0),
-                MarkKind::Fsync => ("fsync (high: ≥ 10 ms)".to_owned(), 0.0, 3.0),
-                MarkKind::Stall => ("Raft loop late".to_owned(), 0.0, 3.0),
-                MarkKind::Event => ("log line".to_owned(), 6.0, 12.0),
-                MarkKind::Election => ("election".to_owned(), 6.0, 12.0),
-            };
-            let name = if is_inferred { format!("{name} (inferred)") } else { name };
-            draw_marks(
-                out,
-                (is_cause, kind, is_inferred),
-                vec![Rect { x: at.x + offset, y: at.y - 4.5 - height / 2.0, width: 12.0, height }],
-            );
-            at.x += out.label(
-                &name,
-                SMALL,
-                Anchor::Start,
-                Point { x: at.x + 18.0, ..at },
-                self.scale.right,
-            ) + 36.0;
-        }
-
-        let has_holes = lanes.iter().any(|lane| !lane.unobserved.is_empty());
-        for (paint, name, is_used) in
-            [(EPISODE, "episode", !episodes.is_empty()), (GRID, self.unobserved(), has_holes)]
-        {
-            if is_used {
-                out.rect(&Rect { x: at.x, y: at.y - 10.5, width: 12.0, height: 12.0 }, 0.0, paint);
-                at.x += out.label(
-                    name,
-                    SMALL,
-                    Anchor::Start,
-                    Point { x: at.x + 18.0, ..at },
-                    self.scale.right,
-                ) + 36.0;
-            }
-        }
-        out.0.close("g");
+/// Returns what a period without records means.
+pub(super) fn unobserved(incident: &Incident) -> &'static str {
+    match incident.signal {
+        Some(_) => "scrapes failed",
+        None => "nothing recorded (quiet or down)",
     }
+}
+
+/// Returns the start of what the captions of a lane describe, in nanoseconds since the Unix epoch: the
+/// marks of the cause, the episodes of a fault without such marks, or the failed calls.
+fn captioned_ns(incident: &Incident, lane: &Lane) -> Option<u64> {
+    let causes = lane.marks.iter().filter(|mark| mark.is_cause);
+    if let Some(first_ns) = causes.map(|mark| mark.time_ns.start).min() {
+        return Some(first_ns);
+    }
+    if lane.is_at_fault() {
+        return incident.episodes.first().map(|episode| episode.start);
+    }
+
+    let failures = lane.marks.iter().filter(|mark| mark.kind == MarkKind::Failure);
+    failures.map(|mark| mark.time_ns.start).min()
 }
 
 fn longest_bar_ns(lane: &Lane) -> u64 {
@@ -358,22 +336,27 @@ fn length_ns(mark: &Mark) -> u64 {
 }
 
 /// Wraps the captions of a lane, and puts each label into the first row that has room at its mark.
-fn texts<'a>(lane: &'a Lane, scale: &Scale) -> Texts<'a> {
+fn texts<'a>(incident: &Incident, lane: &'a Lane, scale: &Scale) -> Texts<'a> {
     let right = scale.right + TABLE_WIDTH;
-    let details = Font::new(13.0, INK);
+    let details = Font::new(SMALL.size, INK);
     let mut captions = Vec::new();
     for (text, font) in
-        [(lane.fault.clone(), Font::bold(14.0, FINDING)), (lane.details.join(" · "), details)]
+        [(lane.fault.clone(), Font::bold(NAME.size, FINDING)), (lane.details.join(" · "), details)]
     {
-        let lines = font.wrap(&with_arrows(&text), right - scale.left - 10.0, 2);
+        let lines = font.wrap(&with_arrows(&text), right - scale.left, MAX_CAPTION_LINES);
         captions.extend(lines.into_iter().map(|line| (line, font)));
     }
+
+    // The captions start at their marks, or as far to the left as they need to end within the picture.
+    let widest = captions.iter().map(|(line, _)| line.width).fold(0.0, f64::max);
+    let marks_x = captioned_ns(incident, lane).map_or(scale.left, |ns| scale.x(ns));
+    let caption_x = marks_x.min(right - widest).max(scale.left);
 
     let mut marks: Vec<&Mark> = lane.marks.iter().filter(|mark| !mark.label.is_empty()).collect();
     marks.order_by_key(|mark| Reverse((mark.is_cause, mark.kind)));
     let mut labels: Vec<Vec<(&Mark, Range<f64>)>> = vec![Vec::new(); MAX_LABEL_ROWS];
     for mark in marks {
-        let width = SMALL.width(&mark.label).min(scale.right - scale.left);
+        let width = SMALL.width(&mark.label).min(right - scale.left);
         let x = (scale.x(mark.time_ns.start) - 4.0).min(right - width);
         let is_apart = |(_, other): &(&Mark, Range<f64>)| {
             other.end + 12.0 < x || x + width + 12.0 < other.start
@@ -384,11 +367,15 @@ fn texts<'a>(lane: &'a Lane, scale: &Scale) -> Texts<'a> {
     }
 
     labels.retain(|row| !row.is_empty());
-    Texts { captions, labels }
+    Texts { captions, caption_x, labels }
 }
 
 /// Draws marks of one style, which are sorted from left to right, as one path.
-fn draw_marks(out: &mut Svg, (is_cause, kind, is_inferred): Style, mut rects: Vec<Rect>) {
+pub(super) fn draw_marks(
+    out: &mut Svg,
+    (is_cause, kind, is_inferred): Style,
+    mut rects: Vec<Rect>,
+) {
     // Outlines that cross would look solid.
     if kind == MarkKind::Wait {
         rects.dedup_by(|next, last| {

@@ -1,40 +1,56 @@
-//! Draws the requests of a timeline as dots, and their means as lines, on a logarithmic latency axis.
+//! Draws the requests of a timeline as dots and crosses, and their means as lines, on a logarithmic latency axis.
 
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
 use raftlens_graph::Point;
 use raftlens_graph::internal::{number, units};
-use raftlens_tracer::incident::{Incident, SignalPlot};
+use raftlens_tracer::incident::{Incident, Requests, SignalPlot};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sequence::Emphasis;
 use raftlens_tracer::write_duration;
 
 use super::curves::Stroke;
-use super::{NAME_WIDTH, SMALL, curves, draw_cells};
-use crate::canvas::{Anchor, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
+use super::{LATENCY_LABEL_WIDTH, SMALL, curves, draw_cells, draw_plot_name};
+use crate::canvas::{Anchor, FAILED, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
 use crate::scale::{Scale, round_duration};
 use crate::short_names::shorten;
 
 /// The axis spans at most this ratio; faster requests lie at its lower end.
 const MAX_RATIO: f64 = 1e5;
 /// The least distance between two ticks, in pixels.
-const TICK_GAP: f64 = 20.0;
+const TICK_GAP: f64 = 17.0;
+/// The height of a row of the table, in pixels.
+const ROW: f64 = 15.0;
+/// The size of a cell that has at most one dot, or one cross, in pixels. Closer crosses would form a bar.
+const DOT_CELL: i64 = 2;
+const CROSS_CELL: i64 = 6;
 
 /// A logarithmic axis, from the latency in nanoseconds at `bottom` to that at `top`.
-struct Axis {
+pub(super) struct Axis {
     range_ns: [f64; 2],
     top: f64,
     bottom: f64,
 }
 
 impl Axis {
+    /// Returns the axis of some latencies in nanoseconds, unless there are none.
+    pub(super) fn new(
+        all_ns: impl Iterator<Item = u64> + Clone,
+        [top, bottom]: [f64; 2],
+    ) -> Option<Axis> {
+        let (min_ns, max_ns) = all_ns.clone().min().zip(all_ns.max())?;
+        let high = max_ns.max(10) as f64 * 1.2;
+        let low = (min_ns as f64 / 1.2).clamp(high / MAX_RATIO, high / 6.0);
+        Some(Axis { range_ns: [low, high], top, bottom })
+    }
+
     fn y(&self, ns: f64) -> f64 {
         let [low, high] = self.range_ns;
         self.bottom - (ns.max(low) / low).ln() / (high / low).ln() * (self.bottom - self.top)
     }
 
-    fn draw(&self, out: &mut Svg, scale: &Scale) {
+    pub(super) fn draw(&self, out: &mut Svg, scale: &Scale) {
         let [low, high] = self.range_ns;
         let has_room = self.y(low) - self.y(2.0 * low) >= TICK_GAP;
         let factors: &[u64] = if has_room || high < 20.0 * low { &[1, 2, 5] } else { &[1] };
@@ -51,100 +67,117 @@ impl Axis {
                     &round_duration(ns),
                     SMALL,
                     Anchor::End,
-                    Point { x: scale.left - 8.0, y: y + 4.0 },
-                    NAME_WIDTH,
+                    Point { x: scale.left - 6.0, y: y + 4.0 },
+                    LATENCY_LABEL_WIDTH,
                 );
             }
         }
     }
 }
 
-/// Draws the plot and its table, and returns the dots.
+/// Returns the latency of each dot, in nanoseconds.
+pub(super) fn latencies_ns(series: &[Requests]) -> impl Iterator<Item = u64> + Clone {
+    let dots = series.iter().flat_map(|requests| &requests.dots);
+    dots.map(|dot| dot.time_ns.end - dot.time_ns.start)
+}
+
+/// Draws the plot with its name at `corner`, and its table. Returns the dots.
 pub(super) fn draw(
     out: &mut Svg,
     incident: &Incident,
     scale: &Scale,
-    [top, bottom]: [f64; 2],
+    corner: Point,
+    bottom: f64,
 ) -> Vec<(Point, TraceId)> {
-    let all = incident
-        .requests
-        .iter()
-        .flat_map(|requests| &requests.dots)
-        .map(|(time_ns, _)| time_ns.end - time_ns.start);
     let means =
         incident.latency.iter().flat_map(|plot| &plot.curves).flat_map(|curve| &curve.steps);
-    let all = all.chain(means.map(|(_, seconds)| (seconds * 1e9) as u64));
-    let Some((min_ns, max_ns)) = all.clone().min().zip(all.max()) else { return Vec::new() };
-    let high = max_ns.max(10) as f64 * 1.2;
-    let axis = Axis {
-        range_ns: [(min_ns as f64 / 1.2).clamp(high / MAX_RATIO, high / 6.0), high],
-        top: top + 8.0,
-        bottom: bottom - 4.0,
-    };
-
+    let all_ns =
+        latencies_ns(&incident.requests).chain(means.map(|(_, seconds)| (seconds * 1e9) as u64));
+    let Some(axis) = Axis::new(all_ns, [corner.y + 8.0, bottom - 4.0]) else { return Vec::new() };
     axis.draw(out, scale);
-    let name = incident.latency.as_ref().and_then(|plot| plot.name.split_once(' '));
-    let (first, second) = name
-        .map_or(("request", "latency"), |(first, rest)| (first, rest.trim_end_matches(", mean")));
-    for (word, y) in [(first, top + 15.0), (second, top + 32.0)] {
-        out.label(
-            word,
-            Font::bold(14.0, INK),
-            Anchor::Start,
-            Point { x: scale.left - NAME_WIDTH, y },
-            NAME_WIDTH,
-        );
+
+    // The table has the members if there are means, and otherwise the requests.
+    if let Some(plot) = &incident.latency {
+        draw_plot_name(out, plot.name.trim_end_matches(", mean"), "mean, log scale", scale, corner);
+        draw_means(out, incident, plot, scale, &axis);
+    } else {
+        draw_plot_name(out, "request latency", "log scale", scale, corner);
+        draw_table(out, &incident.requests, scale, corner.y + 12.0);
     }
-    out.label(
-        if incident.latency.is_some() { "mean, log scale" } else { "log scale" },
-        SMALL,
-        Anchor::Start,
-        Point { x: scale.left - NAME_WIDTH, y: top + 48.0 },
-        NAME_WIDTH,
-    );
-    match &incident.latency {
-        Some(plot) => draw_means(out, incident, plot, scale, &axis),
-        None => draw_cells(out, scale, ["", "n", "p50"], SMALL, top + 15.0),
-    }
+    draw_requests(out, &incident.requests, scale, &axis, 1.0)
+}
+
+/// Draws each request as a dot or, if it failed, as a cross, and returns their positions. `zoom` scales
+/// the dots.
+pub(super) fn draw_requests(
+    out: &mut Svg,
+    series: &[Requests],
+    scale: &Scale,
+    axis: &Axis,
+    zoom: f64,
+) -> Vec<(Point, TraceId)> {
+    let mut drawn = Vec::new();
 
     // The requests of the finding come first, and are drawn on top.
-    let mut dots = Vec::new();
-    for (at, requests) in incident.requests.iter().enumerate().rev() {
-        let (paint, font, size) = match requests.emphasis {
-            Emphasis::Finding => (FINDING, Font::bold(13.0, FINDING), 6.0),
-            Emphasis::Critical => (OTHER, Font::new(13.0, OTHER), 5.0),
-            Emphasis::Context => (FAINT, SMALL, 4.0),
-        };
-
-        let (mut path, mut taken) = (String::new(), HashSet::new());
-        for (time_ns, trace) in &requests.dots {
+    for requests in series.iter().rev() {
+        let (mut dots, mut crosses, mut taken) = (Vec::new(), Vec::new(), HashSet::new());
+        for dot in &requests.dots {
             let point = Point {
-                x: scale.x(time_ns.start).round(),
-                y: axis.y((time_ns.end - time_ns.start) as f64).round(),
+                x: scale.x(dot.time_ns.start).round(),
+                y: axis.y((dot.time_ns.end - dot.time_ns.start) as f64).round(),
             };
-            if taken.insert((point.x as i64 / 2, point.y as i64 / 2)) {
-                let _ = write!(path, "M{} {}h.1", point.x, point.y);
-                dots.push((point, *trace));
+            let (points, cell) =
+                if dot.has_failed { (&mut crosses, CROSS_CELL) } else { (&mut dots, DOT_CELL) };
+            if taken.insert((dot.has_failed, point.x as i64 / cell, point.y as i64 / cell)) {
+                points.push(point);
+                drawn.push((point, dot.trace));
             }
         }
-        draw_dots(out, &path, paint, size);
 
-        // The table has the members instead.
-        if incident.latency.is_some() {
-            continue;
-        }
-        let count = units::count(requests.latencies.count());
-        let p50 = requests.latencies.quantile_ns(0.5).map(write_duration).unwrap_or_default();
-        draw_cells(out, scale, [requests.name, &count, &p50], font, top + 36.0 + 20.0 * at as f64);
+        let (paint, size) = match requests.emphasis {
+            Emphasis::Finding => (FINDING, 5.0),
+            Emphasis::Critical => (OTHER, 4.0),
+            Emphasis::Context => (FAINT, 3.0),
+        };
+        draw_dots(out, &dots, paint, size * zoom);
+        draw_crosses(out, &crosses, paint_of_failures(requests));
     }
-    dots
+    drawn
+}
+
+/// The failures of other findings keep their colour, so that they are not taken for those of this one.
+pub(super) fn paint_of_failures(requests: &Requests) -> Paint {
+    if requests.emphasis == Emphasis::Critical { OTHER } else { FAILED }
+}
+
+/// Draws the number and the median of each series and of its failures, below a header on the baseline `y`.
+fn draw_table(out: &mut Svg, series: &[Requests], scale: &Scale, mut y: f64) {
+    draw_cells(out, scale, ["", "n", "p50"], SMALL, y);
+
+    for requests in series {
+        let font = match requests.emphasis {
+            Emphasis::Finding => Font::bold(SMALL.size, FINDING),
+            Emphasis::Critical => Font::new(SMALL.size, OTHER),
+            Emphasis::Context => SMALL,
+        };
+        let failed = Font::new(SMALL.size, paint_of_failures(requests));
+
+        for (name, latencies, font) in [
+            (requests.name, &requests.latencies, font),
+            ("of which failed", &requests.failed, failed),
+        ] {
+            let Some(p50_ns) = latencies.quantile_ns(0.5) else { continue };
+            let (count, p50) = (units::count(latencies.count()), write_duration(p50_ns));
+            y += ROW;
+            draw_cells(out, scale, [name, &count, &p50], font, y);
+        }
+    }
 }
 
 /// Draws the mean latency of each member, and as many rows of their table as fit.
 fn draw_means(out: &mut Svg, incident: &Incident, plot: &SignalPlot, scale: &Scale, axis: &Axis) {
-    /// The height of a row and the width of a name, in pixels.
-    const ROW: f64 = 18.0;
-    const NAME: f64 = 76.0;
+    /// The width of a name, in pixels.
+    const NAME: f64 = 63.0;
 
     let is_at_fault =
         |name: &str| incident.lanes.iter().any(|lane| lane.name == name && lane.is_at_fault());
@@ -165,25 +198,47 @@ fn draw_means(out: &mut Svg, incident: &Incident, plot: &SignalPlot, scale: &Sca
     }
 
     let names: Vec<&str> = plot.curves.iter().map(|curve| &*curve.member).collect();
-    let names = shorten(&names, |_, name| Font::bold(13.0, INK).width(name) < NAME);
+    let names = shorten(&names, |_, name| Font::bold(SMALL.size, INK).width(name) < NAME);
     curves::draw_titles(out, plot, scale, axis.top + 7.0);
 
     let rows =
         (1..).map(|row| axis.top + 8.0 + ROW * f64::from(row)).take_while(|y| *y <= axis.bottom);
     for ((curve, name), y) in plot.curves.iter().zip(&names).zip(rows) {
         stroke(&curve.member)
-            .draw(out, &[8.0, 32.0].map(|x| Point { x: scale.right + x, y: y - 4.0 }));
+            .draw(out, &[6.0, 26.0].map(|x| Point { x: scale.right + x, y: y - 4.0 }));
         curves::draw_figures(out, plot, curve, scale, (name, is_at_fault(&curve.member)), y);
     }
 }
 
-fn draw_dots(out: &mut Svg, path: &str, Paint(name, color): Paint, size: f64) {
+/// Draws the mark of a failed request at each point.
+pub(super) fn draw_crosses(out: &mut Svg, points: &[Point], Paint(name, color): Paint) {
+    if points.is_empty() {
+        return;
+    }
+
+    let mut path = String::new();
+    for Point { x, y } in points {
+        let _ = write!(path, "M{x:.0} {y:.0}m-2.5-2.5l5 5m0-5l-5 5");
+    }
+    let class = format!("requests failed stroke-{name}");
+    out.0.empty(
+        "path",
+        &[("class", &class), ("d", &path), ("stroke", color.light), ("stroke-width", "1.4")],
+    );
+}
+
+fn draw_dots(out: &mut Svg, points: &[Point], Paint(name, color): Paint, size: f64) {
+    let mut path = String::new();
+    for Point { x, y } in points {
+        let _ = write!(path, "M{x} {y}h.1");
+    }
+
     let (class, size) = (format!("requests stroke-{name}"), number(size));
     out.0.empty(
         "path",
         &[
             ("class", &class),
-            ("d", path),
+            ("d", &path),
             ("stroke", color.light),
             ("stroke-width", &size),
             ("stroke-linecap", "round"),

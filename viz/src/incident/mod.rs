@@ -6,25 +6,35 @@
 mod curves;
 mod lanes;
 mod latency;
+mod legend;
 mod overview;
 
-use raftlens_graph::internal::Line;
 use raftlens_graph::{Point, Rect};
 use raftlens_tracer::analysis::figures::DateStyle;
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::document::figures::{time_of_day, time_of_day_ms};
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::incident::{Incident, OverviewPlot};
 use raftlens_tracer::model::TraceId;
 
-use crate::canvas::{Anchor, EPISODE, Font, GRID, INK, MEMBERS, PAINTS, QUIET, Svg, with_arrows};
+use crate::canvas::{
+    Anchor, EPISODE, FAILED, Font, GRID, INK, MARGIN, MEMBERS, PAINTS, SMALL, Svg, WIDTH,
+};
+use crate::captions::TextBlock;
 use crate::scale::{Scale, round_step};
 use lanes::Lanes;
 
-/// The widths of the names at the left and of the table at the right, in pixels.
-const NAME_WIDTH: f64 = 170.0;
-const TABLE_WIDTH: f64 = 290.0;
-/// The font of axes, tables and notes.
-const SMALL: Font = Font::new(13.0, QUIET);
+/// The least and the greatest width of the names at the left, in pixels.
+const NAME_WIDTHS: [f64; 2] = [108.0, 170.0];
+/// The width of the table at the right, and the right ends of its columns, in pixels.
+const TABLE_WIDTH: f64 = 216.0;
+const COLUMN_ENDS: [f64; 3] = [92.0, 148.0, TABLE_WIDTH];
+/// The least and the greatest height of the latency plot, in pixels. The least fits its longest table.
+const PLOT_HEIGHTS: [f64; 2] = [120.0, 200.0];
+/// The room for the labels of the latency axis, and for one label of the time axis, in pixels.
+const LATENCY_LABEL_WIDTH: f64 = 50.0;
+const TIME_LABEL_WIDTH: f64 = 80.0;
+/// The font of the name of a lane or a plot.
+const NAME: Font = Font::bold(12.0, INK);
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
 /// The steps of the time axis from a second to a day, in seconds.
@@ -59,10 +69,10 @@ pub fn incident_timeline(analysis: &Analysis) -> Option<String> {
     is_retained.then(|| incident_svg(&Incident::new(analysis, analysis.traces(), first)))
 }
 
-/// Returns a timeline as an SVG document with its title, 1400 pixels wide.
+/// Returns a timeline as an SVG document with its title, 880 pixels wide.
 #[doc(hidden)]
 pub fn incident_svg(incident: &Incident) -> String {
-    draw(incident, &Frame { width: 1_400.0, height: 780.0, margin: 36.0, has_title: true }).svg
+    draw(incident, &Frame { width: WIDTH, height: 560.0, margin: MARGIN, has_title: true }).svg
 }
 
 /// The size of a timeline, in pixels. It is higher if its lanes need that.
@@ -84,26 +94,33 @@ pub(crate) struct Picture {
 
 pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
     let Frame { width, margin, .. } = *frame;
+    let name_width = lanes::widest_name(incident).clamp(NAME_WIDTHS[0], NAME_WIDTHS[1]).ceil();
     let scale = Scale {
         time_ns: incident.time_ns.clone(),
-        left: margin + NAME_WIDTH,
+        left: margin + name_width,
         right: width - margin - TABLE_WIDTH,
     };
-    let titles =
-        if frame.has_title { titles(incident, width - 2.0 * margin - 20.0) } else { Vec::new() };
-    let notes = SMALL.wrap(&incident.notes.join(" "), width - 2.0 * margin, 3);
+
+    let text_width = width - 2.0 * margin;
+    let heading = heading(incident, frame.has_title, text_width);
+    let legend = legend::of(incident, text_width);
+    let notes = TextBlock::new(text_width).with(&incident.notes.join(" "), SMALL);
+
+    // The page, which has no title here, has its own plot of the whole range of time series.
+    let overview = incident.overview.as_ref();
+    let overview =
+        overview.filter(|it| frame.has_title || matches!(it.plot, OverviewPlot::Requests(_)));
 
     // The lanes get the height that they need, and the latency plot what is left.
-    let below_titles = margin + titles.iter().map(|(_, font)| font.size * 1.3).sum::<f64>();
-    let overview = incident.overview.as_ref().filter(|_| frame.has_title);
-    let top = below_titles + overview.map_or(0.0, |_| overview::HEIGHT);
-    let footer = 48.0 + 17.0 * notes.len() as f64 + margin / 3.0;
-    let room = frame.height - top - footer;
+    let below_heading = (margin + heading.height() + margin / 2.0).round();
+    let top = below_heading + overview.map_or(0.0, overview::height);
+    let footer = 28.0 + legend.height() + notes.height() + margin / 2.0;
+    let room = frame.height - below_heading - footer;
     let lanes = Lanes::new(incident, &scale, room * 0.6);
     let plot = if incident.requests.is_empty() && incident.latency.is_none() {
         0.0
     } else {
-        (room - lanes.height()).clamp(110.0, 260.0)
+        (room - lanes.height()).clamp(PLOT_HEIGHTS[0], PLOT_HEIGHTS[1]).round()
     };
     let bottom = top + plot + lanes.height();
     let height = (bottom + footer).ceil();
@@ -112,44 +129,48 @@ pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
     let paints: Vec<_> = PAINTS.into_iter().chain(members).collect();
     let mut out = Svg::with_paints("raftlens-timeline", &incident.title, [width, height], &paints);
     out.0.open("g", &[("class", "heading")]);
-    let mut y = margin / 3.0;
-    for (line, font) in &titles {
-        y += font.size * 1.3;
-        out.text(line, *font, Anchor::Start, Point { x: margin, y });
-    }
+    heading.draw(&mut out, Anchor::Start, Point { x: margin, y: margin });
     out.0.close("g");
 
     if let Some(overview) = overview {
-        overview::draw(&mut out, overview, [scale.left, width - margin], below_titles - 10.0);
+        // The last time on its axis may extend beyond the plot.
+        let whole = Scale {
+            time_ns: overview.time_ns.clone(),
+            left: scale.left,
+            right: width - TIME_LABEL_WIDTH / 2.0,
+        };
+        overview::draw(&mut out, overview, incident, &whole, Point { x: margin, y: below_heading });
     }
     if !incident.time_ns.is_empty() {
         draw_time_axis(&mut out, incident, &scale, [top, bottom]);
+        out.label("UTC", SMALL, Anchor::Start, Point { x: margin, y: bottom + 15.0 }, width);
     }
-    let dots = latency::draw(&mut out, incident, &scale, [top, top + plot]);
-    let rects = lanes.draw(&mut out, top + plot);
+    let dots = latency::draw(&mut out, incident, &scale, Point { x: margin, y: top }, top + plot);
+    let rects = lanes.draw(&mut out, Point { x: margin, y: top + plot });
 
-    lanes.draw_legend(&mut out, Point { x: margin, y: bottom + 41.0 });
-    for (at, line) in notes.iter().enumerate() {
-        out.text(
-            line,
-            SMALL,
-            Anchor::Start,
-            Point { x: margin, y: bottom + 59.0 + 17.0 * at as f64 },
-        );
-    }
+    out.0.open("g", &[("class", "legend")]);
+    legend.draw(&mut out, Point { x: margin, y: bottom + 25.0 }, legend::draw_key);
+    out.0.close("g");
+    notes.draw(&mut out, Anchor::Start, Point { x: margin, y: bottom + 27.0 + legend.height() });
     Picture { svg: out.finish(), height, scale: scale.clone(), dots, lanes: rects }
 }
 
-fn titles(incident: &Incident, width: f64) -> Vec<(Line, Font)> {
-    let parts = [
-        (incident.title.clone(), Font::bold(23.0, INK)),
-        (incident.subtitle.join(" · "), Font::new(15.0, QUIET)),
-    ];
-    let mut lines = Vec::new();
-    for (text, font) in parts {
-        lines.extend(font.wrap(&with_arrows(&text), width, 2).into_iter().map(|line| (line, font)));
+/// Returns the title and the subtitle, if the frame has them, above a line for each series with failures.
+fn heading(incident: &Incident, has_title: bool, width: f64) -> TextBlock {
+    let mut heading = match has_title {
+        true => TextBlock::heading(&incident.title, &incident.subtitle, width),
+        false => TextBlock::new(width),
+    };
+    for failures in &incident.failures {
+        heading = heading.with(failures, Font::new(12.0, FAILED));
     }
-    lines
+    heading
+}
+
+/// Draws the name of a plot and a remark from `corner`, to the left of the labels of its axis.
+fn draw_plot_name(out: &mut Svg, name: &str, remark: &str, scale: &Scale, corner: Point) {
+    let block = TextBlock::new(scale.left - LATENCY_LABEL_WIDTH - corner.x);
+    block.with(name, NAME).with(remark, SMALL).draw(out, Anchor::Start, corner);
 }
 
 /// Draws the episodes and the grid behind everything, and the times below.
@@ -169,7 +190,8 @@ fn draw_time_axis(out: &mut Svg, incident: &Incident, scale: &Scale, [top, botto
 
 /// Draws the grid of a time axis between `top` and `bottom`, and the times below it.
 fn draw_clock(out: &mut Svg, scale: &Scale, dates: DateStyle, [top, bottom]: [f64; 2]) {
-    let least_ns = scale.length_ns() / 7;
+    let max_steps = ((scale.right - scale.left) / TIME_LABEL_WIDTH).max(1.0) as u64;
+    let least_ns = scale.length_ns() / max_steps;
     let (step_ns, write): (u64, fn(u64) -> String) =
         match CLOCK_STEPS.iter().find(|seconds| *seconds * SECOND_NS >= least_ns) {
             _ if least_ns <= SECOND_NS / 2 => {
@@ -186,21 +208,13 @@ fn draw_clock(out: &mut Svg, scale: &Scale, dates: DateStyle, [top, bottom]: [f6
         let is_midnight = step_ns >= SECOND_NS && ns > 0 && ns.is_multiple_of(DAY_NS);
         let label =
             if is_midnight && dates != DateStyle::Undated { dates.date(ns) } else { write(ns) };
-        out.label(&label, SMALL, Anchor::Middle, Point { x, y: bottom + 17.0 }, NAME_WIDTH);
+        out.label(&label, SMALL, Anchor::Middle, Point { x, y: bottom + 15.0 }, WIDTH);
     }
-
-    out.label(
-        "UTC",
-        SMALL,
-        Anchor::Start,
-        Point { x: scale.left - NAME_WIDTH, y: bottom + 17.0 },
-        NAME_WIDTH,
-    );
 }
 
 /// Draws one row of the table at the right, on the baseline `y`.
 fn draw_cells(out: &mut Svg, scale: &Scale, cells: [&str; 3], font: Font, y: f64) {
-    for (cell, right) in cells.into_iter().zip([112.0, 175.0, TABLE_WIDTH]) {
+    for (cell, right) in cells.into_iter().zip(COLUMN_ENDS) {
         out.label(cell, font, Anchor::End, Point { x: scale.right + right, y }, TABLE_WIDTH);
     }
 }

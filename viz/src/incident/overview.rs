@@ -1,27 +1,42 @@
-//! Draws the whole range of time series above a timeline, with every incident marked.
+//! Draws the whole range of the input above a timeline, with every incident marked.
 
 use std::ops::Range;
 
 use raftlens_graph::{Point, Rect};
-use raftlens_tracer::incident::Overview;
+use raftlens_tracer::incident::{Incident, Overview, OverviewPlot, SignalPlot};
 
 use super::curves::{self, Stroke};
-use super::{DateStyle, NAME_WIDTH, SMALL, draw_clock};
-use crate::canvas::{Anchor, EPISODE, FINDING, Font, INK, Svg, WAIT};
+use super::latency::{self, Axis};
+use super::{LATENCY_LABEL_WIDTH, SMALL, draw_clock, draw_plot_name};
+use crate::canvas::{Anchor, EPISODE, FINDING, Font, QUIET, Svg, WAIT};
 use crate::scale::Scale;
 
-/// Its height with the labels above and the times below, in pixels.
-pub(super) const HEIGHT: f64 = 134.0;
-/// The number of rows of labels, and the height of one, in pixels.
+/// The height of its plot, and of the times and the gap below that, in pixels.
+const PLOT_HEIGHT: f64 = 46.0;
+const FOOTER: f64 = 32.0;
+/// The greatest number of rows of labels, and the height of one, in pixels.
 const LABEL_ROWS: usize = 3;
-const LINE: f64 = 14.0;
+const LINE: f64 = 13.0;
+/// The size of its dots relative to those of the timeline.
+const DOT_ZOOM: f64 = 0.6;
 /// The axis spans at most this ratio, as that of the timeline does.
 const MAX_RATIO: f64 = 1e5;
 
-/// Draws the overview from `top`, between the x of `left` and `right`.
-pub(super) fn draw(out: &mut Svg, overview: &Overview, [left, right]: [f64; 2], top: f64) {
-    let scale = Scale { time_ns: overview.time_ns.clone(), left, right };
-    let (plot_top, bottom) = (top + LABEL_ROWS as f64 * LINE + 4.0, top + HEIGHT - 34.0);
+/// Returns its height with the labels above and the times below, in pixels.
+pub(super) fn height(overview: &Overview) -> f64 {
+    overview.incidents.len().min(LABEL_ROWS) as f64 * LINE + 4.0 + PLOT_HEIGHT + FOOTER
+}
+
+/// Draws the overview of `incident`, with its name at `corner`.
+pub(super) fn draw(
+    out: &mut Svg,
+    overview: &Overview,
+    incident: &Incident,
+    scale: &Scale,
+    corner: Point,
+) {
+    let bottom = corner.y + height(overview) - FOOTER;
+    let plot_top = bottom - PLOT_HEIGHT;
     out.0.open("g", &[("class", "overview")]);
 
     // The incident of the timeline is drawn last, over any other of its time.
@@ -37,25 +52,48 @@ pub(super) fn draw(out: &mut Svg, overview: &Overview, [left, right]: [f64; 2], 
             out.rect(&Rect { x, y: plot_top - 2.0, width, height: 3.0 }, 0.0, FINDING);
         }
     }
-    draw_clock(out, &scale, DateStyle::Full, [plot_top, bottom]);
-    draw_curves(out, overview, &scale, [plot_top, bottom]);
-    draw_labels(out, overview, &scale, plot_top);
+    draw_clock(out, scale, incident.date_style, [plot_top, bottom]);
 
-    let name = Point { x: left - NAME_WIDTH, y: top + LINE };
-    out.label("whole range", Font::bold(14.0, INK), Anchor::Start, name, NAME_WIDTH);
-    out.label(
-        &overview.plot.name,
-        SMALL,
-        Anchor::Start,
-        Point { y: name.y + 17.0, ..name },
-        NAME_WIDTH - 8.0,
+    let remark = match &overview.plot {
+        OverviewPlot::Series(plot) => {
+            draw_curves(out, plot, scale, [plot_top, bottom]);
+            &*plot.name
+        }
+        OverviewPlot::Requests(series) => {
+            if let Some(axis) =
+                Axis::new(latency::latencies_ns(series), [plot_top + 4.0, bottom - 2.0])
+            {
+                axis.draw(out, scale);
+                latency::draw_requests(out, series, scale, &axis, DOT_ZOOM);
+            }
+            "request latency"
+        }
+    };
+
+    // A frame surrounds the period that the timeline shows.
+    let (left, right) = (scale.x(incident.time_ns.start), scale.x(incident.time_ns.end));
+    draw_frame(
+        out,
+        &Rect {
+            x: left,
+            y: plot_top - 2.0,
+            width: (right - left).max(2.0),
+            height: PLOT_HEIGHT + 2.0,
+        },
     );
+
+    draw_labels(out, overview, scale, plot_top);
+    draw_plot_name(out, "whole range", remark, scale, corner);
     out.0.close("g");
 }
 
+/// Draws the outline that marks the period of the timeline.
+pub(super) fn draw_frame(out: &mut Svg, rect: &Rect) {
+    out.0.rect("frame stroke-quiet", rect, 0.0, &[("fill", "none"), ("stroke", QUIET.1.light)]);
+}
+
 /// Draws the curves of all members on a logarithmic axis, and labels its ends.
-fn draw_curves(out: &mut Svg, overview: &Overview, scale: &Scale, [top, bottom]: [f64; 2]) {
-    let plot = &overview.plot;
+fn draw_curves(out: &mut Svg, plot: &SignalPlot, scale: &Scale, [top, bottom]: [f64; 2]) {
     let high = curves::highest(plot).max(f64::MIN_POSITIVE);
     let values = plot.curves.iter().flat_map(|curve| &curve.steps).map(|(_, value)| *value);
     let low = values.fold(high / 4.0, f64::min).max(high / MAX_RATIO);
@@ -71,8 +109,8 @@ fn draw_curves(out: &mut Svg, overview: &Overview, scale: &Scale, [top, bottom]:
             &plot.unit.format(value),
             SMALL,
             Anchor::End,
-            Point { x: scale.left - 8.0, y },
-            NAME_WIDTH,
+            Point { x: scale.left - 6.0, y },
+            2.0 * LATENCY_LABEL_WIDTH,
         );
     }
 }
@@ -81,7 +119,7 @@ fn draw_curves(out: &mut Svg, overview: &Overview, scale: &Scale, [top, bottom]:
 fn draw_labels(out: &mut Svg, overview: &Overview, scale: &Scale, bottom: f64) {
     let mut rows: [Vec<Range<f64>>; LABEL_ROWS] = Default::default();
     for (index, (period_ns, label)) in overview.incidents.iter().enumerate() {
-        let font = if index == 0 { Font::bold(13.0, FINDING) } else { SMALL };
+        let font = if index == 0 { Font::bold(SMALL.size, FINDING) } else { SMALL };
         let start = scale.x(period_ns.start);
         let x = start.min(scale.right - font.width(label));
 

@@ -11,31 +11,32 @@ use raftlens_tracer::sequence::{
 use raftlens_tracer::sorting::Order as _;
 
 use super::labels::Text;
+use crate::canvas::{MARGIN, WIDTH};
 
-/// The width of the diagram; with its height it fits a 1440 x 800 window.
-pub(super) const WIDTH: f64 = 1400.0;
-/// The right edge of the labels of the time axis.
-pub(super) const AXIS_X: f64 = 100.0;
-/// The margin on either side.
-pub(super) const MARGIN: f64 = 36.0;
+/// The x of the time axis, whose labels are to its left.
+pub(super) const AXIS_X: f64 = 62.0;
 /// The least and the greatest height of the whole request, without the rows that its messages add.
-const MIN_TIME_HEIGHT: f64 = 220.0;
-const MAX_TIME_HEIGHT: f64 = 400.0;
+const MIN_TIME_HEIGHT: f64 = 160.0;
+const MAX_TIME_HEIGHT: f64 = 280.0;
 /// The least drop of an arrow, and the least distance to the next one without a label.
 const ARROW_DROP: f64 = 3.0;
 const ARROW_GAP: f64 = 10.0;
 /// The widest label that widens the space between two lifelines.
-const MAX_LABEL_WIDTH: f64 = 330.0;
+const MAX_LABEL_WIDTH: f64 = 230.0;
+/// The width below which no label is wrapped: about two words.
+pub(super) const MIN_LABEL_WIDTH: f64 = 84.0;
+/// The part of the space between two lifelines that bars and gaps take.
+const LABEL_INSET: f64 = 30.0;
 
 /// Returns the x of each lifeline. The space beside each is in proportion to its widest label.
 pub(super) fn columns(sequence: &Sequence) -> Vec<f64> {
     let count = sequence.lifelines.len();
     // Space `n` is to the left of lifeline `n`.
-    let mut spaces = vec![150.0_f64; count + 1];
-    (spaces[0], spaces[count]) = (70.0, 90.0);
+    let mut spaces = vec![120.0_f64; count + 1];
+    (spaces[0], spaces[count]) = (50.0, 70.0);
     let mut widen = |at: usize, text: Text| {
         if let Some(space) = spaces.get_mut(at).filter(|_| text.height > 0.0) {
-            *space = space.max(text.width + 50.0);
+            *space = space.max(text.width + LABEL_INSET + 6.0);
         }
     };
     for message in &sequence.messages {
@@ -52,7 +53,7 @@ pub(super) fn columns(sequence: &Sequence) -> Vec<f64> {
     let total: f64 = spaces.iter().sum();
     // Spare width goes between the lifelines first, up to a length at which arrows are easy to follow.
     let spare = (available - total).max(0.0);
-    let inner = (spare / count.saturating_sub(1).max(1) as f64).min(300.0);
+    let inner = (spare / count.saturating_sub(1).max(1) as f64).min(180.0);
     let outer = (spare - inner * count.saturating_sub(1) as f64) / 2.0;
     let scale = (available / total).min(1.0);
     let mut x = AXIS_X + outer - inner;
@@ -61,6 +62,20 @@ pub(super) fn columns(sequence: &Sequence) -> Vec<f64> {
         x.round()
     };
     spaces[..count].iter().map(advance).collect()
+}
+
+/// Returns the width for a label between two lifelines, in pixels.
+fn label_width(columns: &[f64], from: usize, to: usize) -> f64 {
+    let [from, to] = [from, to].map(|at| columns.get(at).copied().unwrap_or(AXIS_X));
+    ((to - from).abs() - LABEL_INSET).max(MIN_LABEL_WIDTH)
+}
+
+/// Returns the width for a label on the wider side of a lifeline, in pixels.
+fn width_beside(columns: &[f64], lifeline: usize) -> f64 {
+    let x = columns.get(lifeline).copied().unwrap_or(AXIS_X);
+    let left = lifeline.checked_sub(1).and_then(|at| columns.get(at)).unwrap_or(&AXIS_X);
+    let right = columns.get(lifeline + 1).unwrap_or(&WIDTH);
+    ((x - left).max(right - x) - LABEL_INSET).clamp(MIN_LABEL_WIDTH, MAX_LABEL_WIDTH)
 }
 
 /// Whether the label of an activation goes to its left, if there is room.
@@ -80,8 +95,15 @@ pub(super) struct TimeAxis<'a> {
 }
 
 impl<'a> TimeAxis<'a> {
-    /// Lays the moments out from `top`, over `height` if their labels fit into it.
-    pub(super) fn new(sequence: &'a Sequence, top: f64, height: f64) -> TimeAxis<'a> {
+    /// Lays the moments out from `top`, over `height` if their labels fit into it. Each label gets
+    /// `stretch` times its own height.
+    pub(super) fn new(
+        sequence: &'a Sequence,
+        columns: &[f64],
+        top: f64,
+        height: f64,
+        stretch: f64,
+    ) -> TimeAxis<'a> {
         let bars = sequence.activations.iter().map(|bar| &bar.time_ns);
         let times = bars.chain([&sequence.time_ns]).flat_map(|time| [time.start, time.end]);
         let ends = sequence.messages.iter().enumerate().flat_map(|(at, message)| ends(at, message));
@@ -89,7 +111,7 @@ impl<'a> TimeAxis<'a> {
         moments.order();
         moments.dedup();
         let mut axis = TimeAxis { sequence, moments, ys: Vec::new() };
-        let distances = axis.distances();
+        let distances = axis.distances(columns, stretch);
         let (mut low, mut high) = (MIN_TIME_HEIGHT, MAX_TIME_HEIGHT);
         for _ in 0..12 {
             let scale = (low + high) / 2.0;
@@ -126,20 +148,22 @@ impl<'a> TimeAxis<'a> {
     }
 
     /// Returns the minimum distances as the later moment, the earlier one and the distance, in order.
-    fn distances(&self) -> Vec<(usize, usize, f64)> {
+    fn distances(&self, columns: &[f64], stretch: f64) -> Vec<(usize, usize, f64)> {
         let sequence = self.sequence;
         let mut distances = Vec::new();
         let indices = |at: usize, message| ends(at, message).map(|moment| self.index(moment));
         for (at, message) in sequence.messages.iter().enumerate() {
             let [sent, arrived] = indices(at, message);
             distances.push((arrived, sent, ARROW_DROP));
-            let label = Text::new(&message.label, message.emphasis, MAX_LABEL_WIDTH).height;
-            // A slow message has room for its label beside it.
+            let width = label_width(columns, message.from, message.to);
+            let label = Text::new(&message.label, message.emphasis, width).height * stretch;
+            // A slow message has room for its label beside it, unless the diagram is crowded.
             let is_slow = message.time_ns.end.saturating_sub(message.time_ns.start)
                 > sequence.duration_ns() / 5;
             let frame = sequence.loops.iter().any(|repeated| repeated.first == at);
-            let room =
-                ARROW_GAP + if is_slow { 0.0 } else { label } + if frame { 12.0 } else { 0.0 };
+            let room = ARROW_GAP
+                + if is_slow && stretch <= 1.0 { 0.0 } else { label }
+                + if frame { 12.0 } else { 0.0 };
             for (other_at, other) in sequence.messages.iter().enumerate() {
                 let earlier = indices(other_at, other).into_iter().rfind(|end| *end < sent);
                 let shares_space = message.from.min(message.to) < other.from.max(other.to)
@@ -157,7 +181,8 @@ impl<'a> TimeAxis<'a> {
         }
         for bar in &sequence.activations {
             let [start, end] = self.bar_indices(bar);
-            let label = Text::new(&bar.label, bar.emphasis, MAX_LABEL_WIDTH).height;
+            let width = width_beside(columns, bar.lifeline);
+            let label = Text::new(&bar.label, bar.emphasis, width).height * stretch;
             if label > 0.0 {
                 let is_finding = bar.emphasis == Emphasis::Finding;
                 // An instant makes room for its label before the next moment.

@@ -8,16 +8,18 @@ use raftlens_graph::internal::Line;
 use raftlens_graph::{Point, Rect};
 use raftlens_tracer::sequence::{Emphasis, Label};
 
-use crate::canvas::{Anchor, BOLD_FACTOR, wrap_within};
+use crate::canvas::{Anchor, BOLD_FACTOR, SMALL, wrap_within};
 
 /// Font sizes in pixels: of the cause, of other labels, and of details.
-const FINDING_SIZE: f64 = 19.0;
-pub(super) const LABEL_SIZE: f64 = 14.5;
-pub(super) const DETAIL_SIZE: f64 = 13.5;
+const FINDING_SIZE: f64 = 13.5;
+pub(super) const LABEL_SIZE: f64 = 11.5;
+pub(super) const DETAIL_SIZE: f64 = SMALL.size;
 /// Line height as a multiple of the font size.
 pub(super) const LINE_HEIGHT: f64 = 1.28;
 /// Maximum number of details under one label.
 const MAX_DETAILS: usize = 3;
+/// Maximum number of lines of a label, and of a detail: enough for an error between seven lifelines.
+const MAX_LINES: usize = 6;
 
 /// One line of a label.
 #[derive(Clone)]
@@ -47,7 +49,7 @@ impl Text {
         // A number stays on the line of its unit.
         let join = |text: String, unit| text.replace(&format!(" {unit}"), &format!("\u{a0}{unit}"));
         let joined = ["ms", "µs"].into_iter().fold(label.text.clone(), join);
-        let lines = wrap_within(&joined, size, max_width / factor, 3).into_iter();
+        let lines = wrap_within(&joined, size, max_width / factor, MAX_LINES).into_iter();
         let lines = lines.map(|line| Line {
             text: line.text.replace('\u{a0}', " "),
             width: line.width * factor,
@@ -55,7 +57,7 @@ impl Text {
         });
         text.rows.extend(lines.map(|line| Row { line, size, is_detail: false }));
         for detail in label.details.iter().take(MAX_DETAILS) {
-            let lines = wrap_within(detail, DETAIL_SIZE, max_width, 2).into_iter();
+            let lines = wrap_within(detail, DETAIL_SIZE, max_width, MAX_LINES).into_iter();
             text.rows.extend(lines.map(|line| Row { line, size: DETAIL_SIZE, is_detail: true }));
         }
         text.width = text.rows.iter().map(|row| row.line.width).fold(0.0, f64::max);
@@ -93,16 +95,27 @@ pub(super) struct Obstacles {
     pub(super) bars: Vec<Rect>,
     pub(super) arrows: Vec<[Point; 2]>,
     pub(super) labels: Vec<Rect>,
+    /// The number of labels that found no position clear of other labels and of bars.
+    pub(super) collisions: usize,
 }
 
 impl Obstacles {
     /// Returns the best of `candidates`, each with the cost of not being the preferred one.
     pub(super) fn place(&mut self, candidates: Vec<(f64, Placed)>) -> Option<Placed> {
         let candidates = candidates.into_iter().filter(|(_, label)| label.text.height > 0.0);
-        let costs = candidates.map(|(cost, label)| (cost + self.cost(&label.rect), label));
+        let costs = candidates.map(|(cost, mut label)| {
+            // A label at an edge moves inwards instead of being cut.
+            let last_x = self.canvas.x + self.canvas.width - label.rect.width;
+            label.rect.x = label.rect.x.min(last_x).max(self.canvas.x);
+            (cost + self.cost(&label.rect), label)
+        });
         let (_, best) = costs.min_by(|a, b| a.0.total_cmp(&b.0))?;
+
+        let mut others = self.labels.iter().chain(&self.bars);
+        self.collisions += usize::from(others.any(|other| shared_area(&best.rect, other) > 1.0));
+
         let Rect { x, y, width, height } = best.rect;
-        self.labels.push(Rect { x: x - 8.0, y, width: width + 16.0, height });
+        self.labels.push(Rect { x: x - 4.0, y, width: width + 8.0, height });
         Some(best)
     }
 

@@ -7,18 +7,22 @@ use raftlens_graph::{Point, Rect};
 use raftlens_tracer::sequence::{Activation, ActivationKind, Emphasis, MessageKind, Sequence};
 use raftlens_tracer::sorting::Order as _;
 
-use super::axes::{AXIS_X, TimeAxis, WIDTH, columns, prefers_left};
+use super::axes::{AXIS_X, MIN_LABEL_WIDTH, TimeAxis, columns, prefers_left};
 use super::labels::{DETAIL_SIZE, Obstacles, Placed, Text, extent};
-use crate::canvas::Anchor;
+use crate::canvas::{Anchor, WIDTH};
 
-const BAR_WIDTH: f64 = 18.0;
+const BAR_WIDTH: f64 = 13.0;
 /// The least length of a lifeline, which leaves room for the label of a single instant.
-const MIN_HEIGHT: f64 = 140.0;
+const MIN_HEIGHT: f64 = 110.0;
 const MIN_BAR_HEIGHT: f64 = 3.0;
 /// The distance between a shape and its label.
-const LABEL_GAP: f64 = 12.0;
+const LABEL_GAP: f64 = 7.0;
 /// The least distance between two time marks.
-const MARK_GAP: f64 = 22.0;
+const MARK_GAP: f64 = 17.0;
+/// The factors on the height for each label that are tried if labels collide.
+const STRETCHES: [f64; 4] = [1.2, 1.5, 1.9, 2.5];
+/// The lowest end of the lifelines that stretching may cause: a page of 1,100 pixels, less the legend.
+const MAX_BOTTOM: f64 = 1_010.0;
 
 /// The geometry of a diagram. Each list is parallel to that of the [`Sequence`].
 pub(super) struct Scene {
@@ -30,14 +34,35 @@ pub(super) struct Scene {
     /// The marks of the time axis from top to bottom: a time and its y.
     pub(super) marks: Vec<(u64, f64)>,
     pub(super) bottom: f64,
+    /// The number of labels that cover another label or a bar.
+    collisions: usize,
 }
 
 impl Scene {
     /// Lays `sequence` out below `top`, and above `bottom` if it fits.
     pub(super) fn new(sequence: &Sequence, top: f64, bottom: f64) -> Scene {
-        let axis = TimeAxis::new(sequence, top + 30.0, bottom - top - 44.0);
+        let mut best = Scene::stretched(sequence, top, bottom, 1.0);
+
+        // The width is fixed, so a crowded diagram can only grow downwards.
+        for stretch in STRETCHES {
+            if best.collisions == 0 {
+                break;
+            }
+            let scene = Scene::stretched(sequence, top, bottom, stretch);
+            if scene.collisions < best.collisions && scene.bottom <= MAX_BOTTOM {
+                best = scene;
+            }
+        }
+        best
+    }
+
+    fn stretched(sequence: &Sequence, top: f64, bottom: f64, stretch: f64) -> Scene {
+        let columns = columns(sequence);
+        let first_y = top + 30.0 * stretch;
+        let axis = TimeAxis::new(sequence, &columns, first_y, bottom - top - 44.0, stretch);
         let mut scene = Scene {
-            columns: columns(sequence),
+            columns,
+            collisions: 0,
             bars: Vec::new(),
             arrows: Vec::new(),
             frames: Vec::new(),
@@ -118,7 +143,7 @@ impl Scene {
         let (first, last) = (self.arrows.get(repeated.first)?.0, self.arrows.get(repeated.last)?.0);
         let [left, right] = [message.from.min(message.to), message.from.max(message.to)]
             .map(|lifeline| self.x(lifeline));
-        let (x, y) = (left - BAR_WIDTH, first[0].y - 24.0);
+        let (x, y) = (left - BAR_WIDTH, first[0].y - 20.0);
         let frame = Rect { x, y, width: right + BAR_WIDTH - x, height: last[1].y + 6.0 - y };
         let width = Line::new(&loop_caption(repeated), DETAIL_SIZE).width;
         let middle = (first[1].y + last[0].y) / 2.0;
@@ -141,6 +166,7 @@ impl Scene {
                 .map(|((ends, _), _)| *ends)
                 .collect(),
             labels: self.frames.iter().flatten().map(|[_, text]| *text).collect(),
+            collisions: 0,
         };
         let arrows = sequence.messages.iter().enumerate().map(|(at, it)| (it.emphasis, true, at));
         let bars = sequence.activations.iter().enumerate().map(|(at, it)| (it.emphasis, false, at));
@@ -155,6 +181,7 @@ impl Scene {
                 false => self.bars[at].1 = obstacles.place(self.bar_labels(sequence, at)),
             }
         }
+        self.collisions = obstacles.collisions;
     }
 
     /// Returns the positions for the label of a message: along its arrow, above or below.
@@ -162,7 +189,8 @@ impl Scene {
         let (message, ends @ [from, to]) = (&sequence.messages[at], &self.arrows[at].0);
         let length = (to.x - from.x).abs();
         if message.kind == MessageKind::RoundTrip {
-            let text = Text::new(&message.label, message.emphasis, (length - 30.0).max(130.0));
+            let text =
+                Text::new(&message.label, message.emphasis, (length - 20.0).max(MIN_LABEL_WIDTH));
             return vec![(
                 0.0,
                 Placed::new(
@@ -175,7 +203,7 @@ impl Scene {
         }
 
         let mut candidates = Vec::new();
-        for (cost, width) in [(0.0, (length - 16.0).clamp(130.0, 420.0)), (30.0, 210.0)] {
+        for (cost, width) in [(0.0, (length - 10.0).clamp(MIN_LABEL_WIDTH, 330.0)), (30.0, 160.0)] {
             let text = Text::new(&message.label, message.emphasis, width);
             for step in [0, -1, 1, -2, 2, -3, 3, -4, 4, -5, 5] {
                 let x = from.x + (to.x - from.x) * (0.5 + f64::from(step) * 0.07);
@@ -220,7 +248,7 @@ impl Scene {
             let is_hidden = (edge - own).abs() > BAR_WIDTH / 2.0 + 1.0;
             let side = 20.0 * f64::from(u8::from(is_right == prefers_left(bar)))
                 + 200.0 * f64::from(u8::from(is_hidden));
-            let widths = [room.clamp(110.0, 440.0), 330.0, (room * 0.6).clamp(110.0, 330.0)];
+            let widths = [room, 250.0, room * 0.6].map(|width| width.clamp(MIN_LABEL_WIDTH, 340.0));
             for width in widths {
                 let text = Text::new(&bar.label, bar.emphasis, width);
                 let is_cut = text.rows.iter().any(|row| row.line.text.ends_with('…'));

@@ -8,56 +8,79 @@ use raftlens_tracer::sequence::{
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 
-use super::axes::{AXIS_X, MARGIN, WIDTH};
+use super::axes::{AXIS_X, columns};
 use super::labels::{DETAIL_SIZE, LINE_HEIGHT, Placed};
 use super::scene::Scene;
 use super::scene::loop_caption;
 use crate::canvas::{
-    Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT, coordinates,
-    with_arrows,
+    Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, Paint, QUIET, SMALL, Svg,
+    WAIT, WIDTH, coordinates,
 };
+use crate::captions::{Legend, TextBlock, draw_swatch};
 use crate::short_names::shorten;
 
-/// The height of a diagram whose labels fit.
-const HEIGHT: f64 = 780.0;
-const TITLE_SIZE: f64 = 26.0;
-const SUBTITLE_SIZE: f64 = 16.0;
-const NAME_SIZE: f64 = 17.0;
+/// The height of the lifelines of a diagram whose labels fit, in pixels.
+const LIFELINE_HEIGHT: f64 = 440.0;
+const NAME_SIZE: f64 = 12.5;
 
-/// Returns `sequence` as an SVG document, 1400 pixels wide.
+/// Returns `sequence` as an SVG document, 880 pixels wide.
 pub fn svg(sequence: &Sequence) -> String {
-    let text_width = WIDTH - 2.0 * MARGIN - 30.0;
-    let title = with_arrows(&sequence.title);
-    let mut title_font = Font::bold(TITLE_SIZE, INK);
-    if title_font.wrap(&title, text_width, 2).len() > 1 {
-        title_font.size = 22.0;
-    }
-    let title = title_font.wrap(&title, text_width, 2);
-    let subtitle_y = 38.0 + title.len() as f64 * title_font.size * 1.2 + 4.0;
-    let font = Font::new(SUBTITLE_SIZE, QUIET);
-    let subtitle = font.wrap(&with_arrows(&sequence.subtitle.join(" · ")), text_width, 2);
-    let name_y = subtitle_y + 22.0 + 20.0 * subtitle.len().max(1) as f64;
+    let text_width = WIDTH - 2.0 * MARGIN;
+    let heading = TextBlock::heading(&sequence.title, &sequence.subtitle, text_width);
+    let (headers, legend) = (headers(sequence), legend(sequence));
 
-    let has_roles = sequence.lifelines.iter().any(|lifeline| !lifeline.role.is_empty());
-    let top = name_y + if has_roles { 28.0 } else { 10.0 };
-    let scene = Scene::new(sequence, top, HEIGHT - 56.0);
-    let height = (scene.bottom + 56.0).round();
+    let mut notes = sequence.notes.clone();
+    notes.push("Time runs down; short steps are stretched.".to_owned());
+    let notes = TextBlock::new(text_width).with(&notes.join(" "), SMALL);
+
+    // The tops of the parts, from the top down.
+    let headers_y = MARGIN + heading.height() + 12.0;
+    let top = (headers_y + headers.iter().map(TextBlock::height).fold(0.0, f64::max) + 3.0).round();
+    let scene = Scene::new(sequence, top, top + LIFELINE_HEIGHT);
+    let legend_y = scene.bottom + 16.0;
+    let notes_y = legend_y + legend.height() + 2.0;
+    let height = (notes_y + notes.height() + 10.0).round();
 
     let mut out = Svg::new("raftlens-sequence", &sequence.title, WIDTH, height);
-    for (at, line) in title.iter().enumerate() {
-        let y = 44.0 + at as f64 * title_font.size * 1.2;
-        out.text(line, title_font, Anchor::Start, Point { x: MARGIN, y });
-    }
-    for (at, line) in subtitle.iter().enumerate() {
-        out.text(line, font, Anchor::Start, Point { x: MARGIN, y: subtitle_y + 20.0 * at as f64 });
-    }
-
+    heading.draw(&mut out, Anchor::Start, Point { x: MARGIN, y: MARGIN });
     out.time_axis(sequence, &scene);
-    out.lifelines(sequence, &scene, (name_y, top));
+    out.lifelines(sequence, &scene, &headers, (headers_y, top));
     out.loops(sequence, &scene);
     out.shapes(sequence, &scene);
-    out.footer(sequence, height - 18.0);
+
+    out.0.open("g", &[("class", "legend")]);
+    legend.draw(&mut out, Point { x: MARGIN, y: legend_y }, draw_swatch);
+    notes.draw(&mut out, Anchor::Start, Point { x: MARGIN, y: notes_y });
+    out.0.close("g");
     out.finish()
+}
+
+/// Whether the lifeline with this index is at fault, or has a bar of the cause.
+fn is_place_of_cause(sequence: &Sequence, at: usize) -> bool {
+    let mut bars = sequence.activations.iter();
+    sequence.lifelines[at].is_at_fault
+        || bars.any(|bar| (bar.lifeline, bar.emphasis) == (at, Emphasis::Finding))
+}
+
+/// Returns the name and the role of each lifeline, within the room between its neighbours.
+fn headers(sequence: &Sequence) -> Vec<TextBlock> {
+    let columns = columns(sequence);
+    let room = |at: usize| {
+        let x = columns[at];
+        let neighbours = [at.wrapping_sub(1), at + 1].map(|at| columns.get(at));
+        let distances = neighbours.into_iter().flatten().map(|other| (other - x).abs() - 8.0);
+        distances.fold(2.0 * (WIDTH - x - 8.0).min(x), f64::min)
+    };
+    let names: Vec<&str> = sequence.lifelines.iter().map(|lifeline| &*lifeline.name).collect();
+    let names = shorten(&names, |at, name| Font::bold(NAME_SIZE, INK).width(name) <= room(at));
+
+    let mut headers = Vec::new();
+    for (at, (lifeline, name)) in sequence.lifelines.iter().zip(names).enumerate() {
+        let font =
+            Font::bold(NAME_SIZE, if is_place_of_cause(sequence, at) { FINDING } else { INK });
+        headers.push(TextBlock::new(room(at)).with_line(&name, font).with(&lifeline.role, SMALL));
+    }
+    headers
 }
 
 impl Svg {
@@ -70,7 +93,7 @@ impl Svg {
             let time = if since_ns == 0 { "0".to_owned() } else { write_duration(since_ns) };
             let ends = [AXIS_X, WIDTH - MARGIN].map(|x| Point { x, y });
             self.line(&ends, GRID, 1.0, "");
-            let at = Point { x: AXIS_X - 10.0, y: y + 4.5 };
+            let at = Point { x: AXIS_X - 8.0, y: y + 4.0 };
             self.text(&Line::new(&time, font.size), font, Anchor::End, at);
         }
         let ns_per_pixel =
@@ -91,34 +114,19 @@ impl Svg {
         self.0.close("g");
     }
 
-    /// Draws the lifelines from `top`, with their names on the baseline `name_y`.
-    fn lifelines(&mut self, sequence: &Sequence, scene: &Scene, (name_y, top): (f64, f64)) {
-        let room = |at: usize| {
-            let x = scene.columns[at];
-            let neighbours = [at.wrapping_sub(1), at + 1].map(|at| scene.columns.get(at));
-            let distances = neighbours.into_iter().flatten().map(|other| (other - x).abs() - 12.0);
-            distances.fold(2.0 * (WIDTH - x - 8.0).min(x), f64::min)
-        };
-        let names: Vec<&str> = sequence.lifelines.iter().map(|lifeline| &*lifeline.name).collect();
-        let names = shorten(&names, |at, name| Font::bold(NAME_SIZE, INK).width(name) <= room(at));
-
-        for (at, (lifeline, x)) in sequence.lifelines.iter().zip(&scene.columns).enumerate() {
-            let is_place = lifeline.is_at_fault
-                || sequence
-                    .activations
-                    .iter()
-                    .any(|bar| (bar.lifeline, bar.emphasis) == (at, Emphasis::Finding));
-            self.0.open("g", &[("class", if is_place { "lifeline finding" } else { "lifeline" })]);
-            let name = Font::bold(NAME_SIZE, if is_place { FINDING } else { INK });
-            let role = Font::new(DETAIL_SIZE, QUIET);
-            self.label(&names[at], name, Anchor::Middle, Point { x: *x, y: name_y }, WIDTH);
-            self.label(
-                &lifeline.role,
-                role,
-                Anchor::Middle,
-                Point { x: *x, y: name_y + 19.0 },
-                room(at),
-            );
+    /// Draws the lifelines from `top`, and their headers from `headers_y`.
+    fn lifelines(
+        &mut self,
+        sequence: &Sequence,
+        scene: &Scene,
+        headers: &[TextBlock],
+        (headers_y, top): (f64, f64),
+    ) {
+        for (at, (header, x)) in headers.iter().zip(&scene.columns).enumerate() {
+            let class =
+                if is_place_of_cause(sequence, at) { "lifeline finding" } else { "lifeline" };
+            self.0.open("g", &[("class", class)]);
+            header.draw(self, Anchor::Middle, Point { x: *x, y: headers_y });
             self.line(&[top, scene.bottom].map(|y| Point { x: *x, y }), WAIT, 1.5, "");
             self.0.close("g");
         }
@@ -134,7 +142,7 @@ impl Svg {
             self.0.rect("stroke-faint", frame, 6.0, &style);
             if text.height > 0.0 {
                 let (font, at) =
-                    (Font::new(DETAIL_SIZE, QUIET), Point { x: text.x, y: text.y + 13.5 });
+                    (Font::new(DETAIL_SIZE, QUIET), Point { x: text.x, y: text.y + 13.0 });
                 self.rect(text, 0.0, GROUND);
                 self.text(&Line::new(&caption, font.size), font, Anchor::Start, at);
             }
@@ -246,9 +254,9 @@ impl Svg {
         let Message { kind, emphasis, is_inferred, .. } = *message;
         let dots = if is_inferred { "2 4" } else { "" };
         let (paint, width, head) = match emphasis {
-            Emphasis::Context => (FAINT, 1.3, 10.0),
-            Emphasis::Critical => (INK, 1.9, 11.0),
-            Emphasis::Finding => (FINDING, 4.0, 17.0),
+            Emphasis::Context => (FAINT, 1.1, 8.0),
+            Emphasis::Critical => (INK, 1.5, 9.0),
+            Emphasis::Finding => (FINDING, 3.0, 13.0),
         };
         let length = (to.x - from.x).hypot(to.y - from.y).max(1.0);
         let (dx, dy) = ((to.x - from.x) / length, (to.y - from.y) / length);
@@ -259,8 +267,8 @@ impl Svg {
         };
         if kind == MessageKind::Lost {
             self.line(&[from, to], paint, width, dots);
-            for aside in [-8.0, 8.0] {
-                self.line(&[point(8.0, aside), point(-8.0, -aside)], paint, width, "");
+            for aside in [-6.0, 6.0] {
+                self.line(&[point(6.0, aside), point(-6.0, -aside)], paint, width, "");
             }
             return;
         }
@@ -281,55 +289,32 @@ impl Svg {
         let class = format!("fill-{}", paint.0);
         self.0.empty("polygon", &[("class", &class), ("points", &points), ("fill", paint.1.light)]);
     }
+}
 
-    /// Draws the legend and the notes on the baseline `y`.
-    fn footer(&mut self, sequence: &Sequence, y: f64) {
-        let Sequence { activations: bars, messages, .. } = sequence;
-        let has_context = bars.iter().any(|bar| bar.emphasis == Emphasis::Context)
-            || messages.iter().any(|message| message.emphasis == Emphasis::Context);
-        let has_inferred = bars.iter().any(|bar| bar.is_inferred)
-            || messages.iter().any(|message| message.is_inferred);
-        let drawn = write_duration(sequence.finding_ns());
-        let cause = match sequence.cause_ns.map(write_duration) {
-            _ if sequence.finding_ns() == 0 => "cause".to_owned(),
-            Some(total) if total != drawn => format!("cause: {total} ({drawn} drawn)"),
-            _ => format!("cause: {drawn}"),
-        };
-        let keys = [
-            (Some(FINDING), &*cause, sequence.finding_intervals().next().is_some()),
-            (Some(FAILED), "failed", bars.iter().any(|bar| bar.has_failed)),
-            (Some(INK), "critical path", true),
-            (Some(WAIT), "waiting", true),
-            (Some(FAINT), "not waited for", has_context),
-            (None, "dotted: inferred", has_inferred),
-        ];
+/// Returns the keys that the diagram uses.
+fn legend(sequence: &Sequence) -> Legend<Option<Paint>> {
+    let Sequence { activations: bars, messages, .. } = sequence;
+    let has_context = bars.iter().any(|bar| bar.emphasis == Emphasis::Context)
+        || messages.iter().any(|message| message.emphasis == Emphasis::Context);
+    let has_inferred = bars.iter().any(|bar| bar.is_inferred)
+        || messages.iter().any(|message| message.is_inferred);
+    let drawn = write_duration(sequence.finding_ns());
+    let cause = match sequence.cause_ns.map(write_duration) {
+        _ if sequence.finding_ns() == 0 => "cause".to_owned(),
+        Some(total) if total != drawn => format!("cause: {total} ({drawn} drawn)"),
+        _ => format!("cause: {drawn}"),
+    };
+    let keys = [
+        (Some(FINDING), &*cause, sequence.finding_intervals().next().is_some()),
+        (Some(FAILED), "failed", bars.iter().any(|bar| bar.has_failed)),
+        (Some(INK), "critical path", true),
+        (Some(WAIT), "waiting", true),
+        (Some(FAINT), "not waited for", has_context),
+        (None, "dotted: inferred", has_inferred),
+    ];
 
-        self.0.open("g", &[("class", "legend")]);
-        let (font, mut x) = (Font::new(13.0, QUIET), MARGIN);
-        for (paint, name, _) in keys.into_iter().filter(|(.., is_used)| *is_used) {
-            let key = Rect { x, y: y - 10.5, width: 12.0, height: 12.0 };
-            match paint {
-                Some(paint) => self.rect(&key, 2.0, paint),
-                None => self.inferred(&key, QUIET),
-            }
-            x += self.label(name, font, Anchor::Start, Point { x: x + 18.0, y }, WIDTH) + 36.0;
-        }
-
-        let notes = sequence.notes.iter().map(String::as_str);
-        let notes: Vec<&str> =
-            notes.chain(["Time runs down; short steps are stretched."]).collect();
-        for (at, line) in
-            font.wrap(&notes.join(" "), WIDTH - MARGIN - x - 20.0, 2).iter().rev().enumerate()
-        {
-            self.text(
-                line,
-                font,
-                Anchor::End,
-                Point { x: WIDTH - MARGIN, y: y - 16.0 * at as f64 },
-            );
-        }
-        self.0.close("g");
-    }
+    let used = keys.into_iter().filter(|(.., is_used)| *is_used);
+    Legend::new(used.map(|(paint, name, _)| (paint, name.to_owned())), WIDTH - 2.0 * MARGIN)
 }
 
 pub(super) fn paint_of(bar: &Activation) -> Paint {

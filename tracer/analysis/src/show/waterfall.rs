@@ -14,6 +14,7 @@ use super::reader_view::ReaderView;
 use super::sequence::wording;
 use super::span_tree::{TreeOptions, TreeRow, span_tree};
 use crate::account::critical_path::{Step, StepKind};
+use crate::account::raft::facts::Facts;
 use crate::analysis::spans::{MainRequest, RequestReasons, TimeRow, TimeTable};
 use crate::analysis::{Analysis, Request};
 use crate::prepare::names::{label_of, service_of};
@@ -71,7 +72,7 @@ impl Waterfall {
     pub fn new(analysis: &Analysis, assembly: &Assembly<'_>, trace: TraceId) -> Option<Waterfall> {
         match analysis.main_request(assembly, trace)? {
             MainRequest::Root(root) => {
-                Some(of_request(assembly, &analysis.reasons(assembly, root)))
+                Some(of_request(assembly, &analysis.reasons(assembly, root), None))
             }
             MainRequest::InStore(request) => of_store_request(analysis, assembly, request),
         }
@@ -90,9 +91,14 @@ impl Waterfall {
     }
 }
 
-fn of_request(assembly: &Assembly<'_>, reasons: &RequestReasons<'_>) -> Waterfall {
+/// `error` is that of a failed Raft read or write, whose spans may have no status.
+fn of_request(
+    assembly: &Assembly<'_>,
+    reasons: &RequestReasons<'_>,
+    error: Option<String>,
+) -> Waterfall {
     let root = &assembly.traces().spans[reasons.time.path.root];
-    let outcome = if root.has_failed() { "failed after" } else { "took" };
+    let outcome = if root.has_failed() || error.is_some() { "failed after" } else { "took" };
     let request = format!(
         "{} {outcome} {}",
         label_of(assembly, reasons.time.path.root),
@@ -101,11 +107,21 @@ fn of_request(assembly: &Assembly<'_>, reasons: &RequestReasons<'_>) -> Waterfal
 
     let mut waterfall = without_titles(assembly, reasons.leading_time());
     waterfall.title = reasons.own.first().map_or(request.clone(), |first| first.sentence.clone());
+
+    // The failure comes before the largest row, and is marked on the lane of the request.
+    if error.is_some() {
+        if !reasons.own.is_empty() {
+            waterfall.title = format!("{request}: {}", waterfall.title);
+        }
+        for bar in waterfall.lanes.iter_mut().take(1).flat_map(|lane| &mut lane.bars) {
+            bar.has_failed = true;
+        }
+    }
     waterfall.subtitle = vec![request, wording::trace(root.trace_id)];
 
     let subtitle = &mut waterfall.subtitle;
     subtitle.extend(reasons.with_async_work.as_ref().map(|_| "with its async work".to_owned()));
-    subtitle.extend(reasons.failure.clone());
+    subtitle.extend(error.or_else(|| reasons.failure.clone()));
     subtitle.extend(reasons.own.first().and_then(|first| first.inferred.clone()));
     subtitle.extend(reasons.findings.first().map(|finding| {
         match finding.row.map_or(finding.affected, |row| row.requests) {
@@ -128,11 +144,21 @@ fn of_store_request(
     let waits = if request.is_logged() { assembly } else { &view };
 
     let root = waits.find(request.trace_id, request.span_id)?;
-    let mut waterfall = of_request(waits, &analysis.reasons(waits, root));
+    let error = request.waits().and_then(|waits| describe_error(&waits.facts));
+    let mut waterfall = of_request(waits, &analysis.reasons(waits, root), error);
     if let Some(explanation) = request.explanation() {
         waterfall.subtitle.push(format!("cause: {}", explanation.headline));
     }
     Some(waterfall)
+}
+
+/// If a Raft read or write failed, returns its `error.type` and its message.
+fn describe_error(facts: &Facts) -> Option<String> {
+    let (name, message) = (facts.error_name()?, facts.error.as_deref()?);
+    if name == message || message.is_empty() {
+        return Some(format!("error: {name}"));
+    }
+    Some(format!("error: {name} ({message})"))
 }
 
 fn without_titles(assembly: &Assembly<'_>, time: &TimeTable) -> Waterfall {

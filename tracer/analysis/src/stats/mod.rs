@@ -1,6 +1,7 @@
 //! Statistics that know nothing of spans: bursts, medians and significance tests.
 
 pub(crate) mod bursts;
+pub(crate) mod outcomes;
 pub(crate) mod peaks;
 pub(crate) mod periods;
 pub(crate) mod regression_gate;

@@ -32,11 +32,18 @@ impl Peak {
     }
 }
 
+/// The longest of the intervals in one cell of the grid, and their number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Cell {
+    peak: Peak,
+    count: u64,
+}
+
 /// Some of many intervals, and the lengths of all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Peaks {
     /// By column and row.
-    cells: BTreeMap<(u64, u32), Peak>,
+    cells: BTreeMap<(u64, u32), Cell>,
     /// The binary logarithm of the width of a column, in nanoseconds.
     width_bits: u32,
     /// Whether the grid has rows by length, so that short intervals stay below the long ones.
@@ -52,36 +59,52 @@ impl Peaks {
 
     pub(crate) fn add(&mut self, period: &Period, trace_id: TraceId) {
         self.lengths.add(length(period));
-        self.keep(Peak { length_ns: length(period), start_ns: period.start, trace_id });
+        let peak = Peak { length_ns: length(period), start_ns: period.start, trace_id };
+        self.keep(Cell { peak, count: 1 });
     }
 
     pub(crate) fn merge(&mut self, other: &Peaks) {
         self.lengths.merge(&other.lengths);
-        other.iter().for_each(|peak| self.keep(*peak));
+        other.cells.values().for_each(|cell| self.keep(*cell));
+    }
+
+    /// Returns the intervals that `is_first` accepts, and the others. Those that were not kept go with
+    /// the longest of their cell, so the two counts add up to that of all.
+    pub(crate) fn partition(&self, is_first: impl Fn(&Peak) -> bool) -> [Peaks; 2] {
+        let mut parts = [(); 2].map(|()| Peaks { has_rows: self.has_rows, ..Peaks::default() });
+        for cell in self.cells.values() {
+            let part = &mut parts[usize::from(!is_first(&cell.peak))];
+            part.lengths.add_many(cell.peak.length_ns, cell.count);
+            part.keep(*cell);
+        }
+        parts
     }
 
     /// Iterates over the kept intervals, column by column.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Peak> {
-        self.cells.values()
+        self.cells.values().map(|cell| &cell.peak)
     }
 
-    fn keep(&mut self, peak: Peak) {
-        self.insert(peak);
+    fn keep(&mut self, cell: Cell) {
+        self.insert(cell);
 
         let limit = if self.has_rows { MAX_DOTS } else { MAX_COLUMNS };
         while self.cells.len() > limit {
             self.width_bits += 1;
-            for peak in std::mem::take(&mut self.cells).into_values() {
-                self.insert(peak);
+            for cell in std::mem::take(&mut self.cells).into_values() {
+                self.insert(cell);
             }
         }
     }
 
-    fn insert(&mut self, peak: Peak) {
+    fn insert(&mut self, Cell { peak, count }: Cell) {
         let row =
             if self.has_rows { (peak.length_ns as f64).log2() * ROWS_PER_OCTAVE } else { 0.0 };
-        let kept = self.cells.entry((peak.start_ns >> self.width_bits, row as u32)).or_insert(peak);
-        *kept = peak.max(*kept);
+        let kept = self
+            .cells
+            .entry((peak.start_ns >> self.width_bits, row as u32))
+            .or_insert(Cell { peak, count: 0 });
+        *kept = Cell { peak: peak.max(kept.peak), count: kept.count + count };
     }
 }
 
@@ -102,5 +125,16 @@ mod tests {
         assert!((MAX_COLUMNS / 2..=MAX_COLUMNS).contains(&forward.iter().count()));
         assert_eq!(forward.iter().max().unwrap().period(), periods[777]);
         assert_eq!(forward.lengths.count(), 20_000);
+    }
+
+    #[test]
+    fn a_partition_counts_the_intervals_that_were_not_kept() {
+        let mut all = Peaks::scatter();
+        for start_ns in (0..9_000).chain(1_000_000..1_003_000) {
+            all.add(&(start_ns..start_ns + 5), TraceId(1));
+        }
+
+        let parts = all.partition(|peak| peak.start_ns < 500_000);
+        assert_eq!(parts.map(|part| part.lengths.count()), [9_000, 3_000]);
     }
 }

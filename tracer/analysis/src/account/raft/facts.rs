@@ -218,6 +218,12 @@ impl Facts {
         self.logged.is_none() && self.mode.as_deref() == Some(WRITE)
     }
 
+    /// If the request failed, returns its `error.type` or, without one, its error message.
+    pub(crate) fn error_name(&self) -> Option<&str> {
+        let message = self.error.as_deref()?;
+        Some(self.error_type.as_deref().unwrap_or(message))
+    }
+
     /// Whether the client went away before the response.
     pub(crate) fn is_cancelled(&self) -> bool {
         self.error_type.as_deref().is_some_and(is_cancellation)

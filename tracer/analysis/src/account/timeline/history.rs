@@ -18,6 +18,7 @@ use crate::prepare::processes::Processes;
 use crate::prepare::roles::Role;
 use crate::results::cause::CauseId;
 use crate::results::place::Place;
+use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
 use crate::stats::periods::{Period, hull, overlap, widened};
 
@@ -83,7 +84,7 @@ impl PlaceHistory {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct History {
     /// The reads and writes by their cause; normal ones have none.
-    pub(crate) requests: BTreeMap<Option<Judged>, Peaks>,
+    pub(crate) requests: BTreeMap<Option<Judged>, RequestsByOutcome>,
     /// The members, and the links in their [undirected](Place::undirected) form.
     pub(crate) places: BTreeMap<Place, PlaceHistory>,
     /// The numbers of members and of links.
@@ -115,8 +116,15 @@ impl History {
         }
     }
 
-    pub(crate) fn add_request(&mut self, judged: Option<Judged>, period: &Period, trace: TraceId) {
-        self.requests.entry(judged).or_insert_with(Peaks::scatter).add(period, trace);
+    /// Adds a read or write; `error` is `None` if it succeeded.
+    pub(crate) fn add_request(
+        &mut self,
+        judged: Option<Judged>,
+        period: &Period,
+        trace: TraceId,
+        error: Option<&str>,
+    ) {
+        self.requests.entry(judged).or_default().add(period, trace, error);
     }
 
     /// Notes that a member served a request, and so was neither quiet nor down.

@@ -96,7 +96,7 @@ impl Rounds {
             if let Some(history) = &mut self.spans.history {
                 let period = span.start_ns()..span.end_ns();
                 if !is_held {
-                    history.add_request(None, &period, span.trace_id());
+                    history.add_request(None, &period, span.trace_id(), None);
                 }
                 let node = NodeName::from_resource(set.resources().get(span.resource() as usize));
                 history.add_served(&Place::Node(node.name.to_string()), period);

@@ -10,7 +10,7 @@ use crate::results::place::Place;
 pub(super) fn add(history: &mut History, request: &Attribution, verdict: Option<&Explanation>) {
     let (facts, period) = (&request.facts, request.start_ns..request.end_ns());
     let judged = verdict.map(|verdict| Judged::new(verdict.label, facts.logged.is_some()));
-    history.add_request(judged, &period, request.trace_id);
+    history.add_request(judged, &period, request.trace_id, facts.error_name());
     history.add_round(request);
 
     let Some((verdict, judged)) = verdict.zip(judged) else { return };

@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use raftlens_model::sorting::Order as _;
 
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
+use super::zoom;
 use crate::account::timeline::history::{History, Judged, PlaceHistory, Track};
 use crate::account::timeline::store::LONG_NS;
 use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
 use crate::results::evidence::Evidence;
-use crate::results::report::Scope;
-use crate::stats::peaks::{Peak, Peaks};
+use crate::stats::outcomes::RequestsByOutcome;
+use crate::stats::peaks::Peak;
 use crate::stats::periods::{self, Period, hull, intersection, length, touching, widened};
 
 /// A log has no normal requests, so at least this much of it is drawn around the slow ones, in
@@ -49,15 +50,16 @@ pub(super) fn draw(analysis: &Analysis, finding: Option<&Finding>) -> Incident {
     };
     drawing.limit_ns = drawing.limit_ns().unwrap_or(LONG_NS);
 
-    incident.lanes = drawing.places().into_iter().map(|place| drawing.lane(place)).collect();
-    incident.lanes.order_by_key(|lane| !matches!(lane.place, Some(Place::Link(_))));
-    if finding.is_some() && drawing.faulty.is_empty() {
-        let (name, role) = ("cluster".to_owned(), "member unknown".to_owned());
-        incident.lanes.push(Lane { name, role, fault: drawing.fault(None), ..Lane::default() });
+    incident.lanes = drawing.lanes();
+    incident.notes = notes(analysis);
+
+    // The roles and the labels of the lanes depend on the period.
+    if finding.is_some_and(|finding| zoom::to_finding(&mut incident, finding)) {
+        drawing.time_ns = incident.time_ns.clone();
+        incident.lanes = drawing.lanes();
     }
 
     (incident.measure, incident.limit_ns) = (name, Some(drawing.limit_ns));
-    incident.notes = notes(analysis);
     if drawing.cited().any(|line| !line.has_line()) {
         incident.notes.push(
             "Dumps have no timestamps, and so no marks; A → B is before and between two dumps."
@@ -73,7 +75,7 @@ fn judged(finding: &Finding) -> Judged {
 
 fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
     let findings = &analysis.report().findings;
-    let [mut own, mut other, mut rest] = std::array::from_fn(|_| Peaks::scatter());
+    let [mut own, mut other, mut rest] = <[RequestsByOutcome; 3]>::default();
     for (cause, peaks) in &analysis.history.requests {
         match cause {
             Some(cause) if Some(*cause) == finding.map(judged) => {
@@ -83,10 +85,10 @@ fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
                     own.merge(peaks);
                     continue;
                 };
-                for peak in peaks.iter() {
-                    let is_own = !touching(&finding.windows_ns, &peak.period()).is_empty();
-                    if is_own { &mut own } else { &mut other }.add(&peak.period(), peak.trace_id);
-                }
+                let [during, outside] = peaks
+                    .partition(|peak| !touching(&finding.windows_ns, &peak.period()).is_empty());
+                own.merge(&during);
+                other.merge(&outside);
             }
             Some(cause) if findings.iter().any(|found| judged(found) == *cause) => {
                 other.merge(peaks)
@@ -153,9 +155,6 @@ fn notes(analysis: &Analysis) -> Vec<String> {
     let mut notes: Vec<String> =
         report.gaps.iter().map(|gap| format!("Not observed: {}.", gap.description)).collect();
 
-    if report.scope != Scope::All {
-        notes.push("The input favours slow requests.".to_owned());
-    }
     if !history.requests.is_empty()
         && history.requests.keys().all(|cause| cause.is_some_and(|cause| cause.is_logged))
     {
@@ -218,6 +217,18 @@ impl Drawing<'_> {
             }
         }
         places
+    }
+
+    fn lanes(&self) -> Vec<Lane> {
+        let mut lanes: Vec<Lane> =
+            self.places().into_iter().map(|place| self.lane(place)).collect();
+        lanes.order_by_key(|lane| !matches!(lane.place, Some(Place::Link(_))));
+
+        if self.finding.is_some() && self.faulty.is_empty() {
+            let (name, role) = ("cluster".to_owned(), "member unknown".to_owned());
+            lanes.push(Lane { name, role, fault: self.fault(None), ..Lane::default() });
+        }
+        lanes
     }
 
     fn lane(&self, place: Place) -> Lane {

@@ -11,6 +11,8 @@ mod model;
 mod operations;
 mod rows;
 mod series;
+mod subtitle;
+mod zoom;
 
 use raftlens_model::TraceSet;
 use raftlens_model::sorting::Order as _;
@@ -24,7 +26,7 @@ use crate::stats::periods::{Period, hull, length, overlap, widened};
 
 pub use list::{IncidentList, Listed};
 pub use measure::{call_time_ns, plotted_part};
-pub use model::{Incident, Lane, Mark, MarkKind, Overview, Requests};
+pub use model::{Dot, Incident, Lane, Mark, MarkKind, Overview, OverviewPlot, Requests};
 pub use rows::ChangeRow;
 pub(crate) use rows::change_rows;
 
@@ -42,7 +44,8 @@ impl Incident {
     /// input. Only the lanes of services need `traces`, which may be a sample.
     pub fn new(analysis: &Analysis, traces: Option<&TraceSet>, index: Option<usize>) -> Incident {
         let finding = index.and_then(|index| analysis.report().findings.get(index));
-        let mut incident = match Incident::is_of_cluster(analysis, finding) {
+        let is_of_cluster = Incident::is_of_cluster(analysis, finding);
+        let mut incident = match is_of_cluster {
             true => members::draw(analysis, finding),
             false => operations::draw(analysis, traces, index),
         };
@@ -77,6 +80,12 @@ impl Incident {
         }
         incident.limit_lanes();
         incident.add_titles(finding);
+
+        // That it is a sample qualifies every figure, so it comes first.
+        incident.subtitle.splice(..0, subtitle::sample(analysis, is_of_cluster));
+        for requests in &incident.requests {
+            incident.failures.extend(subtitle::failures(requests, incident.requests.len() == 1));
+        }
         incident
     }
 
@@ -88,7 +97,7 @@ impl Incident {
     /// Returns the period of all requests.
     fn request_period(&self) -> Option<Period> {
         let dots = self.requests.iter().flat_map(|requests| &requests.dots);
-        dots.map(|(period, _)| period.clone()).reduce(hull)
+        dots.map(|dot| dot.time_ns.clone()).reduce(hull)
     }
 
     /// Draws a period, with a margin that keeps its first and last marks off the frame.

@@ -1,14 +1,17 @@
 //! The content of an incident timeline, without coordinates.
 
+use std::cmp::Reverse;
 use std::ops::Range;
 
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
+use raftlens_model::sorting::Order as _;
 
 use crate::analysis::Place;
 use crate::results::dates::DateStyle;
 use crate::results::measured::SignalPlot;
 use crate::show::sequence::Emphasis;
+use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
 
 /// Request latency above lanes, on one time axis in nanoseconds since the Unix epoch.
@@ -16,6 +19,8 @@ use crate::stats::peaks::Peaks;
 pub struct Incident {
     pub title: String,
     pub subtitle: Vec<String>,
+    /// For each series with failed requests, their number and their errors.
+    pub failures: Vec<String>,
     /// The period that is drawn; empty for dumps, which have no timestamps.
     pub time_ns: Range<u64>,
     /// The parts of its date that the input states.
@@ -26,7 +31,7 @@ pub struct Incident {
     pub latency: Option<SignalPlot>,
     /// The signal in the lanes of the members, if they draw metrics.
     pub signal: Option<SignalPlot>,
-    /// The whole range of the time series, if the timeline shows one incident in it.
+    /// The whole range of the input, if the timeline shows one incident in it.
     pub overview: Option<Overview>,
     /// The episodes of the finding.
     pub episodes: Vec<Range<u64>>,
@@ -43,9 +48,26 @@ pub struct Incident {
 #[derive(Clone, Debug)]
 pub struct Overview {
     pub time_ns: Range<u64>,
-    pub plot: SignalPlot,
+    pub plot: OverviewPlot,
     /// The period and the label of each incident; the first is the one that the timeline shows.
     pub incidents: Vec<(Range<u64>, &'static str)>,
+}
+
+/// The latency that an [`Overview`] shows.
+#[derive(Clone, Debug)]
+pub enum OverviewPlot {
+    /// The time series of each member.
+    Series(SignalPlot),
+    /// Single requests, as in [`Incident::requests`].
+    Requests(Vec<Requests>),
+}
+
+/// One request of the latency plot.
+#[derive(Clone, Debug)]
+pub struct Dot {
+    pub time_ns: Range<u64>,
+    pub trace: TraceId,
+    pub has_failed: bool,
 }
 
 /// One series of the latency plot.
@@ -56,13 +78,17 @@ pub struct Requests {
     /// The latencies of all.
     pub latencies: Sketch,
     /// Up to a few thousand of them, with the slowest of each moment.
-    pub dots: Vec<(Range<u64>, TraceId)>,
+    pub dots: Vec<Dot>,
+    /// The latencies of those that failed.
+    pub failed: Sketch,
+    /// The name of each error with its number of requests, the most frequent first. A name may be empty.
+    pub(super) errors: Vec<(String, u64)>,
 }
 
 impl Requests {
     /// Returns the series of the finding, of other findings and of the rest, without empty ones.
-    pub(super) fn series(all: [Peaks; 3]) -> Vec<Requests> {
-        let is_alone = all[0].lengths.count() + all[1].lengths.count() == 0;
+    pub(super) fn series(all: [RequestsByOutcome; 3]) -> Vec<Requests> {
+        let is_alone = all[0].is_empty() && all[1].is_empty();
         let kinds = [
             ("this finding", Emphasis::Finding),
             ("other findings", Emphasis::Critical),
@@ -70,12 +96,32 @@ impl Requests {
         ];
 
         let mut series = Vec::new();
-        for ((name, emphasis), peaks) in kinds.into_iter().zip(all) {
-            let dots = peaks.iter().map(|peak| (peak.period(), peak.trace_id)).collect();
-            series.push(Requests { name, emphasis, latencies: peaks.lengths, dots });
+        for ((name, emphasis), requests) in kinds.into_iter().zip(all) {
+            if !requests.is_empty() {
+                series.push(Requests::new(name, emphasis, requests));
+            }
         }
-        series.retain(|requests| !requests.dots.is_empty());
         series
+    }
+
+    fn new(name: &'static str, emphasis: Emphasis, requests: RequestsByOutcome) -> Requests {
+        let (mut failed, mut errors) = (Peaks::scatter(), Vec::new());
+        for (error, peaks) in requests.failed {
+            failed.merge(&peaks);
+            errors.push((error, peaks.lengths.count()));
+        }
+        errors.order_by_key(|(error, count)| (error.is_empty(), Reverse(*count)));
+
+        let mut dots = Vec::new();
+        for (peaks, has_failed) in [(&requests.succeeded, false), (&failed, true)] {
+            for peak in peaks.iter() {
+                dots.push(Dot { time_ns: peak.period(), trace: peak.trace_id, has_failed });
+            }
+        }
+
+        let mut latencies = requests.succeeded.lengths;
+        latencies.merge(&failed.lengths);
+        Requests { name, emphasis, latencies, dots, failed: failed.lengths, errors }
     }
 }
 

@@ -7,17 +7,19 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
-use raftlens_model::{Span, TraceId, TraceSet};
+use raftlens_model::{Span, Status, TraceId, TraceSet};
 
 use super::measure::{call_time_ns, plotted_part};
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
+use super::zoom;
 use crate::account::ledger::repair::assemble;
-use crate::analysis::{Analysis, Finding, Place, Population};
+use crate::analysis::{Analysis, Class, Finding, Place, Population, Request};
 use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
 use crate::results::figures::count;
 use crate::results::finding::{Part, Pattern, ReasonKind};
 use crate::show::sequence::{Emphasis, locate};
+use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
 use crate::stats::periods::{Period, hull, length};
 
@@ -67,11 +69,13 @@ pub(super) fn draw(
     traces: Option<&TraceSet>,
     index: Option<usize>,
 ) -> Incident {
-    let mut incident =
-        Incident { requests: requests(analysis, index), measure: "call", ..Incident::default() };
-    if let Some(traces) = traces {
-        let finding = index.and_then(|index| Some((index, analysis.report().findings.get(index)?)));
-        let drawing = Drawing { analysis, assembly: assemble(traces), finding };
+    let finding = index.and_then(|index| Some((index, analysis.report().findings.get(index)?)));
+    let assembly = traces.map(assemble);
+    let requests = requests(analysis, assembly.as_ref(), index);
+
+    let mut incident = Incident { requests, measure: "call", ..Incident::default() };
+    if let Some(assembly) = assembly {
+        let drawing = Drawing { analysis, assembly, finding };
         incident.lanes = drawing.lanes();
         if matches!(drawing.part(), Part::SelfTime | Part::Transit) {
             incident.measure = "self time";
@@ -96,6 +100,13 @@ pub(super) fn draw(
     incident.set_period(
         marks.map(|mark| mark.time_ns.clone()).chain(incident.request_period()).reduce(hull),
     );
+
+    if finding.is_some_and(|(_, finding)| zoom::to_finding(&mut incident, finding)) {
+        let Period { start, end } = incident.time_ns;
+        for lane in &mut incident.lanes {
+            lane.marks.retain(|mark| mark.time_ns.start <= end && start <= mark.time_ns.end);
+        }
+    }
     incident
 }
 
@@ -127,8 +138,29 @@ fn limit_instances(incident: &mut Incident) {
     }
 }
 
-fn requests(analysis: &Analysis, index: Option<usize>) -> Vec<Requests> {
-    let [mut own, mut other, mut rest] = std::array::from_fn(|_| Peaks::scatter());
+/// If a request failed, returns the `error.type` or the status message of its root span. The name is
+/// empty if the span has neither, or is not loaded.
+fn error_name<'a>(request: &Request, assembly: Option<&Assembly<'a>>) -> Option<&'a str> {
+    if request.class != Class::Failed {
+        return None;
+    }
+
+    let Some(assembly) = assembly else { return Some("") };
+    let Some(root) = assembly.find(request.trace_id, request.span_id) else { return Some("") };
+    let root = &assembly.traces().spans[root];
+    match (root.attribute("error.type").and_then(|value| value.as_str()), &root.status) {
+        (Some(name), _) => Some(name),
+        (None, Status::Error(message)) => Some(message),
+        _ => Some(""),
+    }
+}
+
+fn requests(
+    analysis: &Analysis,
+    assembly: Option<&Assembly<'_>>,
+    index: Option<usize>,
+) -> Vec<Requests> {
+    let [mut own, mut other, mut rest] = <[RequestsByOutcome; 3]>::default();
     let has_services = analysis.report().budget(Population::Requests).is_some();
 
     for request in analysis
@@ -144,6 +176,7 @@ fn requests(analysis: &Analysis, index: Option<usize>) -> Vec<Requests> {
         series.add(
             &(request.start_ns..request.start_ns.saturating_add(request.duration_ns)),
             request.trace_id,
+            error_name(request, assembly),
         );
     }
     let mut series = Requests::series([own, other, rest]);

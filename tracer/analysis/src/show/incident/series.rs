@@ -3,7 +3,7 @@
 use raftlens_model::sorting::Order as _;
 
 use super::list::IncidentList;
-use super::model::{Incident, Lane, Mark, MarkKind, Overview};
+use super::model::{Incident, Lane, Mark, MarkKind, Overview, OverviewPlot};
 use crate::analysis::{Analysis, Change, Finding, Place};
 use crate::results::measured::{MemberEvents, Plot};
 use crate::stats::periods;
@@ -17,7 +17,7 @@ pub(super) fn draw(incident: &mut Incident, plot: &Plot, finding: Option<&Findin
     incident.signal.clone_from(&plot.signal);
 
     for requests in &mut incident.requests {
-        requests.dots.retain(|(period, _)| plot.time_ns.contains(&period.start));
+        requests.dots.retain(|dot| plot.time_ns.contains(&dot.time_ns.start));
     }
     incident.requests.retain(|requests| !requests.dots.is_empty());
     incident.notes.clear();
@@ -54,7 +54,8 @@ pub(super) fn overview(analysis: &Analysis, index: usize) -> Option<Overview> {
     incidents.order_by_key(|(period_ns, label)| {
         (Some(period_ns), *label) != (own.period_ns.as_ref(), own.id.as_str())
     });
-    Some(Overview { time_ns: list.period_ns.clone(), plot: list.plot()?.clone(), incidents })
+    let plot = OverviewPlot::Series(list.plot()?.clone());
+    Some(Overview { time_ns: list.period_ns.clone(), plot, incidents })
 }
 
 fn lane(

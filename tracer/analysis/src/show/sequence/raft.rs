@@ -106,6 +106,7 @@ fn add_titles(sequence: &mut Sequence, analysis: &Analysis, request: &Request, r
 
     let p50_ns = request.p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
     sequence.subtitle.extend(strength(analysis, request));
+    sequence.subtitle.extend(read.facts.error_name().map(|error| format!("error: {error}")));
     sequence.subtitle.push(waits::subject(read));
     sequence.subtitle.extend(p50_ns.map(|ns| waits::median(read, ns)));
     sequence.subtitle.push(trace(read.trace_id));
