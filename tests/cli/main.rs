@@ -18,6 +18,7 @@ mod dot;
 mod draw;
 mod generated_trees;
 mod help;
+mod incident_pictures;
 mod injected_reads;
 mod injected_services;
 mod invariants;

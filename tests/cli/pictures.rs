@@ -30,7 +30,7 @@ fn analysis_of(traces: TraceSet) -> Analysis {
 }
 
 /// Returns the lines of text of each element of a class.
-fn texts(svg: &str, class: &str) -> Vec<Vec<String>> {
+pub(crate) fn texts(svg: &str, class: &str) -> Vec<Vec<String>> {
     let document = Document::parse(svg).unwrap();
     let has_class = |node: &Node<'_, '_>| {
         node.attribute("class").is_some_and(|all| all.split(' ').any(|it| it == class))
@@ -96,6 +96,7 @@ fn check_timeline(analysis: &Analysis, finding: &Finding, recorded: &Recorded) {
     let (incident, svg) =
         (Incident::new(analysis, analysis.traces(), Some(0)), incident_timeline(analysis).unwrap());
     check_text(&svg, &incident.title, "lane", &["lane"]);
+    assert_legible(&svg);
 
     // Rule 1: a solid mark was recorded.
     for mark in incident.lanes.iter().flat_map(|lane| &lane.marks) {
@@ -128,6 +129,7 @@ fn check_sequence(analysis: &Analysis, trace: TraceId, recorded: &Recorded) {
     let diagram = Sequence::new(analysis, Some(trace)).unwrap();
     let (svg, title) = (sequence::svg(&diagram), &diagram.title);
     check_text(&svg, title, "lifeline", &["activation", "message", "axis", "legend"]);
+    assert_legible(&svg);
 
     // Rule 1: solid work and arrivals were recorded, and no message is also drawn as inferred.
     for bar in diagram.activations.iter().filter(|bar| bar.kind != ActivationKind::Wait) {

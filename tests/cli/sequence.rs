@@ -27,13 +27,13 @@ pub(crate) fn accented(svg: &str) -> String {
     texts.filter_map(|text| text.text()).collect::<Vec<_>>().join("\n")
 }
 
-/// Asserts that the picture fits a screen, and that no two lines of text overlap.
+/// Asserts that the picture fits a page, and that no two lines of text overlap.
 pub(crate) fn assert_legible(svg: &str) {
     let document = roxmltree::Document::parse(svg).unwrap();
     let number = |node: roxmltree::Node<'_, '_>, name| node.attribute(name)?.parse::<f64>().ok();
     let root = document.root_element();
     let (width, height) = (number(root, "width").unwrap(), number(root, "height").unwrap());
-    assert!(width <= 1440.0 && height <= 1000.0, "{width} x {height}");
+    assert!(width <= 880.0 && height <= 1100.0, "{width} x {height}");
     let mut boxes: Vec<(&str, [f64; 4])> = Vec::new();
     for node in document.descendants().filter(|node| node.has_tag_name("text")) {
         let [x, y, size] = ["x", "y", "font-size"].map(|name| number(node, name).unwrap());
@@ -46,7 +46,7 @@ pub(crate) fn assert_legible(svg: &str) {
             None => x,
         };
         let own = [left, y - 0.7 * size, left + length, y];
-        assert!(size >= 13.0 && own[0] >= 0.0 && own[2] <= width && y <= height, "{text}");
+        assert!(size >= 11.0 && own[0] >= 0.0 && own[2] <= width && y <= height, "{text}");
         for (other, [left, top, right, bottom]) in &boxes {
             let overlaps = own[0] < *right && *left < own[2] && own[1] < *bottom && *top < own[3];
             assert!(!overlaps, "{text:?} covers {other:?}");

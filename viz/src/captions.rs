@@ -29,9 +29,21 @@ impl TextBlock {
 
     /// Returns a title above the parts of its subtitle.
     pub(crate) fn heading(title: &str, subtitle: &[String], width: f64) -> TextBlock {
-        TextBlock::new(width)
-            .with(title, Font::bold(16.0, INK))
-            .with(&subtitle.join(" · "), Font::new(12.0, QUIET))
+        let font = Font::new(12.0, QUIET);
+        let mut block = TextBlock::new(width).with(title, Font::bold(16.0, INK));
+
+        // A line ends between two parts, so that a figure or an ID stays beside its name.
+        let mut line = String::new();
+        for part in subtitle {
+            let longer = if line.is_empty() { part.clone() } else { format!("{line} · {part}") };
+            if font.wrap(&with_arrows(&longer), width, 2).len() <= 1 {
+                line = longer;
+                continue;
+            }
+            block = block.with(&line, font);
+            line.clone_from(part);
+        }
+        block.with(&line, font)
     }
 
     /// Appends a paragraph; an empty one takes no room.

@@ -35,12 +35,17 @@ const MAX_MARKS: usize = 24_000;
 /// An fsync is slow from etcd's guideline for its p99, in nanoseconds.
 const SLOW_FSYNC_NS: u64 = 10_000_000;
 
+/// One line above the marks of a lane, which starts at `x`.
+struct Caption {
+    line: Line,
+    font: Font,
+    x: f64,
+}
+
 /// The text of one lane.
 struct Texts<'a> {
     /// The lines above its marks.
-    captions: Vec<(Line, Font)>,
-    /// The x at which those lines start.
-    caption_x: f64,
+    captions: Vec<Caption>,
     /// The rows of labels below them, each label with its horizontal extent.
     labels: Vec<Vec<(&'a Mark, Range<f64>)>>,
 }
@@ -190,9 +195,9 @@ impl<'a> Lanes<'a> {
     }
 
     fn draw_lane(&self, out: &mut Svg, lane: &Lane, texts: &Texts<'_>, mut y: f64) {
-        for (line, font) in &texts.captions {
+        for Caption { line, font, x } in &texts.captions {
             y += LINE;
-            out.text(line, *font, Anchor::Start, Point { x: texts.caption_x, y: y - 1.0 });
+            out.text(line, *font, Anchor::Start, Point { x: *x, y: y - 1.0 });
         }
 
         let (top, bottom) = (y.round() + 4.0, y.round() + 4.0 + self.track_of(lane));
@@ -310,7 +315,8 @@ pub(super) fn unobserved(incident: &Incident) -> &'static str {
 /// Returns the start of what the captions of a lane describe, in nanoseconds since the Unix epoch: the
 /// marks of the cause, the episodes of a fault without such marks, or the failed calls.
 fn captioned_ns(incident: &Incident, lane: &Lane) -> Option<u64> {
-    let causes = lane.marks.iter().filter(|mark| mark.is_cause);
+    // Beside a time series, a mark is only a log line about it.
+    let causes = lane.marks.iter().filter(|mark| mark.is_cause && incident.signal.is_none());
     if let Some(first_ns) = causes.map(|mark| mark.time_ns.start).min() {
         return Some(first_ns);
     }
@@ -339,18 +345,18 @@ fn length_ns(mark: &Mark) -> u64 {
 fn texts<'a>(incident: &Incident, lane: &'a Lane, scale: &Scale) -> Texts<'a> {
     let right = scale.right + TABLE_WIDTH;
     let details = Font::new(SMALL.size, INK);
+    let marks_x = captioned_ns(incident, lane).map_or(scale.left, |ns| scale.x(ns));
     let mut captions = Vec::new();
     for (text, font) in
         [(lane.fault.clone(), Font::bold(NAME.size, FINDING)), (lane.details.join(" · "), details)]
     {
         let lines = font.wrap(&with_arrows(&text), right - scale.left, MAX_CAPTION_LINES);
-        captions.extend(lines.into_iter().map(|line| (line, font)));
-    }
 
-    // The captions start at their marks, or as far to the left as they need to end within the picture.
-    let widest = captions.iter().map(|(line, _)| line.width).fold(0.0, f64::max);
-    let marks_x = captioned_ns(incident, lane).map_or(scale.left, |ns| scale.x(ns));
-    let caption_x = marks_x.min(right - widest).max(scale.left);
+        // A caption starts at its marks, or as far to the left as it needs to end within the picture.
+        let width = lines.iter().map(|line| line.width).fold(0.0, f64::max);
+        let x = marks_x.min(right - width).max(scale.left);
+        captions.extend(lines.into_iter().map(|line| Caption { line, font, x }));
+    }
 
     let mut marks: Vec<&Mark> = lane.marks.iter().filter(|mark| !mark.label.is_empty()).collect();
     marks.order_by_key(|mark| Reverse((mark.is_cause, mark.kind)));
@@ -367,7 +373,7 @@ fn texts<'a>(incident: &Incident, lane: &'a Lane, scale: &Scale) -> Texts<'a> {
     }
 
     labels.retain(|row| !row.is_empty());
-    Texts { captions, caption_x, labels }
+    Texts { captions, labels }
 }
 
 /// Draws marks of one style, which are sorted from left to right, as one path.

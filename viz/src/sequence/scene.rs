@@ -252,7 +252,7 @@ impl Scene {
             for width in widths {
                 let text = Text::new(&bar.label, bar.emphasis, width);
                 let is_cut = text.rows.iter().any(|row| row.line.text.ends_with('…'));
-                let cost = side + 12.0 * text.rows.len() as f64 + if is_cut { 60.0 } else { 0.0 };
+                let cost = side + 12.0 * text.rows.len() as f64 + if is_cut { 200.0 } else { 0.0 };
                 let slack = (rect.height - text.height).abs().max(text.height);
                 for step in [0, -1, 1, -2, 2, -3, 3, -4, 4] {
                     let y =

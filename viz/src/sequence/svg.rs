@@ -62,15 +62,28 @@ fn is_place_of_cause(sequence: &Sequence, at: usize) -> bool {
         || bars.any(|bar| (bar.lifeline, bar.emphasis) == (at, Emphasis::Finding))
 }
 
+/// Returns the width for the header of a lifeline, in pixels. Two neighbours share the space between
+/// them equally, unless one needs less.
+fn header_width(sequence: &Sequence, columns: &[f64], at: usize) -> f64 {
+    /// The least distance between two headers, in pixels.
+    const GAP: f64 = 8.0;
+
+    let x = columns[at];
+    let mut width = 2.0 * (WIDTH - x - GAP).min(x);
+    for other in [at.wrapping_sub(1), at + 1] {
+        let Some(lifeline) = sequence.lifelines.get(other) else { continue };
+        let space = (columns[other] - x).abs() - GAP;
+        let needed =
+            Font::bold(NAME_SIZE, INK).width(&lifeline.name).max(SMALL.width(&lifeline.role));
+        width = width.min(2.0 * space - needed.min(space));
+    }
+    width
+}
+
 /// Returns the name and the role of each lifeline, within the room between its neighbours.
 fn headers(sequence: &Sequence) -> Vec<TextBlock> {
     let columns = columns(sequence);
-    let room = |at: usize| {
-        let x = columns[at];
-        let neighbours = [at.wrapping_sub(1), at + 1].map(|at| columns.get(at));
-        let distances = neighbours.into_iter().flatten().map(|other| (other - x).abs() - 8.0);
-        distances.fold(2.0 * (WIDTH - x - 8.0).min(x), f64::min)
-    };
+    let room = |at: usize| header_width(sequence, &columns, at);
     let names: Vec<&str> = sequence.lifelines.iter().map(|lifeline| &*lifeline.name).collect();
     let names = shorten(&names, |at, name| Font::bold(NAME_SIZE, INK).width(name) <= room(at));
 
