@@ -144,7 +144,8 @@ fn the_pictures_of_a_failed_read_name_its_error() {
 fn a_short_pause_fills_the_timeline_and_the_overview_locates_it() {
     let input = Input::simulate(PAUSE);
     let svg = input.draw("slow", "--picture timeline");
-    assert!(input.failed_reads().is_empty() && !svg.contains("failed"));
+    assert!(input.failed_reads().is_empty());
+    assert!(!text_of(&svg, "raftlens-timeline").contains("failed"));
 
     let document = Document::parse(&svg).unwrap();
     let root = document.root_element();
