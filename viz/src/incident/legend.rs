@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_graph::{Point, Rect};
-use raftlens_tracer::incident::{Incident, MarkKind, OverviewPlot};
+use raftlens_tracer::incident::{Incident, MarkKind};
 use raftlens_tracer::sequence::Emphasis;
 
 use super::lanes::{Style, draw_marks, unobserved};
@@ -21,7 +21,7 @@ pub(super) enum Key {
 }
 
 /// Returns an entry for each style that occurs, in rows of `width` pixels.
-pub(super) fn of(incident: &Incident, width: f64) -> Legend<Key> {
+pub(super) fn of(incident: &Incident, has_overview: bool, width: f64) -> Legend<Key> {
     let mut keys = Vec::new();
     for requests in incident.requests.iter().filter(|requests| requests.failed.count() > 0) {
         let name = match requests.emphasis {
@@ -50,7 +50,7 @@ pub(super) fn of(incident: &Incident, width: f64) -> Legend<Key> {
     if incident.lanes.iter().any(|lane| !lane.unobserved.is_empty()) {
         keys.push((Key::Area(GRID), unobserved(incident).to_owned()));
     }
-    if incident.overview.as_ref().is_some_and(|it| matches!(it.plot, OverviewPlot::Requests(_))) {
+    if has_overview {
         keys.push((Key::Frame, "period of the timeline".to_owned()));
     }
     Legend::new(keys, width)

@@ -13,7 +13,7 @@ use raftlens_graph::{Point, Rect};
 use raftlens_tracer::analysis::figures::DateStyle;
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::document::figures::{time_of_day, time_of_day_ms};
-use raftlens_tracer::incident::{Incident, OverviewPlot};
+use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::TraceId;
 
 use crate::canvas::{
@@ -101,15 +101,13 @@ pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
         right: width - margin - TABLE_WIDTH,
     };
 
+    // A drag on the page, which has no title here, selects a period. That allows only one time axis.
+    let overview = incident.overview.as_ref().filter(|_| frame.has_title);
+
     let text_width = width - 2.0 * margin;
     let heading = heading(incident, frame.has_title, text_width);
-    let legend = legend::of(incident, text_width);
+    let legend = legend::of(incident, overview.is_some(), text_width);
     let notes = TextBlock::new(text_width).with(&incident.notes.join(" "), SMALL);
-
-    // The page, which has no title here, has its own plot of the whole range of time series.
-    let overview = incident.overview.as_ref();
-    let overview =
-        overview.filter(|it| frame.has_title || matches!(it.plot, OverviewPlot::Requests(_)));
 
     // The lanes get the height that they need, and the latency plot what is left.
     let below_heading = (margin + heading.height() + margin / 2.0).round();
