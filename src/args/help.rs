@@ -59,7 +59,7 @@ const COMMON_OPTIONS: [(&str, &[&str]); 10] = [
     ("check", &["source", "trace", "fix", "json"]),
     ("mdbook", &[]),
     ("record", &["listen", "output", "for", "forward", "explain"]),
-    ("convert", &["slow", "trace-id", "service", "output", "format"]),
+    ("convert", &["slow", "trace-id", "service", "output", "format", "jaeger"]),
     ("sim", &["script", "inject", "seeds", "faults", "output"]),
 ];
 

@@ -10,6 +10,7 @@ mod changes;
 mod chart_pictures;
 mod check;
 mod convert;
+mod convert_to_jaeger;
 mod diff;
 #[cfg(unix)]
 mod doc_pictures;

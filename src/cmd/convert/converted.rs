@@ -2,11 +2,12 @@
 
 use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::document::figures;
-use raftlens_tracer::format::{self, Detail, Format, Loss, Losses};
+use raftlens_tracer::format::{self, Detail, Loss, Losses};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::viewer::{self, DisplayError, Fault};
 
+use crate::cmd::convert::target::Target;
 use crate::output::note;
 
 /// The totals of a conversion.
@@ -29,11 +30,11 @@ pub(crate) struct Converted {
 
 impl Converted {
     /// Counts complete traces, and returns the spans to write: those of their `view`, if it has any request.
-    pub(crate) fn add(
+    pub(super) fn add(
         &mut self,
         recorded: TraceSet,
         view: Option<ReaderView>,
-        target: Format,
+        target: Target<'_>,
     ) -> TraceSet {
         self.recorded_spans += recorded.spans.len();
         let mut written = recorded;
@@ -46,19 +47,27 @@ impl Converted {
         self.shown_spans += written.spans.len();
         self.traces += written.spans.iter().map(|span| span.trace_id).collect::<TraceIds>().len();
 
-        self.unshown.extend(match target {
+        self.unshown.extend(match target.is_for_jaeger() {
             // Jaeger output has its references chosen so that a viewer finds the root span.
-            Format::JaegerJson => viewer::check(&viewer::hide_ambiguous_links(&written)),
-            _ => viewer::check(&written),
+            true => viewer::check(&viewer::hide_ambiguous_links(&written)),
+            false => viewer::check(&written),
         });
-        let losses = format::losses(&written, target);
+        let losses = format::losses(&written, target.format());
         add_losses(&mut self.losses.lost, losses.lost);
         add_losses(&mut self.losses.own_tags, losses.own_tags);
         written
     }
 
+    /// Replaces the trace IDs that the diagnostics name.
+    pub(crate) fn map_trace_ids(&mut self, map: impl Fn(TraceId) -> TraceId) {
+        let unshown = self.unshown.iter_mut().map(|problem| &mut problem.trace_id);
+        for id in self.typical.iter_mut().chain(unshown) {
+            *id = map(*id);
+        }
+    }
+
     /// Reports on stderr what the conversion changed or lost, and what a viewer will not show.
-    pub(crate) fn print_diagnostics(&self, output: &str, target: Format) {
+    pub(super) fn print_diagnostics(&self, output: &str, target: Target<'_>) {
         if self.waited_with > 0 {
             let traces = figures::count(self.waited_with, "more trace");
             note!("kept {traces} that slow reads were batched with");
@@ -72,7 +81,7 @@ impl Converted {
             let Some(first) = found.next() else { continue };
             // A span that starts before its parent is still shown, so this matters only for viewer
             // output.
-            if fault == Fault::ParentAfterChild && target != Format::JaegerJson {
+            if fault == Fault::ParentAfterChild && !target.is_for_jaeger() {
                 continue;
             }
             let (message, trace) = (fault.describe(1 + found.count()), first.trace_id);

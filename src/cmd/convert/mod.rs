@@ -1,12 +1,16 @@
-//! `raftlens convert`: converts traces between formats, optionally filtering them.
+//! `raftlens convert`: converts traces for a file or a running Jaeger, optionally filtering them.
 
 mod converted;
+mod send;
+mod shift;
+mod target;
 
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::process::ExitCode;
+use std::time::SystemTime;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
@@ -19,14 +23,15 @@ use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::redact::Redaction;
+use raftlens_tracer::redact::{self, Redaction};
 use raftlens_tracer::selection::{Selected, Selection, Slow, typical_traces};
 use raftlens_tracer::viewer::{DisplayError, Fault};
 use serde_json::json;
 
 use crate::args::help;
-use crate::cmd::Usage;
 use crate::cmd::convert::converted::Converted;
+use crate::cmd::convert::send::JaegerSender;
+use crate::cmd::convert::target::Target;
 use crate::input;
 use crate::input::backend::{gather, has_traces};
 use crate::input::input_options::{InputOptions, ParseArgs};
@@ -53,8 +58,12 @@ pub(crate) struct ConvertArgs {
     /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
     #[arg(short, long, help_heading = help::OUTPUT)]
     format: Option<String>,
+    /// Send the traces to a running Jaeger over OTLP/HTTP, e.g. http://localhost:4318. A simulated
+    /// run is shifted to the present.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["output", "format"], help_heading = help::OUTPUT)]
+    jaeger: Option<String>,
     /// Keep only slow and failed requests. Slow is as for `raftlens slow`, or at least TIME. Jaeger
-    /// JSON also gets typical Raft reads to compare them with.
+    /// also gets typical Raft reads to compare them with.
     #[arg(
         long,
         value_name = "TIME",
@@ -71,7 +80,7 @@ pub(crate) struct ConvertArgs {
     /// be repeated.
     #[arg(long, value_name = "NAME")]
     service: Vec<String>,
-    /// Show every recorded function in Jaeger JSON. By default Jaeger shows what each request
+    /// Show every recorded function in Jaeger. By default it shows what each request
     /// waited for, and raftlens can still read the functions back.
     #[arg(long)]
     full_record: bool,
@@ -93,16 +102,21 @@ impl ConvertArgs {
         if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
     }
 
+    /// Returns the name of the destination for messages, without credentials.
+    fn output_name(&self) -> String {
+        self.jaeger.as_deref().map_or_else(|| self.output.clone(), redact::endpoint)
+    }
+
     /// Whether `traces` are written in the reader view.
-    fn has_view(&self, target: Format, traces: &TraceSet) -> bool {
-        target == Format::JaegerJson && !self.full_record && traces.spans.iter().any(is_store_span)
+    fn has_view(&self, target: Target<'_>, traces: &TraceSet) -> bool {
+        target.is_for_jaeger() && !self.full_record && traces.spans.iter().any(is_store_span)
     }
 
     /// Returns the normal requests that an export of all slow ones has as well, for Jaeger's comparison.
-    fn typical(&self, target: Format, analysis: &Analysis) -> Vec<TraceId> {
+    fn typical(&self, target: Target<'_>, analysis: &Analysis) -> Vec<TraceId> {
         let has_all_slow =
             self.slow.is_some() && self.trace_id.is_empty() && self.service.is_empty();
-        if !has_all_slow || target != Format::JaegerJson {
+        if !has_all_slow || !target.is_for_jaeger() {
             return Vec::new();
         }
         typical_traces(analysis)
@@ -183,36 +197,56 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
 }
 
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
-    let (target, options) = (target(args)?, args.parse.options()?);
+    let (target, options) = (Target::from_args(args)?, args.parse.options()?);
     let mut converted = Converted::default();
 
-    let report = match analyze_large(args, &options)? {
+    let (report, sender) = match analyze_large(args, &options)? {
         Some(analysis) => {
             large_input::report(&analysis, &options);
-            export_in_chunks(args, &analysis, target, &mut converted)?;
-            ReadSummary {
-                format: analysis.format(),
-                warnings: analysis.anomalies(),
-                ..ReadSummary::default()
-            }
+            let sender = export_in_chunks(args, &analysis, target, &mut converted)?;
+            let (format, warnings) = (analysis.format(), analysis.anomalies());
+            (ReadSummary { format, warnings, ..ReadSummary::default() }, sender)
         }
         None => {
             let (traces, report) = read(args, &options)?;
             let written = convert(args, traces, &report.origin, target, &mut converted)
                 .with_context(|| source_names(args.inputs()))?;
-            write(&args.output, &mut |output| format::write(&written, output, target))?;
-            report
+            (report, export_whole(args, written, target)?)
         }
     };
 
-    converted.print_diagnostics(&args.output, target);
+    // The diagnostics name traces, which the user then looks up in Jaeger.
+    if let Some(sender) = &sender {
+        converted.map_trace_ids(|recorded| sender.trace_id(recorded));
+    }
+    converted.print_diagnostics(&args.output_name(), target);
     if args.verbose {
-        converted.print_details(&args.output);
+        converted.print_details(&args.output_name());
+    }
+    if let Some(sender) = &sender {
+        sender.print_summary(converted.traces);
     }
     if args.json {
         crate::output::json(summary(args, target, &report, &converted));
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Writes or sends all converted traces. Returns the sender, if they went to Jaeger.
+fn export_whole<'a>(
+    args: &ConvertArgs,
+    traces: TraceSet,
+    target: Target<'a>,
+) -> Result<Option<JaegerSender<'a>>> {
+    let Target::Jaeger(url) = target else {
+        write(&args.output, &mut |output| format::write(&traces, output, target.format()))?;
+        return Ok(None);
+    };
+
+    let end_ns = traces.spans.iter().map(|span| span.end_ns).max().unwrap_or_default();
+    let mut sender = JaegerSender::new(url, end_ns, SystemTime::now())?;
+    sender.send(traces)?;
+    Ok(Some(sender))
 }
 
 /// Analyzes an input that exceeds the window, if all of its slow requests are to be exported.
@@ -230,13 +264,14 @@ fn analyze_large(args: &ConvertArgs, input_options: &InputOptions) -> Result<Opt
     Ok(analysis.filter(Analysis::is_streamed))
 }
 
-/// Reads the slow requests of a streamed analysis again, and writes them as they come.
-fn export_in_chunks(
+/// Reads the slow requests of a streamed analysis again, and writes or sends them as they come.
+/// Returns the sender, if they went to Jaeger.
+fn export_in_chunks<'a>(
     args: &ConvertArgs,
     analysis: &Analysis,
-    target: Format,
+    target: Target<'a>,
     converted: &mut Converted,
-) -> Result<()> {
+) -> Result<Option<JaegerSender<'a>>> {
     let (selection, mut selected) =
         (args.selection(&TraceSet::default())?, Selected::slow(analysis));
     if selected.traces.is_empty() {
@@ -257,18 +292,40 @@ fn export_in_chunks(
         converted.add(chunk, view, target)
     };
 
-    write(&args.output, &mut |output| {
-        let inputs = large_input::reopen(args.inputs()).map_err(io::Error::other)?;
-        let (mut writer, mut result) = (ChunkWriter::new(output, target)?, Ok(()));
-        let mut consume = |chunk: TraceSet| {
-            result = writer.write(convert(chunk));
-            if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        };
+    let Target::Jaeger(url) = target else {
+        write(&args.output, &mut |output| {
+            let mut writer = ChunkWriter::new(output, target.format())?;
+            let mut write_chunk = |chunk| writer.write(convert(chunk));
+            replay(args, analysis, &selected, &mut write_chunk).map_err(io::Error::other)??;
+            writer.finish()
+        })?;
+        return Ok(None);
+    };
 
-        let replayed = Replayed { traces: Some(&selected.traces), is_verbatim: true };
-        analysis.replay(inputs, replayed, &mut consume).map_err(io::Error::other)?;
-        result.and_then(|()| writer.finish())
-    })
+    // All chunks need the same shift, so the end of the run comes from the analysis.
+    let ends = analysis.requests().iter().map(|it| it.start_ns.saturating_add(it.duration_ns));
+    let mut sender = JaegerSender::new(url, ends.max().unwrap_or_default(), SystemTime::now())?;
+    replay(args, analysis, &selected, &mut |chunk| sender.send(convert(chunk)))??;
+    Ok(Some(sender))
+}
+
+/// Passes the `selected` traces to `export` in chunks, until it fails. The outer error is that of the
+/// inputs, and the inner one that of `export`.
+fn replay<E: Send>(
+    args: &ConvertArgs,
+    analysis: &Analysis,
+    selected: &Selected,
+    export: &mut (dyn FnMut(TraceSet) -> Result<(), E> + Send),
+) -> Result<Result<(), E>> {
+    let mut result = Ok(());
+    let mut consume = |chunk: TraceSet| {
+        result = export(chunk);
+        if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    };
+
+    let replayed = Replayed { traces: Some(&selected.traces), is_verbatim: true };
+    analysis.replay(large_input::reopen(args.inputs())?, replayed, &mut consume)?;
+    Ok(result)
 }
 
 /// Applies the filters and, for Jaeger output, builds the reader view. Returns the spans to write.
@@ -276,7 +333,7 @@ fn convert(
     args: &ConvertArgs,
     mut traces: TraceSet,
     origin: &Origin,
-    target: Format,
+    target: Target<'_>,
     converted: &mut Converted,
 ) -> Result<TraceSet> {
     raftlens_tracer::logs::strip_details(&mut traces);
@@ -318,34 +375,10 @@ fn write(
     Ok(written.map_err(|source| WriteFileError { path: output.into(), source })?)
 }
 
-fn target(args: &ConvertArgs) -> Result<Format> {
-    let target = match &args.format {
-        Some(name) => name.parse().map_err(|error| Usage(format!("-f {name}: {error}")))?,
-        None if args.output == "-" => Format::OtlpJsonLines,
-        None => Format::from_path(Path::new(&args.output)).ok_or_else(|| {
-            Usage(format!(
-                "-o {}: unknown file extension: use .otlp.jsonl, .otlp.json, .otlp.pb, \
-                 .jaeger.json or .chrome.json, or pass -f",
-                args.output
-            ))
-        })?,
-    };
-    if !target.is_writable() {
-        let message =
-            format!("{target} can be read but not written; use jaeger, chrome or an OTLP format");
-        return Err(Usage(message).into());
-    }
-    if args.json && args.output == "-" {
-        let message = "--json and -o - both write to standard output; pass a file to -o";
-        return Err(Usage(message.to_owned()).into());
-    }
-    Ok(target)
-}
-
 /// The conversion summary as JSON.
 fn summary(
     args: &ConvertArgs,
-    target: Format,
+    target: Target<'_>,
     report: &ReadSummary,
     converted: &Converted,
 ) -> serde_json::Value {
@@ -372,8 +405,8 @@ fn summary(
         "input": args.inputs().first(),
         "inputs": args.inputs(),
         "from": report.format.map(Format::name),
-        "output": args.output,
-        "to": target.name(),
+        "output": args.output_name(),
+        "to": target.format().name(),
         "traces": converted.traces,
         "spans": converted.recorded_spans,
         "shown_spans": converted.shown_spans,

@@ -1,6 +1,7 @@
 //! Tests against a real Jaeger: the spans and charts that the demo sends can be read back
 //! unchanged. `make test-jaeger` builds Jaeger and runs them.
 
+mod convert;
 mod examples;
 mod server;
 

@@ -467,7 +467,7 @@ fn is_field(span: &Span, key: &str, value: &str) -> bool {
 }
 
 /// Truncates text and joins it into one line.
-fn shown(text: &str) -> String {
+pub(super) fn shown(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().collect();
     words.join(" ").chars().take(SHOWN_CHARACTERS).collect()
 }

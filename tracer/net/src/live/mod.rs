@@ -50,6 +50,7 @@ mod browser;
 pub(crate) mod clickhouse;
 mod client;
 mod error;
+mod export;
 #[cfg(feature = "clickhouse")]
 #[doc(hidden)]
 pub mod gather;
@@ -63,6 +64,8 @@ mod time;
 pub use clickhouse::{CLICKHOUSE_SCHEME, ClickHouseError, ClickHouseFetched, ClickHouseQuery};
 pub use client::Fetched;
 pub use error::LiveError;
+#[doc(hidden)]
+pub use export::{OtlpSender, SendError};
 pub use prometheus::{PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
 #[doc(hidden)]
 pub use prometheus::{fetch_dump, is_dump_url, parse_lookback};
