@@ -33,6 +33,10 @@ pub(crate) trait Reader {
     /// Returns what lies between a span and its child.
     fn call(&self, caller: usize, callee: usize, passage: Passage<'_>) -> CallWords;
 
+    /// Returns the [position](CallWords::position) at which a span decides on the branch `title`. It is
+    /// empty if the source does not show that.
+    fn branch_position(&self, caller: usize, title: &str) -> Vec<usize>;
+
     /// Returns the field or the record that an author's name means.
     fn state(&self, name: &str) -> Option<State>;
 

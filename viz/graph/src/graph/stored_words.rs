@@ -42,6 +42,11 @@ impl Reader for StoredReader<'_> {
         calls.and_then(|calls| calls.get(self.steps[callee])).cloned().unwrap_or_default()
     }
 
+    fn branch_position(&self, caller: usize, title: &str) -> Vec<usize> {
+        let call = self.words.calls.get(self.steps[caller]).and_then(|calls| calls.get(title));
+        call.map(|call| call.position.clone()).unwrap_or_default()
+    }
+
     fn state(&self, name: &str) -> Option<State> {
         self.words.states.get(name).cloned()
     }

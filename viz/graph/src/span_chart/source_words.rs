@@ -83,11 +83,6 @@ impl<'a> SourceWords<'a> {
             return CallWords::default();
         };
 
-        // The node of a branch is its own condition.
-        if self.tree.operation(id).node.kind == NodeKind::Case {
-            return CallWords::default();
-        }
-
         let passage = match self.tree.queue_name(id) {
             Some(name) => Passage::Queue(name),
             None if context.arrivals.are_most(context.arrivals.hand_offs) => Passage::HandOff,
@@ -99,11 +94,17 @@ impl<'a> SourceWords<'a> {
             context.queue,
             passage != Passage::Nested,
         );
-        self.calls
-            .borrow_mut()
-            .entry(key)
-            .or_insert_with(|| reader.call(key.0, key.1, passage))
-            .clone()
+
+        // The node of a branch is its own condition, so it needs only its place among the calls.
+        let node = &self.tree.operation(id).node;
+        let ask = || match node.kind {
+            NodeKind::Case => {
+                let position = reader.branch_position(key.0, &node.identity);
+                CallWords { position, ..CallWords::default() }
+            }
+            _ => reader.call(key.0, key.1, passage),
+        };
+        self.calls.borrow_mut().entry(key).or_insert_with(ask).clone()
     }
 
     /// Returns the names of the states to show that an operation uses, each with what it does.

@@ -6,9 +6,11 @@
 //! | which one can have made it, if it has no line? | `callsites.rs` |
 //! | what lies between a span and its child? | `routes.rs` |
 //! | under which condition is a place in a function reached? | `conditions.rs` |
+//! | where is a recorded branch decided? | `branches.rs` |
 //! | through which queue does a hand-off go? | `queues.rs` |
 //! | which step uses this field or record? | `states.rs` |
 
+mod branches;
 mod callsites;
 mod conditions;
 pub(super) mod places;
@@ -245,6 +247,10 @@ impl Reader for Chart<'_> {
             };
         }
         CallWords::default()
+    }
+
+    fn branch_position(&self, caller: usize, title: &str) -> Vec<usize> {
+        self.decision_position(caller, title).unwrap_or_default()
     }
 
     fn state(&self, name: &str) -> Option<State> {

@@ -9,7 +9,7 @@ use crate::input::from_source::aliases::ends_with;
 use crate::source_chart::fields::{Transfer, find_fields};
 
 /// Most calls of functions without a span between a step and its use of a state.
-const MAX_CALLS: usize = 2;
+pub(super) const MAX_CALLS: usize = 2;
 /// Most rows of a record. With more, it is as tall as three steps.
 const MAX_ROWS: usize = 5;
 /// Most methods that the edge to a field names.
@@ -17,7 +17,7 @@ const MAX_METHODS: usize = 3;
 
 impl Source {
     /// Returns the fields, structs and variants that a name may mean.
-    fn find_states(&self, name: &str) -> Vec<NameId> {
+    pub(super) fn find_states(&self, name: &str) -> Vec<NameId> {
         let (names, data) = (&self.model.graph.names, &self.model.outlines.data);
         let mut found = find_fields(&self.model, name);
         found.extend(data.keys().filter(|id| ends_with(&names[**id].name, name)));
