@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::recipe::{Recipe, blocks};
-use raftlens_viz::{CallFlow, CallFlowOptions, FlowGraph, SpanSource};
+use raftlens_viz::{CallFlow, CallFlowOptions, Chart, FlowGraph, SpanSource};
 
 use crate::stage_charts::{CORE, DEMO_SPANS, from_source};
 
@@ -13,7 +13,7 @@ use crate::stage_charts::{CORE, DEMO_SPANS, from_source};
 const QUEUES: [(&str, &str); 4] = [
     ("Queue.messages", "propose"),
     ("Peer.pending_reads", "apply_reads"),
-    ("Peer.lagging_reads", "apply_reads"),
+    ("Peer.lagging_reads", "answer_lagging_reads"),
     ("Peer.proposals", "answer_write"),
 ];
 
@@ -155,4 +155,35 @@ fn the_six_charts_have_their_conditions_and_their_data() {
         label(graph("apply_reads"), "apply_reads", "advance_replica_reads"),
         "if !is_leader()"
     );
+}
+
+#[test]
+fn steps_and_branches_stand_in_the_order_of_the_code() {
+    let charts = from_source();
+    let graph = |name: &str| &charts.iter().find(|chart| chart.0 == name).unwrap().2;
+
+    // Rule S1: the snapshot precedes the lease check.
+    assert_eq!(
+        heads(graph("async_snapshot"), "propose_raft_command")[..4],
+        ["pre_propose_raft_command", "take_snapshot", "is_in_leader_lease", "execute"]
+    );
+
+    // The tests of `policy_for`. No read takes both branches, so only the source orders them.
+    let tests = ["NotLocal::ReplicaRead", "NotLocal::ReadQuorum", "has_applied_to_current_term"];
+    assert_eq!(heads(graph("inspect"), "inspect")[..3], tests);
+
+    assert_eq!(heads(graph("read_local"), "Peer.lagging_reads"), ["answer_lagging_reads"]);
+}
+
+#[test]
+fn the_hand_written_branch_of_a_leader_has_the_calls_that_the_source_has_there() {
+    let written = Chart::parse(include_str!("../../dot/5_read_index.dot")).unwrap();
+    let generated = chart(&DEMO_SPANS, "Peer::read_index", "max-nodes = 400");
+
+    for title in ["get_store_commit_index", "is_leader", "inspect_lease", "back_mut"] {
+        let node = written.boxes.iter().find(|node| node.id.ends_with(title)).unwrap();
+        let is_in_branch = node.owner.iter().any(|cluster| cluster == "if is_leader");
+        let condition = label(&generated, "read_index", title);
+        assert_eq!(is_in_branch, condition.contains("if is_leader"), "{title}: {condition}");
+    }
 }

@@ -260,12 +260,13 @@ impl<E: Engine> LocalReader<E> {
         Ok(())
     }
 
-    /// The batch's cached snapshot or a new one, with a clock reading from after it was taken.
+    /// Takes an engine snapshot and then reads the clock, or reuses both from its batch.
     fn take_snapshot(
         &self,
         read_id: Option<&ThreadReadId>,
         delegate: &ReadDelegate,
     ) -> SnapshotInLease<E::Snapshot> {
+        let _span = enter_function!("take_snapshot", "LocalReader", "LocalReader::take_snapshot");
         let before = self.clock.monotonic_raw_now();
         let kept = self.kept_read_id();
         let read_id = kept.as_ref().or(read_id);

@@ -46,6 +46,10 @@ const RELATED: [(&str, &str); 7] = [
     ("write", include_str!("../../../dot/13_write.dot")),
 ];
 
+/// A chart, and its node that stands in a branch of its caller there. The function has other callers,
+/// so its span records only its type. `tests/demo/read_path_words.rs` checks the branch against the source.
+const IN_BRANCH_OF_CALLER: (&str, &str) = ("read_index", "Peer::inspect_lease");
+
 type Named = (&'static str, Chart);
 
 fn parsed((name, text): (&'static str, &str)) -> Named {
@@ -234,7 +238,10 @@ fn recording_errors(
     let is_of_notes = |name: &str| charts.iter().any(|(known, _)| *known == name);
     for (name, chart) in charts.iter().chain(related_charts) {
         for drawn in &chart.boxes {
-            let owner = drawn.owner.join("/");
+            let mut owner = drawn.owner.join("/");
+            if (*name, drawn.id.as_str()) == IN_BRANCH_OF_CALLER {
+                owner = drawn.owner[0].clone();
+            }
             let owners: Vec<&str> = recorded
                 .iter()
                 .filter(|one| one.identity == drawn.id)

@@ -6,23 +6,22 @@ use crate::clock::Instant;
 use crate::engine::Engine;
 use crate::error::{Error, reason};
 use crate::peer::context::PollContext;
-use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
+use crate::peer::read::queue::{Confirmation, PENDING_READS, ReadIndexRequest};
 use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
 use crate::rules::{Rule, RuleId, fail_point};
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::{enter_function, function_span, record, stage_span};
 
-/// Creates the `apply_reads` span of one read. [`Peer::apply_reads`] itself serves many reads.
+/// Creates the `apply_reads` span of one confirmed read. [`Peer::apply_reads`] itself serves many reads.
 pub(crate) fn apply_reads_span<E: Engine>(
     peer: &Peer<E>,
     ctx: &PollContext<E>,
     read_index: u64,
-    queue: &'static str,
 ) -> tracing::Span {
     stage_span!(
         root: "apply_reads", "Peer", "Peer::apply_reads",
-        raftlens.queue = queue,
+        raftlens.queue = PENDING_READS,
         raft.store_id = ctx.store_id.0 as i64,
         raft.region_id = peer.region().id as i64,
         raft.peer_id = peer.meta.id as i64,

@@ -56,7 +56,7 @@ impl<E: Engine> Peer<E> {
             command,
         };
         let is_leader = {
-            let _span = enter_function!("is_leader", "Peer/if is_leader", "Peer::is_leader");
+            let _span = enter_function!("is_leader", "Peer", "Peer::is_leader");
             self.is_leader()
         };
         let not_joined_or_failed = if is_leader {
@@ -112,11 +112,8 @@ impl<E: Engine> Peer<E> {
     }
 
     fn get_store_commit_index(&self) -> u64 {
-        let _span = enter_function!(
-            "get_store_commit_index",
-            "Peer/if is_leader",
-            "Peer::get_store_commit_index"
-        );
+        let _span =
+            enter_function!("get_store_commit_index", "Peer", "Peer::get_store_commit_index");
         self.storage().commit_index()
     }
 

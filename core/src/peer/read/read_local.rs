@@ -6,14 +6,14 @@ use crate::engine::Engine;
 use crate::error::Error;
 use crate::peer::context::PollContext;
 use crate::peer::fsm::Dequeued;
-use crate::peer::read::apply_reads::{apply_reads_span, apply_wait_span, record_apply};
+use crate::peer::read::apply_reads::{apply_wait_span, record_apply};
 use crate::peer::{LaggingRead, Peer};
 use crate::request::RaftCmdRequest;
 use crate::request::callback::{RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits};
 use crate::request::checks::check_region_epoch;
 use crate::rules::Rule;
 use crate::trace::context::HandOver;
-use crate::trace::spans::{enter_function, function_span};
+use crate::trace::spans::{enter_function, function_span, stage_span};
 
 impl<E: Engine> Peer<E> {
     /// Serves a read under the lease. Under strict consistency the read first waits until every
@@ -60,9 +60,23 @@ impl<E: Engine> Peer<E> {
         while self.lagging_reads.front().is_some_and(|read| read.index <= applied) {
             let Some(read) = self.lagging_reads.pop_front() else { return };
             drop(read.apply_wait);
-            let span = apply_reads_span(self, ctx, read.index, "Peer.lagging_reads");
+
+            // The stage is that of a confirmed read, but `Peer::apply_reads` has no part in it.
+            let span = stage_span!(
+                root: "apply_reads", "Peer", "Peer::answer_lagging_reads",
+                raftlens.queue = "Peer.lagging_reads",
+                raft.store_id = ctx.store_id.0 as i64,
+                raft.region_id = self.region().id as i64,
+                raft.peer_id = self.meta.id as i64,
+                raft.role = self.role_name(),
+                raft.applied_index = applied as i64,
+                read.index = read.index as i64,
+                wait.apply_ns = tracing::field::Empty,
+                wait.apply_disk_ns = tracing::field::Empty,
+            );
             ctx.tracer.follow(&span, read.command.trace, HandOver::Apply);
             let _entered = span.enter();
+
             let apply = ctx.monotonic_raw_now().saturating_since(read.since);
             let RaftCommand { request, callback, .. } = read.command;
             let mut response = self.handle_read(ctx, &request, read.index, true);

@@ -5,7 +5,7 @@ use crate::error::{Error, reason};
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::peer::read::apply_reads::{apply_reads_span, record_apply};
-use crate::peer::read::queue::{PENDING_READS, ReadIndexRequest, WaitingRead};
+use crate::peer::read::queue::{ReadIndexRequest, WaitingRead};
 use crate::peer::read::read_index::split_wait;
 use crate::request::ReadCommand;
 use crate::request::callback::{RaftCommand, ReadMode};
@@ -65,7 +65,7 @@ impl<E: Engine> Peer<E> {
         let span = if read.command.callback.is_none() {
             tracing::Span::none()
         } else {
-            apply_reads_span(self, ctx, confirmed.index, PENDING_READS)
+            apply_reads_span(self, ctx, confirmed.index)
         };
         // If it was confirmed in an earlier poll round, it has been waiting for apply since then.
         let waited_for_apply = confirmed.at.is_some_and(|at| at < ctx.now);
