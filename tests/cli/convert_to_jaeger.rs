@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use raftlens_test_support::http::{Request, Server, response};
 use raftlens_test_support::ports::reserved_address;
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
 use tempfile::TempDir;
 
 use crate::program::{self, stderr};
@@ -28,7 +28,7 @@ fn simulated_run() -> TempDir {
     directory
 }
 
-/// Returns a directory with one span of each of `count` services, at a wall-clock time.
+/// Returns a directory with one failed span of each of `count` services, at a wall-clock time.
 fn services(count: u32) -> TempDir {
     let mut traces = TraceSet::default();
     for number in 0..count {
@@ -42,6 +42,7 @@ fn services(count: u32) -> TempDir {
             start_ns: WALL_CLOCK_NS,
             end_ns: WALL_CLOCK_NS + 1_000,
             resource: number,
+            status: Status::Error("timeout".into()),
             ..Span::default()
         });
     }
@@ -129,7 +130,10 @@ fn a_simulated_run_arrives_in_the_view_of_the_export_and_ends_now() {
         assert!(!notes.contains("loading all"), "{notes}");
         let count = format!("sent {} traces to", trace_ids(&traces).len());
         assert!(notes.replace(',', "").contains(&count), "{notes}");
-        assert!(notes.contains("shifted to end now") && notes.contains("error=true"), "{notes}");
+        assert!(
+            notes.contains("shifted to end now") && notes.contains("status_code=ERROR"),
+            "{notes}"
+        );
     }
     assert!(fs::read(directory.path().join(RUN)).unwrap() == file);
 }
@@ -154,6 +158,10 @@ fn recorded_traces_keep_their_times_ids_and_services() {
         assert_eq!(traces.resources[span.resource as usize].service_name(), Some(&*span.name));
         assert_eq!(span.start_ns, WALL_CLOCK_NS);
     }
+
+    // A search finds a failure only by an attribute.
+    let tags = String::from_utf8_lossy(&message).matches(r#""otel.status_code""#).count();
+    assert_eq!(tags, 150);
     assert!(notes.contains("2023-11-14T22:13:20Z") && notes.contains("Lookback"), "{notes}");
     assert!(!notes.contains("shifted"), "{notes}");
 }

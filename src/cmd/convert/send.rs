@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use raftlens_tracer::document::figures;
 use raftlens_tracer::live::{OtlpSender, SendError};
-use raftlens_tracer::model::{Status, TraceId, TraceSet, Value, stored_verdicts};
+use raftlens_tracer::model::{Attribute, Status, TraceId, TraceSet, Value, stored_verdicts};
 use raftlens_tracer::{redact, viewer};
 
 use crate::cmd::convert::shift::Shift;
@@ -13,6 +13,10 @@ use crate::output::note;
 
 /// The default lookback of a search in the Jaeger UI, in seconds.
 const DEFAULT_LOOKBACK_S: u64 = 3_600;
+
+/// The tag by which failed requests are found. The usual `error=true` finds nothing in the in-memory
+/// storage of Jaeger 2.12, which takes the text of that query for `false`.
+const STATUS_CODE: &str = "otel.status_code";
 
 /// The root spans that were sent for one service.
 #[derive(Default)]
@@ -63,6 +67,7 @@ impl<'a> JaegerSender<'a> {
 
         // As in a Jaeger file, leave out the links that the UI would take for a parent.
         traces = viewer::hide_ambiguous_links(&traces);
+        tag_failures(&mut traces);
         let result = self.client.send(traces);
 
         let accepted = self.client.accepted_spans();
@@ -131,14 +136,14 @@ impl<'a> JaegerSender<'a> {
 
         match (slow, failed, any) {
             (Some(slow), Some(failed), _) if slow == failed => {
-                format!("search the service {slow} with the tag slow=true or error=true")
+                format!("search the service {slow} with the tag slow=true or {STATUS_CODE}=ERROR")
             }
             (Some(slow), Some(failed), _) => format!(
-                "search the service {slow} with the tag slow=true, or {failed} with error=true"
+                "search the service {slow} with the tag slow=true, or {failed} with {STATUS_CODE}=ERROR"
             ),
             (Some(slow), None, _) => format!("search the service {slow} with the tag slow=true"),
             (None, Some(failed), _) => {
-                format!("search the service {failed} with the tag error=true")
+                format!("search the service {failed} with the tag {STATUS_CODE}=ERROR")
             }
             (None, None, Some(any)) => format!("search the service {any}"),
             (None, None, None) => "choose a service under Search".to_owned(),
@@ -149,5 +154,16 @@ impl<'a> JaegerSender<'a> {
     fn service_with_most(&self, count: fn(&RootCounts) -> usize) -> Option<&str> {
         let (service, counts) = self.roots.iter().max_by_key(|(_, counts)| count(counts))?;
         (count(counts) > 0).then_some(service.as_str())
+    }
+}
+
+/// Adds [`STATUS_CODE`] to the failed spans. Jaeger shows their status under that key, but its
+/// in-memory storage searches only attributes.
+fn tag_failures(traces: &mut TraceSet) {
+    for span in &mut traces.spans {
+        if matches!(span.status, Status::Error(_)) && span.attribute(STATUS_CODE).is_none() {
+            let value = Value::Str("ERROR".into());
+            span.attributes.push(Attribute { key: STATUS_CODE.into(), value });
+        }
     }
 }

@@ -43,7 +43,7 @@ fn reads_of_a_script_are_found_by_their_cause_and_by_having_failed() {
     let failed = BTreeSet::from_iter(failed.map(|span| span.trace_id.to_string()[..8].to_owned()));
     assert!(!failed.is_empty());
 
-    let found = search(&jaeger, "store-1", "error", "true");
+    let found = search(&jaeger, "store-1", "otel.status_code", "ERROR");
     let prefixes = BTreeSet::from_iter(found.iter().map(|id| format!("{id:0>32}")[..8].to_owned()));
     assert!(failed.is_subset(&prefixes), "{failed:?} {prefixes:?}");
 
@@ -56,5 +56,5 @@ fn reads_of_a_script_are_found_by_their_cause_and_by_having_failed() {
 
     // A second send adds traces, and extends none.
     program::stdout(".", &["convert", file, "--jaeger", &url]);
-    assert_eq!(search(&jaeger, "store-1", "error", "true").len(), 2 * found.len());
+    assert_eq!(search(&jaeger, "store-1", "otel.status_code", "ERROR").len(), 2 * found.len());
 }

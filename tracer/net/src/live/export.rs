@@ -26,6 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Spans did not reach Jaeger. Each `url` is without credentials.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum SendError {
     /// The URL, the headers or the certificates are unusable.
     #[error("cannot send to {url}: {reason}")]
