@@ -24,6 +24,7 @@ const WAITS: [(&str, &[&str]); 3] = [
     (
         "wait.quorum_ns",
         &[
+            "wait without response",
             "ReadIndex request in transit",
             "ReadIndex message queued",
             "leader's lease valid",
@@ -44,7 +45,11 @@ struct Reads<'a> {
 
 impl<'a> Reads<'a> {
     fn of(traces: &'a TraceSet) -> Reads<'a> {
-        let function = |span: &'a Span| Some((span.trace_id, span.text("code.function.name")?));
+        let function = |span: &'a Span| match span.text("code.function.name")? {
+            // This runs the same stage for a lease read.
+            "Peer::answer_lagging_reads" => Some((span.trace_id, "Peer::apply_reads")),
+            function => Some((span.trace_id, function)),
+        };
         Reads {
             roots: traces.spans.iter().filter(|span| &*span.name == "async_snapshot").collect(),
             functions: traces.spans.iter().filter_map(function).collect(),

@@ -10,9 +10,11 @@
 
 use crate::client_names::{MAX_NAME_BYTES, http_method, split_url};
 use crate::operation_names::{has_word, shape, words};
-use crate::view::recorded::ROUTE;
 use crate::{Span, SpanKind};
 
+/// From the one-line chart: the method and the route template of the span of HTTP middleware.
+#[doc(hidden)]
+pub const ROUTE: &str = "raftlens.route";
 /// The attributes that hold the method: in the semantic conventions, and in tower-http.
 #[doc(hidden)]
 pub const METHOD_KEYS: [&str; 3] = ["http.request.method", "http.method", "method"];

@@ -5,7 +5,7 @@ use std::any::Any;
 use raftlens_graph::internal::{ContextTree, RunningTree};
 use raftlens_record::model::Span;
 use raftlens_record::model::open_spans::{OpenSpans, UNPROVEN_CANCELLATION};
-use raftlens_record::model::view::recorded::ROUTE;
+use raftlens_record::model::request_names::ROUTE;
 use raftlens_record::recorder::{SinkSnapshot, SpanSink};
 
 /// The tree that a recorder feeds.

@@ -17,8 +17,6 @@ pub const DROPPED_ENTRIES: &str = "raftlens.dropped_entries";
 pub const DROPPED_TRACES: &str = "raftlens.dropped_traces";
 /// From the one-line chart: `true` if other calls of its callsite were dropped, below a span that stays open.
 pub const SAMPLED: &str = "raftlens.sampled";
-/// From the one-line chart: the method and the route template of the span of HTTP middleware.
-pub const ROUTE: &str = "raftlens.route";
 /// The size of the entries or the snapshot in a Raft message, in bytes.
 pub const MESSAGE_BYTES: &str = "message.size_bytes";
 

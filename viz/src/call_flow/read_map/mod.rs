@@ -20,6 +20,7 @@ use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::analysis::spans::Attribution;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::conventions::FUNCTION;
+use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_tracer::model::view::recorded::KEPT;
 use raftlens_tracer::model::{Span, TraceSet};
 
@@ -145,8 +146,15 @@ impl<'a> ReadMap<'a> {
 
         for (role, span) in &way.stages {
             let stop = Stop::Stage(*role);
-            if way.shown.has(stop) {
-                self.nodes.entry(stop.index()).or_insert_with(|| node_of(traces, span));
+            if !way.shown.has(stop) {
+                continue;
+            }
+
+            // Another function runs `apply_reads` for a lease read. The node is that of the usual one.
+            let node = self.nodes.entry(stop.index()).or_insert_with(|| node_of(traces, span));
+            let is_usual = |function: &str| STAGES.iter().any(|stage| stage.function == function);
+            if !is_usual(&node.identity) && span.text(FUNCTION).is_some_and(is_usual) {
+                *node = node_of(traces, span);
             }
         }
         for stop in way.shown.iter() {

@@ -45,6 +45,8 @@ const STOPS: [(Stop, Track, &str); 36] = [
     (Stage(StageRole::ReadIndex), Track::Main, RAFT),
     (Stage(StageRole::Attempt), Track::Main, RAFT),
     (Wait(RaftLog), Track::Main, RAFT),
+    (Wait(NoAnswer), Track::Side, RAFT),
+    (Wait(Backoff), Track::Side, ""),
     (Wait(AskLeader), Track::Side, RAFT),
     (Wait(HopMailbox), Track::Side, RAFT),
     (LeaderLease, Track::Side, RAFT),
@@ -59,8 +61,6 @@ const STOPS: [(Stop, Track, &str); 36] = [
     (Wait(Answer), Track::Main, RAFT),
     (Engine, Track::Main, ""),
     (Wait(Wake), Track::Side, ""),
-    (Wait(NoAnswer), Track::Side, ""),
-    (Wait(Backoff), Track::Side, ""),
     (Wait(Client), Track::Main, ""),
     (Wait(Unattributed), Track::Main, ""),
 ];

@@ -9,8 +9,8 @@ use raftlens_model::adoption::is_request;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::{FILE, FUNCTION, LINE, OWNER, TITLE};
 use raftlens_model::operation_names::{OperationName, shape};
+use raftlens_model::request_names::ROUTE;
 use raftlens_model::view::SpanView as _;
-use raftlens_model::view::recorded::ROUTE;
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, profile};
 
 use crate::graph::flow_graph::{EdgeKind, FlowNode};

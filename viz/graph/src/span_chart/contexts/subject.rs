@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use raftlens_model::adoption::is_request;
 use raftlens_model::assemble::Place;
-use raftlens_model::view::recorded::ROUTE;
+use raftlens_model::request_names::ROUTE;
 use raftlens_model::{SpanKind, profile};
 
 use super::forest::{Callee, Forest};
