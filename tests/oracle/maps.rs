@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Retain};
-use raftlens_tracer::model::{Span, TraceId, TraceSet};
+use raftlens_tracer::model::{Span, SpanId, TraceId, TraceSet};
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, draw};
 
 use crate::map_svg::{Row, assert_is_legible, nanoseconds, rows};
@@ -45,6 +45,10 @@ struct Reads<'a> {
 
 impl<'a> Reads<'a> {
     fn of(traces: &'a TraceSet) -> Reads<'a> {
+        // A crash loses spans. One whose parent is lost is no longer part of a read.
+        let ids: HashSet<SpanId> = traces.spans.iter().map(|span| span.span_id).collect();
+        let is_attached = |span: &&Span| span.parent_span_id.is_none_or(|id| ids.contains(&id));
+
         let function = |span: &'a Span| match span.text("code.function.name")? {
             // This runs the same stage for a lease read.
             "Peer::answer_lagging_reads" => Some((span.trace_id, "Peer::apply_reads")),
@@ -52,7 +56,7 @@ impl<'a> Reads<'a> {
         };
         Reads {
             roots: traces.spans.iter().filter(|span| &*span.name == "async_snapshot").collect(),
-            functions: traces.spans.iter().filter_map(function).collect(),
+            functions: traces.spans.iter().filter(is_attached).filter_map(function).collect(),
         }
     }
 }

@@ -11,8 +11,7 @@ use super::tally::Tally;
 use super::way::Recording;
 use super::{CallFlowOptions, ReadMap, View};
 
-const SAMPLE: &str = "This is a sample: the flight recorder keeps mostly slow and failed requests, so its counts \
-    and times are not those of all.";
+const SAMPLE: &str = "The flight recorder keeps mostly slow and failed requests, so these figures are not those of all.";
 
 /// Writes a count with its noun.
 pub(super) fn counted(count: u64, noun: &str) -> String {
@@ -54,7 +53,7 @@ impl ReadMap<'_> {
             (None, None) => self.plain_title(graph, options),
         };
 
-        sentences.extend(self.counts(options.title.is_some() || self.finding.is_some()));
+        sentences.extend(self.counts(options.title.is_some()));
         sentences.extend(
             self.finding.and_then(Finding::chain_line).map(|chain| sentence(chain.to_owned())),
         );
@@ -97,6 +96,11 @@ impl ReadMap<'_> {
         };
 
         match self.view() {
+            View::All if self.finding.is_some() => vec![format!(
+                "This finding has none of the recorded {}s, so the map has all: {}.",
+                self.noun,
+                summary(reference)
+            )],
             View::All if has_other_title => vec![format!("{}.", summary(reference))],
             View::All => Vec::new(),
             View::Difference => {

@@ -19,7 +19,8 @@ const MAX_REASONS: usize = 4;
 /// The reads on one edge.
 #[derive(Default)]
 struct Traffic {
-    count: u64,
+    /// Those of the reference, and of the subject.
+    counts: [u64; 2],
     /// The name of each one's branch, if that begins here.
     names: BTreeSet<Option<&'static str>>,
     is_lease: bool,
@@ -228,12 +229,19 @@ impl ReadMap<'_> {
             let is_call =
                 [from, to].iter().all(|at| matches!(rows[*at], Row::Stop(Stop::Stage(_))));
             let mut edge = FlowEdge::new(if is_call { EdgeKind::Call } else { EdgeKind::Data });
-            (edge.count, edge.tone) =
-                (traffic.count, if has_failed { Tone::Wrong } else { Tone::Plain });
+            edge.tone = if has_failed { Tone::Wrong } else { Tone::Plain };
+
+            // Of two runs, the later one gives a line its width.
+            let [reference, subject] = traffic.counts;
+            let is_difference = self.view() == View::Difference;
+            edge.count = if is_difference { subject } else { reference + subject };
 
             // A name must hold for every read on the edge.
             if let [Some(name)] = Vec::from_iter(traffic.names)[..] {
-                edge.words.push(name.to_owned());
+                edge.words.push(match is_difference && reference != subject {
+                    true => format!("{name}: {}", self.joined_counts(traffic.counts)),
+                    false => name.to_owned(),
+                });
             }
             if rows[to] == Row::Stop(Stop::ROUTE) {
                 edge.words = self.reasons();
@@ -244,13 +252,12 @@ impl ReadMap<'_> {
         }
     }
 
-    /// Counts the reads between each two rows. An edge that only the earlier of two runs has gets no count.
+    /// Counts the reads between each two rows.
     fn traffic(&self, rows: &[Row]) -> BTreeMap<(usize, usize), Traffic> {
         let position = |row: Row| rows.iter().position(|own| *own == row);
-        let is_counted = [self.view() != View::Difference, true];
 
         let mut edges: BTreeMap<(usize, usize), Traffic> = BTreeMap::new();
-        for (tally, is_counted) in [&self.reference, &self.subject].into_iter().zip(is_counted) {
+        for (side, tally) in [&self.reference, &self.subject].into_iter().enumerate() {
             for ((passed, branch), count) in &tally.ways {
                 let mut way = Vec::from_iter(passed.among(self.shown()).iter().map(Row::Stop));
                 if let Some(Row::Stop(last)) = way.last().filter(|_| !passed.has(Stop::Response)) {
@@ -263,7 +270,7 @@ impl ReadMap<'_> {
                     let name = branch.name().filter(|_| fork == Some(at));
 
                     let traffic = edges.entry(ends).or_default();
-                    traffic.count += if is_counted { *count } else { 0 };
+                    traffic.counts[side] += count;
                     traffic.names.insert(name);
                     traffic.is_lease =
                         traffic.names.iter().all(|name| *name == Branch::LocalLease.name());

@@ -186,7 +186,9 @@ impl<'a> Way<'a> {
             Recording::Waits => {
                 between = WaitState::ALL.iter().copied().map(Wait).chain([Engine]).collect()
             }
-            Recording::Convention if has_attempt => between.extend([Wait(Mailbox), Engine]),
+            Recording::Convention if has_attempt => {
+                between.extend([Wait(Mailbox), Wait(PollBatch), Engine])
+            }
             Recording::Convention => between.push(Engine),
             Recording::Stages if shown.has(Stage(StageRole::Propose)) => {
                 between.extend([Wait(Mailbox), Wait(PollBatch)]);

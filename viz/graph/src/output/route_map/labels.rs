@@ -31,6 +31,8 @@ pub(super) fn texts(graph: &FlowGraph) -> Vec<Vec<Line>> {
         let has_count = edge.count != graph.node(to).calls && ways_out[from.index()] > 1;
         let count = (has_count && edge.count > 0).then(|| units::count(edge.count));
         let parts = match (&edge.words[..], count) {
+            // The words on an edge of two runs have both of its counts.
+            ([word], _) if word.contains('→') => vec![word.clone()],
             ([word], Some(count)) => vec![format!("{word}: {count}")],
             ([], count) => Vec::from_iter(count),
             (words, _) => words.to_vec(),

@@ -199,7 +199,14 @@ impl Writer<'_> {
             let tooltip = describe::edge_tooltip(self.graph, id, ends).join("\n");
             self.out.element("title", &[], &tooltip);
 
-            let points = self.layout.placed.arrows[id.index()].points.iter();
+            // A wide line would cover the tip of its head, so it ends within the base.
+            let mut points = self.layout.placed.arrows[id.index()].points.clone();
+            let head = self.arrowhead(id.index());
+            if let Some(([_, corner, _], end)) = head.zip(points.last_mut()) {
+                end.x = corner.x + (end.x - corner.x).signum();
+            }
+
+            let points = points.iter();
             let path =
                 Vec::from_iter(points.map(|at| format!("{} {}", number(at.x), number(at.y))));
             let (path, width) =
@@ -212,7 +219,11 @@ impl Writer<'_> {
             look.extend([("stroke-linejoin", "round"), ("style", &width)]);
             look.extend((edge.count == 0).then_some(("stroke-dasharray", "3 3")));
             self.out.empty("path", &look);
-            self.arrowhead(id.index(), color);
+            if let Some(corners) = head {
+                let corners = corners.map(|at| format!("{} {}", number(at.x), number(at.y)));
+                let path = format!("M{}Z", corners.join("L"));
+                self.out.empty("path", &[("class", "head"), ("d", &path), ("fill", color.light)]);
+            }
             self.out.close("g");
 
             if let Some(label) = &self.layout.labels[id.index()] {
@@ -230,18 +241,18 @@ impl Writer<'_> {
         }
     }
 
-    /// Shows the direction of a line that enters a node from the side. All others run down.
-    fn arrowhead(&mut self, edge: usize, color: Color) {
-        let [.., before, end] = self.layout.placed.arrows[edge].points[..] else { return };
-        if before.x == end.x {
-            return;
+    /// Returns the tip and the corners of the head of a line that enters a node from the side. All others run down,
+    /// and need none.
+    fn arrowhead(&self, edge: usize) -> Option<[Point; 3]> {
+        let [.., before, tip] = self.layout.placed.arrows[edge].points[..] else { return None };
+        if before.x == tip.x {
+            return None;
         }
 
         let reach = self.layout.line_widths[edge] / 2.0 + 3.0;
-        let base = number(end.x + (before.x - end.x).signum() * (reach + 5.0));
-        let [tip, y, top, bottom] = [end.x, end.y, end.y - reach, end.y + reach].map(number);
-        let path = format!("M{tip} {y}L{base} {top}L{base} {bottom}Z");
-        self.out.empty("path", &[("class", "head"), ("d", &path), ("fill", color.light)]);
+        let length = (reach + 4.0).min((before.x - tip.x).abs());
+        let x = tip.x + (before.x - tip.x).signum() * length;
+        Some([tip, Point { x, y: tip.y - reach }, Point { x, y: tip.y + reach }])
     }
 
     fn node(&mut self, id: NodeId, source_url: Option<&str>) {
