@@ -51,7 +51,9 @@ fn only_the_call_flow_of_slow_has_the_diagnosis() {
 
     // Only `slow` has the diagnosis.
     assert!(!drawn.contains(has_finding) && !drawn.contains("quorum_network"), "{drawn}");
-    assert!(drawn.contains(">async_snapshot: 1,008 reads<") && drawn.contains("% of the time"));
+    assert!(
+        drawn.contains(">async_snapshot: 1,008 reads<") && drawn.contains(">share of the time<")
+    );
 }
 
 #[test]

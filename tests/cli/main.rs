@@ -40,6 +40,7 @@ mod plain_facts;
 mod precise;
 mod production;
 mod questions;
+mod read_map;
 mod recipes;
 mod recorded_polls;
 mod replays;

@@ -102,7 +102,7 @@ fn markdown_embeds_a_picture_of_the_whole_range() {
     assert!(report.contains("](<incident.svg>)") && !report.contains("\\`"), "{report}");
 
     let svg = std::fs::read_to_string(directory.path().join("incident.svg")).unwrap();
-    let (overview, detail) = svg.split_once("whole range").unwrap();
+    let (overview, detail) = svg.split_once(">whole").unwrap();
     assert!(["disk_sync", "runtime_stall"].iter().all(|label| overview.contains(label)));
 
     // Each member has a line and its key. That of the one at fault is in two parts.

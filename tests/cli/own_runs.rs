@@ -235,8 +235,7 @@ async fn check_and_draw_say_that_a_cluster_passes_no_context() {
 #[test]
 fn the_call_flow_has_the_whole_duration_of_an_fsync() {
     // The store starts its span late, and replaces it after each second.
-    for (stall, drawn) in [("600ms", "store 1: 1× · 600 ms"), ("2.5s", "store 1: 1× · 2.50 s")]
-    {
+    for (stall, drawn) in [("600ms", "of 600 ms on store 1"), ("2.5s", "of 2.50 s on store 1")] {
         let directory = tempfile::tempdir().unwrap();
         let script = include_str!("../../examples/incidents/hung_disk.sim");
         let script = script.replace("n1 600ms", &format!("n1 {stall}")).replace("1.5s", "4s");
@@ -246,6 +245,5 @@ fn the_call_flow_has_the_whole_duration_of_an_fsync() {
         raftlens(directory.path(), "slow run/script.otlp.jsonl --picture call-flow -o why.svg");
         let picture = fs::read_to_string(directory.path().join("why.svg")).unwrap();
         assert!(picture.contains(drawn), "{drawn} is not in {picture}");
-        assert!(picture.contains("only slow ones are recorded"), "{picture}");
     }
 }

@@ -1,6 +1,6 @@
 //! `raftlens demo` and `draw`: output files, errors and cleanup.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -136,18 +136,34 @@ fn drawing_the_written_traces_gives_the_same_charts() {
 }
 
 #[test]
-fn a_stage_has_the_count_of_the_overview_in_its_own_chart() {
+fn the_map_counts_the_reads_of_a_stage_and_its_chart_their_calls() {
     let out = demo().folder.path().join("out");
     let of = |chart: &str| calls(&fs::read_to_string(out.join(chart)).unwrap());
 
-    let overview = of("read_path.svg");
+    let spans = fs::read(out.join("traces.otlp.jsonl")).unwrap();
+    let spans = raftlens_tracer::format::read(&spans[..]).unwrap().traces.spans;
+    let roots = spans.iter().filter(|span| &*span.name == "async_snapshot");
+    let reads = BTreeSet::from_iter(roots.map(|span| span.trace_id));
+
+    let map = of("read_path.svg");
     for (stage, chart) in [
         ("RaftKv::async_snapshot", "async_snapshot.svg"),
         ("RaftRouter::send", "router_send.svg"),
         ("Peer::propose", "read_local.svg"),
         ("Peer::read_index", "read_index.svg"),
     ] {
-        assert_eq!(of(chart)[stage], overview[stage], "{stage}");
+        // A read that is retried passes a stage more than once.
+        let own = spans.iter().filter(|span| span.text("code.function.name") == Some(stage));
+        let calls = Vec::from_iter(own.map(|span| span.trace_id).filter(|id| reads.contains(id)));
+        assert_eq!(of(chart)[stage], calls.len() as u64, "{stage}");
+
+        // The map has its first attempt, which may have failed before this stage.
+        let retries = spans.iter().filter(|span| &*span.name == "raft.retry").count();
+        let passing = BTreeSet::from_iter(calls).len();
+        assert!(
+            (passing.saturating_sub(retries)..=passing).contains(&(map[stage] as usize)),
+            "{stage}"
+        );
     }
 }
 
@@ -160,10 +176,11 @@ fn every_link_of_a_chart_leads_to_a_file() {
         let links = document.descendants().filter(|node| node.has_tag_name("a"));
         let links: Vec<&str> = links.filter_map(|node| node.attribute("href")).collect();
 
-        assert!(links.iter().any(|link| link.contains(".rs")), "{chart} links to no source");
+        // Each stage of the map opens its chart, and the nodes of those open their source.
+        let extension = if *chart == "read_path" { ".svg" } else { ".rs" };
+        assert!(links.iter().any(|link| link.contains(extension)), "{chart}: {links:?}");
         if *chart == "read_path" {
-            // The local reader's `inspect` is a stage too, and so opens a chart.
-            assert!(!links.iter().any(|link| link.contains("local_reader")), "{links:?}");
+            assert!(links.len() >= 6 && links.iter().all(|it| it.ends_with(".svg")), "{links:?}");
         }
         for link in links {
             assert!(out.join(link.split('#').next().unwrap()).is_file(), "{chart}: {link}");

@@ -4,6 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
+use raftlens_test_support::http::{Server, response};
+
 use crate::shared_run::copy_demo_output;
 
 /// Returns the contents of the `sh` blocks of `text`, in order.
@@ -30,9 +32,11 @@ fn readme_commands_work() {
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(&folder.path().join("out"));
 
+    let jaeger = Server::start(|_, _| response(200, "{}"));
     for script in scripts {
-        run(script, folder.path());
+        run(&script.replace("http://localhost:4318", &jaeger.url), folder.path());
     }
+    assert!(jaeger.requests().iter().any(|request| request.target == "/v1/traces"));
 
     for (file, expected) in [("flow.svg", ">apply_reads<"), ("slow.jaeger.json", "\"cause: ")] {
         let text = fs::read_to_string(folder.path().join(file)).unwrap();

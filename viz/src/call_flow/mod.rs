@@ -17,6 +17,7 @@ mod read_stages;
 mod read_walk;
 mod reads;
 mod requests;
+mod sample;
 mod streamed;
 #[cfg(test)]
 mod tests;

@@ -11,6 +11,7 @@ use raftlens_tracer::assemble::Assembly;
 
 use super::read_stages::Builder;
 use super::requests::in_time_order;
+use super::sample::{SAMPLE, is_of_tail_sample};
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, finding};
 
 /// The time of reads in each wait state, in nanoseconds.
@@ -33,6 +34,7 @@ pub(super) struct ReadCalls<'a> {
     detailed: Option<Builder>,
     count: u64,
     has_logged: bool,
+    is_tail_sample: bool,
 }
 
 impl<'a> ReadCalls<'a> {
@@ -53,7 +55,15 @@ impl<'a> ReadCalls<'a> {
         let may_need_functions = options.max_nodes.is_some() || names_functions(options);
         let detailed = may_need_functions.then(|| Builder::new(totals_ns, marked).with_functions());
         let builder = Builder::new(totals_ns, marked);
-        ReadCalls { finding, marked, builder, detailed, count: 0, has_logged: false }
+        ReadCalls {
+            finding,
+            marked,
+            builder,
+            detailed,
+            count: 0,
+            has_logged: false,
+            is_tail_sample: false,
+        }
     }
 
     pub(super) fn add(&mut self, assembly: &Assembly<'_>, reads: &[Attribution]) {
@@ -63,6 +73,7 @@ impl<'a> ReadCalls<'a> {
             }
             self.count += 1;
             self.has_logged |= read.facts.logged.is_some();
+            self.is_tail_sample |= is_of_tail_sample(assembly, read.root);
         }
     }
 
@@ -107,6 +118,9 @@ impl<'a> ReadCalls<'a> {
     /// Sets the title and the subtitle.
     fn describe(&self, graph: &mut FlowGraph, options: &CallFlowOptions, is_diagnosis: bool) {
         graph.annotations.screen_width = options.edits.width;
+        if self.is_tail_sample {
+            graph.annotations.legend.push(format!("This is a sample. {SAMPLE}"));
+        }
         if is_diagnosis {
             return finding::describe(graph, self.finding, options, None);
         }

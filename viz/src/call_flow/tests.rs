@@ -124,6 +124,12 @@ fn flow(traces: &TraceSet, max_nodes: Option<usize>) -> FlowGraph {
     CallFlow::new(traces, &findings(traces), &options).unwrap().graph
 }
 
+/// Returns the chart of the calls of some reads, as a recipe draws it.
+fn calls(traces: &TraceSet) -> FlowGraph {
+    let options = CallFlowOptions { draws_calls: true, ..CallFlowOptions::default() };
+    CallFlow::new(traces, &findings(traces), &options).unwrap().graph
+}
+
 fn svg(graph: &FlowGraph) -> String {
     draw(graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() }).unwrap()
 }
@@ -357,13 +363,14 @@ fn a_stage_as_the_root_has_only_its_callees() {
 
 #[test]
 fn the_functions_of_a_read_change_no_figure_of_its_stages() {
-    let [stages, all] = [None, Some(100)].map(|max| texts(&svg(&flow(&reads(), max)), "box"));
+    let [stages, all] =
+        [calls(&reads()), flow(&reads(), Some(100))].map(|graph| texts(&svg(&graph), "box"));
     assert!(all.len() > stages.len() && stages.iter().all(|node| all.contains(node)), "{all:?}");
 }
 
 #[test]
 fn dot_has_the_shapes_the_shading_and_the_bold_path_of_the_svg() {
-    for graph in [flow(&reads(), None), flow(&shop(2, false), None)] {
+    for graph in [calls(&reads()), flow(&shop(2, false), None)] {
         let options = DrawOptions { format: Format::Dot, heat: Heat::Share, ..Default::default() };
         let (dot, svg) = (draw(&graph, &options).unwrap(), svg(&graph));
         let lines = |part: &str| dot.lines().filter(|line| line.contains(part)).count();
@@ -426,7 +433,7 @@ fn each_wait_of_a_read_is_drawn_once_on_its_hand_off() {
 
 #[test]
 fn steps_are_named_by_their_message_and_counts_add_up() {
-    let graph = flow(&reads(), None);
+    let graph = calls(&reads());
     assert!(has_edge(&graph, "read_index", "MsgHeartbeat"));
     assert!(has_edge(&graph, "MsgHeartbeat", "MsgHeartbeatResponse"));
     for (id, node) in graph.nodes().skip(1) {
@@ -441,6 +448,10 @@ fn steps_are_named_by_their_message_and_counts_add_up() {
 fn a_single_call_has_no_percentiles() {
     let mut options = CallFlowOptions::default();
     options.spans.trace_id = Some(TraceId(1));
+    let map = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
+    assert!(texts(&map, "total")[0].contains("|500 µs|") && !map.contains("p99"), "{map}");
+
+    options.draws_calls = true;
     let svg = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
     let nodes = texts(&svg, "box");
     assert!(nodes.iter().any(|text| text.starts_with("async_snapshot|500 µs")), "{nodes:?}");

@@ -4,14 +4,13 @@ use raftlens_graph::internal::{ReportSummary, units};
 use raftlens_graph::{FlowGraph, Tone};
 use raftlens_tracer::analysis::Finding;
 
+use crate::call_flow::sample::SAMPLE;
 use crate::canvas::with_arrows;
 
 use super::stops::Stop;
 use super::tally::Tally;
 use super::way::Recording;
-use super::{CallFlowOptions, ReadMap, View};
-
-const SAMPLE: &str = "The flight recorder keeps mostly slow and failed requests, so these figures are not those of all.";
+use super::{CallFlowOptions, MIXED_REQUESTS, ReadMap, View};
 
 /// Writes a count with its noun.
 pub(super) fn counted(count: u64, noun: &str) -> String {
@@ -61,6 +60,7 @@ impl ReadMap<'_> {
             .extend(self.finding.map(|finding| format!("Confidence: {}.", finding.confidence)));
         sentences
             .extend(largest_share(graph).filter(|_| self.finding.is_none() && !self.is_difference));
+        sentences.extend(self.undrawn());
         sentences.extend(input.map(|input| format!("Input: {input}.")));
         if self.is_tail_sample {
             graph.title += " (a sample)";
@@ -78,7 +78,11 @@ impl ReadMap<'_> {
             return format!("{name}: before and after");
         }
 
-        let mut title = format!("{name}: {}", counted(self.reference.count(), self.noun));
+        // Several kinds of request have no common name.
+        let mut title = counted(self.reference.count(), self.noun);
+        if name != MIXED_REQUESTS {
+            title = format!("{name}: {title}");
+        }
         if self.reference.failed() > 0 {
             title += &format!(", {}", failures(self.reference.failed()));
         }
@@ -139,16 +143,16 @@ impl ReadMap<'_> {
             ),
         });
 
-        // The map has one kind of request, and a large input only a sample.
-        let undrawn =
-            self.finding.map_or(0, |finding| finding.affected.saturating_sub(own.count()));
-        if undrawn > 0 {
-            sentences.push(format!(
-                "Not drawn: {} of the finding.",
-                counted(undrawn, "further request")
-            ));
-        }
         sentences
+    }
+
+    /// Counts the requests of the finding that the map lacks: it has one kind of request, and of a large input only a
+    /// sample.
+    fn undrawn(&self) -> Option<String> {
+        let finding = self.finding.filter(|_| self.view() == View::Finding)?;
+        let undrawn = finding.affected.saturating_sub(self.subject.count());
+        (undrawn > 0)
+            .then(|| format!("Not drawn: {} of the finding.", counted(undrawn, "further request")))
     }
 
     fn legend(&self) -> Vec<String> {
@@ -156,9 +160,7 @@ impl ReadMap<'_> {
         let mut legend = vec![format!("Numbers and line widths count {noun}s.")];
 
         legend.push(match self.recordings[..] {
-            [Recording::Stages] => {
-                "Bold boxes are the five stages, and blue ones are waits.".to_owned()
-            }
+            [Recording::Stages] => "Bold boxes are stages, and blue ones are waits.".to_owned(),
             _ if self.noun.starts_with("logged") => {
                 "A log gives the waits, and not their order.".to_owned()
             }

@@ -13,7 +13,7 @@ mod way;
 
 use std::collections::BTreeMap;
 
-use raftlens_graph::internal::{is_tail_sampled, span_to_node};
+use raftlens_graph::internal::span_to_node;
 use raftlens_graph::{FlowGraph, FlowNode};
 use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::analysis::inputs::TraceIds;
@@ -21,16 +21,16 @@ use raftlens_tracer::analysis::spans::Attribution;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::read_stages::STAGES;
-use raftlens_tracer::model::view::recorded::KEPT;
 use raftlens_tracer::model::{Span, TraceSet};
 
 use super::CallFlowOptions;
+use super::sample::is_of_tail_sample;
 use stops::Stop;
 use tally::Tally;
 use way::{Recording, Way};
 
-/// Bounds the search for the root span of a read's trace, so that a deep trace takes linear time.
-const MAX_DEPTH: usize = 64;
+/// The name of the first node if the requests have several names.
+const MIXED_REQUESTS: &str = "request";
 
 /// What the columns compare.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -138,8 +138,8 @@ impl<'a> ReadMap<'a> {
         let request = self.nodes.entry(0).or_insert_with(|| node_of(traces, root));
         if request.title != *root.name {
             *request = FlowNode {
-                identity: "request".into(),
-                title: "request".into(),
+                identity: MIXED_REQUESTS.into(),
+                title: MIXED_REQUESTS.into(),
                 ..FlowNode::default()
             };
         }
@@ -191,11 +191,4 @@ fn node_of(traces: &TraceSet, span: &Span) -> FlowNode {
     let FlowNode { identity, file, line, .. } =
         span_to_node(traces, span, span.text(FUNCTION).unwrap_or(&span.name), None);
     FlowNode { identity, title: span.name.to_string(), file, line, ..FlowNode::default() }
-}
-
-/// Whether a flight recorder has selected the trace of a span from many more.
-fn is_of_tail_sample(assembly: &Assembly<'_>, span: usize) -> bool {
-    let ancestors = std::iter::successors(Some(span), |at| assembly.parent(*at)).take(MAX_DEPTH);
-    let mut reasons = ancestors.filter_map(|at| assembly.traces().spans[at].attribute(KEPT));
-    reasons.next().is_some_and(is_tail_sampled)
 }

@@ -55,6 +55,7 @@ pub struct Overview {
 
 /// The latency that an [`Overview`] shows.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub enum OverviewPlot {
     /// The time series of each member.
     Series(SignalPlot),
@@ -64,6 +65,7 @@ pub enum OverviewPlot {
 
 /// One request of the latency plot.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct Dot {
     pub time_ns: Range<u64>,
     pub trace: TraceId,

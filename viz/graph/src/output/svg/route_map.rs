@@ -342,7 +342,8 @@ impl Writer<'_> {
 
         for (index, row) in map.rows.iter().enumerate().skip(1) {
             let y = self.middle(index);
-            self.out.open("g", &[("class", "row"), ("data-of", self.ids.node(index))]);
+            let class = if self.is_finding(index) { "row finding" } else { "row" };
+            self.out.open("g", &[("class", class), ("data-of", self.ids.node(index))]);
             for (column, cell) in row.cells.iter().enumerate() {
                 // In a row with figures, a dash keeps a later one from being read as that of this column.
                 let dash = MapCell { text: "–".to_owned(), bar: 0.0 };
