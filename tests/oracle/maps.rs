@@ -123,6 +123,10 @@ fn check_line(graph: &FlowGraph, reads: &Reads<'_>, name: &str) -> Vec<Row> {
     }
     check_errors(&rows, reads, name);
 
+    // No script makes the engine fail, so no read leaves the line after it.
+    let engine = rows.iter().position(|row| row.title == "engine read").unwrap_or(rows.len());
+    assert!(!rows[engine..].iter().any(|row| row.title.ends_with(" failed")), "{name}");
+
     let (dot, mermaid) = (drawn(graph, Format::Dot), drawn(graph, Format::Mermaid));
     let edges = svg.matches("data-from=").count();
     assert_eq!(
@@ -138,7 +142,8 @@ fn check_line(graph: &FlowGraph, reads: &Reads<'_>, name: &str) -> Vec<Row> {
     for figure in rows.iter().flat_map(|row| &row.figures).filter(|figure| *figure != "–") {
         let escaped = figure.replace('<', "#lt;").replace('%', "#37;");
         assert!(
-            dot.contains(&format!(": {figure}")) && mermaid.contains(&escaped),
+            (dot.contains(&format!(": {figure}")) || dot.contains(&format!("\\n{figure}")))
+                && mermaid.contains(&escaped),
             "{name}: {figure}"
         );
     }

@@ -29,7 +29,8 @@ fn list(findings: &[Finding]) -> String {
         html.open("li", &[]);
         html.element("div", &[], &finding.headline);
 
-        let details = [finding.label.to_owned()].into_iter().chain(finding.size());
+        let details =
+            [finding.label.to_owned()].into_iter().chain(finding.evidence.first().cloned());
         html.element("small", &[], &Vec::from_iter(details).join(": "));
         html.close("li");
     }

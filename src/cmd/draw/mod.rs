@@ -197,6 +197,9 @@ impl DrawArgs {
         options.edits.width = self.width;
         options.edits.omits_times = self.no_times;
         options.edits.has_all_roots = self.all_roots;
+
+        // The map of reads has bars instead of shades.
+        options.draws_calls = self.heat.is_some_and(|heat| heat != HeatArg::None);
         options
     }
 

@@ -75,6 +75,30 @@ test("the call flow is that of `slow -o`; it searches, and a node selects its re
   assert.deepEqual(faults, []);
 });
 
+test("a wait or an exit of the map of reads selects its reads", async () => {
+  const script = join(import.meta.dirname, "../../../../examples/incidents/hung_disk.sim");
+  raftlens("sim", "--script", script, "-o", join(folder, "hung"));
+  const cluster = await serve(join(folder, "hung", "script.otlp.jsonl"));
+  try {
+    // The script has 20 reads that wait in the mailbox and then fail, and 2 failed writes.
+    for (const [title, least, most] of [
+      ["mailbox wait", 20, 50],
+      ["20 failed", 22, 22],
+    ] as const) {
+      const { page, faults } = await visit(`${cluster.url}#tab=flow`);
+      await page.fill('[aria-label="Find in the chart"]', title);
+      await page.click(".box.match");
+      await page.waitForURL(/calls|status/);
+
+      const found = Number(await text(page, ".found b"));
+      assert.ok(least <= found && found <= most, `${title}: ${found}`);
+      assert.deepEqual(faults, []);
+    }
+  } finally {
+    cluster.end();
+  }
+});
+
 test("the overview fits a laptop, and its findings, lanes and periods select requests", async () => {
   const { page, faults } = await visit(served.url, { viewport: { width: 1440, height: 800 } });
   await page.locator(".example img").evaluate((it: HTMLImageElement) => it.decode());

@@ -13,7 +13,8 @@ const ZOOM = 1.25;
 const READABLE = 0.86;
 /** Room around the whole chart, in pixels. */
 const MARGIN = 8;
-const BLOCKING_WORK = ["raft.persist", "raft.apply"];
+/** Starts the identity of a node at which reads leave the map. */
+const EXIT = "exit after ";
 
 export function Flow({ store }: { store: Store }) {
   const { open } = store.view;
@@ -58,14 +59,12 @@ export function Flow({ store }: { store: Store }) {
   );
 }
 
-/** Expands a collapsed group, or selects the requests of an operation, a wait or a Raft message. */
+/** Expands a collapsed group, or selects the failed requests, or those of an operation or a wait. */
 function choose(store: Store, box: ChartBox) {
   if (box.folded > 0) return store.go({ open: box.identity });
 
-  // The work that blocked the requests of the finding is part of no request.
-  const finding = store.data?.answers[0];
-  if (finding && BLOCKING_WORK.includes(box.identity))
-    return store.select({ answer: finding.word });
+  if (box.identity.startsWith(EXIT) && box.title.endsWith("failed"))
+    return store.toggle("status=error");
 
   const op = store.data?.ops[box.ops[0] ?? -1];
   if (op)

@@ -113,6 +113,10 @@ pub(super) fn for_node(
         _ if is_highlighted => ("function highlight", "box", "rounded,bold,filled"),
         _ if mark == Some(Mark::Target) => ("function target", "box", "rounded,bold,filled"),
         _ if mark == Some(Mark::External) => ("function external", "box", "rounded,dashed,filled"),
+        // A hexagon around the many lines of a map's node would be twice as large.
+        _ if mark == Some(Mark::Wait) && graph.route_map().is_some() => {
+            ("function wait", "box", "rounded,filled")
+        }
         _ if mark == Some(Mark::Wait) => ("function wait", "hexagon", "filled"),
         _ if graph.collapsed_group(id).is_some() => ("function fold", "box3d", "filled"),
         NodeKind::Function => ("function", "box", "rounded,filled"),
@@ -256,7 +260,9 @@ pub(super) fn for_edge(
     }
     if edge.tone == Tone::Wrong {
         attributes.push(("fontcolor", quoted(color)));
-        attributes.push(("constraint", "false".to_owned()));
+
+        // In a map, such an edge leads down to an exit. Elsewhere it may close a loop.
+        attributes.extend(graph.route_map().is_none().then(|| ("constraint", "false".to_owned())));
     }
     attributes
 }

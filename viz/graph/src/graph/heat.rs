@@ -81,7 +81,11 @@ impl HeatMap {
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
         let is_path_share = heat == Heat::Share && graph.annotations.total_ns > 0;
         let is_tree_share = heat == Heat::Share && graph.annotations.is_context_tree;
+        let map = graph.route_map().filter(|_| heat == Heat::Share);
         let node_value = |(id, node): (NodeId, &FlowNode)| match is_path_share {
+            _ if map.is_some() => {
+                map.map(|map| map.bar(id)).filter(|bar| *bar >= MIN_SHADED_SHARE).unwrap_or(0.0)
+            }
             true => graph.time_share(id).filter(|share| *share >= MIN_SHADED_SHARE).unwrap_or(0.0),
             false if is_tree_share => {
                 graph.timings.contexts.get(&id).map_or(0.0, |context| context.self_ns as f64)

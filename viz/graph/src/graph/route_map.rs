@@ -23,8 +23,8 @@ pub enum Track {
 pub struct MapColumn {
     /// Its heading.
     pub title: String,
-    /// The words before one of its figures in DOT, Mermaid and tooltips.
-    pub label: String,
+    /// The words before and after one of its figures in DOT, Mermaid and tooltips.
+    pub words: [&'static str; 2],
     /// Whether each figure has a bar.
     pub has_bars: bool,
     /// Whether it is about a finding.
@@ -83,10 +83,17 @@ impl RouteMap {
         if id.index() == 0 {
             lines.push(format!("{}:", self.total));
         }
-        let figures = self.columns.iter().zip(&row.cells).filter(|(_, cell)| !cell.text.is_empty());
-        lines.extend(figures.map(|(column, cell)| format!("{}: {}", column.label, cell.text)));
+        for (column, cell) in self.columns.iter().zip(&row.cells) {
+            let [before, after] = column.words;
+            lines.extend((!cell.text.is_empty()).then(|| format!("{before}{}{after}", cell.text)));
+        }
         lines.extend_from_slice(&row.notes);
         lines
+    }
+
+    /// Returns the length of the last bar of a node, from 0 to 1. A format without bars shades the node by it.
+    pub(crate) fn bar(&self, id: NodeId) -> f64 {
+        self.rows[id.index()].cells.last().map_or(0.0, |cell| cell.bar)
     }
 }
 

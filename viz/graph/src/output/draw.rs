@@ -4,7 +4,6 @@ use thiserror::Error;
 
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
-use crate::graph::heat::Heat;
 use crate::graph::route_map::RouteMap;
 use crate::layout::{
     self, Direction, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size,
@@ -60,7 +59,7 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
 fn draw_map(graph: &FlowGraph, map: &RouteMap, options: &DrawOptions) -> String {
     let source_url = options.source_url.as_deref();
     match options.format {
-        Format::Dot => dot::write(graph, source_url, Heat::None),
+        Format::Dot => dot::write(graph, source_url, options.heat),
         Format::Mermaid => mermaid::write(graph, source_url),
         Format::Svg => svg::route_map::write(graph, map, &route_map::place(graph, map), source_url),
         Format::LayoutJson => {

@@ -16,8 +16,8 @@ use super::{ReadMap, Row, View};
 /// Maximum number of places in a note: a Raft group of five.
 const MAX_PLACES: usize = 5;
 
-fn column(title: &str, label: &str, has_bars: bool) -> MapColumn {
-    MapColumn { title: title.to_owned(), label: label.to_owned(), has_bars, is_accent: false }
+fn column(title: &str, words: [&'static str; 2], has_bars: bool) -> MapColumn {
+    MapColumn { title: title.to_owned(), words, has_bars, is_accent: false }
 }
 
 /// Writes a time. Zero has no unit.
@@ -87,14 +87,14 @@ impl ReadMap<'_> {
         };
 
         let mut columns = match all.count() {
-            1 => vec![(column("time", "time", false), cells(Latency::p50_ns))],
+            1 => vec![(column("time", ["", ""], false), cells(Latency::p50_ns))],
             _ => vec![
-                (column("p50", "p50", false), cells(Latency::p50_ns)),
-                (column("p99", "p99", false), cells(Latency::p99_ns)),
+                (column("p50", ["p50: ", ""], false), cells(Latency::p50_ns)),
+                (column("p99", ["p99: ", ""], false), cells(Latency::p99_ns)),
             ],
         };
         columns.push((
-            column("share of the time", "share of the time", true),
+            column("share of the time", ["", " of the time"], true),
             shares(&all.times_ns(rows)),
         ));
         columns
@@ -103,13 +103,16 @@ impl ReadMap<'_> {
     /// Returns the mean time of two groups in each row. Their bars have one scale.
     fn mean_columns(&self, rows: &[Row]) -> Vec<(MapColumn, Vec<MapCell>)> {
         let columns = if self.view() == View::Difference {
-            [column("before: mean", "mean before", true), column("after: mean", "mean after", true)]
+            [
+                column("before: mean", ["mean before: ", ""], true),
+                column("after: mean", ["mean after: ", ""], true),
+            ]
         } else {
             let own =
                 format!("the {} of this finding: mean", counted(self.subject.count(), self.noun));
             [
-                column("all others: mean", "mean of the others", false),
-                column(&own, "mean in this finding", true),
+                column("all others: mean", ["mean of the others: ", ""], false),
+                column(&own, ["mean in this finding: ", ""], true),
             ]
         };
 

@@ -134,7 +134,9 @@ impl<'a> Way<'a> {
             NoAnswer | Unattributed | Wake if ends_early => return None,
             LocalReader if !has_stages && ends_early => return None,
             // The local reader takes a snapshot before it checks the lease.
-            EngineSnapshot if has_stages && !self.is_confirmed(read) => Wait(LocalReader),
+            EngineSnapshot if has_stages && (ends_early || !self.is_confirmed(read)) => {
+                Wait(LocalReader)
+            }
             EngineSnapshot | EngineRead => Engine,
             Propose => or_wait(StageRole::Propose),
             Answer => or_wait(StageRole::ApplyReads),
@@ -158,7 +160,10 @@ impl<'a> Way<'a> {
             return;
         }
 
-        self.shown.add(Engine);
+        // A confirmed read can still fail in `apply_reads`, before it gets to the engine.
+        if self.outcome == Outcome::Served {
+            self.shown.add(Engine);
+        }
         match mode(read) {
             "replica_lease" => self.shown.add(LeaderLease),
             "read_index" | "read_index_batched" | "read_quorum" | "replica_quorum" => {
