@@ -204,7 +204,6 @@ fn the_pictures_of_the_manual_fit_a_page() {
         let svg = fs::read_to_string(&path).unwrap();
         let kinds = ["timeline", "sequence", "waterfall"];
         if kinds.iter().any(|kind| svg.contains(&format!("class=\"raftlens-{kind}\""))) {
-            println!("{}", path.display());
             assert_legible(&svg);
             checked += 1;
         }
