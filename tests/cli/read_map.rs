@@ -38,49 +38,86 @@ fn attribute(key: &str, value: Value) -> Attribute {
     Attribute { key: key.into(), value }
 }
 
-/// Returns 40 reads of a store with the spans of the convention. Every fourth times out in its round.
-fn reads_of_another_store() -> TraceSet {
-    let mut spans = Vec::new();
-    for read in 0..40_u64 {
-        let start_ns = (1_790_000_000_000 + read * 100) * MILLISECOND_NS;
-        let span = |id: u64, name: &str, [from_ms, to_ms]: [u64; 2]| Span {
-            trace_id: TraceId(u128::from(read + 1)),
-            span_id: SpanId(id),
-            parent_span_id: (id > 1).then_some(SpanId(1)),
+/// The spans of one trace, which starts at a multiple of 100 ms.
+struct Trace(Vec<Span>, u64);
+
+impl Trace {
+    fn new(number: u64) -> Trace {
+        Trace(Vec::new(), number)
+    }
+
+    /// Adds a span below the one with an ID, or a root span below 0. IDs count from 1.
+    fn add(&mut self, parent: u64, name: &str, [from_ms, to_ms]: [u64; 2]) -> &mut Span {
+        let start_ms = 1_790_000_000_000 + self.1 * 100;
+        self.0.push(Span {
+            trace_id: TraceId(u128::from(self.1 + 1)),
+            span_id: SpanId(self.0.len() as u64 + 1),
+            parent_span_id: (parent > 0).then_some(SpanId(parent)),
             name: name.into(),
-            start_ns: start_ns + from_ms * MILLISECOND_NS,
-            end_ns: start_ns + to_ms * MILLISECOND_NS,
+            start_ns: (start_ms + from_ms) * MILLISECOND_NS,
+            end_ns: (start_ms + to_ms) * MILLISECOND_NS,
             ..Span::default()
-        };
+        });
+        self.0.last_mut().unwrap()
+    }
 
-        let has_failed = read % 4 == 3;
-        let mut root = span(1, "raft.read", [0, if has_failed { 5 } else { 10 }]);
-        let mut round = span(2, "raft.read_index", [0, 5]);
-        round.attributes.push(attribute("raft.role", Value::Str("leader".into())));
-        round.attributes.push(attribute("wait.mailbox_ns", Value::Int(1_000_000)));
+    fn add_round(&mut self, parent: u64, role: &str, period_ms: [u64; 2]) -> &mut Span {
+        let round = self.add(parent, "raft.read_index", period_ms);
+        round.attributes.push(attribute("raft.role", Value::Str(role.into())));
+        round.attributes.push(attribute("raft.store_id", Value::Int(1)));
+        round
+    }
+}
 
-        if has_failed {
-            root.status = Status::Error("timed out".into());
-            root.attributes.push(attribute("error.type", Value::Str("deadline_exceeded".into())));
-        } else {
-            spans.push(span(3, "raft.apply_wait", [5, 7]));
-            spans.push(span(4, "raft.storage_read", [7, 10]));
-        }
-        spans.extend([root, round]);
+fn fail(span: &mut Span, error: &str) {
+    span.status = Status::Error("failed".into());
+    span.attributes.push(attribute("error.type", Value::Str(error.into())));
+}
+
+/// Returns the spans that `fill` gives each of some traces.
+fn traces(count: u64, fill: impl Fn(u64, &mut Trace)) -> TraceSet {
+    let mut spans = Vec::new();
+    for number in 0..count {
+        let mut trace = Trace::new(number);
+        fill(number, &mut trace);
+        spans.extend(trace.0);
     }
     TraceSet { resources: vec![Default::default()], spans }
 }
 
-fn draw(traces: &TraceSet, options: &str) -> String {
+/// Returns 40 reads of a store with the spans of the convention. Every fourth times out after its round.
+fn reads_of_another_store() -> TraceSet {
+    traces(40, |number, trace| {
+        if number % 4 == 3 {
+            fail(trace.add(0, "raft.read", [0, 5]), "deadline_exceeded");
+        } else {
+            trace.add(0, "raft.read", [0, 10]);
+            trace.add(1, "raft.apply_wait", [5, 7]);
+            trace.add(1, "raft.storage_read", [7, 10]);
+        }
+        let round = trace.add_round(1, "leader", [0, 5]);
+        round.attributes.push(attribute("wait.mailbox_ns", Value::Int(1_000_000)));
+    })
+}
+
+/// Returns the picture that a subcommand writes.
+fn picture(traces: &TraceSet, subcommand: &str, options: &str) -> String {
     let directory = tempfile::tempdir().unwrap();
     let mut file = fs::File::create(directory.path().join("reads.json")).unwrap();
     format::write(traces, &mut file, Format::OtlpJson).unwrap();
-    stdout_of_line(directory.path(), format!("draw reads.json {options}").trim_end())
+
+    stdout_of_line(&directory, &format!("{subcommand} reads.json {options}"));
+    let name = options.rsplit(' ').next().unwrap();
+    fs::read_to_string(directory.path().join(name)).unwrap()
+}
+
+fn draw(traces: &TraceSet) -> String {
+    picture(traces, "draw", "-o map.svg")
 }
 
 #[test]
 fn another_store_has_one_line_from_request_to_response() {
-    let svg = draw(&reads_of_another_store(), "");
+    let svg = draw(&reads_of_another_store());
     assert_eq!(
         elements(&svg, "box"),
         [
@@ -102,6 +139,55 @@ fn another_store_has_one_line_from_request_to_response() {
 }
 
 #[test]
+fn a_step_that_only_some_reads_record_counts_those_and_roles_share_a_line() {
+    let svg = draw(&traces(50, |number, trace| {
+        let is_lagging = number % 10 == 0;
+        trace.add(0, "raft.read", [0, if is_lagging { 82 } else { 2 }]);
+        trace.add_round(1, if number < 30 { "follower" } else { "leader" }, [0, 2]);
+        if is_lagging {
+            trace.add(1, "raft.apply_wait", [2, 82]);
+        }
+    }));
+
+    assert!(elements(&svg, "box").contains(&"apply wait|5 of 50".to_owned()), "{svg}");
+    assert!(elements(&svg, "row").iter().any(|row| row.starts_with("80.0 ms|80.0 ms|")), "{svg}");
+    assert_eq!(elements(&svg, "label"), ["on a follower: 30 · on the leader: 20"]);
+}
+
+#[test]
+fn each_attempt_of_a_failed_read_has_its_place() {
+    let svg = draw(&traces(10, |_, trace| {
+        fail(trace.add(0, "raft.read", [0, 55]), "no_leader");
+        fail(trace.add_round(1, "leader", [0, 2]), "no_leader");
+        fail(trace.add_round(1, "leader", [52, 55]), "no_leader");
+    }));
+
+    let boxes = elements(&svg, "box");
+    assert_eq!(boxes[2..], ["wait without response|10", "backoff|10", "10 failed|no_leader"]);
+    let rows = elements(&svg, "row");
+    let medians =
+        rows.iter().filter_map(|row| row.split('|').next()).filter(|it| it.ends_with("ms"));
+    assert_eq!(Vec::from_iter(medians), ["2.00 ms", "50.0 ms", "3.00 ms"]);
+}
+
+#[test]
+fn a_normal_read_in_the_trace_of_a_slow_one_is_not_of_the_finding() {
+    let traces = traces(200, |number, trace| {
+        let engine_ms = if (100..120).contains(&number) { 60 } else { 1 };
+        trace.add(0, "GET /pair", [0, 3 + engine_ms]);
+        for (read, start_ms, engine_ms) in [(2, 0, 1), (5, 2, engine_ms)] {
+            trace.add(1, "raft.read", [start_ms, start_ms + 1 + engine_ms]);
+            trace.add_round(read, "leader", [start_ms, start_ms + 1]);
+            trace.add(read, "raft.storage_read", [start_ms + 1, start_ms + 1 + engine_ms]);
+        }
+    });
+
+    let svg = picture(&traces, "slow", "--picture call-flow -o map.svg");
+    assert!(svg.contains("20 of 400 reads were slow"), "{svg}");
+    assert!(svg.contains("20 reads waited here for 60.0 ms<"), "{svg}");
+}
+
+#[test]
 fn the_map_and_the_chart_of_a_sample_say_that_it_is_one() {
     let all = reads_of_another_store();
     let mut kept = all.clone();
@@ -109,9 +195,9 @@ fn the_map_and_the_chart_of_a_sample_say_that_it_is_one() {
         root.attributes.push(attribute("raftlens.kept", Value::Str("percentile".into())));
     }
 
-    for options in ["", "--max-nodes 40", "-f dot"] {
-        assert!(draw(&kept, options).contains("sample"), "{options}");
-        assert!(!draw(&all, options).contains("sample"), "{options}");
+    for options in ["-o a.svg", "--max-nodes 40 -o a.svg", "-o a.dot"] {
+        assert!(picture(&kept, "draw", options).contains("sample"), "{options}");
+        assert!(!picture(&all, "draw", options).contains("sample"), "{options}");
     }
 }
 

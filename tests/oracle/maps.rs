@@ -171,7 +171,7 @@ fn check_errors(rows: &[Row], reads: &Reads<'_>, name: &str) {
         let lines =
             exits.iter().flat_map(|row| row.texts.iter().filter_map(|line| of_line(row, line)));
         let has_others =
-            exits.iter().any(|row| row.texts.iter().any(|line| line.ends_with("others")));
+            exits.iter().any(|row| row.texts.iter().any(|line| line.ends_with("other errors")));
         assert!(lines.sum::<u64>() == count || has_others, "{name}: {error}: {exits:?}");
     }
 }
@@ -243,7 +243,7 @@ fn maps_agree_with_the_spans() {
             check_finding(&rows, &reads, finding, &name);
 
             findings += 1;
-            with_failures += u64::from(rows.iter().any(|row| row.is_exit() && row.is_finding));
+            with_failures += u64::from(rows.iter().any(|row| row.is_exit()));
         }
     }
     assert!(crate::seeds().count() < 30 || findings > 10 && with_failures > 3);

@@ -49,6 +49,12 @@ impl CallFlow {
         findings: &[Finding],
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        CallFlow::build(traces, findings, &|assembly, root| attribute(assembly, root), options)
+        CallFlow::build(
+            traces,
+            findings,
+            &|assembly, root| attribute(assembly, root),
+            crate::call_flow::UNJUDGED,
+            options,
+        )
     }
 }

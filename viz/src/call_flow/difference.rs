@@ -10,8 +10,8 @@ use super::read_map::ReadMap;
 use super::reads::{ReadFlow, attributed};
 use super::requests::RequestFlow;
 use super::{
-    CallFlow, CallFlowError, CallFlowOptions, Drawn, Waits, distribution, finding, retained_waits,
-    slows_only_writes, store_requests,
+    CallFlow, CallFlowError, CallFlowOptions, Drawn, UNJUDGED, Waits, distribution, finding,
+    retained_waits, slows_only_writes, store_requests,
 };
 
 impl CallFlow {
@@ -42,9 +42,9 @@ impl CallFlow {
         let earlier =
             stages(runs[0], &scopes[0], &|assembly, root| attribute(assembly, root), options)?;
         let later = match finding {
-            Some(finding) if finding.is_on_store() && options.source.is_none() => {
-                Some(CallFlow::build(runs[1], std::slice::from_ref(finding), waits, options)?)
-            }
+            Some(finding) if finding.is_on_store() && options.source.is_none() => Some(
+                CallFlow::build(runs[1], std::slice::from_ref(finding), waits, UNJUDGED, options)?,
+            ),
             None if earlier.is_some() => stages(runs[1], &scopes[1], waits, options)?,
             _ => None,
         };
@@ -78,7 +78,7 @@ fn map_of_two_runs(
 
     let mut map = ReadMap::new(finding);
     let has_only_writes =
-        finding.is_some_and(|finding| slows_only_writes(finding, runs[1], &scopes[1]));
+        finding.is_some_and(|finding| slows_only_writes(finding, runs[1], &scopes[1], UNJUDGED));
     let waits: [Waits<'_>; 2] = [&|assembly, root| attribute(assembly, root), later_waits];
     for (run, traces) in runs.into_iter().enumerate() {
         let (assembly, roots) =
@@ -104,7 +104,7 @@ fn stages(
         return Ok(None);
     }
 
-    let flow = ReadFlow::of(&assemble(traces), &reads, waits, None, options);
+    let flow = ReadFlow::of(&assemble(traces), &reads, waits, UNJUDGED, None, options);
     flow.map(|flow| flow.finish(options, false)).transpose()
 }
 

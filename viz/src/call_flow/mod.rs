@@ -31,7 +31,7 @@ use raftlens_graph::{
 use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
 use reads::ReadFlow;
 use requests::RequestFlow;
@@ -157,6 +157,16 @@ pub fn call_flow(analysis: &Analysis) -> Result<String, CallFlowError> {
 /// Returns the waits of the read or write at a span, if that is a request.
 pub(crate) type Waits<'a> = &'a dyn Fn(&Assembly<'_>, usize) -> Option<Attribution>;
 
+/// Whether a span is a request that the analysis gave no cause. The trace of a finding may have those too.
+pub(crate) type IsNormal<'a> = &'a dyn Fn(&Span) -> bool;
+
+/// For spans without an analysis, or a picture without a finding.
+pub(crate) const UNJUDGED: IsNormal<'static> = &|_| false;
+
+pub(crate) fn is_normal(analysis: &Analysis, span: &Span) -> bool {
+    analysis.request(span).is_some_and(|request| request.explanation().is_none())
+}
+
 /// Looks the waits up in an analysis.
 fn retained_waits(analysis: &Analysis) -> impl Fn(&Assembly<'_>, usize) -> Option<Attribution> {
     |assembly, root| analysis.waits_at(assembly, root)
@@ -201,13 +211,15 @@ impl CallFlow {
         findings: &[Finding],
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        CallFlow::build(traces, findings, &retained_waits(analysis), options)
+        let is_normal = |span: &Span| is_normal(analysis, span);
+        CallFlow::build(traces, findings, &retained_waits(analysis), &is_normal, options)
     }
 
     pub(crate) fn build(
         traces: &TraceSet,
         findings: &[Finding],
         waits: Waits<'_>,
+        is_normal: IsNormal<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
         let scope = options.scope(traces)?;
@@ -218,7 +230,8 @@ impl CallFlow {
                 && (!is_selection || finding::is_about(finding, &assembly, &scope))
         };
         let finding = findings.iter().find(is_shown);
-        let has_only_writes = finding.is_some_and(|it| slows_only_writes(it, traces, &scope));
+        let has_only_writes =
+            finding.is_some_and(|it| slows_only_writes(it, traces, &scope, is_normal));
         let reads = store_requests(traces, &scope, has_only_writes);
 
         // Named nodes are operations, whoever calls them.
@@ -237,7 +250,7 @@ impl CallFlow {
             });
         }
 
-        if let Some(flow) = ReadFlow::of(&assembly, &reads, waits, finding, options) {
+        if let Some(flow) = ReadFlow::of(&assembly, &reads, waits, is_normal, finding, options) {
             return flow.finish(options, true);
         }
 
@@ -263,11 +276,17 @@ fn store_requests(traces: &TraceSet, scope: &Scope<'_>, are_writes: bool) -> Vec
 }
 
 /// Whether a finding on a store has writes and no read. It is then drawn on the writes.
-fn slows_only_writes(finding: &Finding, traces: &TraceSet, scope: &Scope<'_>) -> bool {
+fn slows_only_writes(
+    finding: &Finding,
+    traces: &TraceSet,
+    scope: &Scope<'_>,
+    is_normal: IsNormal<'_>,
+) -> bool {
     let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
     let has_any = |are_writes| {
         let requests = store_requests(traces, scope, are_writes);
-        requests.iter().any(|at| affected.contains(&traces.spans[*at].trace_id))
+        let mut roots = requests.iter().map(|at| &traces.spans[*at]);
+        roots.any(|root| affected.contains(&root.trace_id) && !is_normal(root))
     };
     finding.is_on_store() && !has_any(false) && has_any(true)
 }

@@ -50,8 +50,14 @@ impl CallFlow {
             (analysis.is_some() || options.source.is_some()) && is_read(&traces.spans[*at])
         });
         if let Some(analysis) = analysis.filter(|_| !reads.is_empty())
-            && let Some(flow) =
-                ReadFlow::of(&assemble(traces), &reads, &retained_waits(analysis), None, options)
+            && let Some(flow) = ReadFlow::of(
+                &assemble(traces),
+                &reads,
+                &retained_waits(analysis),
+                super::UNJUDGED,
+                None,
+                options,
+            )
         {
             return flow.finish(options, false);
         }

@@ -6,7 +6,7 @@ use raftlens_tracer::assemble::Assembly;
 
 use super::read_calls::{ReadCalls, StateTimes, state_times};
 use super::read_map::ReadMap;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, Waits, draws_reads};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, IsNormal, Waits, draws_reads};
 
 /// Builds the picture of Raft reads from chunks of complete traces.
 pub(super) enum ReadFlow<'a> {
@@ -33,12 +33,13 @@ impl<'a> ReadFlow<'a> {
         assembly: &Assembly<'_>,
         roots: &[usize],
         waits: Waits<'_>,
+        is_normal: IsNormal<'_>,
         finding: Option<&'a Finding>,
         options: &CallFlowOptions,
     ) -> Option<Self> {
         let reads = attributed(assembly, roots, waits, finding, options)?;
         let mut flow = ReadFlow::new(&state_times(reads.iter()), &reads, finding, options);
-        flow.add(assembly, &reads);
+        flow.add(assembly, &reads, is_normal);
         Some(flow)
     }
 
@@ -55,9 +56,14 @@ impl<'a> ReadFlow<'a> {
         }
     }
 
-    pub(super) fn add(&mut self, assembly: &Assembly<'_>, reads: &[Attribution]) {
+    pub(super) fn add(
+        &mut self,
+        assembly: &Assembly<'_>,
+        reads: &[Attribution],
+        is_normal: IsNormal<'_>,
+    ) {
         match self {
-            ReadFlow::Map(map) => map.add(assembly, reads),
+            ReadFlow::Map(map) => map.add(assembly, reads, is_normal),
             ReadFlow::Calls(calls) => calls.add(assembly, reads),
         }
     }

@@ -5,7 +5,7 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::view::recorded::KEPT;
 
 /// What a picture of a sample says about its figures.
-pub(super) const SAMPLE: &str = "The flight recorder keeps mostly slow and failed requests, so these figures are not those of all.";
+pub(super) const SAMPLE: &str = "The flight recorder keeps mostly slow and failed requests, so these figures are not typical of the store.";
 
 /// Bounds the search for the root span of a read's trace, so that a deep trace takes linear time.
 const MAX_DEPTH: usize = 64;

@@ -14,7 +14,7 @@ use raftlens_tracer::model::TraceSet;
 
 use super::read_calls::StateTimes;
 use super::reads::ReadFlow;
-use super::{CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, draws_reads};
+use super::{CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, UNJUDGED, draws_reads};
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
 type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
@@ -76,7 +76,7 @@ fn of_reads(
             }
             has_reads = true;
         }
-        flow.add(&assembly, &reads);
+        flow.add(&assembly, &reads, UNJUDGED);
         ControlFlow::Continue(())
     })?;
     Ok(has_reads.then_some(flow))

@@ -3,10 +3,12 @@
 use raftlens_graph::internal::{Geometry, draw_with_geometry, number};
 use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, Heat, NodeId, Rect};
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::Span;
 
 use super::content::Content;
 use super::document::{Chart, ChartCluster, ChartEdge, ChartNode};
 use super::values::truncate;
+use crate::call_flow::is_normal;
 use crate::{CallFlow, CallFlowOptions};
 
 /// Expands as much as is legible.
@@ -72,7 +74,8 @@ fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
     let waits = |assembly: &Assembly<'_>, root: usize| {
         batches().find_map(|batch| batch.analysis.request(&traces.spans[root])?.waits_in(assembly))
     };
-    Some(CallFlow::build(&traces, &page.findings, &waits, &options).ok()?.graph)
+    let is_normal = |span: &Span| batches().any(|batch| is_normal(&batch.analysis, span));
+    Some(CallFlow::build(&traces, &page.findings, &waits, &is_normal, &options).ok()?.graph)
 }
 
 fn node(page: &Content, graph: &FlowGraph, id: NodeId, rect: Rect) -> ChartNode {

@@ -87,7 +87,7 @@ fn paths(totals: &Totals, population: Population) -> Vec<(String, u64)> {
 
     let modes = totals.reads.modes.iter().filter(|_| population == Population::Reads);
     let described = modes.map(|([mode, reject], reads)| {
-        let mut name = mode.as_deref().map_or("without a result".to_owned(), mode_label);
+        let mut name = mode.as_deref().map_or("no recorded read mode".to_owned(), mode_label);
         // The mode already says that the caller asked for a quorum or a follower.
         if let Some(reject) =
             reject.as_deref().filter(|why| !["read_quorum", "replica_read"].contains(why))

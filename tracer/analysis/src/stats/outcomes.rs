@@ -7,8 +7,8 @@ use raftlens_model::TraceId;
 use super::peaks::{Peak, Peaks};
 use super::periods::Period;
 
-/// Maximum number of errors that are counted by name. Our own store has about as many `error.type`s.
-const MAX_ERRORS: usize = 16;
+/// Maximum number of errors that are counted by name. That is several times the `error.type`s of our own store.
+const MAX_ERRORS: usize = 64;
 
 /// Some of many requests, and the latencies of all.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -245,6 +245,12 @@ pub(super) fn for_edge(
         ("penwidth", quoted(&format!("{:.1}", style::effective_edge_width(edge, share)))),
         ("tooltip", quoted_lines(&describe::edge_tooltip(graph, id, ends))),
     ];
+    if let Some(map) = graph.route_map().filter(|_| edge.tone == Tone::Plain) {
+        // As in its SVG, only a shortcut is green.
+        let kind = if map.shortcuts.contains(&id) { EdgeKind::Data } else { EdgeKind::Call };
+        set(&mut attributes, "color", style::tone_color(kind, edge.tone).light);
+        set(&mut attributes, "style", "solid");
+    }
     if is_inferred {
         set(&mut attributes, "color", style::SECONDARY_TEXT.light);
         set(&mut attributes, "penwidth", DOTTED_WIDTH);

@@ -126,24 +126,26 @@ impl ReadMap<'_> {
                 format!("were harmed: {} slow and {}", units::count(slow), failures(failed))
             }
         };
-        let mut sentences =
-            vec![format!("{} of {} {harm}.", units::count(own.count()), counted(all, self.noun))];
-        if others.failed() > 0 {
-            sentences[0] = format!("In this finding, {}", sentences[0]);
-            sentences.push(format!("Outside it, {}.", failures(others.failed())));
-        }
+        let count = format!("{} of {} {harm}.", units::count(own.count()), counted(all, self.noun));
 
         let subject = if own.count() == 1 { "It" } else { "They" };
-        sentences.push(match others.count() {
+        let times = match others.count() {
             0 => format!("{subject} took {} on average.", own.mean()),
             _ => format!(
                 "{subject} took {} on average, and the others {}.",
                 own.mean(),
                 others.mean()
             ),
-        });
+        };
 
-        sentences
+        match others.failed() {
+            0 => vec![count, times],
+            failed => vec![
+                format!("In this finding, {count}"),
+                times,
+                format!("Of the others, {}.", failures(failed)),
+            ],
+        }
     }
 
     /// Counts the requests of the finding that the map lacks: it has one kind of request, and of a large input only a
@@ -166,10 +168,16 @@ impl ReadMap<'_> {
             }
             _ => "Blue boxes are waits.".to_owned(),
         });
+        if self.reference.failed() + self.subject.failed() > 0 {
+            legend.push(format!("Failed {noun}s leave to the left."));
+        }
+        if self.finding.is_some() {
+            legend.push("Orange marks the finding.".to_owned());
+        }
         legend.push(match self.view() {
             View::All if self.reference.count() == 1 => String::new(),
             View::All => format!("The p50 and p99 are of the {noun}s at that step."),
-            _ => format!("Each mean is over all {noun}s of its column, so a column adds up."),
+            _ => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
         });
         legend
     }

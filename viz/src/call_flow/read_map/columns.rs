@@ -152,25 +152,19 @@ impl ReadMap<'_> {
         }
     }
 
-    /// Marks the wait that a finding held up, and the exit of its reads if most of them failed.
+    /// Marks the wait that a finding held up.
     pub(super) fn mark_finding(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
         let Some(finding) = self.finding else { return };
-        let exits = self.subject.exits.iter().filter(|_| self.view() == View::Finding);
-        let exit = exits.max_by_key(|(_, exit)| exit.visits.times.count());
-        let exit = exit.filter(|_| self.subject.failed() * 2 > self.subject.count());
+        let Some(row) = self.blamed_row(rows, finding) else { return };
+        let Some(index) = rows.iter().position(|own| *own == row) else { return };
+        graph.emphasis.finding_nodes.insert(NodeId::new(index));
 
-        let mut marked = Vec::from_iter(self.blamed_row(rows, finding));
-        marked.extend(exit.map(|(index, _)| Row::Exit(*index)));
-        marked.dedup();
+        let notes = &mut map.rows[index].notes;
+        notes.push(fault(finding));
 
-        for (number, row) in marked.into_iter().enumerate() {
-            let Some(index) = rows.iter().position(|own| *own == row) else { continue };
-            graph.emphasis.finding_nodes.insert(NodeId::new(index));
-
-            let notes = &mut map.rows[index].notes;
-            notes.extend((number == 0).then(|| fault(finding)));
-            notes.extend(self.subject.visits(row).and_then(|visits| self.waits_in(row, visits)));
-        }
+        // The later of two runs has other reads too.
+        let visits = self.subject.visits(row).filter(|_| self.view() == View::Finding);
+        notes.extend(visits.and_then(|visits| self.waits_in(row, visits)));
     }
 
     /// Returns the row with the wait state that a finding names or, if its reads never entered that, with most of their
@@ -186,23 +180,26 @@ impl ReadMap<'_> {
         }
 
         let times = rows.iter().zip(self.subject.times_ns(rows)).skip(1);
-        times
-            .filter_map(|(row, ns)| Some((*row, ns.filter(|ns| *ns > 0)?)))
-            .max_by_key(|(_, ns)| *ns)
-            .map(|(row, _)| row)
+        let times = times.filter_map(|(row, ns)| Some((*row, ns.filter(|ns| *ns > 0)?)));
+        let longest = times.max_by_key(|(_, ns)| *ns).map(|(row, _)| row);
+
+        // Reads that were refused at once have only their exit.
+        let exit = self.subject.exits.iter().max_by_key(|(_, exit)| exit.visits.times.count());
+        longest.or(exit.map(|(index, _)| Row::Exit(*index)))
     }
 
     /// Says how many reads of the subject waited in a row and for how long, which their mean does not show.
     fn waits_in(&self, row: Row, visits: &Visits) -> Option<String> {
-        let (count, longest) = (counted(visits.waited, self.noun), time(visits.max_ns));
-        let limit = match visits.waited {
-            0 => return None,
-            1 => longest,
-            _ => format!("up to {longest}"),
-        };
+        let mean_ns = visits.times.sum_ns().checked_div(u128::from(visits.waited))?;
+        let (mean, longest) =
+            (time(u64::try_from(mean_ns).unwrap_or(u64::MAX)), time(visits.max_ns));
+        let how_long =
+            if mean == longest { longest } else { format!("{mean} on average, at most {longest}") };
+
+        let count = counted(visits.waited, self.noun);
         Some(match row {
-            Row::Stop(_) => format!("{count} waited here for {limit}"),
-            Row::Exit(_) => format!("{count} first waited for {limit} without a response"),
+            Row::Stop(_) => format!("{count} waited here for {how_long}"),
+            Row::Exit(_) => format!("{count} then waited without a response for {how_long}"),
         })
     }
 }

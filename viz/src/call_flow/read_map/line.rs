@@ -1,6 +1,6 @@
 //! Makes the nodes and the edges of the map. A stop that no read shows is left out, and the others keep their order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use raftlens_graph::internal::{MapRow, Mark, RouteMap, Track, units};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
@@ -8,7 +8,7 @@ use raftlens_tracer::analysis::WaitState;
 use raftlens_tracer::model::read_stages::StageRole;
 
 use super::stops::{Stop, Stops};
-use super::tally::{Exit, Tally, TextCounts, Visits};
+use super::tally::{Exit, OTHERS, Tally, TextCounts, Visits};
 use super::way::{Branch, Recording};
 use super::{ReadMap, Row, View};
 
@@ -21,8 +21,8 @@ const MAX_REASONS: usize = 4;
 struct Traffic {
     /// Those of the reference, and of the subject.
     counts: [u64; 2],
-    /// The name of each one's branch, if that begins here.
-    names: BTreeSet<Option<&'static str>>,
+    /// The same by the name of their branch, if that begins here.
+    names: BTreeMap<Option<&'static str>, [u64; 2]>,
     is_lease: bool,
 }
 
@@ -135,7 +135,7 @@ impl ReadMap<'_> {
                 stop.track()
             },
             is_stage: matches!(stop, Stop::Request | Stop::Stage(_)) && !is_minor,
-            count: self.count_text(Row::Stop(stop)),
+            count: self.count_text(stop),
             details: Vec::new(),
             cells: Vec::new(),
             notes: self.shared_rounds(stop),
@@ -154,9 +154,14 @@ impl ReadMap<'_> {
         Vec::from_iter(self.reference.shared_rounds.describe().filter(|_| is_wanted))
     }
 
-    fn count_text(&self, row: Row) -> String {
-        let count = |tally: &Tally| tally.visits(row).map_or(0, |visits| visits.times.count());
-        self.joined_counts([count(&self.reference), count(&self.subject)])
+    /// Counts the reads at a stop and, if only some of those on its line have that step, all of them.
+    fn count_text(&self, stop: Stop) -> String {
+        let visits = [&self.reference, &self.subject].map(|tally| tally.at(stop));
+        let (counts, passed) = (visits.map(|it| it.times.count()), visits.map(|it| it.passed));
+        match counts == passed || self.view() == View::Difference {
+            true => self.joined_counts(counts),
+            false => format!("{} of {}", self.joined_counts(counts), self.joined_counts(passed)),
+        }
     }
 
     /// Writes the sum of a count in both tallies or, for two runs, each if they differ.
@@ -188,11 +193,19 @@ impl ReadMap<'_> {
         let mut lines = Vec::new();
         if failed != [0, 0] {
             lines.push(format!("{} failed", self.joined_counts(failed)));
-            lines.extend(error_lines(&self.exit(index).errors));
+
+            // If the later of two runs has no failure here, the errors are those of the earlier.
+            let errors = match exits {
+                [Some(earlier), _] if failed[1] == 0 => earlier.errors.clone(),
+                _ => self.exit(index).errors,
+            };
+            lines.extend(error_lines(&errors));
         }
         if self.view() == View::Finding && failed[0] > 0 {
-            let own = if failed[1] == 0 { "none".to_owned() } else { units::count(failed[1]) };
-            lines.push(format!("{own} in this finding"));
+            lines.push(match failed[1] {
+                0 => "outside this finding".to_owned(),
+                own => format!("{} in this finding", units::count(own)),
+            });
         }
         if unfinished != [0, 0] {
             lines.push(format!("{} unfinished", self.joined_counts(unfinished)));
@@ -236,12 +249,12 @@ impl ReadMap<'_> {
             let is_difference = self.view() == View::Difference;
             edge.count = if is_difference { subject } else { reference + subject };
 
-            // A name must hold for every read on the edge.
-            if let [Some(name)] = Vec::from_iter(traffic.names)[..] {
-                edge.words.push(match is_difference && reference != subject {
-                    true => format!("{name}: {}", self.joined_counts(traffic.counts)),
-                    false => name.to_owned(),
-                });
+            edge.words = self.branch_names(&traffic);
+            if traffic.is_lease && rows[to] == Row::Stop(Stop::Wait(WaitState::ApplyLag)) {
+                // It starts together with the line of the lease reads that need not wait.
+                edge.words
+                    .iter_mut()
+                    .for_each(|word| *word = word.replace("valid", "valid, apply lag"));
             }
             if rows[to] == Row::Stop(Stop::ROUTE) {
                 edge.words = self.reasons();
@@ -249,6 +262,22 @@ impl ReadMap<'_> {
 
             let id = graph.add_parallel_edge(NodeId::new(from), NodeId::new(to), edge);
             map.shortcuts.extend(traffic.is_lease.then_some(id));
+        }
+    }
+
+    /// Names the branches that begin with an edge, if each of its reads has one.
+    fn branch_names(&self, traffic: &Traffic) -> Vec<String> {
+        let names = traffic.names.iter().map(|(name, counts)| Some(((*name)?, *counts)));
+        match &names.collect::<Option<Vec<_>>>().unwrap_or_default()[..] {
+            [(only, [reference, subject])]
+                if self.view() != View::Difference || reference == subject =>
+            {
+                vec![(*only).to_owned()]
+            }
+            all => all
+                .iter()
+                .map(|(name, counts)| format!("{name}: {}", self.joined_counts(*counts)))
+                .collect(),
         }
     }
 
@@ -266,14 +295,19 @@ impl ReadMap<'_> {
 
                 let fork = way.iter().rposition(|row| branch.can_begin_at(*row));
                 for (at, ends) in way.windows(2).enumerate() {
+                    // A detour or an exit would repeat the name of the branch beside it.
+                    let is_detour = matches!(
+                        ends[1],
+                        Row::Exit(_) | Row::Stop(Stop::Wait(WaitState::NoAnswer))
+                    );
+                    let name = branch.name().filter(|_| fork == Some(at) && !is_detour);
                     let Some(ends) = position(ends[0]).zip(position(ends[1])) else { continue };
-                    let name = branch.name().filter(|_| fork == Some(at));
 
                     let traffic = edges.entry(ends).or_default();
                     traffic.counts[side] += count;
-                    traffic.names.insert(name);
+                    traffic.names.entry(name).or_default()[side] += count;
                     traffic.is_lease =
-                        traffic.names.iter().all(|name| *name == Branch::LocalLease.name());
+                        traffic.names.keys().all(|name| *name == Branch::LocalLease.name());
                 }
             }
         }
@@ -344,10 +378,12 @@ impl Row {
 
 /// Lists the errors of an exit. A single one needs no count.
 fn error_lines(errors: &TextCounts) -> Vec<String> {
+    let line = |(error, count): &(&str, u64)| match *error {
+        OTHERS => format!("{} with other errors", units::count(*count)),
+        error => format!("{} {error}", units::count(*count)),
+    };
     match errors.most_frequent(MAX_ERRORS)[..] {
         [(only, _)] => vec![only.to_owned()],
-        ref all => {
-            all.iter().map(|(error, count)| format!("{} {error}", units::count(*count))).collect()
-        }
+        ref all => all.iter().map(line).collect(),
     }
 }

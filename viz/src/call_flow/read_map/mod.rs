@@ -23,8 +23,8 @@ use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_tracer::model::{Span, TraceSet};
 
-use super::CallFlowOptions;
 use super::sample::is_of_tail_sample;
+use super::{CallFlowOptions, IsNormal};
 use stops::Stop;
 use tally::Tally;
 use way::{Recording, Way};
@@ -88,9 +88,16 @@ impl<'a> ReadMap<'a> {
     }
 
     /// Adds some reads of the only run.
-    pub(super) fn add(&mut self, assembly: &Assembly<'_>, reads: &[Attribution]) {
+    pub(super) fn add(
+        &mut self,
+        assembly: &Assembly<'_>,
+        reads: &[Attribution],
+        is_normal: IsNormal<'_>,
+    ) {
         for read in reads {
-            self.add_read(assembly, read, self.affected.contains(&read.trace_id));
+            let is_affected = self.affected.contains(&read.trace_id)
+                && !is_normal(&assembly.traces().spans[read.root]);
+            self.add_read(assembly, read, is_affected);
         }
     }
 
@@ -119,9 +126,10 @@ impl<'a> ReadMap<'a> {
         self.subject.add(&way, read);
         if let Some(state) = self.finding.and_then(|finding| finding.wait_state) {
             let last = way.shown.iter().next_back().unwrap_or(Stop::Request);
-            let stop = way.stop_of(read, state);
-            let row = (stop.unwrap_or(last).index(), stop.is_none());
-            *self.blamed_ns.entry(row).or_default() += read.in_state_ns(state);
+            for (stop, share) in way.places(read).filter(|(_, share)| share.state == state) {
+                let row = (stop.unwrap_or(last).index(), stop.is_none());
+                *self.blamed_ns.entry(row).or_default() += share.to_ns - share.from_ns;
+            }
         }
     }
 

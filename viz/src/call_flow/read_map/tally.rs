@@ -10,7 +10,9 @@ use super::stops::{Stop, Stops};
 use super::way::{Branch, Outcome, Recording, Way};
 
 /// Maximum number of distinct texts that are counted; a faulty input may have any number.
-const MAX_TEXTS: usize = 16;
+const MAX_TEXTS: usize = 1_000;
+/// Stands for the texts beyond a limit.
+pub(super) const OTHERS: &str = "others";
 
 /// The requests at one stop or exit.
 #[derive(Clone, Default)]
@@ -20,6 +22,8 @@ pub(super) struct Visits {
     pub(super) max_ns: u64,
     /// The number that spent any.
     pub(super) waited: u64,
+    /// The number on the line through it, with those that have no such step.
+    pub(super) passed: u64,
 }
 
 impl Visits {
@@ -37,7 +41,7 @@ pub(super) struct TextCounts(BTreeMap<String, u64>);
 impl TextCounts {
     pub(super) fn add(&mut self, text: &str, count: u64) {
         let is_full = self.0.len() >= MAX_TEXTS && !self.0.contains_key(text);
-        *self.0.entry(if is_full { "other" } else { text }.to_owned()).or_default() += count;
+        *self.0.entry(if is_full { OTHERS } else { text }.to_owned()).or_default() += count;
     }
 
     pub(super) fn merge(&mut self, other: &TextCounts) {
@@ -51,10 +55,10 @@ impl TextCounts {
     /// Returns at most `limit` entries, the most frequent first. The last may stand for all others.
     pub(super) fn most_frequent(&self, limit: usize) -> Vec<(&str, u64)> {
         let mut all = Vec::from_iter(self.0.iter().map(|(text, count)| (text.as_str(), *count)));
-        all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        all.sort_by_key(|(text, count)| (*text == OTHERS, std::cmp::Reverse(*count)));
         if all.len() > limit {
             let others = all.drain(limit - 1..).map(|(_, count)| count).sum();
-            all.push(("others", others));
+            all.push((OTHERS, others));
         }
         all
     }
@@ -107,14 +111,22 @@ impl Tally {
             let ns =
                 if stop == Stop::Request { read.duration_ns } else { way.times_ns[stop.index()] };
 
-            // The line leads all requests past these, but only some have such a wait.
-            let is_optional = match stop {
-                Stop::Request | Stop::Response => false,
-                Stop::Wait(WaitState::Unattributed) => true,
-                _ => way.recording == Recording::Waits,
+            // The line leads all requests past these, but only some have such a wait. Another store need not record
+            // a step that took no time.
+            let is_optional = match (stop, way.recording) {
+                (Stop::Request | Stop::Response, _) => false,
+                (Stop::Wait(WaitState::Unattributed), _) | (_, Recording::Waits) => true,
+                (
+                    Stop::Wait(WaitState::Mailbox | WaitState::PollBatch | WaitState::ApplyLag)
+                    | Stop::Engine,
+                    Recording::Convention,
+                ) => !way.shown.has(stop),
+                _ => false,
             };
+            let visits = &mut self.stops[stop.index()];
+            visits.passed += 1;
             if ns > 0 || !is_optional {
-                self.stops[stop.index()].add(ns);
+                visits.add(ns);
             }
         }
 
@@ -159,7 +171,8 @@ fn reason(read: &Attribution) -> String {
     }
 
     match read.facts.reject.as_deref() {
-        Some("replica_read") => "follower read".to_owned(),
+        Some("applied_term") => "term not yet applied".to_owned(),
+        Some("replica_read") => "replica read".to_owned(),
         Some("read_quorum") => "quorum read".to_owned(),
         Some("suspect") => "lease suspect".to_owned(),
         Some("lease_expire") => "lease expired".to_owned(),

@@ -5,7 +5,7 @@
 
 use foldhash::HashSet;
 use raftlens_tracer::analysis::WaitState::{self, *};
-use raftlens_tracer::analysis::spans::{Attribution, is_read};
+use raftlens_tracer::analysis::spans::{Attribution, Share, is_read};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::Span;
 use raftlens_tracer::model::read_stages::StageRole;
@@ -113,8 +113,9 @@ impl<'a> Way<'a> {
     }
 
     fn add_times(&mut self, read: &Attribution) {
-        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > 0) {
-            let Some(stop) = self.stop_of(read, state) else {
+        for (stop, share) in Vec::from_iter(self.places(read)) {
+            let ns = share.to_ns - share.from_ns;
+            let Some(stop) = stop else {
                 self.exit_ns += ns;
                 continue;
             };
@@ -123,15 +124,41 @@ impl<'a> Way<'a> {
         }
     }
 
-    /// Returns the stop that has the time of a wait state; `None` if that is the wait for its error.
-    pub(super) fn stop_of(&self, read: &Attribution, state: WaitState) -> Option<Stop> {
+    /// Returns each wait of a read with the stop that has its time; `None` if that is its exit.
+    pub(super) fn places<'r>(
+        &self,
+        read: &'r Attribution,
+    ) -> impl Iterator<Item = (Option<Stop>, &'r Share)> {
+        let shares = || read.shares.iter().filter(|share| share.to_ns > share.from_ns);
+
+        // The row of the wait for a response follows the ReadIndex. A read that failed before it sent one, or after a
+        // later step, has its last such wait at its exit.
+        let is_vague = |share: &&Share| matches!(share.state, NoAnswer | Unattributed | Wake);
+        let last_step_ns =
+            shares().filter(|share| !is_vague(share)).map(|share| share.to_ns).max().unwrap_or(0);
+        let has_asked = self.stages.iter().any(|(role, _)| {
+            matches!(role, StageRole::ReadIndex | StageRole::Attempt | StageRole::Inspect)
+        });
+        let mut steps = shares().filter_map(|share| self.stop_of(read, share.state));
+        let has_later_step = self.stages.iter().any(|(role, _)| {
+            matches!(role, StageRole::ApplyWait | StageRole::ApplyReads | StageRole::StorageRead)
+        }) || steps.any(|stop| stop.index() > Wait(NoAnswer).index());
+        let exits_at_end = self.outcome != Outcome::Served && (!has_asked || has_later_step);
+
+        shares().map(move |share| match share.state {
+            NoAnswer if exits_at_end && share.from_ns >= last_step_ns => (None, share),
+            state => (self.stop_of(read, state), share),
+        })
+    }
+
+    /// Returns the stop of a wait state; `None` if that says nothing about the place at which the read failed.
+    fn stop_of(&self, read: &Attribution, state: WaitState) -> Option<Stop> {
         let has_stages = self.recording == Recording::Stages;
         let ends_early = self.outcome != Outcome::Served;
         let or_wait = |role| if self.shown.has(Stage(role)) { Stage(role) } else { Wait(state) };
 
         Some(match state {
-            // These say nothing about the place at which it failed.
-            NoAnswer | Unattributed | Wake if ends_early => return None,
+            Unattributed | Wake if ends_early => return None,
             LocalReader if !has_stages && ends_early => return None,
             // The local reader takes a snapshot before it checks the lease.
             EngineSnapshot if has_stages && (ends_early || !self.is_confirmed(read)) => {
@@ -219,8 +246,9 @@ impl<'a> Way<'a> {
     }
 
     fn find_branch(&self, read: &Attribution) -> Branch {
-        let has_asked =
-            [Wait(AskLeader), Wait(Quorum), LeaderLease].iter().any(|it| self.passed.has(*it));
+        let has_asked = [Wait(NoAnswer), Wait(AskLeader), Wait(Quorum), LeaderLease]
+            .iter()
+            .any(|it| self.passed.has(*it));
         let has_attempt = self.passed.has(Stage(StageRole::Attempt));
 
         match (self.recording, mode(read)) {

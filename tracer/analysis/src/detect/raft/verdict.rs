@@ -375,7 +375,8 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
                     .unwrap_or_else(|| Blame::new(cause, sentence)),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
-                    Blame::new(CauseId::QuorumSlow, format!("{attempt}{on} failed and was retried"))
+                    let retried = if facts.error.is_none() { " and was retried" } else { "" };
+                    Blame::new(CauseId::QuorumSlow, format!("{attempt}{on} failed{retried}"))
                         .naming(facts.store)
                 }
                 None => unknown(),

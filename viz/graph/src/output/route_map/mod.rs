@@ -7,7 +7,7 @@ mod labels;
 mod routes;
 
 use crate::graph::flow_graph::{FlowGraph, NodeId};
-use crate::graph::route_map::{RouteMap, Track};
+use crate::graph::route_map::{MapRow, RouteMap, Track};
 use crate::graph::style::{HEADING_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{Placed, Rect, Size};
@@ -19,6 +19,9 @@ const WIDTH: f64 = 880.0;
 const MAX_HEIGHT: f64 = 1_100.0;
 pub(crate) const MARGIN: f64 = 12.0;
 
+/// The space on both sides of a detail in its node, in pixels, and the lines of one: about 80 characters.
+const DETAIL_MARGINS: f64 = 16.0;
+const MAX_DETAIL_LINES: usize = 4;
 /// The left edge and the width of the nodes on each track, in pixels. The main line passes the other two.
 const EXIT: [f64; 2] = [18.0, 150.0];
 const MAIN: [f64; 2] = [96.0, 190.0];
@@ -139,6 +142,13 @@ pub(crate) fn fitted(text: &str, size: f64, width: f64, max_lines: usize) -> Vec
     }
 }
 
+/// Returns the lines below the title of a node of some width. A long error takes several, so that two differ.
+pub(crate) fn detail_lines(row: &MapRow, width: f64) -> Vec<Line> {
+    let wrapped =
+        |text: &String| fitted(text, MEASUREMENT_SIZE, width - DETAIL_MARGINS, MAX_DETAIL_LINES);
+    row.details.iter().flat_map(wrapped).collect()
+}
+
 /// Gives each column without bars a fixed width. The others share the rest.
 fn place_columns(map: &RouteMap) -> Vec<([f64; 2], Vec<Line>)> {
     let with_bars = map.columns.iter().filter(|column| column.has_bars).count();
@@ -177,7 +187,7 @@ fn place_nodes(
             Track::Main => MAIN,
             Track::Side => SIDE,
         };
-        let height = pitch.node + SMALL_LINE * row.details.len() as f64;
+        let height = pitch.node + SMALL_LINE * detail_lines(row, width).len() as f64;
         boxes.push(Rect { x, y, width, height });
 
         let notes_height = SMALL_LINE * notes[index].len() as f64;

@@ -16,7 +16,8 @@ use crate::graph::text::Line;
 use crate::layout::{Point, Rect};
 use crate::output::measure::embolden;
 use crate::output::route_map::{
-    COLUMNS_LEFT, HEADING_LINE, MARGIN, MapLayout, SMALL_LINE, SUBTITLE_LINE, SUBTITLE_SIZE, fitted,
+    COLUMNS_LEFT, HEADING_LINE, MARGIN, MapLayout, SMALL_LINE, SUBTITLE_LINE, SUBTITLE_SIZE,
+    detail_lines, fitted,
 };
 
 const WAY: Color = Color { light: "#a9bacb", dark: "#566879" };
@@ -329,10 +330,8 @@ impl Writer<'_> {
         }
         self.out.right_aligned(NOTE, &count, Point { x: rect.right() - PADDING, y });
 
-        let details =
-            row.details.iter().flat_map(|line| fitted(line, MEASUREMENT_SIZE, room + 4.0, 1));
         let at = Point { y: y + SMALL_LINE + 1.0, ..at };
-        self.paragraph(NOTE, &Vec::from_iter(details), at, SMALL_LINE);
+        self.paragraph(NOTE, &detail_lines(row, rect.width), at, SMALL_LINE);
     }
 
     fn columns(&mut self) {
