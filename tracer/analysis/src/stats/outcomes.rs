@@ -87,7 +87,7 @@ mod tests {
             (&mut backward, Vec::from_iter((0..100).rev())),
         ] {
             for number in numbers {
-                let error = format!("key {} is locked", number % 50);
+                let error = format!("key {} is locked", number % 80);
                 requests.add(&(number..number + 9), TraceId(1), Some(&error));
             }
         }
