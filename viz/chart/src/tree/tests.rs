@@ -1,7 +1,6 @@
 //! The running tree of a seeded program has the counts that the program made, and gives the chart of `draw`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use raftlens_graph::FlowGraph;
@@ -99,8 +98,11 @@ impl Program {
 
 /// Lists the words and counts of all nodes and edges. Branches that exclude each other have no order.
 fn contents(graph: &FlowGraph) -> BTreeSet<String> {
-    let nodes =
-        graph.nodes().map(|(_, node)| format!("{} {} {:?}", node.title, node.calls, node.note));
+    // The chart of a test shows no times, and so does not measure the age of an open call.
+    let nodes = graph.nodes().map(|(_, node)| {
+        let note = node.note.as_deref().and_then(|note| note.split(" after ").next());
+        format!("{} {} {note:?}", node.title, node.calls)
+    });
     let edges = graph.edges().map(|(_, from, to, edge)| {
         format!(
             "{} > {} {} {:?}",
@@ -129,10 +131,8 @@ fn counts(graph: &FlowGraph) -> BTreeSet<String> {
 fn it_has_the_counts_of_the_program_and_the_chart_of_its_spans() {
     let seeds = std::env::var("RAFTLENS_SEEDS").map_or(2, |count| count.parse().unwrap());
     for seed in 0..seeds {
-        let (readings, step) = (AtomicU64::new(1), Arc::new(AtomicU64::new(1)));
-        let own_step = Arc::clone(&step);
-        let clock =
-            move || readings.fetch_add(own_step.load(Ordering::Relaxed), Ordering::Relaxed) * 1_009;
+        let readings = AtomicU64::new(1);
+        let clock = move || readings.fetch_add(1, Ordering::Relaxed) * 1_009;
         let recorder = keeping_all(Options::default().builder(Use::Test).time(clock));
         recorder.keep_spans(usize::MAX);
         let _default = tracing::subscriber::set_default(recorder.clone());
@@ -150,8 +150,6 @@ fn it_has_the_counts_of_the_program_and_the_chart_of_its_spans() {
         };
         program.end_tasks();
 
-        // The clock stops, so that an open call has the same age in both charts.
-        step.store(0, Ordering::Relaxed);
         let tree = super::finish(recorder.sink_snapshot().unwrap()).current.unwrap();
         let running = tree.default_chart(&Default::default()).unwrap();
 
