@@ -426,7 +426,10 @@ fn each_wait_of_a_read_is_drawn_once_on_its_hand_off() {
             ("apply wait", "apply_reads"),
         ];
         assert!(edges.iter().all(|(tail, head)| has_edge(&graph, tail, head)), "{titles:?}");
-        let marked = texts(&svg(&graph), "finding");
+
+        // The map also marks the figures beside that node.
+        let mut marked = texts(&svg(&graph), "finding");
+        marked.retain(|text| texts(&svg(&graph), "box").contains(text));
         assert!(marked.len() == 1 && marked[0].starts_with("apply wait|"), "{marked:?}");
     }
 }
@@ -449,7 +452,8 @@ fn a_single_call_has_no_percentiles() {
     let mut options = CallFlowOptions::default();
     options.spans.trace_id = Some(TraceId(1));
     let map = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
-    assert!(texts(&map, "total")[0].contains("|500 µs|") && !map.contains("p99"), "{map}");
+    let columns = texts(&map, "columns").concat();
+    assert!(columns.ends_with("|500 µs|100%") && !columns.contains("p99"), "{columns}");
 
     options.draws_calls = true;
     let svg = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
