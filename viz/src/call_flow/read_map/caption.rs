@@ -60,7 +60,7 @@ impl ReadMap<'_> {
             .extend(self.finding.map(|finding| format!("Confidence: {}.", finding.confidence)));
         sentences
             .extend(largest_share(graph).filter(|_| self.finding.is_none() && !self.is_difference));
-        sentences.extend(self.undrawn());
+        sentences.extend(self.size());
         sentences.extend(input.map(|input| format!("Input: {input}.")));
         if self.is_tail_sample {
             graph.title += " (a sample)";
@@ -148,13 +148,18 @@ impl ReadMap<'_> {
         }
     }
 
-    /// Counts the requests of the finding that the map lacks: it has one kind of request, and of a large input only a
-    /// sample.
-    fn undrawn(&self) -> Option<String> {
+    /// Gives the size of the finding as the report does, and counts its requests that the map lacks: that has one kind
+    /// of request, and of a large input only a sample.
+    fn size(&self) -> Option<String> {
         let finding = self.finding.filter(|_| self.view() == View::Finding)?;
-        let undrawn = finding.affected.saturating_sub(self.subject.count());
-        (undrawn > 0)
-            .then(|| format!("Not drawn: {} of the finding.", counted(undrawn, "further request")))
+        let size = finding.size().unwrap_or_else(|| counted(finding.affected, "request"));
+
+        Some(match finding.affected.saturating_sub(self.subject.count()) {
+            0 => format!("The finding has {size}."),
+            undrawn => {
+                format!("The finding has {size}; the map lacks {} of them.", units::count(undrawn))
+            }
+        })
     }
 
     fn legend(&self) -> Vec<String> {
