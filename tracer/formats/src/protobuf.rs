@@ -244,17 +244,30 @@ impl<'a> Wire<'a> {
         self.message_of(parts, field)
     }
 
-    /// Like `message`, for a message and remainder that were peeked at.
+    /// Like `message`, for a message and remainder that were peeked at. The cursor ends up behind the
+    /// message even if that is invalid, so a caller can skip it.
     #[inline(always)]
     pub(crate) fn message_of(
         &mut self,
         (message, after): (&'a [u8], &'a [u8]),
-        mut field: impl FnMut(&mut Self, Tag) -> Parsed<()>,
+        field: impl FnMut(&mut Self, Tag) -> Parsed<()>,
     ) -> Parsed<()> {
         let end = self.end;
         self.rest = message;
         self.end = end - after.len();
         self.depth += 1;
+
+        let outcome = self.fields(field);
+
+        self.rest = after;
+        self.end = end;
+        self.depth -= 1;
+        outcome
+    }
+
+    /// Calls `field` for each field of the innermost open message.
+    #[inline(always)]
+    fn fields(&mut self, mut field: impl FnMut(&mut Self, Tag) -> Parsed<()>) -> Parsed<()> {
         if self.depth > MAX_DEPTH {
             return Err(self.too_deep());
         }
@@ -262,9 +275,6 @@ impl<'a> Wire<'a> {
             let tag = self.tag()?;
             field(self, tag)?;
         }
-        self.rest = after;
-        self.end = end;
-        self.depth -= 1;
         Ok(())
     }
 

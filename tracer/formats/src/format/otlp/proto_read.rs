@@ -120,28 +120,21 @@ impl OtlpProtobuf {
         let outcome = last_span(wire, span_and_rest, builder);
         if !matches!(outcome, Ok(true)) {
             builder.traces.spans.pop();
-            return self.not_a_span(wire, span_and_rest, builder, outcome);
+            return Self::not_a_span(span_and_rest.0, builder, outcome);
         }
         self.groups.take_last(builder);
         Ok(())
     }
 
-    /// Skips a message in the position of a span: a span without an id, or a log record or metric,
+    /// Counts a message in the position of a span: a span without an id, or a log record or metric,
     /// whose groups have the same layout.
     #[cold]
-    fn not_a_span<'a>(
-        &mut self,
-        wire: &mut Wire<'a>,
-        (message, rest): (&'a [u8], &'a [u8]),
-        builder: &mut Builder,
-        outcome: Parsed<bool>,
-    ) -> Parsed<()> {
+    fn not_a_span(message: &[u8], builder: &mut Builder, outcome: Parsed<bool>) -> Parsed<()> {
         match outcome {
             Ok(_) => builder.notices.without_id += 1,
             Err(fault) if fault.is_truncated() || !is_other_signal(message) => return Err(fault),
             Err(_) => builder.notices.other_signals += 1,
         }
-        wire.advance_to(rest);
         Ok(())
     }
 
