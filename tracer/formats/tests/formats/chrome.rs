@@ -528,3 +528,21 @@ fn pairs_with_equal_times_nest_by_the_order_of_their_events() {
     assert_eq!(outer.parent_span_id, None);
     assert_eq!(named(&report, "inner").parent_span_id, Some(outer.span_id));
 }
+
+#[test]
+fn a_service_named_like_a_rust_module_round_trips() {
+    let request = r#"{"resourceSpans":[{
+        "resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop::orders"}}]},
+        "scopeSpans":[{"spans":[
+            {"traceId":"000000000000000000000000000000aa","spanId":"0000000000000001","name":"order",
+             "startTimeUnixNano":"1000","endTimeUnixNano":"9000",
+             "events":[{"timeUnixNano":"2000","name":"checked"}]}]}]}]}"#;
+    let traces = read(request.as_bytes()).unwrap().traces;
+
+    let mut file = Vec::new();
+    write(&traces, &mut file, Format::ChromeJson).unwrap();
+    let report = read(&file[..]).unwrap();
+
+    assert_eq!(report.warnings, []);
+    assert_eq!(report.traces, traces);
+}

@@ -1,5 +1,6 @@
 //! Parses one trace event. Numbers may be quoted, and ids may be numbers.
 
+use super::SPAN;
 use super::value::{label, more_entries, value};
 use crate::fault::Parsed;
 use crate::format::parse::ids::hexadecimal;
@@ -87,6 +88,15 @@ impl Event {
         matches!(self.phase, 'b' | 'n' | 'e')
     }
 
+    /// Returns whether our own writer wrote the event: a begin has the IDs of its span, and any other event
+    /// the span's position.
+    fn is_own(&self) -> bool {
+        match self.phase {
+            'b' => self.own.is_some(),
+            _ => matches!(find(&self.args, SPAN), Some(Value::Int(_))),
+        }
+    }
+
     /// Parses the next event.
     pub(super) fn read(
         cursor: &mut Cursor<'_>,
@@ -147,8 +157,10 @@ impl Event {
             Ok(())
         })?;
 
-        // Only tracing-chrome writes a file, or a module as the category.
-        if file.is_some() || event.is_async() && event.category.contains("::") {
+        // Only tracing-chrome writes a file, or a module as the category. In our own files, the category
+        // is the name of a service, which may contain `::` too.
+        let has_module = event.is_async() && event.category.contains("::");
+        if file.is_some() || has_module && !event.is_own() {
             event.take_call_site(file, line);
         }
         Ok(event)
