@@ -41,28 +41,23 @@ impl Target {
 
     /// Panics if the `report` on `bytes` violates an invariant.
     pub fn check(self, bytes: &[u8], report: &ReadReport) {
-        let is_compressed = self == Target::Detect && is_compressed(bytes);
-        check_error(report, bytes.len(), is_compressed);
+        check_error(report, bytes);
         check_spans(&report.traces);
         check_rewritten(&report.traces);
     }
 }
 
-/// Whether the input is compressed; error positions then refer to the decompressed data.
-fn is_compressed(bytes: &[u8]) -> bool {
-    bytes.starts_with(&[0x1f, 0x8b]) || bytes.starts_with(&[0x28, 0xb5, 0x2f, 0xfd])
-}
-
 /// Checks that an error has a message, a position within the input, and the number of complete
-/// spans.
-fn check_error(report: &ReadReport, length: usize, is_compressed: bool) {
+/// spans. A position in decoded content may exceed the input's length, and must say so.
+fn check_error(report: &ReadReport, input: &[u8]) {
     let Some(error) = &report.error else { return };
     assert!(!error.to_string().is_empty());
     if let FormatError::Cut { format, position, .. }
     | FormatError::Syntax { format, position, .. }
     | FormatError::Invalid { format, position, .. } = error
     {
-        assert!(is_compressed || position.byte <= length, "{position} is outside: {error}");
+        let is_inside = position.is_unpacked || position.byte <= input.len();
+        assert!(is_inside, "{position} is outside: {error}");
         // Binary files have no lines.
         let has_line = position.line >= 1 && position.column >= 1;
         assert!(has_line || *format == Format::OtlpProtobuf, "lines count from 1: {error}");

@@ -243,7 +243,7 @@ fn a_truncated_compressed_input_yields_its_complete_spans() {
             let error = report.error.unwrap();
             assert!(matches!(error, FormatError::Cut { .. }), "{format}: {error:?}");
             assert_eq!(error.whole_spans(), spans);
-            assert!(error.to_string().contains("of the decompressed content"), "{error}");
+            assert!(error.to_string().contains("of the decoded content"), "{error}");
         }
     }
 }
@@ -272,7 +272,7 @@ fn corrupt_compressed_input_is_reported() {
         match report.error.unwrap() {
             FormatError::Damaged { packing: found, .. } => assert_eq!(found, packing),
             // The output may be wrong before the decoder detects the corruption.
-            error => assert!(error.to_string().contains("decompressed content"), "{error}"),
+            error => assert!(error.to_string().contains("decoded content"), "{error}"),
         }
     }
     let mut random = SmallRng::seed_from_u64(5);
@@ -383,5 +383,19 @@ fn damage_never_panics_in_a_stream() {
                 assert!(faults <= 1);
             }
         }
+    }
+}
+
+#[test]
+fn only_a_position_in_decoded_content_says_so() {
+    let text = r#"{"resourceSpans":[{"scopeSpans":[{"scope":{"name":"订单服务"#;
+    let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+
+    for (input, is_decoded) in [(text.as_bytes(), false), (&utf16[..], true)] {
+        let error = read_partial(input).error.unwrap();
+        let FormatError::Cut { position, .. } = &error else { panic!("{error:?}") };
+
+        assert_eq!((position.byte, position.is_unpacked), (text.len(), is_decoded));
+        assert_eq!(error.to_string().contains("of the decoded content"), is_decoded, "{error}");
     }
 }

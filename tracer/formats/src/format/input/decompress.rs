@@ -114,6 +114,11 @@ impl<R: BufRead> Decompressed<R> {
         Ok((unpacked, None))
     }
 
+    /// Returns whether the content differs from the bytes of the input, so that its offsets do too.
+    pub(crate) fn is_decoded(&self) -> bool {
+        !matches!(self, Decompressed::Plain(_))
+    }
+
     /// Returns the compression format.
     pub(crate) fn packing(&self) -> Option<Compression> {
         match self {

@@ -256,7 +256,7 @@ impl<R: Input> Read for Rest<'_, R> {
 }
 
 /// A position in the input, relative to its start. For a compressed input, it refers to the
-/// decompressed data.
+/// decompressed data, and for UTF-16 to the same text in UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
     /// The 0-based byte offset at which reading stopped.
@@ -265,7 +265,7 @@ pub struct Position {
     pub line: usize,
     /// The 1-based column in bytes; 0 in a binary format.
     pub column: usize,
-    /// Whether the input was compressed, so that the position refers to the decompressed data.
+    /// Whether the input was compressed or in UTF-16, so that the position refers to the decoded data.
     pub is_unpacked: bool,
 }
 
@@ -280,7 +280,7 @@ impl std::fmt::Display for Position {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "byte {}", self.byte)?;
         if self.is_unpacked {
-            f.write_str(" of the decompressed content")?;
+            f.write_str(" of the decoded content")?;
         }
         match self.line {
             0 => Ok(()),

@@ -57,7 +57,8 @@ impl<R: BufRead> SpanStream<R> {
     ) -> Result<Self, FormatError> {
         let (unpacked, zip) = Decompressed::new(input).map_err(FormatError::Io)?;
         let packing = unpacked.packing();
-        let mut window = Window::new(unpacked, options.most_item_bytes, packing.is_some());
+        let is_decoded = unpacked.is_decoded();
+        let mut window = Window::new(unpacked, options.most_item_bytes, is_decoded);
         let mut builder = Builder::default();
         if let zeros @ 1.. = Self::fill_prefix(&mut window) {
             builder.notices.add(Notice::LeadingZeros(zeros));
