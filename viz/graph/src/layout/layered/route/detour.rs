@@ -21,6 +21,11 @@ use crate::layout::layered::route::{Scene, inset};
 const CLEARANCE: f64 = 5.0;
 /// Length of the straight stub where an edge leaves its node, in points.
 const STUB: f64 = 9.0;
+/// Gap between two self-loops on the back of a node, in points.
+const PORT_LOOP_GAP: f64 = 3.0;
+/// Number of such loops that may be around the innermost. It bounds the tries for each loop, and is three
+/// times what the default rank separation has space for.
+const MAX_PORT_LOOP_NESTING: usize = 27;
 /// Bend penalty per radian, in points.
 const BEND_PENALTY: f64 = 14.0;
 /// Number of nearby nodes and clusters whose corners are candidate vertices: few at first, more if
@@ -96,8 +101,7 @@ impl<'a> DetourRouter<'a> {
         if edge.from_port != edge.to_port {
             let at = |port| Point { x: rect.right(), y: rect.y + attachment_range(node, port).0 };
             let (from, to) = (at(edge.from_port), at(edge.to_port));
-            let out = rect.right() + STUB + 3.0 * before as f64;
-            return vec![from, Point { x: out, ..from }, Point { x: out, ..to }, to];
+            return self.loop_between_ports(edge.from, [from, to], before);
         }
         let depth = LOOP_SPACE * (before as f64 + 0.75);
         let width = (rect.width * 0.5).min(44.0);
@@ -114,6 +118,26 @@ impl<'a> DetourRouter<'a> {
             Point { x: to, y: low },
             Point { x: to, y: outline_y(to) },
         ]
+    }
+
+    /// Routes a self-loop between two points on the back of a node, around its `before` earlier loops. No
+    /// space is reserved there, so loops coincide rather than reach into the next rank.
+    fn loop_between_ports(&self, node: usize, [from, to]: [Point; 2], before: usize) -> Vec<Point> {
+        let component = self.scene.net;
+        let own = component.ancestors(component.nodes[node].cluster).collect();
+        let search = Search { router: self, own };
+
+        let route = |nesting: usize| {
+            let x = from.x + STUB + PORT_LOOP_GAP * nesting as f64;
+            vec![from, Point { x, ..from }, Point { x, ..to }, to]
+        };
+        let is_free =
+            |route: &Vec<Point>| route.windows(2).all(|ends| search.is_free(&ends[0], &ends[1]));
+        (1..=before.min(MAX_PORT_LOOP_NESTING))
+            .rev()
+            .map(route)
+            .find(is_free)
+            .unwrap_or_else(|| route(0))
     }
 
     /// Returns an edge's candidate attachments to a node: a border point and the end of its stub.
