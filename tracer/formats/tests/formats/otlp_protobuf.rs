@@ -216,19 +216,23 @@ fn an_empty_set_is_an_empty_file() {
 }
 
 #[test]
-fn spans_between_requests_with_log_records_are_read() {
+fn spans_around_requests_with_log_records_are_read() {
     let field = |tag: u8, value: &[u8]| [&[tag, value.len() as u8], value].concat();
     // A `LogRecord` with a time, a severity and a body.
     let record =
         [&[0x09, 1, 2, 3, 4, 5, 6, 7, 8, 0x10, 9], &field(0x2a, &field(0x0a, b"ready"))[..]]
             .concat();
     let logs = field(0x0a, &field(0x12, &field(0x12, &record).repeat(3)));
-    let spans = serde_json::from_str::<ExportTraceServiceRequest>(REQUEST).unwrap().encode_to_vec();
+    // Two traces, because exact copies of a span are read once.
+    let [before, after] = ["00aa", "00bb"].map(|trace_id| {
+        let json = REQUEST.replace("00aa", trace_id);
+        serde_json::from_str::<ExportTraceServiceRequest>(&json).unwrap().encode_to_vec()
+    });
 
     // The file exporter of the Collector writes each request after its length.
     let framed = |request: &[u8]| [&(request.len() as u32).to_be_bytes(), request].concat();
     // More log records than the limit on nesting, which a skipped record must not count towards.
-    let file = [framed(&spans), framed(&logs).repeat(50), framed(&spans)].concat();
+    let file = [framed(&before), framed(&logs).repeat(50), framed(&after)].concat();
     let report = read(&file[..]).unwrap();
 
     let names: Vec<&str> = report.traces.spans.iter().map(|span| &*span.name).collect();
