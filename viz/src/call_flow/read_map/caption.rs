@@ -126,7 +126,9 @@ impl ReadMap<'_> {
                 format!("were harmed: {} slow and {}", units::count(slow), failures(failed))
             }
         };
-        let count = format!("{} of {} {harm}.", units::count(own.count()), counted(all, self.noun));
+        // The others may be slow or fail too, so the count names its scope.
+        let share = format!("{} of {}", units::count(own.count()), counted(all, self.noun));
+        let count = format!("In this finding, {share} {harm}.");
 
         let subject = if own.count() == 1 { "It" } else { "They" };
         let times = match others.count() {
@@ -140,11 +142,7 @@ impl ReadMap<'_> {
 
         match others.failed() {
             0 => vec![count, times],
-            failed => vec![
-                format!("In this finding, {count}"),
-                times,
-                format!("Of the others, {}.", failures(failed)),
-            ],
+            failed => vec![count, times, format!("Of the others, {}.", failures(failed))],
         }
     }
 
