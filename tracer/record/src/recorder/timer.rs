@@ -10,6 +10,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use crate::clock::TimeSource;
 use crate::fork::ForkMutex;
 
+/// The number of attempts to read two clocks at once. The first has cold caches, and any may be preempted.
+const PAIRED_READINGS: usize = 5;
+
 /// The source of ticks.
 pub(super) enum Clock {
     #[cfg(target_arch = "x86_64")]
@@ -46,6 +49,28 @@ impl Clock {
             Clock::Monotonic(start) => start.elapsed().as_nanos() as u64,
             Clock::Injected(time) => time.now_ns(),
         }
+    }
+
+    /// Reads another clock, and returns the tick of that moment with the reading.
+    ///
+    /// This is Cristian's algorithm (Distributed Computing 3, 1989): the moment is the midpoint of the ticks
+    /// before and after the reading, and the shortest of several attempts has the least error.
+    fn read_with<T>(&self, mut read: impl FnMut() -> T) -> (u64, T) {
+        let mut attempt = || {
+            let before = self.now();
+            let reading = read();
+            let width = self.now().saturating_sub(before);
+            (width, (before + width / 2, reading))
+        };
+
+        let (mut least_width, mut best) = attempt();
+        for _ in 1..PAIRED_READINGS {
+            let (width, pair) = attempt();
+            if width < least_width {
+                (least_width, best) = (width, pair);
+            }
+        }
+        best
     }
 }
 
@@ -114,7 +139,7 @@ pub(super) struct Timer {
     started: Instant,
     first_ticks: u64,
     scale: ForkMutex<Scale>,
-    /// The scale for the hot path, and for a child that was forked while `scale` was locked.
+    /// The scale for the hot path, for a chart, and for a child that was forked while `scale` was locked.
     pub(super) first_scale: Scale,
 }
 
@@ -128,15 +153,14 @@ impl Timer {
             Clock::Tsc => *tsc_ns_per_tick(),
             Clock::Monotonic(_) | Clock::Injected(_) => 1.0,
         };
-        let first_ticks = clock.now();
+        let (first_ticks, started) = match &clock {
+            // An injected clock may advance with each reading, and is never calibrated.
+            Clock::Injected(time) => (time.now_ns(), Instant::now()),
+            _ => clock.read_with(Instant::now),
+        };
+
         let scale = Scale { anchor: anchor(&clock), ns_per_tick };
-        Timer {
-            clock,
-            started: Instant::now(),
-            first_ticks,
-            scale: ForkMutex::new(scale),
-            first_scale: scale,
-        }
+        Timer { clock, started, first_ticks, scale: ForkMutex::new(scale), first_scale: scale }
     }
 
     pub(super) fn scale(&self) -> Scale {
@@ -157,16 +181,32 @@ impl Timer {
         anchor(&self.clock).unix_ns
     }
 
+    /// Returns how far the wall clock was ahead of `first_scale` at the latest calibration, in nanoseconds.
+    pub(super) fn drift_ns(&self) -> i64 {
+        let Anchor { ticks, unix_ns } = self.scale().anchor;
+        unix_ns.wrapping_sub(self.first_scale.unix_ns(ticks)) as i64
+    }
+
+    /// Recalibrates as after a step of the wall clock, in nanoseconds.
+    #[cfg(test)]
+    pub(super) fn step_wall_clock(&self, step_ns: i64) {
+        let anchor = &mut self.scale.lock_or(|| self.first_scale).anchor;
+        anchor.unix_ns = anchor.unix_ns.saturating_add_signed(step_ns);
+    }
+
     /// Recalibrates. The wall clock may have been stepped, and a longer interval gives a more
     /// accurate TSC frequency.
     pub(super) fn refine(&self) {
         let mut scale = self.scale();
         scale.anchor = anchor(&self.clock);
-        let elapsed = self.started.elapsed();
-        let ticks = self.clock.now().wrapping_sub(self.first_ticks);
+
         let is_tsc = !matches!(self.clock, Clock::Monotonic(_) | Clock::Injected(_));
-        if is_tsc && elapsed > 20 * CALIBRATION && ticks > 0 {
-            scale.ns_per_tick = elapsed.as_nanos() as f64 / ticks as f64;
+        if is_tsc {
+            let (now, elapsed) = self.clock.read_with(|| self.started.elapsed());
+            let ticks = now.wrapping_sub(self.first_ticks);
+            if elapsed > 20 * CALIBRATION && ticks > 0 {
+                scale.ns_per_tick = elapsed.as_nanos() as f64 / ticks as f64;
+            }
         }
         *self.scale.lock_or(|| self.first_scale) = scale;
     }
@@ -178,33 +218,45 @@ fn anchor(clock: &Clock) -> Anchor {
         let now_ns = time.now_ns();
         return Anchor { ticks: now_ns, unix_ns: now_ns };
     }
-    // The thread may be preempted between the readings, so take the tightest of several.
-    let readings = (0..5).map(|_| {
-        let before = clock.now();
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let after = clock.now();
-        let ticks = before + after.saturating_sub(before) / 2;
-        (after.saturating_sub(before), Anchor { ticks, unix_ns: wall.as_nanos() as u64 })
-    });
-    readings
-        .min_by_key(|(width, _)| *width)
-        .map_or(Anchor { ticks: 0, unix_ns: 0 }, |(_, anchor)| anchor)
+
+    let (ticks, wall) = clock.read_with(SystemTime::now);
+    Anchor { ticks, unix_ns: wall.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64 }
 }
 
 #[cfg(target_arch = "x86_64")]
 fn tsc_ns_per_tick() -> &'static f64 {
     static RATE: OnceLock<f64> = OnceLock::new();
     RATE.get_or_init(|| {
-        let (start, first) = (Instant::now(), rdtsc());
+        let (first, start) = Clock::Tsc.read_with(Instant::now);
         std::thread::sleep(CALIBRATION);
-        let (elapsed, last) = (start.elapsed(), rdtsc());
-        elapsed.as_nanos() as f64 / last.saturating_sub(first).max(1) as f64
+        let (last, end) = Clock::Tsc.read_with(Instant::now);
+        end.duration_since(start).as_nanos() as f64 / last.saturating_sub(first).max(1) as f64
     })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
     use super::*;
+
+    #[test]
+    fn a_preempted_reading_does_not_skew_a_pair_of_clocks() {
+        for preempted in 0..PAIRED_READINGS {
+            let time = Arc::new(AtomicU64::new(0));
+            let shared = Arc::clone(&time);
+            let clock = Clock::Injected(Box::new(move || shared.fetch_add(10, Ordering::Relaxed)));
+
+            // Both clocks show the same time, so a true pair is equal.
+            let mut attempts = 0..;
+            let (ticks, reading) = clock.read_with(|| {
+                let pause_ns = if attempts.next() == Some(preempted) { 4_000_000 } else { 10 };
+                time.fetch_add(pause_ns, Ordering::Relaxed)
+            });
+            assert_eq!(ticks, reading, "attempt {preempted}");
+        }
+    }
 
     #[test]
     fn ticks_keep_pace_with_the_wall_clock() {

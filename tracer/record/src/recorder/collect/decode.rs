@@ -64,13 +64,18 @@ impl NameInterner {
 
 impl Decoder {
     pub(in crate::recorder) fn new(recording: &Recording) -> Self {
-        let admission = &recording.admission;
+        let Recording { admission, rules, timer, .. } = recording;
+
+        // A chart compares the times of spans from different polls. After a recalibration between those, a
+        // job could start before the request that it follows from.
+        let scale = if rules.is_for_chart { timer.first_scale } else { timer.scale() };
+
         Decoder {
             mixer: recording.mixer(),
-            now_ticks: admission.stopped_at().unwrap_or_else(|| recording.timer.clock.now()),
-            scale: recording.timer.scale(),
+            now_ticks: admission.stopped_at().unwrap_or_else(|| timer.clock.now()),
+            scale,
             drops_seen: Arc::clone(&recording.drops_seen),
-            admission: recording.rules.is_for_chart.then(|| Arc::clone(admission)),
+            admission: rules.is_for_chart.then(|| Arc::clone(admission)),
             names: NameInterner::default(),
         }
     }

@@ -12,3 +12,6 @@ pub(crate) mod saved_spans;
 pub(crate) mod sinks;
 pub(crate) mod span_sink;
 pub(crate) mod thread;
+
+#[cfg(test)]
+mod tests;

@@ -23,6 +23,8 @@ pub struct SavedSpans {
     traces: std::vec::IntoIter<Weak<KeptTrace>>,
     /// `None` after the last part.
     open: Option<Vec<KeptTrace>>,
+    /// The offset from the chart's clock to the wall clock, in nanoseconds. One for all spans keeps their order.
+    drift_ns: i64,
 }
 
 #[doc(hidden)]
@@ -52,6 +54,7 @@ impl FlightRecorder {
             resource: collector.resource.clone(),
             traces: Vec::from_iter(collector.store.traces().iter().map(Arc::downgrade)).into_iter(),
             open: Some(open),
+            drift_ns: recording.timer.drift_ns(),
         }
     }
 }
@@ -71,7 +74,10 @@ impl Iterator for SavedSpans {
         if is_last {
             spans.extend(self.open.take()?.into_iter().flat_map(|trace| trace.spans));
         }
-        spans.iter_mut().for_each(|span| self.settle_cancellation(span));
+        for span in &mut spans {
+            self.settle_cancellation(span);
+            self.shift_to_wall_clock(span);
+        }
 
         let part = TraceSet { resources: vec![self.resource.clone()], spans };
         Some(if is_last { self.recorder.0.recording.counters.with_losses(part) } else { part })
@@ -79,6 +85,14 @@ impl Iterator for SavedSpans {
 }
 
 impl SavedSpans {
+    fn shift_to_wall_clock(&self, span: &mut Span) {
+        span.start_ns = span.start_ns.saturating_add_signed(self.drift_ns);
+        span.end_ns = span.end_ns.saturating_add_signed(self.drift_ns);
+        for event in &mut span.events {
+            event.time_ns = event.time_ns.saturating_add_signed(self.drift_ns);
+        }
+    }
+
     /// Marks a span as cancelled if later calls have proven that, and removes the doubt otherwise.
     fn settle_cancellation(&self, span: &mut Span) {
         let is_doubt = |attribute: &mut Attribute| &*attribute.key == UNPROVEN_CANCELLATION;
