@@ -92,8 +92,9 @@ impl TestChart {
 
         // PNG and PDF have no text to read the calls from.
         if !matches!(Kind::of(path), Ok(Kind::Text(_))) {
-            let is_released = old == render(tree::released(recording.spans), path)?;
-            return if is_released {
+            let is_same = stored::is_same_picture(&old, &new)
+                || stored::is_same_picture(&old, &render(tree::released(recording.spans), path)?);
+            return if is_same {
                 Ok(())
             } else {
                 Err(format!("the picture has changed; {advice}"))

@@ -5,11 +5,13 @@
 //! what this version would draw.
 
 mod compare;
+mod picture;
 mod read;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use compare::changes;
+pub(crate) use picture::is_same_picture;
 
 /// The index of a node.
 type NodeId = usize;

@@ -93,15 +93,8 @@ async fn a_file_with_another_layout_still_matches() {
     chart.assert_matches("tests/charts/released/checkout.dot");
 }
 
-/// Version 0.1.4 wrote that file. It has one node for all routes, no mark on the open call, and "1 cancelled".
-#[tokio::test]
-async fn a_file_of_an_earlier_release_still_matches() {
-    // That variable would replace it.
-    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
-        return;
-    }
-
-    let chart = TestChart::start();
+/// Serves two routes, of which one cancels a task, and leaves a call open.
+async fn serve_routes() {
     for (route, is_stuck) in [("/cart", false), ("/pay", true)] {
         let request = async {
             let mail = async move {
@@ -119,5 +112,40 @@ async fn a_file_of_an_earlier_release_still_matches() {
 
     tokio::spawn(std::future::pending::<()>().instrument(info_span!("watch")));
     yield_now().await;
+}
+
+/// Version 0.1.4 wrote that file. It has one node for all routes, no mark on the open call, and "1 cancelled".
+#[tokio::test]
+async fn a_file_of_an_earlier_release_still_matches() {
+    // That variable would replace it.
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    let chart = TestChart::start();
+    serve_routes().await;
     chart.assert_matches("tests/charts/released/routes.svg");
+}
+
+/// Version 0.1.4 wrote that file too. The order of the fonts in a new PDF is random, so one match proves little.
+#[cfg(feature = "pdf")]
+#[tokio::test]
+async fn a_pdf_matches_in_every_run_until_the_calls_change() {
+    const RELEASED: &str = "tests/charts/released/routes.pdf";
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    for _ in 0..8 {
+        let chart = TestChart::start();
+        serve_routes().await;
+        chart.assert_matches(RELEASED);
+    }
+
+    let chart = TestChart::start();
+    serve_routes().await;
+    serve_routes().await;
+    let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(RELEASED))).unwrap_err();
+    let message = panic.downcast_ref::<String>().unwrap();
+    assert!(message.contains("the picture has changed"), "{message}");
 }
