@@ -17,10 +17,10 @@ use crate::engine::StoreEngine;
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::pd::Pd;
-use crate::raft_kv::record::{Cancellation, attempt_span, record_error};
+use crate::raft_kv::record::{Cancellation, attempt_span, record_error, write_span};
 use crate::raft_kv::{Answer, Attempt, FailedAttempt, RaftKv, SnapContext};
 use crate::region::{PeerMeta, Region};
-use crate::request::{Mutation, RequestHeader};
+use crate::request::{Body, Mutation, RequestHeader};
 use crate::trace::context::Tracer;
 
 /// The [`RaftKv`] of each running store, shared with clients.
@@ -92,26 +92,41 @@ impl Client {
     /// Those of [`Client::get`].
     pub async fn read(&self, key: &[u8], from: ReadFrom) -> Result<Answer<Option<Vec<u8>>>, Error> {
         let started = Instant::now();
-        let FailedAttempt { error, span } = match self.attempt(key, from, Attempt::First).await {
+        let failed = match self.attempt(key, from, Attempt::First).await {
             Ok(answer) => return Ok(answer),
             Err(failed) => failed,
         };
 
-        // The span of the first attempt stays open, so that it has the latency of the caller.
+        if !may_retry(from, &failed.error) {
+            return Err(failed.into_outcome());
+        }
+        self.retry_until_deadline(key, started, failed, Box::pin(self.retry(key, from))).await
+    }
+
+    /// Runs the `retries` of a request that began at `started`, and records their outcome.
+    ///
+    /// The span of the first attempt stays open, so that it has the latency of the caller.
+    async fn retry_until_deadline<T>(
+        &self,
+        key: &[u8],
+        started: Instant,
+        first: FailedAttempt,
+        retries: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Error> {
         let remaining = self.deadline.saturating_sub(started.elapsed());
-        let result = if may_retry(from, &error) && !remaining.is_zero() {
-            let cancellation = Cancellation::watch(&span);
-            let retries =
-                Box::pin(self.retry(key, from).instrument(retry_span(&self.tracer, &span, &error)));
-            let result = tokio::time::timeout(remaining, retries).await;
-            cancellation.disarm();
-            result.unwrap_or_else(|_| Err(self.deadline_exceeded(key)))
-        } else {
-            Err(error)
-        };
+        if remaining.is_zero() {
+            return Err(first.into_outcome());
+        }
+
+        let FailedAttempt { error, span } = first;
+        let cancellation = Cancellation::watch(&span);
+        let retries = retries.instrument(retry_span(&self.tracer, &span, &error));
+        let result = tokio::time::timeout(remaining, retries).await;
+        cancellation.disarm();
 
         // Entered again because a span ends at its last exit.
         let _entered = span.enter();
+        let result = result.unwrap_or_else(|_| Err(self.deadline_exceeded(key)));
         result.inspect_err(|error| record_error(&span, error))
     }
 
@@ -154,20 +169,17 @@ impl Client {
         from: ReadFrom,
         attempt: Attempt,
     ) -> Result<Answer<Option<Vec<u8>>>, FailedAttempt> {
-        let (kv, ctx) =
-            self.context(key, from).map_err(|error| self.fail_unsent(key, from, attempt, error))?;
-        let target = ctx.header.peer_id;
-        let answer = kv.attempt_snapshot(ctx, attempt).await;
+        let (kv, ctx) = self.context(key, from).map_err(|error| {
+            let first_span = |store, region| unsent_read_span(store, region, from);
+            self.fail_unsent(key, from, attempt, error, first_span)
+        })?;
 
-        let Answer { value: snapshot, term, mode, waits, reject } =
-            answer.inspect_err(|failed| self.learn(target, &failed.error))?;
-        match snapshot.get(key) {
-            Ok(value) => Ok(Answer { value, term, mode, waits, reject }),
-            Err(error) => Err(FailedAttempt { error, span: tracing::Span::none() }),
-        }
+        let target = ctx.header.peer_id;
+        let answer = kv.attempt_get(ctx, key, attempt).await;
+        answer.inspect_err(|failed| self.learn(target, &failed.error))
     }
 
-    /// Records an attempt that reached no store.
+    /// Records an attempt that reached no store. `first_span` starts the span of its request.
     #[cold]
     fn fail_unsent(
         &self,
@@ -175,6 +187,7 @@ impl Client {
         from: ReadFrom,
         attempt: Attempt,
         error: Error,
+        first_span: impl FnOnce(Option<StoreId>, Option<RegionId>) -> tracing::Span,
     ) -> FailedAttempt {
         let route = self.pd.region_for(key);
         let region = route.as_ref().map(|(region, _)| region.region_id());
@@ -191,7 +204,7 @@ impl Client {
         let _scope = self.tracer.scope();
         let span = match attempt {
             Attempt::Retry => attempt_span(store, region),
-            Attempt::Only | Attempt::First => unsent_read_span(store, region, from),
+            Attempt::Only | Attempt::First => first_span(store, region),
         };
         if attempt != Attempt::First {
             record_error(&span, &error);
@@ -215,33 +228,46 @@ impl Client {
     /// # Errors
     /// The last [`Error`]. If [`Error::is_undetermined`], the write may have taken effect.
     pub async fn write(&self, key: &[u8], value: Option<Vec<u8>>) -> Result<(), Error> {
-        let mutation = Mutation { key: key.to_vec(), value };
-        let attempts = async {
-            loop {
-                let error = match self.context(key, ReadFrom::Leader) {
-                    Ok((kv, ctx)) => {
-                        let target = ctx.header.peer_id;
-                        let Err(error) = kv.write(ctx, vec![mutation.clone()]).await else {
-                            return Ok(());
-                        };
-                        // Any other error means that the write was not applied.
-                        if error.is_undetermined() {
-                            return Err(error);
-                        }
-                        self.learn(target, &error);
-                        error
-                    }
-                    Err(error) => error,
-                };
-                if !error.is_retryable() {
-                    return Err(error);
-                }
-                Client::back_off().await;
-            }
+        let (mutation, started) = (Mutation { key: key.to_vec(), value }, Instant::now());
+        let Err(FailedWrite { failed, may_retry }) =
+            self.write_once(&mutation, Attempt::First).await
+        else {
+            return Ok(());
         };
-        tokio::time::timeout(self.deadline, attempts)
-            .await
-            .unwrap_or_else(|_| Err(self.deadline_exceeded(key)))
+
+        if !may_retry {
+            return Err(failed.into_outcome());
+        }
+        self.retry_until_deadline(key, started, failed, Box::pin(self.retry_write(&mutation))).await
+    }
+
+    /// Repeats a write until it succeeds, or fails for good.
+    async fn retry_write(&self, mutation: &Mutation) -> Result<(), Error> {
+        loop {
+            Client::back_off().await;
+            match self.write_once(mutation, Attempt::Retry).await {
+                Err(write) if write.may_retry => {}
+                result => return result.map_err(|write| write.failed.error),
+            }
+        }
+    }
+
+    async fn write_once(&self, mutation: &Mutation, attempt: Attempt) -> Result<(), FailedWrite> {
+        let (key, from) = (&mutation.key, ReadFrom::Leader);
+        let (kv, ctx) = self.context(key, from).map_err(|error| {
+            let first_span = |store, region| write_span(store, region, Some(1));
+            let failed = self.fail_unsent(key, from, attempt, error, first_span);
+            FailedWrite { may_retry: failed.error.is_retryable(), failed }
+        })?;
+
+        let target = ctx.header.peer_id;
+        let body = Body::Write(vec![mutation.clone()]);
+        let Err(failed) = kv.attempt_write(ctx, body, attempt).await else { return Ok(()) };
+
+        // Any error but an undetermined one means that the write was not applied.
+        self.learn(target, &failed.error);
+        let may_retry = failed.error.is_retryable() && !failed.error.is_undetermined();
+        Err(FailedWrite { failed, may_retry })
     }
 
     /// Starts a leader transfer to the peer on store `to`. Success does not mean that it has
@@ -304,6 +330,13 @@ impl Client {
         let waited_ms = u64::try_from(self.deadline.as_millis()).unwrap_or(u64::MAX);
         Error::DeadlineExceeded { region, waited_ms }
     }
+}
+
+/// A failed attempt of a write.
+struct FailedWrite {
+    failed: FailedAttempt,
+    /// Whether it certainly had no effect, and another attempt may succeed.
+    may_retry: bool,
 }
 
 /// Whether another attempt of a read may succeed.

@@ -1,7 +1,7 @@
-//! The spans that only a client can record: a read that reached no store, and the retries of a read.
+//! The spans that only a client can record: a request that reached no store, and its retries.
 //!
 //! ```text
-//! async_snapshot          the whole request, with the stages of its first attempt
+//! async_snapshot          the whole request, with the stages of its first attempt; or `async_write`
 //!   raft.retry            from the first failure on; `error.type` is that failure
 //!     raft.attempt        each further attempt, with its stages
 //! ```

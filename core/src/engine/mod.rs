@@ -42,8 +42,17 @@ pub use error::EngineError;
 pub use memory::folders::MemoryFolders as BlockCache;
 pub use memory::{MemoryEngine, MemorySnapshot};
 #[cfg(feature = "rocksdb")]
+pub(crate) use rocks::write_times;
+#[cfg(feature = "rocksdb")]
 pub use rocks::{BlockCache, RocksEngine, RocksOptions, RocksSnapshot};
+pub(crate) use usage::WriteTimes;
 pub use usage::{Care, EngineUsage};
+
+/// Returns the cumulative times of this thread's writes, which an engine in memory does not measure.
+#[cfg(not(feature = "rocksdb"))]
+pub(crate) fn write_times() -> WriteTimes {
+    WriteTimes::default()
+}
 
 /// The engine that stores use in this build: RocksDB.
 #[cfg(feature = "rocksdb")]

@@ -1,7 +1,7 @@
-//! Engine statistics of a read: block cache misses and skipped tombstones.
+//! Engine statistics: the block cache misses and skipped tombstones of a read, and the times of writes.
 //!
-//! They explain a slow engine read. Block reads point to a slow disk or a small cache, and
-//! tombstones to a pending compaction.
+//! They explain a slow engine call. Block reads point to a slow disk or a small cache, tombstones to a
+//! pending compaction, and a write delay to flushes or compactions that are behind.
 
 use std::time::Duration;
 
@@ -30,6 +30,36 @@ impl EngineUsage {
             block_read: self.block_read.map(|now| now.saturating_sub(then)),
             tombstones: self.tombstones.saturating_sub(earlier.tombstones),
             keys: self.keys,
+        }
+    }
+}
+
+/// The time of engine writes, and its parts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct WriteTimes {
+    /// The time in the calls, also that behind the write of another thread.
+    pub(crate) total: Duration,
+    /// The time to append to the write-ahead log, with its fsync.
+    pub(crate) wal: Duration,
+    /// The time for which a write stall held the writes back.
+    pub(crate) delay: Duration,
+}
+
+impl WriteTimes {
+    pub(crate) fn plus(self, other: WriteTimes) -> WriteTimes {
+        WriteTimes {
+            total: self.total + other.total,
+            wal: self.wal + other.wal,
+            delay: self.delay + other.delay,
+        }
+    }
+
+    /// The difference between two readings of the same cumulative counters.
+    pub(crate) fn since(self, earlier: WriteTimes) -> WriteTimes {
+        WriteTimes {
+            total: self.total.saturating_sub(earlier.total),
+            wal: self.wal.saturating_sub(earlier.wal),
+            delay: self.delay.saturating_sub(earlier.delay),
         }
     }
 }

@@ -29,6 +29,7 @@ use crate::rules::{Rule, Rules};
 use crate::trace::context::Tracer;
 use crate::trace::spans::{case, enter_function};
 use crate::trace::thread_log::{ThreadLog, Work};
+use crate::trace::thread_meter::ThreadMeter;
 use crate::trace::watchdog::Watchdog;
 
 /// A request to start a peer whose state is already in the engine.
@@ -101,6 +102,8 @@ pub(crate) struct PollContext<E: Engine> {
     /// Recent slow activity of this store's Raft threads.
     pub(crate) log: ThreadLog,
     pub(crate) watchdog: Watchdog,
+    /// The meter of the thread that has this context.
+    pub(crate) meter: ThreadMeter,
     /// A restarted store grants no vote before this time: a lease may rely on it (rule L15).
     pub(crate) votes_from: Instant,
     /// Enabled safety rules: all of them, except in a simulation.
@@ -116,18 +119,28 @@ impl<E: Engine> PollContext<E> {
         self.clock.0.monotonic_raw_now()
     }
 
-    /// Notes that this Raft thread begins some work, and returns the time.
-    pub(crate) fn begin_work(&self, work: Work) -> Instant {
+    /// Notes that this Raft thread runs. Its messages wait since `waiting_since`.
+    pub(crate) fn note_running(&mut self, waiting_since: Option<Instant>) {
         let now = self.monotonic_raw_now();
-        self.watchdog.begin(work.into(), now);
+        self.watchdog.on_running(waiting_since, self.meter.lap(now), now);
+    }
+
+    /// Notes that this Raft thread begins some work, and returns the time.
+    pub(crate) fn begin_work(&mut self, work: Work) -> Instant {
+        let now = self.monotonic_raw_now();
+        self.watchdog.begin(work.into(), self.meter.lap(now), now);
         now
     }
 
     /// Notes the end of the work that began at `since`.
-    pub(crate) fn end_work(&self, work: Work, since: Instant) {
+    pub(crate) fn end_work(&mut self, work: Work, since: Instant) {
         let now = self.monotonic_raw_now();
-        self.log.note(work, since, now);
-        self.watchdog.end(work.into(), since, now);
+        let lap = self.meter.lap(now);
+
+        // A wait for a CPU is no work, however short. When in the interval it came is not known.
+        let run_queue = lap.and_then(|lap| lap.run_queue).unwrap_or_default();
+        self.log.note(work, since + run_queue, now);
+        self.watchdog.end(work.into(), since, lap, now);
     }
 
     /// The seed for a new peer's election timeouts.

@@ -16,7 +16,7 @@ use crate::local_reader::snapshot_cache::ThreadReadId;
 use crate::local_reader::{LocalRead, LocalRejection};
 use crate::raft_kv::record::{
     Cancellation, attempt_span, record_engine, record_error, record_outcome, record_reject,
-    record_write,
+    record_write, write_span,
 };
 use crate::request::admin::AdminCommand;
 use crate::request::callback::{
@@ -25,7 +25,7 @@ use crate::request::callback::{
 use crate::request::region_snapshot::{KeyValue, RegionSnapshot, ScanRange};
 use crate::request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
 use crate::trace::context::Tracer;
-use crate::trace::spans::{data, enter_function, lean_stage_span, stage_span};
+use crate::trace::spans::{data, enter_function, lean_stage_span};
 
 /// Target region, peer and options of a request.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -53,7 +53,7 @@ pub struct Answer<T> {
     pub reject: Option<RejectReason>,
 }
 
-/// The place of a read among the attempts of its caller.
+/// The place of a request among the attempts of its caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Attempt {
     /// The caller does not retry.
@@ -68,6 +68,16 @@ pub(crate) enum Attempt {
 pub(crate) struct FailedAttempt {
     pub(crate) error: Error,
     pub(crate) span: tracing::Span,
+}
+
+impl FailedAttempt {
+    /// Records the error of a first attempt that is not retried, and returns it.
+    pub(crate) fn into_outcome(self) -> Error {
+        // Entered again because a span ends at its last exit.
+        let _entered = self.span.enter();
+        record_error(&self.span, &self.error);
+        self.error
+    }
 }
 
 /// A read that has been submitted and may still be pending.
@@ -145,22 +155,51 @@ impl<E: Engine> RaftKv<E> {
         })
     }
 
-    /// Like [`RaftKv::async_snapshot`], as one attempt of a caller that may retry.
-    pub(crate) async fn attempt_snapshot(
+    /// Takes a snapshot and reads `key` from it, as one attempt of a caller that may retry.
+    ///
+    /// The get runs on the caller's thread, so a slow one blocks no region. It is inside the read's span.
+    pub(crate) async fn attempt_get(
         &self,
         ctx: SnapContext,
+        key: &[u8],
         attempt: Attempt,
-    ) -> Result<Answer<RegionSnapshot<E::Snapshot>>, FailedAttempt> {
+    ) -> Result<Answer<Option<Vec<u8>>>, FailedAttempt> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Snap, attempt, &mut slot);
+        let read = self.submit_with_key(&ctx, ReadCommand::Snap, Some(key), attempt, &mut slot);
         if let ResponseSlot::Pending(receiver) = &mut slot {
-            slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
+            let mut response = self.receive(&ctx, &read, receiver).await;
+
+            // Entered again because a span ends at its last exit.
+            let _entered = read.span.enter();
+            self.get_from_snapshot(&read.span, &mut response, key);
+            record_outcome(&self.tracer, &read.span, &response, "caller", attempt);
+            slot = ResponseSlot::Ready(response);
         }
+
         let answer = into_answer(slot, read.reject, &ctx, |value| match value {
-            ReadValue::Snapshot(snapshot) => Some(snapshot),
+            ReadValue::Value(value) => Some(value),
             _ => None,
         });
         answer.map_err(|error| FailedAttempt { error, span: read.span })
+    }
+
+    /// Replaces the snapshot in a response by its value of `key`.
+    #[inline]
+    fn get_from_snapshot(
+        &self,
+        span: &tracing::Span,
+        response: &mut ReadResponse<E::Snapshot>,
+        key: &[u8],
+    ) {
+        let Ok(ReadValue::Snapshot(snapshot)) = &response.result else { return };
+        if span.is_disabled() {
+            response.result = snapshot.get(key).map(ReadValue::Value);
+            return;
+        }
+
+        let (found, took, usage) = snapshot.get_measured(key, self.router.clock().as_ref());
+        (response.waits.engine, response.waits.usage) = (took, usage);
+        response.result = found.map(ReadValue::Value);
     }
 
     /// Reads one key, with the guarantees of [`RaftKv::async_snapshot`].
@@ -232,12 +271,25 @@ impl<E: Engine> RaftKv<E> {
     }
 
     /// First half of a read: submits it and leaves the response, or its channel, in `slot`.
-    // Inlined, so that the branches on `attempt` fold away.
     #[inline(always)]
     pub(crate) fn submit(
         &self,
         ctx: &SnapContext,
         read: ReadCommand,
+        attempt: Attempt,
+        slot: &mut ResponseSlot<E::Snapshot>,
+    ) -> SubmittedRead {
+        self.submit_with_key(ctx, read, None, attempt, slot)
+    }
+
+    /// Like [`RaftKv::submit`]. If a snapshot is ready at once, it also reads `key` from that.
+    // Inlined, so that the branches on `key` and `attempt` fold away.
+    #[inline(always)]
+    fn submit_with_key(
+        &self,
+        ctx: &SnapContext,
+        read: ReadCommand,
+        key: Option<&[u8]>,
         attempt: Attempt,
         slot: &mut ResponseSlot<E::Snapshot>,
     ) -> SubmittedRead {
@@ -266,15 +318,30 @@ impl<E: Engine> RaftKv<E> {
             poll_response(slot);
         }
         if let ResponseSlot::Ready(response) = slot {
-            let reader = if rejection.is_none() { "caller" } else { "raft" };
+            if let Some(key) = key {
+                self.get_from_snapshot(&span, response, key);
+            }
+            let reader = if rejection.is_none() || key.is_some() { "caller" } else { "raft" };
             record_outcome(&self.tracer, &span, response, reader, attempt);
         }
         drop(entered);
         SubmittedRead { span, reject: rejection.map(|rejection| rejection.reason), attempt }
     }
 
-    /// Waits for the response to a redirected read. A local read does not create this future.
+    /// Waits for the response to a redirected read, and records it. A local read does not create this future.
     async fn wait(
+        &self,
+        ctx: &SnapContext,
+        read: &SubmittedRead,
+        receiver: &mut oneshot::Receiver<ReadResponse<E::Snapshot>>,
+    ) -> ReadResponse<E::Snapshot> {
+        let response = self.receive(ctx, read, receiver).await;
+        Self::record_response(&self.tracer, &read.span, &response, read.attempt);
+        response
+    }
+
+    /// Waits for the response to a redirected read, until its deadline.
+    async fn receive(
         &self,
         ctx: &SnapContext,
         read: &SubmittedRead,
@@ -288,8 +355,6 @@ impl<E: Engine> RaftKv<E> {
             Ok(Ok(response)) => response,
         };
         cancellation.disarm();
-
-        Self::record_response(&self.tracer, &read.span, &response, read.attempt);
         response
     }
 
@@ -422,40 +487,49 @@ impl<E: Engine> RaftKv<E> {
     }
 
     async fn async_write(&self, ctx: SnapContext, body: Body) -> Result<u64, Error> {
+        self.attempt_write(ctx, body, Attempt::Only).await.map_err(|failed| failed.error)
+    }
+
+    /// Submits a write or admin command and waits for it, as one attempt of a caller that may retry.
+    pub(crate) async fn attempt_write(
+        &self,
+        ctx: SnapContext,
+        body: Body,
+        attempt: Attempt,
+    ) -> Result<u64, FailedAttempt> {
         let (region, deadline) = (ctx.header.region_id, self.deadline(&ctx));
-        let (span, receiver) =
-            self.submit_write(RaftCmdRequest { header: ctx.header, body }, deadline);
+        let request = RaftCmdRequest { header: ctx.header, body };
+        let (span, receiver) = self.submit_write(request, deadline, attempt);
+
+        let cancellation = Cancellation::watch(&span);
         let failed = |error| WriteResponse { result: Err(error), trace: None };
         let response = match tokio::time::timeout(deadline, receiver).await {
             Err(_) => failed(deadline_exceeded(region, deadline)),
             Ok(Err(_)) => failed(Error::Stopped(region)),
             Ok(Ok(response)) => response,
         };
-        record_write(&self.tracer, &span, &response);
-        response.result
+        cancellation.disarm();
+
+        record_write(&self.tracer, &span, &response, attempt);
+        response.result.map_err(|error| FailedAttempt { error, span })
     }
 
-    /// First half of a write or admin command: submits it, and returns its `async_write` span and
-    /// the channel of its response. Only a write has `write.keys`.
+    /// First half of a write or admin command: submits it, and returns its span and the channel of its
+    /// response.
     pub(crate) fn submit_write(
         &self,
         request: RaftCmdRequest,
         deadline: Duration,
+        attempt: Attempt,
     ) -> (tracing::Span, oneshot::Receiver<WriteResponse>) {
         let _scope = self.tracer.scope();
-        let keys = match &request.body {
-            Body::Write(mutations) => Some(mutations.len() as i64),
-            _ => None,
+        let (store, region) = (Some(self.router.store_id()), Some(request.header.region_id));
+        let span = match &request.body {
+            _ if attempt == Attempt::Retry => attempt_span(store, region),
+            Body::Write(mutations) => write_span(store, region, Some(mutations.len())),
+            _ => write_span(store, region, None),
         };
-        let span = stage_span!(
-            "async_write", "RaftKV", "RaftKv::async_write",
-            raft.store_id = self.router.store_id().0 as i64,
-            raft.region_id = request.header.region_id.0 as i64,
-            write.keys = keys,
-            otel.status_code = tracing::field::Empty,
-            error.type = tracing::field::Empty,
-            error = tracing::field::Empty,
-        );
+
         let (callback, receiver) = Callback::write(request.header.region_id);
         span.in_scope(|| self.router.send(request, callback, Some(self.now() + deadline)));
         (span, receiver)

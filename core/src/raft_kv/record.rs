@@ -10,7 +10,7 @@ use crate::local_reader::LocalRejection;
 use crate::raft_kv::Attempt;
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, ReadWaits, WriteResponse};
 use crate::trace::context::{HandOver, Tracer};
-use crate::trace::spans::record_fields;
+use crate::trace::spans::{record_fields, stage_span};
 
 /// Records why the local reader rejected a read, and the time lost on an unused snapshot.
 #[cold]
@@ -44,6 +44,11 @@ pub(crate) fn record_outcome<S>(
             span.record("read.mode", mode.unwrap_or(ReadMode::ReadIndex).as_str());
             span.record("wait.mailbox_ns", waits.mailbox.as_nanos() as i64);
             span.record("wait.snapshot_ns", waits.snapshot.as_nanos() as i64);
+            span.record("wait.engine_ns", waits.engine.as_nanos() as i64);
+            span.record("engine.thread", reader);
+            if waits.usage.block_reads > 0 {
+                span.record("engine.block_reads", waits.usage.block_reads as i64);
+            }
         }
         // A local read never reached a Raft thread: it has no Raft wait times and no link.
         (Ok(value), Some(mode @ (ReadMode::LeaseLocal | ReadMode::LeaseShared))) => {
@@ -104,12 +109,36 @@ pub(crate) fn record_engine(span: &tracing::Span, waits: &ReadWaits, reader: &st
     );
 }
 
+/// Starts the span of a write of so many `keys`, or of an admin command, which has none.
+pub(crate) fn write_span(
+    store: Option<StoreId>,
+    region: Option<RegionId>,
+    keys: Option<usize>,
+) -> tracing::Span {
+    stage_span!(
+        "async_write", "RaftKV", "RaftKv::async_write",
+        raft.store_id = store.map(|store| store.0 as i64),
+        raft.region_id = region.map(|region| region.0 as i64),
+        write.keys = keys.map(|keys| keys as i64),
+        otel.status_code = Empty,
+        error.type = Empty,
+        error = Empty,
+    )
+}
+
 /// Records the response to a write or admin command.
-pub(crate) fn record_write(tracer: &Tracer, span: &tracing::Span, response: &WriteResponse) {
+pub(crate) fn record_write(
+    tracer: &Tracer,
+    span: &tracing::Span,
+    response: &WriteResponse,
+    attempt: Attempt,
+) {
     tracer.link(span, response.trace, HandOver::Callback);
     // Entered again because a span ends at its last exit.
     let _entered = span.enter();
-    if let Err(error) = &response.result {
+    if let Err(error) = &response.result
+        && attempt != Attempt::First
+    {
         record_error(span, error);
     }
 }
@@ -120,7 +149,7 @@ pub(crate) fn record_error(span: &tracing::Span, error: &Error) {
     tracing::record_all!(span, otel.status_code = "ERROR", error.type = error.code(), error = %error);
 }
 
-/// Starts the span of a retry. It is like `async_snapshot`, but is no request of its own.
+/// Starts the span of a retry. It is like `async_snapshot` or `async_write`, but is no request of its own.
 #[cold]
 pub(crate) fn attempt_span(store: Option<StoreId>, region: Option<RegionId>) -> tracing::Span {
     tracing::info_span!(
@@ -132,13 +161,16 @@ pub(crate) fn attempt_span(store: Option<StoreId>, region: Option<RegionId>) -> 
         wait.reader_snapshot_ns = Empty,
         wait.mailbox_ns = Empty,
         wait.snapshot_ns = Empty,
+        wait.engine_ns = Empty,
+        engine.thread = Empty,
+        engine.block_reads = Empty,
         otel.status_code = Empty,
         error.type = Empty,
         error = Empty,
     )
 }
 
-/// Marks a read as cancelled if its future is dropped. Its span would otherwise end where its wait began.
+/// Marks a request as cancelled if its future is dropped. Its span would otherwise end where its wait began.
 pub(crate) struct Cancellation<'a>(Option<&'a tracing::Span>);
 
 impl<'a> Cancellation<'a> {
@@ -146,7 +178,7 @@ impl<'a> Cancellation<'a> {
         Cancellation(Some(span))
     }
 
-    /// Notes that the read has its response.
+    /// Notes that the request has its response.
     pub(crate) fn disarm(mut self) {
         self.0 = None;
     }

@@ -102,6 +102,17 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
         Ok(found)
     }
 
+    /// Like [`RegionSnapshot::get`], also returning the duration and engine statistics.
+    pub(crate) fn get_measured(
+        &self,
+        key: &[u8],
+        clock: &dyn Clock,
+    ) -> (Result<Option<Vec<u8>>, Error>, Duration, EngineUsage) {
+        let before = clock.monotonic_raw_now();
+        let (found, usage) = self.snapshot.measure(Care::Counts, |_| self.get(key));
+        (found, clock.monotonic_raw_now().saturating_since(before), usage)
+    }
+
     /// Like [`RegionSnapshot::scan`], also returning the duration and engine statistics.
     pub(crate) fn scan_measured(
         &self,

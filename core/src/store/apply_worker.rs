@@ -14,6 +14,7 @@ use crate::router::Router;
 use crate::router::mailbox::Scheduled;
 use crate::router::message::PeerMsg;
 use crate::store::poller::broken;
+use crate::trace::thread_meter::ThreadMeter;
 use crate::trace::watchdog::Watchdog;
 
 /// Pauses and resumes a store's apply threads, to inject apply lag.
@@ -89,6 +90,7 @@ impl<E: Engine> ApplyWorker<E> {
         if let Err(error) = ended.unwrap_or_else(|panic| Err(broken("apply", panic.as_ref()))) {
             // A store that cannot apply must stop serving its stale data.
             tracing::error!(%error, "apply failed, stopping the store");
+            self.watchdog.stop(Some(&error));
             let _ = self.failure.set(error);
             self.router.close();
             let _ = self.wake.send(Scheduled::Stop);
@@ -96,13 +98,14 @@ impl<E: Engine> ApplyWorker<E> {
     }
 
     fn apply_until_stopped(&mut self) -> Result<(), Error> {
+        let mut meter = ThreadMeter::of_this_thread();
         while let Some(task) = self.tasks.blocking_recv() {
             self.gate.pass();
             let region = task.region_id;
             let started_at = self.clock.0.monotonic_raw_now();
             let result = apply(&self.engine, task)?;
             let finished_at = self.clock.0.monotonic_raw_now();
-            self.watchdog.on_applied(finished_at);
+            self.watchdog.on_applied(meter.lap(finished_at), finished_at);
 
             // The result is dropped only if the store is stopping or the peer is destroyed.
             if let Some(mut result) = result {

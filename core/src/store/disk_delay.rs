@@ -16,11 +16,12 @@ impl DiskDelay {
         self.0.store(u64::try_from(delay.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// Blocks the calling thread for the delay, as an fsync would.
-    pub(crate) fn wait(&self) {
-        match self.0.load(Ordering::Relaxed) {
-            0 => {}
-            ns => std::thread::sleep(Duration::from_nanos(ns)),
+    /// Blocks the calling thread for the delay, as an fsync would. Returns the delay.
+    pub(crate) fn wait(&self) -> Duration {
+        let delay = Duration::from_nanos(self.0.load(Ordering::Relaxed));
+        if !delay.is_zero() {
+            std::thread::sleep(delay);
         }
+        delay
     }
 }

@@ -1,4 +1,4 @@
-//! The tokio driver of one store: pollers for the Raft groups, apply workers and a ticker.
+//! The tokio driver of one store: pollers for the Raft groups, apply workers, a ticker and a monitor.
 //!
 //! ```text
 //! RaftKv --> Router --> Mailbox --> poller: PeerFsmDelegate --> effects
@@ -12,6 +12,7 @@
 mod apply_worker;
 mod disk_delay;
 pub(crate) mod ident;
+mod monitor;
 pub(crate) mod open;
 mod poller;
 mod start;
@@ -127,7 +128,9 @@ pub struct Store {
     failure: Arc<OnceLock<Error>>,
     refused: Arc<RefusedMessages>,
     watchdog: Watchdog,
+    tracer: Tracer,
     ticker: JoinHandle<()>,
+    monitor: JoinHandle<()>,
     threads: Vec<Ended>,
     /// Resolves when the last handle to the engine is dropped.
     closed: oneshot::Receiver<()>,
@@ -178,13 +181,16 @@ impl Store {
     /// A snapshot or [`RaftKv`] that is still held keeps the engine open. This waits up to half a
     /// second for those of in-flight reads.
     pub async fn stop(mut self) {
+        {
+            let _scope = self.tracer.scope();
+            self.watchdog.stop(None);
+        }
         self.signal_stop();
         for thread in std::mem::take(&mut self.threads) {
             if thread.await.is_err() {
                 tracing::error!(store = self.store_id.0, "a thread of the store has panicked");
             }
         }
-        self.watchdog.stop();
         let closed = std::mem::replace(&mut self.closed, oneshot::channel().1);
         drop(self);
         // The sender is only ever dropped, so the error is the signal.
@@ -193,6 +199,7 @@ impl Store {
 
     fn signal_stop(&self) {
         self.ticker.abort();
+        self.monitor.abort();
         self.network.unregister(self.store_id);
         self.gate.disable();
         self.router.close();

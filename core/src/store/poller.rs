@@ -23,6 +23,7 @@ use crate::router::{NO_REGION, Router};
 use crate::store::Fsms;
 use crate::store::disk_delay::DiskDelay;
 use crate::trace::thread_log::Work;
+use crate::trace::thread_meter::ThreadMeter;
 use crate::transport::Transport;
 
 /// One poller thread.
@@ -50,9 +51,11 @@ struct PolledRegion<'a, E: Engine> {
 impl<E: Engine> Poller<E> {
     /// Polls until the store stops, then fails the pending requests of all regions.
     pub(crate) fn run(mut self) {
+        self.ctx.meter = ThreadMeter::of_this_thread();
         let ended = catch_unwind(AssertUnwindSafe(|| self.poll_until_stopped()));
         if let Err(error) = ended.unwrap_or_else(|panic| Err(broken("raft", panic.as_ref()))) {
             tracing::error!(%error, store = self.ctx.store_id.0, "the store stops");
+            self.ctx.watchdog.stop(Some(&error));
             let _ = self.failure.set(error);
             self.router.close();
             let _ = self.wake.send(Scheduled::Stop);
@@ -86,6 +89,9 @@ impl<E: Engine> Poller<E> {
                 drop(fsm);
                 mailbox.release(unfinished);
             }
+
+            let now = self.ctx.monotonic_raw_now();
+            self.ctx.watchdog.end_round(self.ctx.meter.lap(now), now);
         }
         Ok(())
     }
@@ -125,7 +131,8 @@ impl<E: Engine> Poller<E> {
         let mut store =
             Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity, clock };
         ctx.now = ctx.monotonic_raw_now();
-        ctx.watchdog.on_running(waiting_since, ctx.now);
+        ctx.watchdog.begin_round();
+        ctx.note_running(waiting_since);
         create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;
         for region in store.polled.iter_mut() {
             let work = Work::Region(region.fsm.peer.region_id());
@@ -138,7 +145,7 @@ impl<E: Engine> Poller<E> {
             let since = ctx.begin_work(Work::Disk);
             ctx.engine.write(&ctx.effects.writes, durability)?;
             if durability == Durability::Synced {
-                disk_delay.wait();
+                ctx.meter.add_fsync(disk_delay.wait());
             }
             ctx.effects.writes.clear();
             ctx.end_work(Work::Disk, since);

@@ -38,8 +38,9 @@ use crate::store::disk_delay::DiskDelay;
 use crate::store::ident::StoreIdentError;
 use crate::store::open::OpenStore;
 use crate::store::poller::Poller;
-use crate::store::{ApplyGate, Ended, Fsms, Store, StoreConfig};
+use crate::store::{ApplyGate, Ended, Fsms, Store, StoreConfig, monitor};
 use crate::trace::thread_log::ThreadLog;
+use crate::trace::thread_meter::ThreadMeter;
 use crate::trace::watchdog::Watchdog;
 use crate::transport::LocalNetwork;
 
@@ -172,7 +173,7 @@ impl Starting {
             refused: Arc::default(),
             disk_space: DiskSpace::default(),
             log: ThreadLog::default(),
-            watchdog: Watchdog::start(store.store_id, store.config.base_tick, is_new),
+            watchdog: Watchdog::start(store.store_id, is_new),
             is_new,
             rng: SmallRng::seed_from_u64(store.seed),
             store,
@@ -194,6 +195,8 @@ impl Starting {
         };
         self.network.register(gate, self.router.clone());
         let ticker = self.start_ticker();
+        let tracer = self.store.tracer.clone();
+        let monitor = monitor::watch(self.store.store_id, tracer, Arc::clone(&self.failure));
         let closed = self.engine.when_closed();
         Ok(Store {
             store_id: self.store.store_id,
@@ -206,7 +209,9 @@ impl Starting {
             failure: self.failure,
             refused: self.refused,
             watchdog: self.watchdog,
+            tracer: self.store.tracer,
             ticker,
+            monitor,
             threads,
             closed,
         })
@@ -299,6 +304,7 @@ impl Starting {
             tracer: self.store.tracer.clone(),
             log: self.log.clone(),
             watchdog: self.watchdog.clone(),
+            meter: ThreadMeter::default(),
             votes_from: now + silence,
             rules: Rules::ALL_ON,
             seeds: SmallRng::seed_from_u64(self.rng.random()),
@@ -370,17 +376,11 @@ impl Starting {
                     disk_space.sample(&engine, reserve_bytes);
                 }
 
-                // The threads of a failed store have exited, which is no stall.
                 if failure.get().is_some() {
-                    return watchdog.stop();
+                    return;
                 }
-                let regions = router.regions();
-                watchdog.on_tick(
-                    !regions.is_empty(),
-                    router.waiting_since(),
-                    clock.monotonic_raw_now(),
-                );
-                for region in regions {
+                watchdog.on_tick(|| router.waiting_since(), clock.monotonic_raw_now());
+                for region in router.regions() {
                     router.post(region, PeerMsg::Tick);
                 }
             }

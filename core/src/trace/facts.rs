@@ -10,8 +10,14 @@ use tracing::Span;
 use tracing::field::Empty;
 
 use crate::clock::Instant;
+use crate::error::Error;
 use crate::ids::{RegionId, StoreId};
 use crate::trace::thread_log::Work;
+use crate::trace::thread_meter::ThreadTimes;
+
+/// A state of a thread or of the process is recorded from this duration on: etcd's limit for the p99 of
+/// an fsync. A shorter one shows only in the `wait.*` attributes of the requests that it delays.
+pub(crate) const SLOW: Duration = Duration::from_millis(10);
 
 /// A lasting state gets a new span this often, because only ended spans are exported. It is the batch
 /// delay of the OTLP exporter.
@@ -22,6 +28,12 @@ const SPAN_LIFETIME: Duration = Duration::from_secs(1);
 pub(crate) enum Fact {
     /// The store started, on its earlier data unless it is new.
     Start { is_new: bool },
+    /// The store stopped: on an error, or because it was asked to.
+    Stop { has_failed: bool },
+    /// A thread that does nothing but sleep is overdue, so the process does not run.
+    Pause,
+    /// The tokio runtime of the store and its callers runs no task.
+    RuntimeBlocked,
     /// A Raft thread waits for a write of the Raft log.
     Persist,
     /// A Raft thread handles the messages of one region.
@@ -65,14 +77,37 @@ impl Fact {
             };
         }
 
+        // A state of one thread gets its times when it ends.
+        macro_rules! thread_span {
+            ($name:literal $(, $($fields:tt)*)?) => {
+                span!(
+                    $name,
+                    thread.cpu_ns = Empty,
+                    thread.run_queue_ns = Empty,
+                    engine.write_ns = Empty,
+                    engine.wal_ns = Empty,
+                    engine.write_delay_ns = Empty
+                    $(, $($fields)*)?
+                )
+            };
+        }
+
         match self {
             Fact::Start { is_new } => {
                 span!("raft.start", raft.reason = if is_new { "new" } else { "restart" })
             }
-            Fact::Persist => span!("raft.persist"),
-            Fact::Poll { region } => span!("raft.poll", raft.region_id = region.0 as i64),
-            Fact::Stall => span!("raft.stall"),
-            Fact::Apply => span!("raft.apply"),
+            Fact::Stop { has_failed } => span!(
+                "raft.stop",
+                raft.reason = if has_failed { "error" } else { "shutdown" },
+                error.type = Empty,
+                error = Empty,
+            ),
+            Fact::Pause => thread_span!("raft.pause"),
+            Fact::RuntimeBlocked => span!("raft.runtime_blocked"),
+            Fact::Persist => thread_span!("raft.persist"),
+            Fact::Poll { region } => thread_span!("raft.poll", raft.region_id = region.0 as i64),
+            Fact::Stall => thread_span!("raft.stall"),
+            Fact::Apply => thread_span!("raft.apply"),
             Fact::Election { region, lost, reason } => span!(
                 "raft.election",
                 raft.region_id = region.0 as i64,
@@ -102,6 +137,14 @@ impl Fact {
                 message.from_store = follower.0 as i64,
             ),
         }
+    }
+}
+
+/// Records that a store stops, with the error that stops it.
+pub(crate) fn record_stop(store: StoreId, error: Option<&Error>) {
+    let span = Fact::Stop { has_failed: error.is_some() }.span(store, Duration::ZERO);
+    if let Some(error) = error {
+        tracing::record_all!(span, error.type = error.code(), error = %error);
     }
 }
 
@@ -137,5 +180,12 @@ impl Ongoing {
     /// Like [`Ongoing::record`], once it has lasted for `threshold`.
     pub(crate) fn record_from(&mut self, threshold: Duration, now: Instant) -> Option<&Span> {
         (now.saturating_since(self.since) >= threshold).then(|| self.record(now))
+    }
+
+    /// Ends a state of a thread. If it was slow, it is recorded with the thread's `times` during it.
+    pub(crate) fn end(mut self, times: Option<ThreadTimes>, now: Instant) {
+        if let (Some(span), Some(times)) = (self.record_from(SLOW, now), times) {
+            times.record(span);
+        }
     }
 }

@@ -6,4 +6,5 @@ pub(crate) mod facts;
 pub(crate) mod raft_log;
 pub(crate) mod spans;
 pub(crate) mod thread_log;
+pub(crate) mod thread_meter;
 pub(crate) mod watchdog;

@@ -1,27 +1,26 @@
 //! Records slow fsyncs, poll rounds and applies of a store, and stalls of its Raft threads.
 //!
-//! The threads say when their work begins and ends. The store's ticker looks at what is still in
-//! progress, so that a thread which never returns is recorded too.
+//! The threads say when their work begins and ends, and pass the lap of their meter, which says why it
+//! was long. The store's ticker looks at what is still in progress, so that a thread which never returns
+//! is recorded too.
 //!
-//! A stall lasts while a message waits in a mailbox and no Raft thread works.
+//! A stall lasts while no Raft thread works, although a message waits in a mailbox or a round is
+//! unfinished.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::clock::Instant;
+use crate::error::Error;
 use crate::ids::StoreId;
-use crate::trace::facts::{Fact, Ongoing};
-
-/// Work is recorded from this duration on: etcd's limit for the p99 of an fsync. Shorter work shows only
-/// in the `wait.*` attributes of the requests that it delays.
-const SLOW: Duration = Duration::from_millis(10);
+use crate::trace::facts::{Fact, Ongoing, SLOW, record_stop};
+use crate::trace::thread_meter::ThreadTimes;
 
 /// The watchdog of one store, shared by its threads.
 #[derive(Clone, Debug)]
 pub(crate) struct Watchdog {
     store: StoreId,
-    tick: Duration,
     threads: Arc<Mutex<Threads>>,
 }
 
@@ -29,7 +28,8 @@ pub(crate) struct Watchdog {
 struct Threads {
     /// The work in progress on the Raft threads.
     work: Vec<Ongoing>,
-    /// The stall that begins unless a Raft thread runs first.
+    /// The number of Raft threads that are in a round.
+    rounds: usize,
     stall: Option<Ongoing>,
     /// When a Raft thread was last seen running.
     last_ran: Instant,
@@ -37,22 +37,16 @@ struct Threads {
     apply_tasks: VecDeque<Instant>,
     /// The period in which the oldest of them has been overdue.
     apply: Option<Ongoing>,
-}
-
-impl Threads {
-    /// Dates the stall back to when work began to wait, but not into the time that a thread ran.
-    fn note_waiting(&mut self, since: Instant) {
-        if let Some(stall) = &mut self.stall {
-            stall.since = stall.since.min(since.max(self.last_ran));
-        }
-    }
+    /// The times of the apply threads in that period so far.
+    apply_times: Option<ThreadTimes>,
+    has_stopped: bool,
 }
 
 impl Watchdog {
-    /// Records the start of a store that ticks at this interval.
-    pub(crate) fn start(store: StoreId, tick: Duration, is_new: bool) -> Watchdog {
+    /// Records the start of a store.
+    pub(crate) fn start(store: StoreId, is_new: bool) -> Watchdog {
         drop(Fact::Start { is_new }.span(store, Duration::ZERO));
-        Watchdog { store, tick, threads: Arc::default() }
+        Watchdog { store, threads: Arc::default() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Threads> {
@@ -61,38 +55,65 @@ impl Watchdog {
     }
 
     /// Notes that a Raft thread runs, which ends any stall. Its messages wait since `waiting_since`.
-    pub(crate) fn on_running(&self, waiting_since: Option<Instant>, now: Instant) {
+    pub(crate) fn on_running(
+        &self,
+        waiting_since: Option<Instant>,
+        lap: Option<ThreadTimes>,
+        now: Instant,
+    ) {
         let mut threads = self.lock();
-        threads.note_waiting(waiting_since.unwrap_or(now));
-        self.end_stall(&mut threads, now);
+        self.note_waiting(&mut threads, waiting_since);
+        self.end_stall(&mut threads, lap, now);
+    }
+
+    /// Notes that a Raft thread begins a round. Until that ends, any gap between its work is a stall.
+    pub(crate) fn begin_round(&self) {
+        self.lock().rounds += 1;
+    }
+
+    /// Notes the end of that round.
+    pub(crate) fn end_round(&self, lap: Option<ThreadTimes>, now: Instant) {
+        let mut threads = self.lock();
+        threads.rounds = threads.rounds.saturating_sub(1);
+        self.end_stall(&mut threads, lap, now);
     }
 
     /// Notes that a Raft thread begins an fsync, or the poll of a region.
-    pub(crate) fn begin(&self, work: Fact, now: Instant) {
+    pub(crate) fn begin(&self, work: Fact, lap: Option<ThreadTimes>, now: Instant) {
         let mut threads = self.lock();
         threads.work.push(Ongoing::new(self.store, work, now));
-        self.end_stall(&mut threads, now);
+        self.end_stall(&mut threads, lap, now);
     }
 
     /// Notes the end of the work that began at `since`.
-    pub(crate) fn end(&self, work: Fact, since: Instant, now: Instant) {
+    pub(crate) fn end(&self, work: Fact, since: Instant, lap: Option<ThreadTimes>, now: Instant) {
         let mut threads = self.lock();
         let position = threads.work.iter().position(|it| (it.fact, it.since) == (work, since));
         if let Some(position) = position {
-            threads.work.swap_remove(position).record_from(SLOW, now);
+            threads.work.swap_remove(position).end(lap, now);
         }
-        self.end_stall(&mut threads, now);
+        self.end_stall(&mut threads, lap, now);
     }
 
-    fn end_stall(&self, threads: &mut Threads, now: Instant) {
-        if let Some(mut stall) = threads.stall.take() {
-            stall.record_from(SLOW, now);
+    /// Dates a stall back to when a message began to wait, but not into the time that a thread ran.
+    fn note_waiting(&self, threads: &mut Threads, waiting_since: Option<Instant>) {
+        if let Some(since) = waiting_since
+            && threads.work.is_empty()
+        {
+            let since = since.max(threads.last_ran);
+            let stall = threads.stall.get_or_insert(Ongoing::new(self.store, Fact::Stall, since));
+            stall.since = stall.since.min(since);
+        }
+    }
+
+    fn end_stall(&self, threads: &mut Threads, lap: Option<ThreadTimes>, now: Instant) {
+        if let Some(stall) = threads.stall.take() {
+            stall.end(lap, now);
         }
         threads.last_ran = now;
 
-        // A pause of the whole process stops the ticker too, so one missed tick begins a stall.
-        if threads.work.is_empty() {
-            threads.stall = Some(Ongoing::new(self.store, Fact::Stall, now + self.tick * 2));
+        if threads.rounds > 0 && threads.work.is_empty() {
+            threads.stall = Some(Ongoing::new(self.store, Fact::Stall, now));
         }
     }
 
@@ -101,10 +122,16 @@ impl Watchdog {
         self.lock().apply_tasks.push_back(now);
     }
 
-    /// Notes that they finished one. With several workers, it counts as the oldest.
-    pub(crate) fn on_applied(&self, now: Instant) {
+    /// Notes that a worker finished a task in this lap. With several workers, it counts as the oldest.
+    pub(crate) fn on_applied(&self, lap: Option<ThreadTimes>, now: Instant) {
         let mut threads = self.lock();
         self.check_apply(&mut threads, now);
+        if let Some(lap) = lap
+            && threads.apply.is_some()
+        {
+            threads.apply_times = Some(threads.apply_times.map_or(lap, |times| times.plus(lap)));
+        }
+
         threads.apply_tasks.pop_front();
         self.check_apply(&mut threads, now);
     }
@@ -116,31 +143,40 @@ impl Watchdog {
                 let backlog = Ongoing::new(self.store, Fact::Apply, since);
                 threads.apply.get_or_insert(backlog).record(now);
             }
-            _ => threads.apply = None,
+            _ => {
+                if let Some(backlog) = threads.apply.take() {
+                    backlog.end(threads.apply_times.take(), now);
+                }
+            }
         }
     }
 
-    /// Records what is overdue. The ticker calls it just before it ticks the store's regions, whose
-    /// messages wait since `waiting_since`.
-    pub(crate) fn on_tick(&self, has_regions: bool, waiting_since: Option<Instant>, now: Instant) {
+    /// Records what is overdue. `waiting_since` returns when the oldest message reached its mailbox.
+    pub(crate) fn on_tick(&self, waiting_since: impl FnOnce() -> Option<Instant>, now: Instant) {
         let mut threads = self.lock();
+
+        // The threads of a stopped store have exited, which is no stall.
+        if threads.has_stopped {
+            return;
+        }
         for work in &mut threads.work {
             work.record_from(SLOW, now);
         }
         self.check_apply(&mut threads, now);
 
-        // This tick is work for the Raft threads, if there is a region to get it.
-        if !has_regions {
-            threads.stall = None;
-        }
-        threads.note_waiting(waiting_since.unwrap_or(now));
+        // It is asked under the lock, or a thread could take that message in between.
+        self.note_waiting(&mut threads, waiting_since());
         if let Some(stall) = &mut threads.stall {
             stall.record_from(SLOW, now);
         }
     }
 
-    /// Ends all spans when the store has stopped.
-    pub(crate) fn stop(&self) {
-        *self.lock() = Threads::default();
+    /// Ends all spans, and records why the store stops. Only the first reason counts.
+    pub(crate) fn stop(&self, error: Option<&Error>) {
+        let stopped = Threads { has_stopped: true, ..Threads::default() };
+        let had_stopped = std::mem::replace(&mut *self.lock(), stopped).has_stopped;
+        if !had_stopped {
+            record_stop(self.store, error);
+        }
     }
 }

@@ -20,6 +20,7 @@ use super::{
     Visit, WriteBatch, WriteOp,
 };
 pub use options::{BlockCache, RocksOptions};
+pub(crate) use usage::write_times;
 
 /// A handle to an open RocksDB, which closes when the last handle and snapshot are dropped.
 #[derive(Clone)]
@@ -225,7 +226,8 @@ impl Engine for RocksEngine {
         let mut options = WriteOptions::default();
         options.set_sync(durability == Durability::Synced);
         let opened = &self.opened;
-        opened.db.write_opt(opened.encode(batch), &options).map_err(|error| {
+        let written = usage::time_write(|| opened.db.write_opt(opened.encode(batch), &options));
+        written.map_err(|error| {
             convert_error(&opened.path, format!("writing {} operations", batch.len()), error)
         })
     }

@@ -1,10 +1,13 @@
 //! Reads per-thread statistics from RocksDB's perf context.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
-use super::super::{Care, EngineUsage};
+use super::super::{Care, EngineUsage, WriteTimes};
+use crate::clock::{Clock as _, MonotonicRawClock};
+use crate::trace::spans::stage_spans_enabled;
 
 /// The perf level for counts and wall times, without mutex times. RocksDB added a level (writer
 /// waits) that the binding's names do not reflect: the value of this variant, 4, excludes CPU time.
@@ -18,6 +21,34 @@ const BLOCK_READ_TIMERS: [PerfMetric; 3] =
 thread_local! {
     /// A handle to this thread's counters, which start at zero with the thread.
     static CONTEXT: PerfContext = PerfContext::default();
+    /// The time of this thread's writes, for which the perf context has only parts.
+    static WRITING: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+}
+
+/// Runs `write` on this thread, and adds its times to [`write_times`].
+pub(super) fn time_write<R>(write: impl FnOnce() -> R) -> R {
+    if !stage_spans_enabled() {
+        return write();
+    }
+
+    let before = MonotonicRawClock.monotonic_raw_now();
+    set_perf_stats(TIMES);
+    let written = write();
+    set_perf_stats(PerfStatsLevel::EnableCount);
+
+    WRITING.set(WRITING.get() + MonotonicRawClock.monotonic_raw_now().saturating_since(before));
+    written
+}
+
+/// Returns the cumulative times of this thread's writes.
+pub(crate) fn write_times() -> WriteTimes {
+    let times = CONTEXT.try_with(|context| WriteTimes {
+        total: WRITING.get(),
+        wal: Duration::from_nanos(context.metric(PerfMetric::WriteWalTime)),
+        delay: Duration::from_nanos(context.metric(PerfMetric::WriteDelayTime)),
+    });
+    // The thread-local is unavailable while the thread exits.
+    times.unwrap_or_default()
 }
 
 /// Runs `read` on this thread and returns its statistics. Reads three counters twice.

@@ -105,11 +105,8 @@ impl Node {
             pd: crate::pd::Pd::default(),
             tracer: Tracer::default(),
             log: Default::default(),
-            watchdog: crate::trace::watchdog::Watchdog::start(
-                StoreId(id),
-                group.config.base_tick,
-                true,
-            ),
+            watchdog: crate::trace::watchdog::Watchdog::start(StoreId(id), true),
+            meter: Default::default(),
             votes_from,
             rules: Rules::ALL_ON,
             seeds: SmallRng::seed_from_u64(1),

@@ -10,6 +10,7 @@ use crate::sim::oracle::{AppliedMonotonic, Invariant, flashback};
 use crate::sim::world::World;
 use crate::sim::world::poll::random_span;
 use crate::sim::world::queue::Event;
+use crate::trace::thread_meter::ThreadMeter;
 
 /// Number of apply threads per node.
 const APPLY_WORKERS: u64 = 2;
@@ -56,7 +57,12 @@ impl World {
             Ok(result) => result,
             Err(error) => return self.stop_store(node, &error),
         };
-        running.ctx.watchdog.on_applied(running.ctx.monotonic_raw_now());
+
+        // The worker has run since the task was planned, and has slept through any pause before that.
+        let (mut meter, now) = (ThreadMeter::default(), running.ctx.monotonic_raw_now());
+        meter.add_cpu(now.saturating_since(running.apply_started_at));
+        running.ctx.watchdog.on_applied(meter.lap(now), now);
+
         if let Some(result) = result {
             self.oracles.freshness.applied(event, &entries, &result.results);
             if self.has_flashbacks

@@ -11,6 +11,7 @@ mod coverage;
 pub(in crate::sim) mod faults;
 mod former_regions;
 mod freshness;
+mod halts;
 mod holds;
 mod leases;
 pub(in crate::sim) mod load;
@@ -349,11 +350,9 @@ impl World {
         let next = node.clock.true_span_ns(tick_ns);
         if let (Some(running), Some(_)) = (&node.running, next) {
             running.ctx.disk_space.sample(&node.disk, self.core.disk_reserve_bytes);
-            let regions = running.router.regions();
-            let (waiting_since, now) =
-                (running.router.waiting_since(), running.ctx.monotonic_raw_now());
-            running.ctx.watchdog.on_tick(!regions.is_empty(), waiting_since, now);
-            for region in regions {
+            let now = running.ctx.monotonic_raw_now();
+            running.ctx.watchdog.on_tick(|| running.router.waiting_since(), now);
+            for region in running.router.regions() {
                 running.router.post(region, PeerMsg::Tick);
             }
         }

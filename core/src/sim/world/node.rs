@@ -28,9 +28,11 @@ use crate::sim::clock::SimClock;
 use crate::sim::disk::{Disk, DiskSnapshot, ReadCost};
 use crate::sim::world::control::StoppedRead;
 use crate::sim::world::coverage::PeerState;
+use crate::sim::world::halts::Halt;
 use crate::sim::world::requests::OpId;
 use crate::trace::context::Tracer;
 use crate::trace::thread_log::ThreadLog;
+use crate::trace::thread_meter::ThreadMeter;
 use crate::trace::watchdog::Watchdog;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -101,6 +103,8 @@ pub(in crate::sim) struct Running {
     pub(in crate::sim) stage: PollStage,
     /// Start of the current disk wait or busy period, on the node's clock.
     pub(in crate::sim) held_since: Option<Instant>,
+    /// The times since which all threads, and the readers alone, are paused, on the node's clock.
+    pub(in crate::sim) halted_since: BTreeMap<Halt, Instant>,
     /// One region monopolized the last round, so the next one serves the others.
     pub(in crate::sim) others_first: bool,
     /// The regions of the round, and whether each has writes to persist.
@@ -201,6 +205,7 @@ impl Node {
             scheduled: Vec::new(),
             stage: PollStage::Idle,
             held_since: None,
+            halted_since: BTreeMap::new(),
             others_first: false,
             polled: Vec::new(),
             round: Round::default(),
@@ -245,7 +250,8 @@ impl Node {
             pd: self.pd.clone(),
             tracer: self.tracer.clone(),
             log: ThreadLog::default(),
-            watchdog: Watchdog::start(StoreId(self.id), config.base_tick, self.incarnation == 1),
+            watchdog: Watchdog::start(StoreId(self.id), self.incarnation == 1),
+            meter: ThreadMeter::default(),
             votes_from: now + silence,
             seeds: SmallRng::seed_from_u64(rng.random()),
             effects: Effects::default(),

@@ -177,7 +177,7 @@ impl World {
             return;
         }
         running.ctx.now = running.ctx.monotonic_raw_now();
-        running.ctx.watchdog.on_running(running.router.waiting_since(), running.ctx.now);
+        running.ctx.note_running(running.router.waiting_since());
         running.polled.clear();
         running.round = Round::default();
         let unknown = running.router.take_unknown();
@@ -246,6 +246,7 @@ impl World {
         if let (Some((region, _)), Some(since)) =
             (running.polled.first(), running.held_since.take())
         {
+            running.ctx.meter.add_cpu(now.saturating_since(since));
             running.ctx.end_work(Work::Region(*region), since);
         }
         running.ctx.now = now;
@@ -257,12 +258,13 @@ impl World {
         let is_paused = self.node(node).paused_raft > 0;
         let Some(running) = &mut self.node_mut(node).running else { return };
         match running.held_since.take() {
-            Some(since) => running.ctx.end_work(Work::Disk, since),
-            // The write has completed during a pause, which is over.
-            None if !is_paused => {
-                let now = running.ctx.monotonic_raw_now();
-                running.ctx.watchdog.on_running(running.router.waiting_since(), now);
+            Some(since) => {
+                let took = running.ctx.monotonic_raw_now().saturating_since(since);
+                running.ctx.meter.add_fsync(took);
+                running.ctx.end_work(Work::Disk, since);
             }
+            // The write has completed during a pause, which is over.
+            None if !is_paused => running.ctx.note_running(running.router.waiting_since()),
             None => {}
         }
         if is_paused {
@@ -387,6 +389,9 @@ impl World {
 
     /// Stops a store after a fatal error, as `Poller::run` does.
     pub(in crate::sim) fn stop_store(&mut self, node: u64, error: &Error) {
+        if let Some(running) = &self.node(node).running {
+            running.ctx.watchdog.stop(Some(error));
+        }
         match error {
             // Expected. The store restarts when space is available.
             Error::DiskFull(why) => self.note(node, "stops", why),

@@ -339,7 +339,7 @@ impl World {
                 }
             }
             RequestBody::Write(_) | RequestBody::Transfer(_) | RequestBody::Admin(_) => {
-                let (span, receiver) = reader.submit_write(command, deadline);
+                let (span, receiver) = reader.submit_write(command, deadline, Attempt::Only);
                 Receiver::Write(receiver, span)
             }
         }

@@ -10,6 +10,7 @@ use tokio::task::unconstrained;
 
 use crate::error::Error;
 use crate::ids::RegionId;
+use crate::raft_kv::Attempt;
 use crate::raft_kv::record::{record_error, record_write};
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, WriteResponse};
 use crate::sim::clock::TrueTime;
@@ -191,7 +192,7 @@ impl Receiver {
                 channel.try_recv().map(|response| Response::Read(Box::new(response), span))
             }
             Receiver::Write(mut channel, span) => channel.try_recv().map(|response| {
-                record_write(tracer, &span, &response);
+                record_write(tracer, &span, &response, Attempt::Only);
                 Response::Recorded(Box::new(Answer::from_write(response)))
             }),
         };

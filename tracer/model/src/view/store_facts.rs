@@ -27,6 +27,12 @@ pub enum FactKind {
     LeaseRenewal,
     /// `raft.snapshot`: a follower needs a snapshot.
     Snapshot,
+    /// `raft.stop`: the store stops.
+    Stop,
+    /// `raft.pause`: a thread that only sleeps wakes late.
+    Pause,
+    /// `raft.runtime_blocked`: the async runtime of the store and its callers runs no task.
+    RuntimeBlocked,
 }
 
 /// The value of `raft.reason`: why a peer has no leader, or why a store starts.
@@ -66,6 +72,49 @@ pub struct StoreFact {
     pub voters: Option<u64>,
     /// Whether a silent peer is a learner, and so has no vote.
     pub is_learner: bool,
+    /// How its thread spent the state; `None` until that has ended, or if the store does not measure it.
+    pub times: Option<ThreadTimes>,
+}
+
+/// The times of one thread during a state, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct ThreadTimes {
+    /// The time on a CPU.
+    pub cpu_ns: u64,
+    /// The time in which it waited for a CPU; `None` if its system does not count that.
+    pub run_queue_ns: Option<u64>,
+    /// The time in writes of the engine.
+    pub write_ns: u64,
+    /// The part of that in the write-ahead log, with its fsync.
+    pub wal_ns: u64,
+    /// The part of that in a write stall.
+    pub write_delay_ns: u64,
+}
+
+impl ThreadTimes {
+    fn of(span: &Span) -> Option<ThreadTimes> {
+        let time = |key| u64::try_from(integer(span, key)?).ok();
+        Some(ThreadTimes {
+            cpu_ns: time("thread.cpu_ns")?,
+            run_queue_ns: time("thread.run_queue_ns"),
+            write_ns: time("engine.write_ns").unwrap_or(0),
+            wal_ns: time("engine.wal_ns").unwrap_or(0),
+            write_delay_ns: time("engine.write_delay_ns").unwrap_or(0),
+        })
+    }
+
+    /// Returns the larger of each time, for two threads that were in one state together.
+    #[must_use]
+    pub fn max(self, other: ThreadTimes) -> ThreadTimes {
+        ThreadTimes {
+            cpu_ns: self.cpu_ns.max(other.cpu_ns),
+            run_queue_ns: self.run_queue_ns.max(other.run_queue_ns),
+            write_ns: self.write_ns.max(other.write_ns),
+            wal_ns: self.wal_ns.max(other.wal_ns),
+            write_delay_ns: self.write_delay_ns.max(other.write_delay_ns),
+        }
+    }
 }
 
 impl StoreFact {
@@ -81,6 +130,9 @@ impl StoreFact {
             "silence" => FactKind::Silence,
             "lease_renewal" => FactKind::LeaseRenewal,
             "snapshot" => FactKind::Snapshot,
+            "stop" => FactKind::Stop,
+            "pause" => FactKind::Pause,
+            "runtime_blocked" => FactKind::RuntimeBlocked,
             _ => return None,
         };
         let elapsed_ns = u64::try_from(integer(span, ELAPSED)?).ok()?;
@@ -102,6 +154,7 @@ impl StoreFact {
             leader: integer(span, "raft.leader_id"),
             voters,
             is_learner: span.text("raft.peer_role") == Some("learner"),
+            times: ThreadTimes::of(span),
         })
     }
 }

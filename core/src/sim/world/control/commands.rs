@@ -10,6 +10,7 @@ use crate::sim::command::{
     Burden, ClockChange, Command, Edges, LEADER, Member, Part, ReadHow, SplitAt,
 };
 use crate::sim::world::World;
+use crate::sim::world::halts::Halt;
 use crate::sim::world::requests::{AskRead, OpId, Request, RequestBody};
 
 /// The immediate result of a command.
@@ -121,9 +122,13 @@ impl World {
             Command::Pause { part, nodes } => each(nodes, &mut |node| match part {
                 Part::Raft => self.pause_raft(node),
                 Part::Apply => self.pause_apply(node),
-                Part::Reader => self.pause_reader(node),
+                Part::Reader => {
+                    self.begin_halt(node, Halt::Runtime);
+                    self.pause_reader(node);
+                }
                 Part::Reading => self.pause_reading(node),
                 Part::All => {
+                    self.begin_halt(node, Halt::Process);
                     self.pause_raft(node);
                     self.pause_apply(node);
                     self.pause_reader(node);
@@ -132,9 +137,13 @@ impl World {
             Command::Resume { part, nodes } => each(nodes, &mut |node| match part {
                 Part::Raft => self.resume_raft(node),
                 Part::Apply => self.resume_apply(node),
-                Part::Reader => self.resume_reader(node),
+                Part::Reader => {
+                    self.end_halt(node, Halt::Runtime);
+                    self.resume_reader(node);
+                }
                 Part::Reading => self.resume_reading(node),
                 Part::All => {
+                    self.end_halt(node, Halt::Process);
                     self.resume_raft(node);
                     self.resume_apply(node);
                     self.resume_reader(node);
