@@ -270,7 +270,9 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
 
     // A verdict names the other gaps itself, where they matter.
     let mut gaps = analysis.report().gaps.clone();
-    gaps.retain(|gap| matches!(gap.kind, GapKind::NotFetched | GapKind::Damaged));
+    gaps.retain(|gap| {
+        matches!(gap.kind, GapKind::NotFetched | GapKind::Damaged | GapKind::Dropped)
+    });
     caveats::gaps(report.state(Statement::MissingInput), &gaps);
     caveats::clock_skew(report.state(Statement::ClockSkew), &analysis.breakdown().input.clocks);
 

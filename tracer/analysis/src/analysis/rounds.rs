@@ -11,6 +11,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::Threads;
+use raftlens_model::view::recorded::Dropped;
 use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanKind, TraceId, TraceSet};
 
@@ -371,6 +372,11 @@ impl Rounds {
         let set = assembly.traces();
         if let Some(index) = &mut self.index {
             index.observe(set, due);
+        }
+        for (at, span) in set.views().enumerate() {
+            if span.dropped() != Dropped::default() && set.is_among(due, at) {
+                self.reads.totals.dropped.add(span.dropped());
+            }
         }
 
         for (root, read) in reads {

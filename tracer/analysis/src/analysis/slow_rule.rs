@@ -1,6 +1,7 @@
 //! Says by which rule the requests of a report were counted as slow, so that a reader gets the same count.
 
 use crate::analysis::{Analysis, Budget, Population, Section};
+use crate::detect::totals::Totals;
 use crate::results::figures::{count, duration};
 use crate::results::report::Scope;
 use crate::tuning::TUNING;
@@ -28,6 +29,10 @@ impl Analysis {
         let has_failed = self.report().budgets.iter().any(|budget| budget.failed > 0);
         let median = if has_failed { "median success" } else { "median" };
         let mut rule = format!("over {} times the {median} of its kind", TUNING.slow_ratio);
+        let Totals { reads, writes, .. } = &self.totals;
+        if section == Section::Store && (reads.has_recorded_faults || writes.has_recorded_faults) {
+            rule += " outside faults";
+        }
         if first.has_baseline && section == Section::Requests {
             rule += " in the baseline";
         }

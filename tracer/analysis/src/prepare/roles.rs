@@ -36,7 +36,7 @@ pub(crate) enum Role {
     /// A state that a store recorded with `raft.elapsed_ns`. Unlike the spans above, only rare or slow
     /// ones exist, so they say nothing about what is normal.
     Fact,
-    /// `raftlens-core`: the retries of a read, from its first failure on.
+    /// `raftlens-core`: the retries of a request, from its first failure on.
     Retry,
     /// `raftlens-core`: one of those retries.
     RetryAttempt,

@@ -26,7 +26,7 @@ use crate::results::cause::CauseId;
 use crate::results::cause_table::{CauseRow, CauseTable, Section};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding};
-use crate::results::gap::GapKind;
+use crate::results::gap::{Gap, GapKind};
 use crate::results::report::{Report, Scope};
 use crate::stats::bursts::period_ns;
 
@@ -77,6 +77,11 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report 
         !paths.is_export
             && (is_in_doubt || !matches!(gap.kind, GapKind::NoStalls | GapKind::ShortFsyncs))
     });
+
+    // The section on other requests names the same losses among its defects.
+    if reads.request_count() + writes.request_count() > 0 {
+        gaps.extend(Gap::dropped(reads.dropped));
+    }
 
     let scope = if is_selection { Scope::Selection } else { Scope::All };
     let mut report = Report { budgets, findings, causes: Vec::new(), gaps, scope };
@@ -157,7 +162,7 @@ fn finding_in_traces(
         let has_place = explanation.at_fault.iter().any(|place| finding.at_fault.contains(place));
         let has_time =
             finding.windows_ns.iter().any(|it| it.start <= end_ns && request.start_ns <= it.end);
-        if is_listed || has_label || has_place && has_time && finding.requests.is_empty() {
+        if is_listed || finding.requests.is_empty() && has_time && (has_label || has_place) {
             best = best.max(Some((is_listed, has_time, has_place, has_label, Reverse(index))));
         }
     }

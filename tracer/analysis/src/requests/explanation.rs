@@ -7,6 +7,7 @@ use crate::account::raft::facts::Facts;
 use crate::account::timeline::store::Activity;
 use crate::prepare::stored::stored_places;
 use crate::requests::chain::Chain;
+use crate::requests::holdup::Holdup;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::cause_id::Flag;
 use crate::results::confidence::Confidence;
@@ -61,6 +62,19 @@ pub(crate) enum Subject {
     Caller,
     /// Messages of a measured size that held up a link.
     LargeMessages,
+    /// The recorded reason why a state was long.
+    Holdup(Holdup),
+    /// The `error.type` of a request, or of a store that stopped.
+    Error(ArcStr),
+}
+
+impl Subject {
+    pub(crate) fn holdup(&self) -> Option<Holdup> {
+        match self {
+            Subject::Holdup(holdup) => Some(*holdup),
+            _ => None,
+        }
+    }
 }
 
 impl Explanation {
@@ -72,6 +86,11 @@ impl Explanation {
             stores.push(store);
         }
         stores
+    }
+
+    /// Returns the recorded reason why a thread or a process held up the request.
+    pub(crate) fn holdup(&self) -> Option<Holdup> {
+        self.subject.as_ref()?.holdup()
     }
 
     /// Replaces it with the verdict that an export stored, which was made with more context.

@@ -1,5 +1,6 @@
 //! A gap in the coverage of an input: what is missing, and how to collect it.
 
+use raftlens_model::view::recorded::Dropped;
 use serde::{Deserialize, Serialize};
 
 use super::figures::count;
@@ -40,6 +41,8 @@ pub enum GapKind {
     Damaged,
     /// The `raft.read` or `raft.write` spans of a store end as soon as they start to wait for a quorum.
     ShortRequests,
+    /// A recorder had no room for some requests, or for some of their spans.
+    Dropped,
     /// Only some of the spans outside of requests are in the input.
     #[serde(other)]
     Sampled,
@@ -65,6 +68,7 @@ impl GapKind {
             GapKind::Damaged => {
                 "export again, and let the pipeline keep events and attributes of 2,048 bytes"
             }
+            GapKind::Dropped => "record for a shorter time, or give the recorder more memory",
             GapKind::Sampled => "exempt raft.persist, raft.apply and raft.stall from sampling",
         }
     }
@@ -82,6 +86,15 @@ impl Gap {
         let reason =
             format!("the data embedded in {} is truncated or missing", count(spans, "span"));
         Gap::new(GapKind::Damaged, Vec::new()).because(&reason)
+    }
+
+    /// Creates the gap for what a recorder has dropped; `None` if that is nothing.
+    pub(crate) fn dropped(dropped: Dropped) -> Option<Gap> {
+        let mut reason = format!("the recorder dropped {}", dropped.describe()?);
+        if dropped.traces > 0 {
+            reason += ", which no figure counts";
+        }
+        Some(Gap::new(GapKind::Dropped, Vec::new()).because(&reason))
     }
 
     fn because(self, reason: &str) -> Gap {
@@ -103,6 +116,7 @@ impl Gap {
             }
             GapKind::NotFetched => "the report is partial".to_owned(),
             GapKind::Damaged => "the export is damaged".to_owned(),
+            GapKind::Dropped => "the recording is incomplete".to_owned(),
             GapKind::Sampled => {
                 format!("the input has only some of the fsyncs and stalls of {names}")
             }

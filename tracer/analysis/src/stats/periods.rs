@@ -20,6 +20,11 @@ pub(crate) fn overlap(one: &Period, other: &Period) -> u64 {
     length(&intersection(one, other))
 }
 
+/// Whether two periods share over half of each.
+pub(crate) fn is_concurrent(one: &Period, other: &Period) -> bool {
+    overlap(one, other) > length(one).max(length(other)) / 2
+}
+
 /// Extends a period by `ns` nanoseconds at both ends.
 pub(crate) fn widened(period: &Period, ns: u64) -> Period {
     period.start.saturating_sub(ns)..period.end.saturating_add(ns)

@@ -1,4 +1,7 @@
-//! The errors with which a Raft read or write can fail.
+//! The errors with which a Raft request can fail, or a store can stop.
+//!
+//! The table has each code of the reference store, except for timeouts and cancellations, whose cause is
+//! that of their wait. `tests/cli/store_errors.rs` compares the two.
 
 use crate::results::cause::CauseId;
 
@@ -8,54 +11,70 @@ pub(crate) const STORE_DOWN: &str = "stopped";
 /// The sentence for a request that a new leader held or rejected.
 pub(crate) const NEW_LEADER: &str = "the new leader had not yet committed an entry of its term";
 
-/// Known errors: the `error.type`, parts of the message for traces that record no type, the cause,
-/// and the sentence.
-const ERRORS: &[(&str, &[&str], CauseId, &str)] = &[
-    ("new_leader", &["has not committed an entry of its term"], CauseId::NewLeader, NEW_LEADER),
-    ("no_leader", &["none is known"], CauseId::NoLeader, "no known leader"),
-    (
-        "leader_changed",
-        &["leader or term changed", "led when the read arrived"],
-        CauseId::LeaderChange,
-        "the store lost its leader during the read",
-    ),
-    (
-        "not_leader",
-        &["not the leader"],
-        CauseId::LeaderChange,
-        "sent to a store that is not the leader",
-    ),
-    (STORE_DOWN, &[], CauseId::MemberDown, "the store was down"),
-    ("stale_command", &[], CauseId::LeaderChange, "the leader changed before the response"),
-    (
-        "proposal_refused",
-        &[],
-        CauseId::LeaseSuspect,
-        "proposal dropped (leader transfer, or too many uncommitted entries)",
-    ),
-    ("region_splitting", &["being split"], CauseId::SplitOrMerge, "region split in progress"),
-    ("region_merging", &["being merged"], CauseId::SplitOrMerge, "region merge in progress"),
-    ("epoch_not_match", &["is at epoch"], CauseId::EpochChange, "stale region epoch"),
-    ("server_is_busy", &["busy"], CauseId::MailboxFull, "the region's mailbox was full"),
-    (
-        "waits_for_snapshot",
-        &["waits for a snapshot"],
-        CauseId::SnapshotInstall,
-        "the replica was installing a snapshot",
-    ),
-    (
-        "waits_for_data",
-        &["waits for its data"],
-        CauseId::SnapshotInstall,
-        "the replica had no data yet",
-    ),
-    (
-        "replica_lags",
-        &["lags too far behind"],
-        CauseId::ApplyLagReplica,
-        "the replica lagged too far behind",
-    ),
-];
+/// An error, and what it says of its cause.
+#[derive(Clone, Copy)]
+pub(crate) struct KnownError {
+    /// Its `error.type`.
+    code: &'static str,
+    /// Parts of its message, for traces that record no type.
+    parts: &'static [&'static str],
+    pub(crate) cause: CauseId,
+    pub(crate) sentence: &'static str,
+}
+
+impl KnownError {
+    /// Whether the store that returned it is at fault.
+    pub(crate) fn is_of_store(self) -> bool {
+        use CauseId::*;
+        matches!(self.cause, MailboxFull | SnapshotInstall | ApplyLagReplica | OutOfSpace | Engine)
+    }
+}
+
+const fn row(
+    code: &'static str,
+    parts: &'static [&'static str],
+    cause: CauseId,
+    sentence: &'static str,
+) -> KnownError {
+    KnownError { code, parts, cause, sentence }
+}
+
+#[rustfmt::skip]
+const ERRORS: &[KnownError] = {
+    use CauseId::*;
+    &[
+        row("new_leader", &["has not committed an entry of its term"], NewLeader, NEW_LEADER),
+        row("no_leader", &["none is known"], NoLeader, "no known leader"),
+        row("leader_changed", &["leader or term changed", "led when the read arrived"], LeaderChange, "the store lost its leader during the read"),
+        row("not_leader", &["not the leader"], LeaderChange, "sent to a store that is not the leader"),
+        row("stale_command", &[], LeaderChange, "the leader changed before the response"),
+        row("proposal_refused", &[], LeaseSuspect, "proposal dropped (leader transfer, or too many uncommitted entries)"),
+        row("region_splitting", &["being split"], SplitOrMerge, "region split in progress"),
+        row("region_merging", &["being merged"], SplitOrMerge, "region merge in progress"),
+        row("epoch_not_match", &["is at epoch"], EpochChange, "stale region epoch"),
+
+        row(STORE_DOWN, &[], MemberDown, "the store was down"),
+        row("broken", &[], MemberDown, "a thread panicked"),
+        row("disk_full", &["disk is full"], OutOfSpace, "disk full"),
+        row("engine", &[], Engine, "storage error"),
+        row("server_is_busy", &["busy"], MailboxFull, "the region's mailbox was full"),
+        row("waits_for_snapshot", &["waits for a snapshot"], SnapshotInstall, "the replica was installing a snapshot"),
+        row("waits_for_data", &["waits for its data"], SnapshotInstall, "the replica had no data yet"),
+        row("replica_lags", &["lags too far behind"], ApplyLagReplica, "the replica lagged too far behind"),
+
+        row("store_not_match", &[], Refused, "the request was meant for another store"),
+        row("peer_not_match", &[], Refused, "the request was meant for another peer"),
+        row("region_not_found", &[], Refused, "the region was not on that store"),
+        row("key_not_in_region", &[], Refused, "the key was not in the region"),
+        row("no_region_for_key", &[], Refused, "no known region had the key"),
+        row("is_witness", &[], Refused, "the replica is a witness, and has no data"),
+        row("data_is_not_ready", &[], Refused, "the replica's data was not ready"),
+        row("read_index_not_ready", &[], Refused, "no read index was available"),
+        row("flashback_in_progress", &[], Refused, "flashback in progress"),
+        row("flashback_not_prepared", &[], Refused, "flashback was not prepared"),
+        row("invalid_admin", &[], Refused, "the admin command was invalid"),
+    ]
+};
 
 /// The `error.type` of a timeout, and a part of its message.
 const DEADLINE_EXCEEDED: (&str, &str) = ("deadline_exceeded", "no answer within");
@@ -68,15 +87,12 @@ pub(crate) fn is_cancellation(error_type: &str) -> bool {
 }
 
 /// Looks up an error by its type, or by its message if it has no type.
-pub(crate) fn known_error(
-    error_type: Option<&str>,
-    message: &str,
-) -> Option<(CauseId, &'static str)> {
-    let matches = |(known, parts, ..): &&(&str, &[&str], CauseId, &str)| match error_type {
-        Some(error_type) => error_type == *known,
-        None => parts.iter().any(|part| message.contains(part)),
+pub(crate) fn known_error(error_type: Option<&str>, message: &str) -> Option<KnownError> {
+    let matches = |known: &KnownError| match error_type {
+        Some(error_type) => error_type == known.code,
+        None => known.parts.iter().any(|part| message.contains(part)),
     };
-    ERRORS.iter().find(matches).map(|(.., cause, sentence)| (*cause, *sentence))
+    ERRORS.iter().copied().find(matches)
 }
 
 /// Whether a failed read timed out.

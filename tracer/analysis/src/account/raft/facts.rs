@@ -355,7 +355,17 @@ impl Facts {
     pub(crate) fn first_error(&self) -> Option<&str> {
         match self.mode.as_deref() {
             Some(RETRIED) => self.reject.as_deref(),
+            Some(WRITE) => self.reject.as_deref().or(self.error_type.as_deref()),
             _ => self.error_type.as_deref(),
+        }
+    }
+
+    /// Whether an attempt failed, and its client made another.
+    pub(crate) fn is_retried(&self) -> bool {
+        match self.mode.as_deref() {
+            Some(RETRIED) => true,
+            Some(WRITE) => self.reject.is_some(),
+            _ => false,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Joins the attempts of a read that its client retried into one request.
+//! Joins the attempts of a read or write that its client retried into one request.
 //!
 //! The attempts may have gone to different stores, and a request has the facts of only one. So one
 //! attempt keeps its waits, and the others count as backoff, together with the pauses between them.
@@ -11,7 +11,7 @@ use super::attribution::{Attribution, Share, attribute_attempt};
 use super::facts::RETRIED;
 use super::stages::Stages;
 
-/// Attributes the read at `root`, whose `raft.retry` span has the index `retry`.
+/// Attributes the request at `root`, whose `raft.retry` span has the index `retry`.
 pub(super) fn attribute_retried<'a, S: SpanSet>(
     assembly: &Assembly<'a, S>,
     root: usize,
@@ -41,7 +41,10 @@ pub(super) fn attribute_retried<'a, S: SpanSet>(
     // The outcome is that of the whole request.
     let facts = &mut read.facts;
     facts.reject = facts.error_type.take().or(first_error);
-    (facts.asked, facts.mode) = (asked, Some(RETRIED.into()));
+    facts.asked = asked;
+    if !facts.is_write() {
+        facts.mode = Some(RETRIED.into());
+    }
     facts.error = request.text(Key::Error).cloned();
     facts.error_type = request.text(Key::ErrorType).cloned();
     Some(Attribution { root, start_ns, duration_ns: end_ns - start_ns, ..read })

@@ -75,7 +75,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
     pub(crate) fn new<S: SpanSet<View<'a> = V>>(assembly: &Assembly<'a, S>, root: usize) -> Self {
         let spans = assembly.traces();
         let mut stages = Stages {
-            is_write: spans.view(root).and_then(Role::from_span) == Some(Role::Write),
+            is_write: is_of_write(assembly, root),
             route: None,
             propose: None,
             inspect: None,
@@ -207,6 +207,16 @@ impl<'a, V: SpanView<'a>> Stages<V> {
     pub(crate) fn steps_of(&self, kind: MessageKind) -> impl Iterator<Item = V> {
         self.steps.iter().filter(move |step| step.message == Some(kind)).map(|step| step.span)
     }
+}
+
+/// Whether the span at index `at` is a write, or a later attempt of one.
+fn is_of_write<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> bool {
+    let role_at = |at: usize| Role::from_span(assembly.traces().view(at)?);
+    let request = match role_at(at) {
+        Some(Role::RetryAttempt) => assembly.parent(at).and_then(|retry| assembly.parent(retry)),
+        _ => Some(at),
+    };
+    request.and_then(role_at) == Some(Role::Write)
 }
 
 /// Returns the span that sent the message of the step at index `at`: its `message` link or its parent.

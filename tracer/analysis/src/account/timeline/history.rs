@@ -207,7 +207,7 @@ impl History {
         let track = match (state.kind, state.reason) {
             (FactKind::Persist, _) => Track::Fsync,
             (FactKind::Apply, _) => Track::Apply,
-            (FactKind::Stall, _) => Track::Stall,
+            (FactKind::Stall | FactKind::Pause, _) => Track::Stall,
             (FactKind::Start, FactReason::Restart) => Track::Event("restart"),
             _ => return,
         };
@@ -224,7 +224,8 @@ impl History {
         }
 
         // Only now are the spans of each lasting state joined.
-        for kind in [FactKind::Persist, FactKind::Apply, FactKind::Stall, FactKind::Start] {
+        use FactKind::{Apply, Pause, Persist, Stall, Start};
+        for kind in [Persist, Apply, Stall, Pause, Start] {
             for state in timelines.states.all(kind).filter(|state| !timelines.is_refuted(state)) {
                 self.add_state(state);
             }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_model::view::store_facts::FactKind;
 use raftlens_model::view::{Key, SpanView};
 
 use super::store::MIN_SLOW_NS;
@@ -53,6 +54,11 @@ impl Liveness {
 
     /// Adds a span of a store.
     pub(super) fn add<'a>(&mut self, span: impl SpanView<'a>, role: Role, store: i64) {
+        // A store records its stop as it begins, so that is no sign of life.
+        if role == Role::Fact && span.store_fact().is_some_and(|it| it.kind == FactKind::Stop) {
+            return;
+        }
+
         let Some(signs) = self.entry(store) else { return };
         let (start_ns, error) = (span.start_ns(), span.text(Key::ErrorType));
         if role == Role::Read {
@@ -146,6 +152,11 @@ impl Liveness {
         next_ns.is_some_and(|at_ns| at_ns < period.end - margin_ns)
     }
 
+    /// Returns the last time at which any store was heard.
+    pub(crate) fn last_heard_ns(&self) -> Option<u64> {
+        self.0.values().filter_map(|signs| signs.heard_ns.last()).max().copied()
+    }
+
     pub(super) fn next_down_ns(&self, store: i64, from_ns: u64) -> Option<u64> {
         first_from(&self.0.get(&store)?.down_ns, from_ns)
     }
@@ -166,7 +177,7 @@ impl Liveness {
 
     /// Whether the other stores go on after `from_ns` without a sign of life from `store`.
     pub(crate) fn has_vanished(&self, store: i64, from_ns: u64) -> bool {
-        let last_ns = self.0.values().filter_map(|signs| signs.heard_ns.last()).max();
+        let last_ns = self.last_heard_ns();
         let silence = from_ns..from_ns.saturating_add(VANISHED_NS);
         let until_ns = silence.end.min(last_ns.map_or(0, |ns| ns.saturating_sub(EDGE_NS)));
         let Some(signs) = self.0.get(&store) else { return from_ns < until_ns };

@@ -7,7 +7,7 @@
 //!
 //! | part | file |
 //! |---|---|
-//! | what the stores recorded of their own state | `states.rs` |
+//! | what the stores recorded of their own state | `states.rs`; why one was long in `thread_states.rs` |
 //! | who led | `leaders.rs` |
 //! | who was up | `liveness.rs` |
 //! | fsyncs, applies, stalls and handled messages | `store.rs`; inferred ones in `blockers.rs` |
@@ -31,6 +31,7 @@ pub(crate) mod load;
 pub(crate) mod node_work;
 pub(crate) mod states;
 pub(crate) mod store;
+pub(crate) mod thread_states;
 pub(crate) mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -136,6 +137,8 @@ impl Timelines {
         blockers::infer(self, parts, &processes);
 
         self.liveness.settle();
+        self.states.settle();
+        self.states.add_shared_stalls(&Vec::from_iter(self.stores.keys().copied()));
         self.states.add_restarts(&mut self.liveness);
         self.liveness.settle();
         if self.quorums.len() > MAX_ENTRIES / 4 {

@@ -5,16 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
-use raftlens_model::view::store_facts::{FactKind, FactReason};
+use raftlens_model::view::store_facts::{FactKind, FactReason, ThreadTimes};
 use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{ArcStr, TraceId};
 
 use super::engine_work::{EngineCall, EngineWork};
 use super::leaders::Sightings;
 use super::liveness::Liveness;
-use super::store::LONG_NS;
+use super::store::{LONG_NS, OUTAGE_NS};
 use super::{MAX_ENTRIES, MAX_KEYS, MAX_STORES, keep_latest};
 use crate::account::raft::route::LinkId;
 use crate::account::raft::stages::sender;
@@ -46,6 +46,18 @@ pub(crate) struct State {
     pub(crate) is_of_learner: bool,
     /// Whether a silence ended with a message from the silent store.
     pub(crate) is_answered: bool,
+    /// How its thread spent it.
+    pub(crate) times: Option<ThreadTimes>,
+    /// The error of a stop.
+    pub(crate) error: Option<Box<StopError>>,
+}
+
+/// The error that stopped a store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StopError {
+    /// Its `error.type`.
+    pub(crate) code: ArcStr,
+    pub(crate) message: Option<ArcStr>,
 }
 
 /// The Raft role of the peer that recorded a state.
@@ -73,6 +85,8 @@ impl State {
             role: PeerRole::Candidate,
             is_of_learner: false,
             is_answered: false,
+            times: None,
+            error: None,
         }
     }
 
@@ -89,6 +103,9 @@ impl State {
         }
 
         let fact = span.store_fact()?;
+        let error = span.text(Key::ErrorType).filter(|_| fact.kind == FactKind::Stop).map(|code| {
+            Box::new(StopError { code: code.clone(), message: span.text(Key::Error).cloned() })
+        });
         Some(State {
             kind: fact.kind,
             is_recorded: true,
@@ -102,12 +119,20 @@ impl State {
             voters: fact.voters,
             is_of_learner: fact.is_learner,
             is_answered: span.has(Key::MessageType),
+            times: fact.times,
+            error,
             role: match span.text(Key::Role).map(|role| &**role) {
                 Some("leader") => PeerRole::Leader,
                 Some("follower") => PeerRole::Follower,
                 _ => PeerRole::Candidate,
             },
         })
+    }
+
+    /// Whether its thread waited for a CPU for most of it.
+    pub(crate) fn has_waited_for_cpu(&self) -> bool {
+        let run_queue_ns = self.times.and_then(|times| times.run_queue_ns);
+        run_queue_ns.is_some_and(|ns| ns > length(&self.period) / 2)
     }
 
     fn series(&self) -> Series {
@@ -137,6 +162,7 @@ impl State {
         self.leader = self.leader.or(later.leader);
         self.peer = self.peer.or(later.peer);
         self.is_answered |= later.is_answered;
+        self.times = self.times.into_iter().chain(later.times).reduce(ThreadTimes::max);
         true
     }
 }
@@ -237,8 +263,8 @@ impl States {
 
     /// Sorts the entries, joins the spans of each state, and forgets the oldest.
     pub(super) fn settle(&mut self) {
-        // A state takes the memory of 16 timestamps.
-        let limit = (MAX_ENTRIES / 16 / self.series.len().max(1)).max(4);
+        // A state takes the memory of 24 timestamps.
+        let limit = (MAX_ENTRIES / 24 / self.series.len().max(1)).max(4);
         for states in self.series.values_mut() {
             states.order_by_key(|state| (state.period.start, state.period.end, state.reason));
             states.dedup_by(|later, earlier| earlier.absorb(later));
@@ -282,6 +308,42 @@ impl States {
         for start in self.all(FactKind::Start).filter(|it| it.reason == FactReason::Restart) {
             liveness.add_restart(start.store, start.period.start);
         }
+    }
+
+    /// Infers a pause wherever the Raft threads of all `stores` were held up together, and resumed together.
+    /// It is for stalls without the times of their thread, whose stores record no pauses either.
+    pub(super) fn add_shared_stalls(&mut self, stores: &[i64]) {
+        let mut pauses = Vec::new();
+        for stall in self.all(FactKind::Stall) {
+            let period = &stall.period;
+            if stall.times.is_some() || length(period) < OUTAGE_NS {
+                continue;
+            }
+
+            let ends_with_it = |kind, store: i64| {
+                self.on_store(kind, store, period).any(|other| {
+                    other.period.end.abs_diff(period.end) <= LONG_NS.max(length(period) / 20)
+                        && overlap(&other.period, period) > length(period) / 2
+                })
+            };
+            let is_held_up = |store: &i64| {
+                let kinds = [FactKind::Stall, FactKind::Persist, FactKind::Poll];
+                kinds.into_iter().any(|kind| ends_with_it(kind, *store))
+            };
+            let stalled = stores.iter().filter(|store| ends_with_it(FactKind::Stall, **store));
+            if stores.iter().all(is_held_up) && stalled.count() >= 2 {
+                let pause = |store: &i64| State::inferred(FactKind::Pause, *store, period.clone());
+                pauses.extend(stores.iter().map(pause));
+            }
+        }
+        pauses.into_iter().for_each(|pause| self.insert(pause));
+    }
+
+    /// Returns the time from a stop until the next start of its store.
+    pub(crate) fn downtime(&self, stop: &State) -> Period {
+        let afterwards = stop.period.end..u64::MAX;
+        let restart = self.on_store(FactKind::Start, stop.store, &afterwards).last();
+        stop.period.start..restart.map_or(u64::MAX, |start| start.period.start)
     }
 
     /// Completes the elections from the leaders that were seen: all of them if no store records any, and
@@ -360,7 +422,25 @@ impl States {
 
     /// Returns the engine calls that took most of a poll round.
     pub(crate) fn engine_calls_in(&self, poll: &State) -> Option<EngineCall> {
-        self.engine_work.get(&poll.store)?.filling(&poll.period)
+        self.engine_work.get(&poll.store)?.on_raft_threads.filling(&poll.period)
+    }
+
+    /// Returns the store and the kind of the engine reads that kept callers' threads for most of a period.
+    pub(crate) fn caller_reads_in(
+        &self,
+        stores: &[i64],
+        period: &Period,
+    ) -> Option<(i64, EngineCall)> {
+        let mut parts = Vec::new();
+        for store in stores {
+            let Some(work) = self.engine_work.get(store) else { continue };
+            for call in [EngineCall::BlockReads, EngineCall::Scan] {
+                parts.push((work.on_callers.time_in(call, period), *store, call));
+            }
+        }
+
+        let (ns, store, call) = parts.into_iter().max()?;
+        (ns > length(period) / 2).then_some((store, call))
     }
 
     /// Returns the transit of the late message on a link that overlaps most of a period, and least else.

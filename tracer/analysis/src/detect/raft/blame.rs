@@ -2,10 +2,12 @@
 
 use super::evidence::on_store;
 use crate::account::raft::attribution::Attribution;
+use crate::account::raft::errors::KnownError;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::requests::chain::Chain;
 use crate::requests::explanation::{Subject, confidence};
+use crate::requests::holdup::Holdup;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
@@ -52,6 +54,33 @@ impl Blame {
         }
     }
 
+    /// A recorded holdup of some stores. Without any, it is on all, and none of them is at fault.
+    pub(super) fn held_up(cause: CauseId, holdup: Holdup, stores: &[i64]) -> Blame {
+        let mut places = stores.iter().copied().map(Place::Store);
+        Blame {
+            at_fault: places.next(),
+            also_at_fault: places.collect(),
+            subject: Some(Subject::Holdup(holdup)),
+            confidence: Confidence::Confirmed,
+            help: Some(holdup.advice()),
+            ..Blame::new(cause, holdup.headline(stores))
+        }
+    }
+
+    /// The cause that an error of a request on `store` names.
+    pub(super) fn of_error(error: KnownError, store: Option<i64>) -> Blame {
+        if !error.is_of_store() {
+            return Blame::new(error.cause, error.sentence);
+        }
+
+        let blame = Blame::new(error.cause, format!("{}{}", error.sentence, on_store(store)));
+        match error.cause {
+            // The usual advice is for a read that is merely slow.
+            CauseId::Engine => blame.on(store).advising("check that store's disk for I/O errors"),
+            _ => blame.on(store),
+        }
+    }
+
     pub(super) fn slow_fsync(store: impl Into<Option<i64>>) -> Blame {
         let store = store.into();
         Blame::new(CauseId::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
@@ -74,6 +103,10 @@ impl Blame {
     pub(super) fn is_scheduling(&self) -> bool {
         matches!(self.cause, CauseId::RuntimeStall | CauseId::PollerBusy | CauseId::QuorumVoter)
             && self.evidence.is_empty()
+    }
+
+    pub(super) fn holdup(&self) -> Option<Holdup> {
+        self.subject.as_ref()?.holdup()
     }
 
     /// Whether a recorded stall held up the request.

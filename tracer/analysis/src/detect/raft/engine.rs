@@ -7,6 +7,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::engine::counted;
 use crate::detect::raft::evidence::on_store;
 use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
 
 /// The cost of one block read in scanned keys: measured as 7 µs from the page cache against 0.3 µs.
 /// Most of it is block cache insertion, which the engine's block read time excludes.
@@ -34,9 +35,12 @@ pub(crate) fn engine_cause(read: &Attribution) -> Blame {
         let sentence = format!("scan{on} skipped {passed} to return {found}");
         return Blame::new(CauseId::EngineTombstones, sentence).on(read.facts.store);
     }
-    let sentence = match used.keys {
-        Some(keys) if keys > 0 => format!("large scan{on}: {}", counted(keys, "key")),
-        _ => format!("slow engine read{on}, without cache misses or tombstones"),
-    };
-    Blame::new(CauseId::Engine, sentence).on(read.facts.store)
+    if found > 0 {
+        let sentence = format!("large scan{on}: {}", counted(found, "key"));
+        return Blame::new(CauseId::Engine, sentence).on(read.facts.store);
+    }
+
+    // The engine counted no work, so its thread may just as well have had no CPU.
+    let sentence = format!("slow engine read{on}, without cache misses or tombstones");
+    Blame::new(CauseId::Engine, sentence).on(read.facts.store).at_most(Confidence::Possible)
 }

@@ -8,6 +8,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::engine::EngineUse;
 use crate::account::raft::facts::{Ack, Facts, MailboxWait, RETRIED, ThreadActivity, WRITE};
 use crate::account::timeline::store::MIN_SLOW_NS;
+use crate::requests::holdup::Holdup;
 use crate::results::wait_labels::{reject_label, wait_label};
 
 /// Minimum mailbox wait that is listed as evidence, in nanoseconds.
@@ -35,7 +36,7 @@ pub(super) fn time_in_state(read: &Attribution, state: WaitState, ns: u64) -> St
 }
 
 /// Appends the facts of a read that bear on its latency.
-pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
+pub(super) fn add_facts(facts: &Facts, holdup: Option<Holdup>, evidence: &mut Vec<String>) {
     if let Some(span) = &facts.waits_in {
         evidence.push(format!("still running when recorded: `{span}` was open"));
     }
@@ -61,7 +62,11 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
         let by = facts.lease_renewed_by.as_deref().map(|by| format!(", last renewed by {by}"));
         evidence.push(format!("lease {lease}{}", by.unwrap_or_default()));
     }
-    evidence.extend(mailbox_waits(facts));
+
+    // A mailbox wait has the span that the thread had open, which is no reason beside a recorded one.
+    if holdup.is_none() {
+        evidence.extend(mailbox_waits(facts));
+    }
     evidence.extend(facts.engine.map(EngineUse::evidence).unwrap_or_default());
     if let Some((trace, span)) = facts.in_front {
         evidence.push(format!("queued behind span {span} of trace {trace}"));

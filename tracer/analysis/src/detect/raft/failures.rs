@@ -1,20 +1,23 @@
 //! The verdict on a read or write that failed, or that succeeded only after a failed attempt.
 
-use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::{ArcStr, WaitState};
 
 use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
-use crate::account::raft::errors::{is_timeout, known_error};
-use crate::detect::raft::evidence::on_store;
+use crate::account::raft::errors::{is_cancellation, is_timeout, known_error};
 use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::verdict::ReadBaseline;
+use crate::requests::explanation::Subject;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 
 /// The verdict on a request whose client went away before it was slow.
 pub(crate) const CANCELLED: &str = "cancelled by the client";
+
+/// The verdict on an error that names no cause.
+const REJECTED: &str = "the request was rejected";
 
 /// Whether a cancelled request was slow by then, so that its wait is what needs an explanation.
 pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
@@ -29,36 +32,45 @@ pub(super) fn failure_cause(
     wait: Blame,
     context: &ReadBaseline,
 ) -> Blame {
-    let error_type = read.facts.error_type.as_deref();
-    match known_error(error_type, message) {
-        _ if read.facts.has_stale_term() => {
-            Blame::new(CauseId::Refused, "the request was rejected")
+    let (facts, error_type) = (&read.facts, read.facts.error_type.as_deref());
+    if facts.has_stale_term() {
+        return Blame::new(CauseId::Refused, REJECTED);
+    }
+    let Some(error) = known_error(error_type, message) else {
+        if is_timeout(error_type, message) {
+            return timeout_cause(read, wait, context);
         }
-        Some((CauseId::LeaderChange, _))
-            if read.facts.is_traced_write() && error_type == Some("leader_changed") =>
+        return unknown_error(facts.error_type.as_ref());
+    };
+
+    match error.cause {
+        CauseId::LeaderChange
+            if facts.is_traced_write() && error_type == Some("leader_changed") =>
         {
             Blame::new(CauseId::LeaderChange, "leader election during the write")
         }
         // Its epoch was current when it was proposed.
-        Some((CauseId::EpochChange, _))
-            if read.facts.is_traced_write() && read.facts.role.is_some() =>
-        {
+        CauseId::EpochChange if facts.is_traced_write() && facts.role.is_some() => {
             Blame::new(CauseId::SplitOrMerge, "region split or merge during the write")
         }
-        Some((cause @ (CauseId::NoLeader | CauseId::LeaderChange), sentence)) => {
-            leader_error(read, cause, context)
-                .unwrap_or_else(|| Blame::new(cause, sentence).at_most(Confidence::Likely))
-        }
-        Some((
-            cause @ (CauseId::MailboxFull | CauseId::SnapshotInstall | CauseId::ApplyLagReplica),
-            sentence,
-        )) => {
-            let store = read.facts.store;
-            Blame::new(cause, format!("{sentence}{}", on_store(store))).on(store)
-        }
-        Some((cause, sentence)) => Blame::new(cause, sentence),
-        None if is_timeout(error_type, message) => timeout_cause(read, wait, context),
-        None => Blame::new(CauseId::Refused, "the request was rejected"),
+        CauseId::NoLeader | CauseId::LeaderChange => leader_error(read, error.cause, context)
+            .unwrap_or_else(|| Blame::of_error(error, facts.store).at_most(Confidence::Likely)),
+        // Many errors have this cause, and each keeps its own sentence.
+        CauseId::Refused => Blame {
+            subject: facts.error_type.clone().map(Subject::Error),
+            ..Blame::of_error(error, facts.store)
+        },
+        _ => Blame::of_error(error, facts.store),
+    }
+}
+
+/// Prints an `error.type` that the table lacks as it is.
+fn unknown_error(code: Option<&ArcStr>) -> Blame {
+    // OpenTelemetry's `_OTHER` stands for any error.
+    match code.filter(|code| **code != "_OTHER" && !is_cancellation(code)) {
+        Some(code) => Blame::new(CauseId::Refused, format!("{REJECTED} with `{code}`"))
+            .about(Subject::Error(code.clone())),
+        None => Blame::new(CauseId::Refused, REJECTED),
     }
 }
 

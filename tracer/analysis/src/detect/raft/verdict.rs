@@ -182,7 +182,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
 
     let id = facts.specific_cause(blame.cause);
     evidence.append(&mut blame.evidence);
-    add_facts(facts, &mut evidence);
+    add_facts(facts, blame.holdup(), &mut evidence);
     if id == CauseId::Unknown {
         evidence.clear();
     }
@@ -372,9 +372,9 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         // A failed ReadIndex attempt, and the pause before the next one.
         WaitState::NoAnswer | WaitState::Backoff => {
             match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
-                Some((cause, sentence)) => leader_error(read, cause, context)
+                Some(error) => leader_error(read, error.cause, context)
                     .filter(|blame| blame.cause == CauseId::StaleLeader)
-                    .unwrap_or_else(|| Blame::new(cause, sentence)),
+                    .unwrap_or_else(|| Blame::of_error(error, facts.store)),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
                     let retried = if facts.error.is_none() { " and was retried" } else { "" };

@@ -84,9 +84,6 @@ pub(crate) struct SteadyCost {
 impl SteadyCost {
     pub(crate) fn new(request: &Attribution, context: &ReadBaseline) -> SteadyCost {
         let distance_ns = distance_ns(request, &context.around.spans.timelines);
-        if is_in_recorded_fault(request, context) {
-            return SteadyCost { distance_ns: 0, avoidable_ns: request.duration_ns };
-        }
         let charges = follow(request, context, Reference::Normal);
 
         // Without pipelining, a message waits for the round trip before it.

@@ -20,8 +20,6 @@ use crate::stats::bursts::Bursts;
 
 /// Maximum number of distinct places and waits counted per cause.
 const MAX_KINDS: usize = 256;
-/// Maximum number of trace ids retained per cause (4 MiB), unless all requests are kept.
-const MAX_TRACES: usize = 1 << 18;
 /// Maximum number of waits retained per cause and wait state (1 MiB).
 const MAX_INTERVALS: usize = 1 << 16;
 /// A wait belongs to a cause if it has this fraction of the time of the cause's main wait.
@@ -86,14 +84,27 @@ pub(crate) struct PlaceTotals {
     pub(crate) explanation: Explanation,
 }
 
+impl PlaceTotals {
+    fn offer_example(&mut self, trace: TraceId, explanation: &Explanation) {
+        let best = &self.explanation;
+        if (explanation.confidence, shows_chain(explanation), explanation.wait_ns, trace)
+            > (best.confidence, shows_chain(best), best.wait_ns, self.example)
+        {
+            self.example = trace;
+            self.explanation.clone_from(explanation);
+        }
+    }
+}
+
 impl CauseTotals {
-    /// Adds a request that took `excess_ns` nanoseconds longer than the median.
+    /// Adds a request that took `excess_ns` nanoseconds longer than the median, and its trace if
+    /// that `is_listed`.
     pub(crate) fn add(
         &mut self,
         read: &Attribution,
         explanation: &Explanation,
         excess_ns: u64,
-        keeps_all: bool,
+        is_listed: bool,
     ) {
         self.count += 1;
         self.unfinished += u64::from(read.facts.waits_in.is_some());
@@ -108,7 +119,7 @@ impl CauseTotals {
                 *self.awaited.entry(*voter).or_default() += 1;
             }
         }
-        if keeps_all || self.traces.len() < MAX_TRACES {
+        if is_listed {
             self.traces.push(read.trace_id);
         }
         // A slow link delays a request and its response alike.
@@ -159,13 +170,7 @@ impl CauseTotals {
         });
         totals.count += 1;
         totals.excess_ns = totals.excess_ns.saturating_add(excess_ns);
-        let best = &totals.explanation;
-        if (explanation.confidence, shows_chain(explanation), explanation.wait_ns, trace)
-            > (best.confidence, shows_chain(best), best.wait_ns, totals.example)
-        {
-            totals.example = trace;
-            totals.explanation.clone_from(explanation);
-        }
+        totals.offer_example(trace, explanation);
     }
 
     /// Adds a request to the tests of whether the cause stands out.
@@ -191,6 +196,17 @@ impl CauseTotals {
                 intervals.extend(
                     read.longest_interval(state).filter(|_| intervals.len() < MAX_INTERVALS),
                 );
+            }
+        }
+    }
+
+    /// Adds other requests of the same kind, as if each had been added and tested here.
+    pub(super) fn absorb(&mut self, other: &CauseTotals) {
+        self.merge(other);
+        self.tail.merge(&other.tail);
+        for (key, more) in &other.places {
+            if let Some(totals) = self.places.get_mut(key) {
+                totals.offer_example(more.example, &more.explanation);
             }
         }
     }

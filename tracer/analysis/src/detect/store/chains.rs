@@ -57,8 +57,11 @@ impl Harm {
         self.slow += other.slow;
 
         let (known, new) = (&self.chain.fault, &other.chain.fault);
-        let is_another =
+
+        // A mere moment in which a store was found down may lie in any of its outages.
+        let are_apart =
             known.period.end <= new.period.start || new.period.end <= known.period.start;
+        let is_another = are_apart && !known.period.is_empty() && !new.period.is_empty();
         self.is_repeated |= is_another || other.is_repeated;
         self.has_varied |= known.text != new.text || other.has_varied;
         if (length(&new.period), new.period.start) > (length(&known.period), known.period.start) {

@@ -1,102 +1,236 @@
 //! Groups the slow and failed requests of a store by their fault.
 //!
-//! Requests are first counted by their cause and their main place at fault. Two such groups are one fault
-//! if they have one cause at one time, as when all disks are slow, or if their causes are two views of the
-//! same place, as apply lag is to the leader and to a follower. A group without a chain shows too little
-//! to be a fault of its own, and joins the largest one with its cause.
+//! Requests are first counted by their cause, their main place at fault, and their episode. Two such groups
+//! are one fault if they have one cause at one time, as when all disks are slow, or if their causes are two
+//! views of the same place, as apply lag is to the leader and to a follower.
+//!
+//! An episode that is tiny beside the largest one of its cause is no part of that fault, unless it has the
+//! same place and time. So noise changes neither the places nor the period of a fault. Tiny episodes in
+//! other places can be a fault of their own. What is left has no finding.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use raftlens_model::sorting::Order as _;
 
 use super::cause_totals::{CauseKey, CauseTotals};
+use super::episodes::{CONCURRENT_NS, Episode};
 use super::read_totals::ReadTotals;
 use crate::results::cause::CauseId;
 use crate::results::place::Place;
-use crate::stats::periods::{Period, hull, overlap, widened};
+use crate::stats::periods::{self, Period, touching, widened};
 
-/// Groups that are closer than this many nanoseconds are concurrent: above the time between two requests
-/// of a client that notices a fault.
-const CONCURRENT_NS: u64 = 100_000_000;
+/// An episode is tiny if its requests lost under 1/N of the time that those of the largest did. The same
+/// share makes a finding a possible symptom of another.
+const TINY_EXCESS_DIVISOR: u64 = 10;
+/// Its slowest request must also be under 1/N of the slowest of all. A fault that recurs meets any number
+/// of requests, and any part of it can meet the first.
+const TINY_LATENCY_DIVISOR: u64 = 4;
 
-/// The reads or the writes that have one cause and one main place at fault.
+/// Reads or writes that have one cause and one main place at fault.
 pub(super) struct Group<'a> {
     pub(super) cause: CauseId,
     /// All reads, or all writes.
     pub(super) population: &'a ReadTotals,
-    pub(super) totals: &'a CauseTotals,
+    pub(super) totals: CauseTotals,
+    main_place: &'a Option<Place>,
     places: Vec<Place>,
-    period: Period,
+    /// The merged periods of its episodes.
+    periods: Vec<Period>,
 }
 
-impl Group<'_> {
-    /// Whether it is certain to be a fault, whatever the other groups with its cause are.
-    fn stands_alone(&self) -> bool {
-        self.totals.chains.covers(self.totals.count) && self.totals.stands_out()
+/// The slow and failed requests of a store.
+#[derive(Default)]
+pub(super) struct Faults<'a> {
+    /// The groups of each fault, the one with the most requests first.
+    pub(super) faults: Vec<Vec<Group<'a>>>,
+    /// The requests that belong to none.
+    pub(super) noise: CauseTotals,
+}
+
+/// An episode, with what it was counted under.
+#[derive(Clone, Copy)]
+struct Counted<'a> {
+    cause: CauseId,
+    main_place: &'a Option<Place>,
+    population: &'a ReadTotals,
+    episode: &'a Episode,
+}
+
+impl<'a> Group<'a> {
+    fn new(episodes: &[Counted<'a>]) -> Group<'a> {
+        let Counted { cause, main_place, population, .. } = episodes[0];
+        let (mut totals, mut periods) = (CauseTotals::default(), Vec::new());
+        for Counted { episode, .. } in episodes {
+            totals.absorb(&episode.totals);
+
+            // A request that is rejected at once takes no time.
+            periods.push(widened(&episode.period, 1));
+        }
+        periods::merge(&mut periods);
+
+        if !population.has_tail() {
+            totals.tail.rule_out_tail();
+        }
+        let places = totals.at_fault().iter().map(Place::undirected).collect();
+        Group { cause, population, totals, main_place, places, periods }
+    }
+
+    fn shares_place(&self, other: &Group<'_>) -> bool {
+        self.main_place == other.main_place
+            || self.places.iter().any(|place| other.places.contains(place))
+    }
+
+    /// Whether any of its episodes is within `gap_ns` nanoseconds of a period.
+    fn is_near(&self, period: &Period, gap_ns: u64) -> bool {
+        !touching(&self.periods, &widened(period, gap_ns)).is_empty()
     }
 
     fn is_same_fault(&self, other: &Group<'_>) -> bool {
-        let shares_place = self.places.iter().any(|place| other.places.contains(place));
+        let is_concurrent = other.periods.iter().any(|it| self.is_near(it, CONCURRENT_NS));
         if self.cause == other.cause {
-            return shares_place
-                || overlap(&widened(&self.period, CONCURRENT_NS), &other.period) > 0;
+            return self.shares_place(other) || is_concurrent;
         }
 
         // A store that is known to be down may have been silent before for another reason.
         let kind = self.cause.fault_kind();
         kind == other.cause.fault_kind()
             && kind != CauseId::StoreUnreachable
-            && shares_place
-            && overlap(&self.period, &other.period) > 0
+            && self.main_place.is_some()
+            && self.shares_place(other)
+            && is_concurrent
     }
 }
 
-/// Returns the groups of each fault, the one with the most requests first. A cause that does not stand out
-/// of the ordinary latency tail has none.
-pub(super) fn faults<'a>(populations: [&'a ReadTotals; 2]) -> Vec<Vec<Group<'a>>> {
-    let mut groups = Vec::new();
+/// Returns the faults. A cause that does not stand out of the ordinary latency tail has none.
+pub(super) fn faults<'a>(populations: [&'a ReadTotals; 2]) -> Faults<'a> {
+    let mut found = Faults::default();
+    let mut by_kind: BTreeMap<CauseId, Vec<Counted<'a>>> = BTreeMap::new();
+
     for population in populations {
-        for ((cause, _), totals) in &population.faults {
+        for ((cause, main_place), episodes) in &population.episodes {
             let of_cause = populations.map(|all| all.causes.get(&CauseKey::traced(*cause)));
-            if !of_cause.into_iter().flatten().any(CauseTotals::stands_out) {
-                continue;
+            let stands_out = of_cause.into_iter().flatten().any(CauseTotals::stands_out);
+
+            for episode in episodes.iter() {
+                if stands_out {
+                    let counted = Counted { cause: *cause, main_place, population, episode };
+                    by_kind.entry(cause.fault_kind()).or_default().push(counted);
+                } else {
+                    found.noise.absorb(&episode.totals);
+                }
             }
-
-            let places = totals.at_fault().iter().map(Place::undirected).collect();
-            let period = totals.bursts.windows_ns().into_iter().reduce(hull).unwrap_or_default();
-            // A request that is rejected at once takes no time.
-            let period = widened(&period, 1);
-            groups.push(Group { cause: *cause, population, totals, places, period });
         }
     }
-    groups.order_by_key(|group| Reverse((group.stands_alone(), group.totals.count)));
 
-    let mut faults: Vec<Vec<Group<'a>>> = Vec::new();
+    for episodes in by_kind.into_values() {
+        found.add_kind(episodes);
+    }
+    found
+}
+
+impl<'a> Faults<'a> {
+    /// Adds the episodes of one kind of fault.
+    fn add_kind(&mut self, episodes: Vec<Counted<'a>>) {
+        let (large, tiny) = split_tiny(episodes);
+
+        // The cause stands out, so its largest fault does too. Any other must show that itself.
+        let (first, mut causes) = (self.faults.len(), Vec::new());
+        for fault in connect(group(large)) {
+            let is_largest = fault.iter().any(|it| !causes.contains(&it.cause));
+            if is_largest || stands_out(&fault) {
+                causes.extend(fault.iter().map(|it| it.cause));
+                self.faults.push(fault);
+            } else {
+                self.add_noise(&fault);
+            }
+        }
+
+        let mut elsewhere = Vec::new();
+        for group in group(tiny) {
+            let mut known = self.faults[first..].iter().flatten();
+            if known.any(|it| it.cause == group.cause && it.shares_place(&group)) {
+                self.noise.absorb(&group.totals);
+            } else {
+                elsewhere.push(group);
+            }
+        }
+
+        // Only a recorded state makes a fault of what is that small.
+        for fault in connect(elsewhere) {
+            let is_recorded = fault.iter().any(|it| it.totals.chains.covers(it.totals.count));
+            if is_recorded && stands_out(&fault) {
+                self.faults.push(fault);
+            } else {
+                self.add_noise(&fault);
+            }
+        }
+    }
+
+    fn add_noise(&mut self, groups: &[Group<'_>]) {
+        for group in groups {
+            self.noise.absorb(&group.totals);
+        }
+    }
+}
+
+/// Divides the episodes of one kind of fault into those of its large faults, and the tiny ones.
+fn split_tiny(episodes: Vec<Counted<'_>>) -> (Vec<Counted<'_>>, Vec<Counted<'_>>) {
+    let all = || episodes.iter().map(|it| &it.episode.totals);
+    let least_excess_ns = all().map(|it| it.excess_ns).max().unwrap_or(0) / TINY_EXCESS_DIVISOR;
+    let least_latency_ns = all().map(|it| it.max_ns).max().unwrap_or(0) / TINY_LATENCY_DIVISOR;
+
+    let (mut large, mut tiny): (Vec<_>, Vec<_>) = episodes.into_iter().partition(|it| {
+        let totals = &it.episode.totals;
+        totals.failed > 0
+            || totals.excess_ns >= least_excess_ns
+            || totals.max_ns >= least_latency_ns
+    });
+
+    // A fault may delay writes for long and reads only a little, or the reverse.
+    let groups = group(large.clone());
+    large.extend(tiny.extract_if(.., |it| {
+        let has_place = |group: &Group<'_>| {
+            group.main_place == it.main_place
+                || it.main_place.as_ref().is_some_and(|place| group.places.contains(place))
+        };
+        let period = &it.episode.period;
+        groups.iter().any(|group| has_place(group) && group.is_near(period, CONCURRENT_NS))
+    }));
+    (large, tiny)
+}
+
+/// Adds up the episodes that were counted under one key.
+fn group(mut episodes: Vec<Counted<'_>>) -> Vec<Group<'_>> {
+    let key = |it: &Counted<'_>| (it.population.are_writes, it.cause, it.main_place.clone());
+    episodes.order_by_key(key);
+    episodes.chunk_by(|one, other| key(one) == key(other)).map(Group::new).collect()
+}
+
+/// Returns the connected components of the groups, by descending excess time.
+fn connect(groups: Vec<Group<'_>>) -> Vec<Vec<Group<'_>>> {
+    let mut faults: Vec<Vec<Group<'_>>> = Vec::new();
     for group in groups {
-        let is_same =
-            |fault: &Vec<Group<'_>>| fault.iter().any(|other| other.is_same_fault(&group));
-
-        // A certain group also joins the faults that it links.
-        if group.stands_alone() {
-            let mut fault: Vec<_> =
-                faults.extract_if(.., |fault| is_same(fault)).flatten().collect();
-            fault.push(group);
-            faults.push(fault);
-            continue;
-        }
-
-        let with_cause =
-            (0..faults.len()).filter(|at| faults[*at].iter().any(|it| it.cause == group.cause));
-        let largest =
-            with_cause.max_by_key(|at| faults[*at].iter().map(|it| it.totals.count).sum::<u64>());
-        match faults.iter().position(is_same).or(largest) {
-            Some(at) => faults[at].push(group),
-            None => faults.push(vec![group]),
-        }
-    }
-
-    for fault in &mut faults {
+        let is_same = |fault: &mut Vec<Group<'_>>| fault.iter().any(|it| it.is_same_fault(&group));
+        let mut fault: Vec<_> = faults.extract_if(.., is_same).flatten().collect();
+        fault.push(group);
         fault.order_by_key(|group| Reverse(group.totals.count));
+        faults.push(fault);
     }
+
+    let excess_ns = |fault: &Vec<Group<'_>>| {
+        fault.iter().map(|group| group.totals.excess_ns).fold(0, u64::saturating_add)
+    };
+    faults.order_by_key(|fault| Reverse(excess_ns(fault)));
     faults
+}
+
+/// Whether a fault is more than the ordinary latency tail, by its requests or by the spans of its store.
+fn stands_out(fault: &[Group<'_>]) -> bool {
+    fault.iter().any(|group| {
+        let of_cause = group.population.causes.get(&CauseKey::traced(group.cause));
+        let store = group.main_place.as_ref().and_then(Place::store_id);
+        let is_slow = of_cause.zip(store).is_some_and(|(it, id)| it.evidence.contains_key(&id));
+        group.totals.stands_out() || is_slow
+    })
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
-use super::faults::{Group, faults};
+use super::faults::{Faults, Group, faults};
 use super::{headline, outages, placement};
 use crate::account::timeline::store::MIN_SLOW_NS;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
@@ -36,10 +36,10 @@ const MIN_NAMED_SHARE: f64 = 0.15;
 
 /// Returns the findings by descending harm.
 pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> {
-    let all = reads.faults.values().chain(writes.faults.values());
-    let excess_ns: f64 = all.map(|totals| totals.excess_ns as f64).sum();
-    let faults: Vec<Fault<'_>> =
-        faults([reads, writes]).iter().map(|groups| Fault::new(groups)).collect();
+    let traced = reads.causes.iter().chain(&writes.causes).filter(|(key, _)| !key.is_logged);
+    let excess_ns: f64 = traced.map(|(_, totals)| totals.excess_ns as f64).sum();
+    let grouped = faults([reads, writes]).faults;
+    let faults = Vec::from_iter(grouped.iter().map(|groups| Fault::new(groups, &grouped)));
 
     // A failed request counts at least as much as the average request of any finding, however quickly
     // it failed.
@@ -83,14 +83,10 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
 
 /// Returns the wait in which the slow requests without a finding spent the most time.
 pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Option<LargestStep> {
-    let all = || reads.causes.iter().chain(&writes.causes);
-    let is_finding = |key: &CauseKey| {
-        key.cause != CauseId::Unknown
-            && all().any(|(own, totals)| own == key && totals.stands_out())
-    };
-
-    let mut tail = CauseTotals::default();
-    all().filter(|(key, _)| !is_finding(key)).for_each(|(_, totals)| tail.merge(totals));
+    let Faults { faults, noise: mut tail } = faults([reads, writes]);
+    for group in faults.iter().flatten().filter(|group| group.cause == CauseId::Unknown) {
+        tail.merge(&group.totals);
+    }
 
     let name = tail.longest_wait()?;
     Some(LargestStep { name, has_most: tail.is_mostly_one_wait() })
@@ -145,7 +141,7 @@ struct Fault<'a> {
     cause: CauseId,
     /// The reads and then the writes, if there are any.
     parts: Vec<Affected<'a>>,
-    /// Whether they are exactly the requests with that cause.
+    /// Whether they have only that cause, and no other fault has it.
     is_whole_cause: bool,
 }
 
@@ -157,21 +153,24 @@ struct Affected<'a> {
 }
 
 impl<'a> Fault<'a> {
-    fn new(groups: &[Group<'a>]) -> Fault<'a> {
+    /// Adds up the groups of one of `all` faults.
+    fn new(groups: &[Group<'a>], all: &[Vec<Group<'a>>]) -> Fault<'a> {
         let cause = groups[0].cause;
-        let mut fault = Fault { cause, parts: Vec::new(), is_whole_cause: true };
+        let with_cause = all.iter().flatten().filter(|group| group.cause == cause).count();
+        let is_whole_cause =
+            with_cause == groups.len() && groups.iter().all(|it| it.cause == cause);
+        let mut fault = Fault { cause, parts: Vec::new(), is_whole_cause };
 
         for (noun, are_writes) in [("read", false), ("write", true)] {
             let own: Vec<_> =
                 groups.iter().filter(|it| it.population.are_writes == are_writes).collect();
             let Some(all) = own.first().map(|group| group.population) else { continue };
             let mut totals = CauseTotals::default();
-            own.iter().for_each(|group| totals.merge(group.totals));
+            own.iter().for_each(|group| totals.merge(&group.totals));
 
             // The tests of a component are made for a whole cause.
             let of_cause = all.causes.get(&CauseKey::traced(cause));
             totals.evidence = of_cause.map(|it| it.evidence.clone()).unwrap_or_default();
-            fault.is_whole_cause &= of_cause.is_some_and(|it| it.count == totals.count);
             fault.parts.push(Affected { noun, all, totals });
         }
         fault

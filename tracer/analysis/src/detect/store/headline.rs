@@ -64,8 +64,8 @@ fn describe(totals: &CauseTotals) -> (String, u64) {
     let (groups, at_fault) = (totals.places(), totals.at_fault());
     let Some(main) = groups.first() else { return (String::new(), 0) };
 
-    let (named, others) = split_named(&groups, &at_fault, totals.count);
-    let shared = shared_fault(main, &at_fault);
+    let (named, others) = split_named(&groups, &at_fault);
+    let shared = shared_holdup(&named, &at_fault).or_else(|| shared_fault(main, &at_fault));
 
     // Links that are listed without a direction stand for both.
     let links = || named.iter().filter_map(|group| group.explanation.at_fault.first());
@@ -86,28 +86,37 @@ fn describe(totals: &CauseTotals) -> (String, u64) {
 }
 
 /// Splits the groups, which are sorted by excess time, into those that a headline names and the others.
-/// It names each place at fault, and leaves out at most 1/N of all `requests`.
+/// It names each place at fault, and each other verdict with a real part of the time.
 fn split_named<'a>(
     groups: &[&'a PlaceTotals],
     at_fault: &[Place],
-    requests: u64,
 ) -> (Vec<&'a PlaceTotals>, Vec<&'a PlaceTotals>) {
     let least_ns = groups.first().map_or(0, |main| main.excess_ns / NAMED_DIVISOR);
-    let (mut named, mut others, mut left) = (Vec::new(), Vec::new(), requests);
+    let (mut named, mut others) = (Vec::new(), Vec::new());
     let mut unnamed: Vec<&Place> = at_fault.iter().collect();
 
     for group in groups {
         let place = group.explanation.at_fault.first();
         let is_needed = place.is_some_and(|place| unnamed.contains(&place));
-        if is_needed || group.excess_ns > least_ns || left > requests / NAMED_DIVISOR {
+        if is_needed || group.excess_ns > least_ns {
             unnamed.retain(|other| Some(*other) != place);
-            left = left.saturating_sub(group.count);
             named.push(*group);
         } else {
             others.push(*group);
         }
     }
     (named, others)
+}
+
+/// Describes the holdup of several stores, if all groups have the same.
+fn shared_holdup(groups: &[&PlaceTotals], at_fault: &[Place]) -> Option<String> {
+    let holdup = groups.first()?.explanation.holdup()?;
+    if at_fault.len() < 2 || groups.iter().any(|it| it.explanation.holdup() != Some(holdup)) {
+        return None;
+    }
+
+    let stores = BTreeSet::from_iter(at_fault.iter().filter_map(Place::store_id));
+    Some(holdup.headline(&Vec::from_iter(stores)))
 }
 
 /// Describes a fault that one request can have on several stores at once.
@@ -194,7 +203,8 @@ fn by_name(groups: &[&PlaceTotals], at_fault: &[Place]) -> String {
 
     let subjects = groups.iter().filter_map(|group| match group.explanation.subject.as_ref()? {
         Subject::Region(region) => Some(format!("region {region}")),
-        Subject::Span(name) => Some(format!("`{name}`")),
+        Subject::Span(name) | Subject::Error(name) => Some(format!("`{name}`")),
+        Subject::Holdup(holdup) => Some(holdup.name().to_owned()),
         _ => None,
     });
     let subjects: Vec<String> = subjects.collect::<BTreeSet<_>>().into_iter().collect();

@@ -25,12 +25,13 @@ use raftlens_model::{ArcStr, SpanId};
 use super::gains::Sample;
 use super::norms::Norm;
 use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::facts::{RETRIED, ReadKind};
+use crate::account::raft::facts::ReadKind;
 use crate::account::raft::logged::EVENT;
 use crate::account::raft::sampling::Selection;
 use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, explain_traced};
+use crate::detect::raft::waits::is_in_recorded_fault;
 use crate::detect::raft::walk::outages::outages;
 use crate::detect::retention::thin;
 use crate::detect::store::read_totals::{Limit, ReadTotals};
@@ -100,8 +101,13 @@ struct BlockResults {
 #[derive(Debug, Default)]
 struct KindLatencies {
     all: Sketch,
-    /// The latencies of the reads that were not sampled for their latency or outcome.
+    /// The latencies of the successful reads that were not sampled for their latency or outcome, and met
+    /// no recorded fault.
     representative: Sketch,
+    /// Their median in nanoseconds, which is exact in the first block.
+    median_ns: Option<u64>,
+    /// Whether any read was left out of those for its fault.
+    has_faults: bool,
     /// The lowest latency of a read that a flight recorder kept as slow, in nanoseconds.
     min_kept_slow_ns: Option<u64>,
     /// The latencies of the representative reads before the period.
@@ -109,11 +115,12 @@ struct KindLatencies {
 }
 
 impl KindLatencies {
-    /// Returns the automatic threshold in nanoseconds, given the exact median if it is known.
-    fn threshold_ns(&self, exact_median_ns: Option<u64>) -> u64 {
-        let median_ns = exact_median_ns.or_else(|| self.representative.quantile_ns(0.5));
-        match median_ns.map(automatic_threshold_ns).into_iter().chain(self.min_kept_slow_ns).min() {
+    /// Returns the automatic threshold in nanoseconds.
+    fn threshold_ns(&self) -> u64 {
+        let of_median_ns = self.median_ns.map(automatic_threshold_ns);
+        match of_median_ns.into_iter().chain(self.min_kept_slow_ns).min() {
             Some(threshold_ns) => threshold_ns,
+            None if self.has_faults => MIN_SLOW_NS,
             None => automatic_threshold_ns(self.all.quantile_ns(0.5).unwrap_or(0)),
         }
     }
@@ -196,10 +203,6 @@ impl ReadJudge {
         self.totals.add(&read);
         latencies.all.add(read.duration_ns);
         if is_representative(spans, &read) {
-            // A burst of immediate rejections must not make the other requests slow.
-            if read.facts.error.is_none() {
-                latencies.representative.add(read.duration_ns);
-            }
             self.baseline.add(&read);
         } else {
             self.baseline.add_context(&read);
@@ -258,7 +261,6 @@ impl ReadJudge {
     /// Judges and clears the block.
     fn judge_block(&mut self, spans: &mut SpanContext) {
         let mut block = mem::take(&mut self.block);
-        self.set_limits(&block, spans);
         spans.timelines.settle();
 
         // A short last block keeps the previous medians, but has its own context.
@@ -276,10 +278,12 @@ impl ReadJudge {
         context.around.take_logs(mem::take(&mut self.totals.logs));
         context.around.spans = mem::take(spans);
 
+        let outside_faults = self.set_medians(&block, &context);
+        self.set_limits();
         if self.threshold_ns.is_none() {
             let limits = &self.totals.limits;
-            let reads = block
-                .iter()
+            let reads = outside_faults
+                .into_iter()
                 .filter(|pending| {
                     pending.stored.as_ref().is_none_or(|stored| stored.is_tail.is_none())
                 })
@@ -406,14 +410,15 @@ impl ReadJudge {
     fn limit_ns(&self, read: &Attribution) -> u64 {
         // Retried reads can be most of their kind, as in an election, and so their own median.
         let limits = self.totals.limits.values();
-        let limits = limits.filter(|limit| is_retried(read) || limit.asked == read.facts.asked);
+        let limits =
+            limits.filter(|limit| read.facts.is_retried() || limit.asked == read.facts.asked);
         limits.map(|limit| limit.last_ns).min().or(self.threshold_ns).unwrap_or(MIN_SLOW_NS)
     }
 
     /// Returns the normal latency of a read: that of its series if it has one, or else of its kind.
     fn norm(&self, read: &Attribution, context: &ReadBaseline) -> Norm {
         let threshold_ns = self.limit_ns(read);
-        let median_ns = context.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
+        let median_ns = self.kinds.get(&read.facts.asked).and_then(|it| it.median_ns).unwrap_or(0);
         let of_kind =
             Norm { typical_ns: median_ns.min(threshold_ns / SLOW), distance_ns: 0, threshold_ns };
 
@@ -421,7 +426,7 @@ impl ReadJudge {
 
         // A baseline shows whether a long round trip is really distance.
         let reference = match &self.totals.baseline {
-            _ if self.threshold_ns.is_some() || is_retried(read) => of_kind,
+            _ if self.threshold_ns.is_some() || read.facts.is_retried() => of_kind,
             Some(baseline) => baseline.norms.of(read, context).unwrap_or(of_kind),
             None => return own.unwrap_or(of_kind),
         };
@@ -507,7 +512,7 @@ impl ReadJudge {
         let has_tail = self.threshold_ns.is_none() && self.count() >= TUNING.min_median_requests;
         let has_other_reason = read.facts.logged.is_some()
             || read.facts.error.is_some()
-            || is_retried(read)
+            || read.facts.is_retried()
             || selection.is_some_and(|selection| selection.is_slow) && norm.distance_ns == 0;
         if has_tail && !has_other_reason {
             return Slowdown::Automatic {
@@ -525,7 +530,7 @@ impl ReadJudge {
     /// Returns the threshold of the flight recorder that kept a read, in nanoseconds, if it is so low that
     /// the recorder keeps the ordinary tail too.
     fn kept_tail_ns(&self, read: &Attribution, selection: Option<Selection>) -> Option<u64> {
-        if read.facts.error.is_some() || is_retried(read) || !selection?.is_slow {
+        if read.facts.error.is_some() || read.facts.is_retried() || !selection?.is_slow {
             return None;
         }
 
@@ -535,16 +540,47 @@ impl ReadJudge {
             .then_some(threshold_ns)
     }
 
-    /// Updates the slow threshold of each kind of read.
-    fn set_limits(&mut self, block: &[Pending], spans: &SpanContext) {
-        let reads = block.iter().map(|pending| &pending.read);
-        let exact = match self.totals.limits.is_empty() {
-            true => exact_medians(
-                reads.filter(|read| read.facts.error.is_none() && is_representative(spans, read)),
-            ),
-            false => BTreeMap::new(),
-        };
+    /// Updates the median of each kind of read. Returns the successful reads that met no recorded fault.
+    fn set_medians<'a>(
+        &mut self,
+        block: &'a [Pending],
+        context: &ReadBaseline,
+    ) -> Vec<&'a Pending> {
+        let mut outside_faults = Vec::new();
+        let mut latencies_ns: BTreeMap<ReadKind, Vec<u64>> = BTreeMap::new();
 
+        // A burst of immediate rejections must not make the other requests slow.
+        for pending in block.iter().filter(|it| it.read.facts.error.is_none()) {
+            let read = &pending.read;
+            if read.facts.logged.is_some() {
+                continue;
+            }
+
+            let kind = self.kinds.entry(read.facts.asked).or_default();
+            if is_in_recorded_fault(read, context) {
+                kind.has_faults = true;
+                continue;
+            }
+            outside_faults.push(pending);
+            if is_representative(&context.around.spans, read) {
+                kind.representative.add(read.duration_ns);
+                latencies_ns.entry(read.facts.asked).or_default().push(read.duration_ns);
+            }
+        }
+
+        let is_first_block = self.totals.limits.is_empty();
+        for (asked, kind) in &mut self.kinds {
+            kind.median_ns = match latencies_ns.remove(asked) {
+                Some(all_ns) if is_first_block => lower_median(all_ns),
+                _ => kind.representative.quantile_ns(0.5),
+            };
+            self.totals.has_recorded_faults |= kind.has_faults;
+        }
+        outside_faults
+    }
+
+    /// Updates the slow threshold of each kind of read.
+    fn set_limits(&mut self) {
         for (asked, latencies) in self.kinds.iter().filter(|(_, kind)| kind.all.count() > 0) {
             // If most reads are slow, only a baseline or the time before the period shows it.
             let before_ns = match &self.totals.baseline {
@@ -552,7 +588,7 @@ impl ReadJudge {
                 None if latencies.earlier.count() < TUNING.min_median_requests as u64 => None,
                 None => latencies.earlier.quantile_ns(0.5).map(automatic_threshold_ns),
             };
-            let own_ns = latencies.threshold_ns(exact.get(asked).copied());
+            let own_ns = latencies.threshold_ns();
             let last_ns = self.threshold_ns.unwrap_or(own_ns.min(before_ns.unwrap_or(u64::MAX)));
             self.totals.earlier_limits.extend((last_ns < own_ns).then_some(*asked));
 
@@ -575,15 +611,6 @@ pub(super) fn automatic_threshold_ns(median: u64) -> u64 {
     median.saturating_mul(SLOW).max(MIN_SLOW_NS)
 }
 
-/// Returns the median latency of each kind of read, in nanoseconds.
-fn exact_medians<'a>(reads: impl Iterator<Item = &'a Attribution>) -> BTreeMap<ReadKind, u64> {
-    let mut durations: BTreeMap<ReadKind, Vec<u64>> = BTreeMap::new();
-    for read in reads {
-        durations.entry(read.facts.asked).or_default().push(read.duration_ns);
-    }
-    durations.into_iter().filter_map(|(asked, all)| Some((asked, lower_median(all)?))).collect()
-}
-
 /// Estimates the memory of a read in bytes, including its strings.
 fn bytes_of(read: &Attribution) -> usize {
     const TEXTS: usize = 200;
@@ -593,10 +620,6 @@ fn bytes_of(read: &Attribution) -> usize {
         + size_of_val(&facts.questions_ns[..])
         + size_of_val(&facts.hop_stays[..]);
     size_of::<Pending>() + TEXTS + shares + lists
-}
-
-fn is_retried(read: &Attribution) -> bool {
-    read.facts.mode.as_deref() == Some(RETRIED)
 }
 
 /// Whether a flight recorder stored the verdict, knowing only one process and a few kept reads.

@@ -4,6 +4,7 @@ pub(crate) mod cause_totals;
 mod chains;
 pub(crate) mod component_test;
 pub mod contrast;
+mod episodes;
 mod faults;
 pub(crate) mod findings;
 mod gains;

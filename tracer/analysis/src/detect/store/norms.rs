@@ -1,7 +1,7 @@
 //! Finds the normal latency of each store's requests, where the median of their kind misleads.
 //!
 //! Three times the median is a good threshold for nearby stores and faults that come and go. Two
-//! steady costs break it. A fault that slows most requests raises the median, and so hides itself.
+//! steady costs break it. An unrecorded fault that slows most requests raises the median, and so hides itself.
 //! Distance makes the requests of a far store slow without any fault, and buries a real one in a
 //! large median. Both are therefore taken out of the latency first: what the timelines measure as
 //! avoidable is not normal, and the normal round trips are.
@@ -13,7 +13,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::ReadKind;
 use crate::account::timeline::store::LONG_NS;
 use crate::detect::raft::verdict::ReadBaseline;
-use crate::detect::raft::waits::{SteadyCost, is_in_recorded_fault};
+use crate::detect::raft::waits::SteadyCost;
 use crate::stats::median;
 use crate::tuning::TUNING;
 
@@ -40,7 +40,8 @@ pub(super) struct Norm {
 pub(super) struct Norms(BTreeMap<Series, Norm>);
 
 impl Norms {
-    /// Updates the norms from a block of requests, given the threshold of each one's kind.
+    /// Updates the norms from the requests of a block that met no recorded fault, given
+    /// the threshold of each one's kind.
     pub(super) fn update<'a>(
         &mut self,
         requests: impl Iterator<Item = &'a Attribution>,
@@ -55,8 +56,7 @@ impl Norms {
         }
 
         for (series, requests) in by_series {
-            let is_few = requests.len() < TUNING.min_median_requests;
-            if is_few && !requests.iter().any(|request| is_in_recorded_fault(request, context)) {
+            if requests.len() < TUNING.min_median_requests {
                 continue;
             }
             match norm(requests, context, threshold_ns(series.0)) {

@@ -3,34 +3,65 @@
 use std::collections::BTreeMap;
 
 use crate::detect::raft::walk::outages::Outage;
+use crate::requests::holdup::Holdup;
 use crate::results::cause::{Cause, CauseId};
 use crate::results::figures::duration;
 use crate::results::finding::Finding;
-use crate::results::place::Place;
-use crate::stats::periods::{self, length, touching};
+use crate::results::place::{Place, list_stores};
+use crate::stats::periods::{self, is_concurrent, length, touching};
+
+/// The outages that are one fault.
+struct Fault<'a> {
+    outages: Vec<&'a Outage>,
+    /// The longest of them, with the places and the headline of all.
+    main: Outage,
+}
+
+impl<'a> Fault<'a> {
+    fn new(outages: Vec<&'a Outage>) -> Option<Fault<'a>> {
+        let longest = outages.iter().max_by_key(|it| length(&it.fault.period))?;
+        Some(Fault { main: (*longest).clone(), outages })
+    }
+
+    /// Whether both are stalls of one kind, on different stores at the same time.
+    fn is_shared_with(&self, other: &Fault<'_>) -> bool {
+        let (own, other) = (&self.main, &other.main);
+        (own.fault.cause, other.fault.cause) == (CauseId::RuntimeStall, CauseId::RuntimeStall)
+            && own.holdup == other.holdup
+            && is_concurrent(&own.fault.period, &other.fault.period)
+    }
+
+    fn join(&mut self, other: Fault<'a>) {
+        self.outages.extend(other.outages);
+
+        let main = &mut self.main;
+        main.was_leader |= other.main.was_leader;
+        main.at_fault.extend(other.main.at_fault);
+        main.at_fault.sort();
+        main.at_fault.dedup();
+
+        let stores = Vec::from_iter(main.at_fault.iter().filter_map(Place::store_id));
+        main.headline = match main.holdup {
+            Some(holdup) => holdup.headline(&stores),
+            None => format!("{} stalled together", list_stores(&stores)),
+        };
+    }
+}
 
 /// Adds the outages to the findings on a store, which are sorted by harm.
 pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
-    let mut by_fault: BTreeMap<(CauseId, i64), Vec<&Outage>> = BTreeMap::new();
-    for outage in all {
-        by_fault
-            .entry((outage.fault.cause.fault_kind(), outage.fault.store))
-            .or_default()
-            .push(outage);
-    }
-
-    for outages in by_fault.into_values() {
-        let Some(longest) = outages.iter().max_by_key(|it| length(&it.fault.period)) else {
-            continue;
-        };
-        let known = findings.iter().position(|finding| is_about(finding, longest));
-        let finding = known.map_or_else(|| finding(longest, &outages), |at| findings.remove(at));
+    for Fault { outages, main } in faults(all) {
+        let known = findings.iter().position(|finding| is_about(finding, &main));
+        let finding = known.map_or_else(|| finding(&main, &outages), |at| findings.remove(at));
 
         // A request that arrived at its start would have waited for all of it. A leader holds up all of them.
-        let length_ns = length(&longest.fault.period);
+        let length_ns = length(&main.fault.period);
         let shorter = findings.iter().position(|other| {
-            let harm_ns = if longest.was_leader { other.max_ns } else { other.harm_ns };
-            other.affected > 0 && harm_ns < length_ns
+            if other.affected == 0 {
+                return other.windows_ns.iter().all(|window| length(window) < length_ns / 2);
+            }
+            let harm_ns = if main.was_leader { other.max_ns } else { other.harm_ns };
+            harm_ns < length_ns
         });
 
         // Failed requests come before a time in which none is known to have failed.
@@ -42,11 +73,36 @@ pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
     }
 }
 
+/// Groups outages by their cause and places, and joins the stalls that several stores had at once.
+fn faults(all: &[Outage]) -> Vec<Fault<'_>> {
+    let mut alike: BTreeMap<_, Vec<&Outage>> = BTreeMap::new();
+    for outage in all {
+        let key = (outage.fault.cause.fault_kind(), &outage.at_fault, outage.holdup);
+        alike.entry(key).or_default().push(outage);
+    }
+
+    let mut faults: Vec<Fault<'_>> = Vec::new();
+    for fault in alike.into_values().filter_map(Fault::new) {
+        match faults.iter_mut().find(|known| known.is_shared_with(&fault)) {
+            Some(known) => known.join(fault),
+            None => faults.push(fault),
+        }
+    }
+    faults
+}
+
 /// Whether a finding has the fault of an outage, or requests that met that outage.
-fn is_about(finding: &Finding, Outage { fault, .. }: &Outage) -> bool {
-    let names_store = finding.at_fault.contains(&Place::Store(fault.store));
-    if names_store && finding.cause_id().map(CauseId::fault_kind) == Some(fault.cause.fault_kind())
-    {
+fn is_about(finding: &Finding, outage: &Outage) -> bool {
+    let fault = &outage.fault;
+    let names_store = outage.at_fault.iter().any(|place| finding.at_fault.contains(place));
+    let is_concurrent = !touching(&finding.windows_ns, &fault.period).is_empty();
+    if finding.headline == outage.headline {
+        return true;
+    }
+
+    // Holdups share their labels with each other, and with the noise of a machine.
+    let has_cause = finding.cause_id().map(CauseId::fault_kind) == Some(fault.cause.fault_kind());
+    if names_store && has_cause && outage.holdup.is_none() {
         return true;
     }
 
@@ -55,12 +111,12 @@ fn is_about(finding: &Finding, Outage { fault, .. }: &Outage) -> bool {
         CauseId::LeaderChange => is_election || !finding.chain.is_empty(),
         _ => names_store && finding.max_ns >= length(&fault.period) / 2,
     };
-    has_met && !touching(&finding.windows_ns, &fault.period).is_empty()
+    has_met && is_concurrent
 }
 
-/// Returns the finding on the outages of one store that have one cause.
-fn finding(longest: &Outage, all: &[&Outage]) -> Finding {
-    let Outage { fault, headline, confidence, help, .. } = longest;
+/// Returns the finding on the outages of one fault.
+fn finding(main: &Outage, all: &[&Outage]) -> Finding {
+    let Outage { fault, headline, confidence, help, .. } = main;
     let mut windows_ns = all.iter().map(|outage| outage.fault.period.clone()).collect();
     periods::merge(&mut windows_ns);
 
@@ -69,22 +125,32 @@ fn finding(longest: &Outage, all: &[&Outage]) -> Finding {
         (times, length) => format!("{times} times for up to {length}"),
     };
     let store = fault.store;
-    let evidence = match fault.cause.fault_kind() {
-        CauseId::LeaderChange => format!(
+    let extent = match (fault.cause.fault_kind(), main.holdup) {
+        (_, Some(Holdup::ProcessPause)) => format!("no thread ran {how_long}"),
+        (_, Some(Holdup::BlockedRuntime)) => format!("it ran no task {how_long}"),
+        (_, Some(Holdup::CpuStarvation)) => format!("a thread waited for a CPU {how_long}"),
+        (CauseId::LeaderChange, _) => format!(
             "store {store} has no span and sends no message for 12 s, or until the input ends"
         ),
-        CauseId::StoreUnreachable => format!("its peers did not hear from it {how_long}"),
+        (CauseId::StoreUnreachable | CauseId::OutOfSpace, _) => {
+            format!("its peers did not hear from it {how_long}")
+        }
+        (CauseId::Engine | CauseId::EngineBlocks, _) if fault.name == "engine reads" => {
+            format!("engine reads blocked the callers' runtime {how_long}")
+        }
+        _ if main.at_fault.len() != 1 => format!("their Raft threads were held up {how_long}"),
         _ => format!("its Raft thread was held up {how_long}"),
     };
 
     let mut finding = Finding::from_cause(fault.cause, headline.clone(), *confidence);
-    finding.at_fault = vec![Place::Store(store)];
+    finding.at_fault.clone_from(&main.at_fault);
     finding.windows_ns = windows_ns;
-    finding.evidence = vec![
-        evidence,
+    finding.evidence = vec![extent];
+    finding.evidence.extend(main.evidence.iter().cloned());
+    finding.evidence.push(
         "no traced request shows it: a request gets a span only once its store has read it"
             .to_owned(),
-    ];
+    );
     let advice = help.or(fault.cause.traced_advice()).unwrap_or(fault.cause.next_step());
     finding.help = vec![advice.to_owned()];
     finding

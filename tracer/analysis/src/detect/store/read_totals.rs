@@ -9,8 +9,10 @@ use std::mem;
 
 use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
+use raftlens_model::view::recorded::Dropped;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
+use super::episodes::Episodes;
 use super::gains::Gains;
 use super::judge::Pending;
 use super::norms::{Norms, Series};
@@ -47,6 +49,8 @@ const MAX_KINDS: usize = 256;
 /// An input has no latency tail if it has at most 1/N as many nearly slow reads as slow ones. A Pareto
 /// tail with index 1 has equally many, and a pause adds the few that arrive just before its end.
 const NO_TAIL_DIVISOR: usize = 5;
+/// Maximum number of trace ids retained per cause (4 MiB), unless all requests are kept.
+const MAX_TRACES: usize = 1 << 18;
 /// Maximum number of groups.
 const MAX_GROUPS: usize = 1_000;
 
@@ -119,17 +123,21 @@ pub struct ReadTotals {
     pub(super) placement: Placement,
     /// What the input lacks of the stores.
     pub(crate) gaps: Vec<Gap>,
+    /// What the recorders of the input had no room for.
+    pub(crate) dropped: Dropped,
     /// The times in which a store served nothing.
     pub(super) outages: Vec<Outage>,
     /// The history of the stores, with their writes too.
     pub(crate) history: History,
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
-    /// The traced ones among those, by their main place at fault too.
-    pub(super) faults: BTreeMap<(CauseId, Option<Place>), CauseTotals>,
+    /// The traced ones among those, by their main place at fault and their time too.
+    pub(super) episodes: BTreeMap<(CauseId, Option<Place>), Episodes>,
     pub(crate) baseline: Option<BaselineTotals>,
     /// The number of reads that are from logs.
     pub(crate) logged: usize,
+    /// Whether some were left out of the medians, because they met a recorded fault.
+    pub(crate) has_recorded_faults: bool,
     /// Whether some were tail-sampled.
     pub(crate) is_tail_sampled: bool,
     /// What the processes counted beside that sample.
@@ -230,21 +238,24 @@ impl ReadTotals {
 
         let key = CauseKey { cause: explanation.id, is_logged: read.facts.logged.is_some() };
         let cause = self.causes.entry(key).or_default();
-        cause.add(read, explanation, excess_ns, self.keeps_requests);
+        let is_listed = self.keeps_requests || cause.traces.len() < MAX_TRACES;
+        cause.add(read, explanation, excess_ns, is_listed);
         cause.test(read, explanation, slowdown);
         if key.is_logged {
             return;
         }
 
         let mut key = (explanation.id, explanation.at_fault.first().map(Place::undirected));
-        if self.faults.len() >= MAX_KINDS && !self.faults.contains_key(&key) {
+        if self.episodes.len() >= MAX_KINDS && !self.episodes.contains_key(&key) {
             key.1 = None;
         }
-        let fault = self.faults.entry(key).or_default();
-        fault.add(read, explanation, excess_ns, self.keeps_requests);
-        fault.test(read, explanation, slowdown);
+        let episode =
+            self.episodes.entry(key).or_default().totals_for(read.start_ns..read.end_ns());
+        episode.add(read, explanation, excess_ns, is_listed);
+        episode.test(read, explanation, slowdown);
+        episode.intervals.clear();
         if let Some(caller) = &pending.caller {
-            fault.add_caller(caller, 1);
+            episode.add_caller(caller, 1);
         }
     }
 
@@ -276,14 +287,18 @@ impl ReadTotals {
         }
     }
 
+    /// Whether the input may have an ordinary latency tail.
+    pub(super) fn has_tail(&self) -> bool {
+        // A sample of slow reads lacks those below its threshold, whether or not there is a tail.
+        self.is_tail_sampled || self.nearly_slow * NO_TAIL_DIVISOR > self.slow.count()
+    }
+
     /// Tests the component of each cause, and marks the groups that are only the ordinary latency
     /// tail. Call it once all reads are added.
     pub(crate) fn finish(&mut self) {
         let mut causes = mem::take(&mut self.causes);
 
-        // A sample of slow reads lacks those below its threshold, whether or not there is a tail.
-        let has_tail =
-            self.is_tail_sampled || self.nearly_slow * NO_TAIL_DIVISOR > self.slow.count();
+        let has_tail = self.has_tail();
         for (CauseKey { cause, .. }, totals) in &mut causes {
             // A few stray verdicts beside a larger cause are no finding, unless a store recorded their fault.
             let is_main = totals.count * 2 >= self.slow.count() as u64;
@@ -313,9 +328,6 @@ impl ReadTotals {
             }
         }
         self.causes = causes;
-        if !has_tail {
-            self.faults.values_mut().for_each(|fault| fault.tail.rule_out_tail());
-        }
 
         // Removing a cause gives the estimate of its finding.
         for outcome in self.outcomes.iter_mut().filter(|outcome| outcome.what_if.is_removal()) {

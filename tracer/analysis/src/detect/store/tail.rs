@@ -88,6 +88,17 @@ impl TailTest {
         }
     }
 
+    /// Adds the reads of another test.
+    pub(crate) fn merge(&mut self, other: &TailTest) {
+        self.reads += other.reads;
+        for (count, more) in self.beyond.iter_mut().zip(other.beyond) {
+            *count += more;
+        }
+        self.outliers += other.outliers;
+        self.has_long_outlier |= other.has_long_outlier;
+        self.is_decided |= other.is_decided;
+    }
+
     /// Records that the cause stands out, whatever its latencies.
     pub(crate) fn decide(&mut self) {
         self.is_decided = true;

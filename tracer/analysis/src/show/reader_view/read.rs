@@ -14,6 +14,7 @@ use crate::account::raft::facts::{MailboxWait, ThreadActivity};
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::analysis::{Class, Explanation, Request};
 use crate::results::cause::Cause;
+use crate::stats::periods::{intersection, length};
 
 /// The attribute that marks a bar whose duration is known but whose start time is not.
 const SEQUENTIAL_LAYOUT: (&str, &str) =
@@ -230,6 +231,13 @@ fn draw_details(
         draw_blocker(builder, under, blocker, within);
     }
 
+    // The parts of a wait are the spans that a thread had open, and a recorded holdup says why they were.
+    let is_held_up = share.state != WaitState::Quorum
+        && explanation(request).is_some_and(|it| draw_holdup(builder, under, it, within));
+    if is_held_up {
+        return;
+    }
+
     match share.state {
         WaitState::Quorum => {
             // The fsyncs of a write divide its wait, and only the last part ends with the quorum.
@@ -274,6 +282,27 @@ fn draw_blocker(
     let mut bar = Bar::new(format!("blocked by {work}"), Some(blocker.store), (from, to));
     bar.attributes.push(text("blocker.duration", write_duration(blocker.length_ns())));
     builder.draw(under, bar, false);
+}
+
+/// Draws the recorded holdup of a request, and returns whether that covers most of a wait.
+fn draw_holdup(
+    builder: &mut TraceBuilder<'_, '_>,
+    under: SpanId,
+    explanation: &Explanation,
+    (from, to): (u64, u64),
+) -> bool {
+    let (Some(holdup), Some(chain)) = (explanation.holdup(), &explanation.chain) else {
+        return false;
+    };
+    let shared = intersection(&chain.fault.period, &(from..to));
+    if length(&shared) < builder.min_part_ns || length(&shared) <= length(&(from..to)) / 2 {
+        return false;
+    }
+
+    let mut bar = Bar::new(holdup.name(), Some(chain.fault.store), (shared.start, shared.end));
+    bar.attributes.push(text("blocker.duration", write_duration(length(&chain.fault.period))));
+    builder.draw(under, bar, false);
+    true
 }
 
 /// Returns the intervals of a read, merging adjacent ones with the same state.

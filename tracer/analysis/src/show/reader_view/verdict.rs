@@ -4,6 +4,7 @@ use raftlens_model::{Attribute, stored_verdicts};
 
 use super::builder::{Bar, TraceBuilder, text};
 use crate::analysis::{Explanation, Place};
+use crate::requests::holdup::Holdup;
 
 /// Returns the tags of the root span. Those that only programs read come last.
 pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
@@ -26,7 +27,7 @@ pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
 /// viewer's statistics.
 ///
 /// The row is on a store at fault, or else on the `own` store of the request, as for a link. Its
-/// name has no place, so there are only as many names as causes.
+/// name has no place, so there are only as many names as causes and holdups.
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     explanation: &Explanation,
@@ -35,7 +36,8 @@ pub(super) fn draw(
     let at_fault = || explanation.at_fault.iter().filter_map(Place::store_id);
     let store = at_fault().find(|store| Some(*store) == own).or(at_fault().min()).or(own);
 
-    let mut row = Bar::new(format!("cause: {}", explanation.id.traced_name()), store, (0, 0));
+    let name = explanation.holdup().map_or(explanation.id.traced_name(), Holdup::name);
+    let mut row = Bar::new(format!("cause: {name}"), store, (0, 0));
 
     // The root has the nearest released cause, so a search for the label in a report finds this row.
     row.attributes.push(text(stored_verdicts::CAUSE, explanation.label));

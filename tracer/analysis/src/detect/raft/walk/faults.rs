@@ -2,19 +2,17 @@
 
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
-use raftlens_model::view::store_facts::{FactKind, FactReason};
+use raftlens_model::view::store_facts::FactKind;
 
 use super::Walk;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::route::LinkId;
-use crate::account::timeline::engine_work::EngineCall;
 use crate::account::timeline::states::State;
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::detect::raft::blame::Blame;
 use crate::detect::raft::threads::activity_cause;
 use crate::detect::raft::waits::Wait;
 use crate::requests::chain::{Chain, ChainLink};
-use crate::requests::explanation::Subject;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::place::{Place, list_stores};
@@ -37,13 +35,19 @@ pub(super) struct Fault {
 }
 
 impl Fault {
-    fn new(blame: Blame, name: &'static str, text: String, store: i64, period: &Period) -> Fault {
+    pub(super) fn new(
+        blame: Blame,
+        name: &'static str,
+        text: String,
+        store: i64,
+        period: &Period,
+    ) -> Fault {
         let fault = ChainLink { cause: blame.cause, text, name, store, period: period.clone() };
         Fault { blame, chain: Chain { fault, effects: Vec::new(), symptoms: Vec::new() } }
     }
 
     /// A fault that one span of a store measured.
-    fn measured(blame: Blame, name: &'static str, state: &State) -> Fault {
+    pub(super) fn measured(blame: Blame, name: &'static str, state: &State) -> Fault {
         let State { store, period, .. } = state;
         let text = format!("{name} of {} on store {store}", write_duration(length(period)));
         Fault::new(blame.on(*store), name, text, *store, period)
@@ -92,21 +96,6 @@ impl Fault {
             false => format!("no leader seen for {gap} after store {lost}"),
         };
         Fault::new(blame.on(lost), "no leader", text, lost, &election.period)
-    }
-
-    /// A poll round that was long because of the reads that it served.
-    fn slow_engine(call: EngineCall, poll: &State) -> Fault {
-        let (cause, what, name) = match call {
-            EngineCall::BlockReads => {
-                (CauseId::EngineBlocks, "block cache misses", "block reads in a poll round")
-            }
-            EngineCall::Snapshot => (
-                CauseId::EngineSnapshot,
-                "slow engine snapshot",
-                "engine snapshots in a poll round",
-            ),
-        };
-        Fault::measured(Blame::new(cause, format!("{what} on store {}", poll.store)), name, poll)
     }
 
     pub(super) fn snapshot(snapshot: &State, store: i64) -> Fault {
@@ -227,7 +216,12 @@ impl Fault {
 
 impl Walk<'_> {
     /// Returns the main state of one kind on a store, and the nanoseconds of a wait that all such cover.
-    fn covering(&self, kind: FactKind, store: i64, wait: &Period) -> Option<(&State, u64)> {
+    pub(super) fn covering(
+        &self,
+        kind: FactKind,
+        store: i64,
+        wait: &Period,
+    ) -> Option<(&State, u64)> {
         let states =
             || self.states.on_store(kind, store, wait).filter(|it| !self.timelines.is_refuted(it));
         let covered_ns =
@@ -257,49 +251,6 @@ impl Walk<'_> {
         Some(Fault::activity(blame, &activity))
     }
 
-    /// Looks for that among the states of a store that records only its slow work.
-    fn recorded_blocker(&self, store: i64, wait: &Period) -> Option<Fault> {
-        // Work explains more than a stall, so the stall comes last.
-        let work = [FactKind::Persist, FactKind::Poll].map(|kind| self.covering(kind, store, wait));
-        let work = work.into_iter().flatten().max_by_key(|(_, covered_ns)| *covered_ns);
-        let (state, _) = work.or_else(|| self.covering(FactKind::Stall, store, wait))?;
-
-        if state.kind == FactKind::Poll
-            && let Some(call) = self.states.engine_calls_in(state)
-        {
-            return Some(Fault::slow_engine(call, state));
-        }
-
-        let thread = format!("Raft thread on store {store}");
-        Some(match (state.kind, state.region) {
-            (FactKind::Persist, _) => Fault::measured(Blame::slow_fsync(store), "fsync", state),
-            (FactKind::Poll, Some(region)) => {
-                let blame =
-                    Blame::new(CauseId::PollerBusy, format!("{thread} busy with region {region}"));
-                Fault::measured(blame.about(Subject::Region(region)), "poll round", state)
-            }
-            (FactKind::Poll, None) => Fault::measured(
-                Blame::new(CauseId::PollerBusy, format!("{thread} busy")),
-                "poll round",
-                state,
-            ),
-            _ => {
-                let blame = Blame::new(CauseId::RuntimeStall, format!("{thread} off-CPU"));
-                Fault::measured(blame, "Raft thread stall", state)
-            }
-        })
-    }
-
-    /// Returns the backlog of a store's apply workers during a wait.
-    pub(super) fn slow_apply(&self, store: i64, wait: &Period) -> Option<Fault> {
-        let (state, _) = self.covering(FactKind::Apply, store, wait)?;
-        Some(Fault::measured(
-            Blame::apply_lag(self.request, self.timelines),
-            "apply backlog",
-            state,
-        ))
-    }
-
     /// Returns the link between two stores on which a message was late during a wait.
     pub(super) fn slow_link(&self, one: i64, other: i64, wait: &Period) -> Option<Fault> {
         let links = [(one, other), (other, one)].into_iter();
@@ -315,26 +266,5 @@ impl Walk<'_> {
         // A slow link delays every message alike, however little they overlap.
         (length(&transit) > length(wait) / COVERED_DIVISOR)
             .then(|| Fault::late_message(link, &transit))
-    }
-
-    /// Returns the outage of a store that is known to have been down at `at_ns`.
-    pub(super) fn down(&self, store: i64, at_ns: u64) -> Fault {
-        let period = self.timelines.liveness.down_around(store, at_ns).unwrap_or(at_ns..at_ns);
-        let blame = Blame::new(CauseId::MemberDown, format!("store {store} was down")).on(store);
-
-        // An adapter does not see its store start, and the restart follows from a peer that was created again.
-        let mut starts = self.states.on_store(FactKind::Start, store, &period);
-        if starts.next().is_some_and(|start| !start.is_recorded) {
-            let text = format!("store {store} went down (inferred from its restart)");
-            return Fault::new(blame.at_most(Confidence::Likely), "down", text, store, &period);
-        }
-        Fault::new(blame, "down", format!("store {store} went down"), store, &period)
-    }
-
-    /// Returns the outage of a store that restarted within a period.
-    pub(super) fn restarted(&self, store: i64, period: &Period) -> Option<Fault> {
-        let start = self.states.on_store(FactKind::Start, store, period).next()?;
-        (start.reason == FactReason::Restart)
-            .then(|| self.down(store, start.period.start.saturating_sub(1)))
     }
 }

@@ -5,7 +5,7 @@
 //!   it waited 137 ms for a read index     its wait                 this file
 //!   store 2 won an election meanwhile     what it waited for       elections.rs
 //!   store 1 had been silent for 100 ms    why that happened        silences.rs
-//!   store 1 was in one fsync of 600 ms    the fault                faults.rs
+//!   store 1 was in one fsync of 600 ms    the fault                long_states.rs, process.rs, stops.rs
 //! ```
 //!
 //! An election, an expired lease and a deadline are consequences. They remain the verdict only if nothing
@@ -15,8 +15,11 @@
 
 mod elections;
 mod faults;
+mod long_states;
 pub(crate) mod outages;
+mod process;
 mod silences;
+mod stops;
 
 use raftlens_model::WaitState;
 use raftlens_model::view::store_facts::FactKind;
@@ -56,7 +59,7 @@ pub(super) fn walk_back(
 ) -> Option<Blame> {
     let walk = Walk::new(request, context);
     let error = request.facts.first_error().and_then(|error| known_error(Some(error), ""));
-    let error = if request.facts.has_stale_term() { None } else { error.map(|(cause, _)| cause) };
+    let error = if request.facts.has_stale_term() { None } else { error.map(|it| it.cause) };
 
     // The waits of an answered request have been divided among the activities already, and more exactly.
     let is_settled = request.facts.is_answered() && symptom.confidence > Confidence::Possible;
@@ -66,6 +69,11 @@ pub(super) fn walk_back(
     // A message of its own that did arrive shows the direction of a slow link, which a silence does not.
     let is_measured = request.facts.is_answered() && symptom.cause == CauseId::QuorumNetwork;
     let of_wait = of_wait.filter(|fault| !is_measured || !fault.is_loss_or_delay());
+
+    // A fault of the process is wider than any of those, and the span that was open is no symptom of it.
+    let of_process = walk.of_own_process(state);
+    let own_symptom = if of_process.is_some() { None } else { Some(symptom.cause) };
+    let of_wait = of_process.or(of_wait).or_else(|| walk.of_failed_store());
 
     let mut fault = match error {
         Some(cause @ (CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader)) => {
@@ -85,12 +93,13 @@ pub(super) fn walk_back(
     if fault.blame.cause == symptom.cause
         && fault.blame.at_fault == symptom.at_fault
         && symptom.help.is_some()
+        && fault.blame.holdup().is_none()
     {
         fault.blame = symptom.clone();
     }
 
     // An error such as `leader_changed` also comes from a store that merely lost its leader.
-    let mut symptoms = Vec::from_iter([symptom.cause].into_iter().chain(error));
+    let mut symptoms = Vec::from_iter(own_symptom.into_iter().chain(error));
     symptoms.retain(|cause| *cause != CauseId::LeaderChange);
     Some(fault.into_blame(symptoms))
 }
@@ -164,6 +173,15 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// Explains a request without a response by the error that had stopped its store.
+    fn of_failed_store(&self) -> Option<Fault> {
+        let facts = &self.request.facts;
+        if facts.is_answered() {
+            return None;
+        }
+        Some(self.with_successor(self.failed_store(facts.store?, self.request.failed_ns())?))
+    }
+
     /// Follows the error of a request that did not wait for a fault itself.
     fn of_error(&self, cause: CauseId) -> Option<Fault> {
         let failed_ns = self.request.failed_ns();
@@ -207,7 +225,9 @@ impl<'a> Walk<'a> {
         match (fault, symptom.cause) {
             (Some(fault), _) => Some(fault),
             (None, CauseId::LeaseSuspect | CauseId::Deadline) => None,
-            (None, CauseId::LeaseExpired) => self.of_renewal(store, wait),
+            (None, CauseId::LeaseExpired) => {
+                self.of_missed_renewal(store).or_else(|| self.of_renewal(store, wait))
+            }
             (None, _) => voter
                 .filter(|voter| Some(*voter) != leader)
                 .and_then(|voter| self.of_round_trip(leader?, voter, wait))

@@ -10,13 +10,15 @@ use super::Walk;
 use super::faults::Fault;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Facts;
-use crate::account::timeline::states::PeerRole;
+use crate::account::timeline::states::{PeerRole, State};
 use crate::account::timeline::store::OUTAGE_NS;
 use crate::detect::raft::blame::Blame;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::chain::ChainLink;
+use crate::requests::holdup::Holdup;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
+use crate::results::place::Place;
 use crate::stats::periods::{Period, intersection, length, overlap};
 
 /// A time in which a store served nothing.
@@ -26,7 +28,10 @@ pub(crate) struct Outage {
     pub(crate) fault: ChainLink,
     /// Whether the store led until then, so that the requests of all stores needed it.
     pub(crate) was_leader: bool,
+    pub(crate) at_fault: Vec<Place>,
+    pub(crate) holdup: Option<Holdup>,
     pub(crate) headline: String,
+    pub(crate) evidence: Vec<String>,
     pub(crate) confidence: Confidence,
     pub(crate) help: Option<&'static str>,
 }
@@ -49,9 +54,22 @@ impl Walk<'_> {
     fn outage(&self, Fault { blame, chain }: Fault) -> Outage {
         let period =
             intersection(&chain.fault.period, &(self.request.start_ns..self.request.end_ns()));
-        let store = chain.fault.store;
+        let holdup = blame.holdup();
+
+        // Only a holdup of all stores has none at fault, and the leader is one of those.
+        let mut at_fault = vec![Place::Store(chain.fault.store)];
+        if holdup.is_some() {
+            at_fault = blame.at_fault.into_iter().chain(blame.also_at_fault).collect();
+        }
+        let mut stores = at_fault.iter().filter_map(Place::store_id);
+        let was_leader = at_fault.is_empty()
+            || stores.any(|store| self.timelines.is_any_leader(store, period.start));
+
         Outage {
-            was_leader: self.timelines.is_any_leader(store, period.start),
+            was_leader,
+            at_fault,
+            holdup,
+            evidence: blame.evidence,
             fault: ChainLink { period, ..chain.fault },
             headline: blame.sentence,
             confidence: blame.confidence,
@@ -67,7 +85,7 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
     let mut found = Vec::new();
     let mut add =
         |store, region, period: &Period, walk_back: &dyn Fn(&Walk<'_>) -> Option<Fault>| {
-            if length(period) >= OUTAGE_NS && overlap(period, within) > 0 {
+            if overlap(period, within) > 0 {
                 let request = stand_in(store, region, period);
                 let walk = Walk::new(&request, context);
                 found.extend(walk_back(&walk).map(|fault| walk.outage(fault)));
@@ -78,12 +96,32 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
     let of_timelines =
         timelines.stores().flat_map(|it| it.long_stalls().map(|period| (it.store, period)));
     for (store, period) in recorded.chain(of_timelines) {
-        if liveness.serves_reads(store, &period) {
+        if length(&period) >= OUTAGE_NS && liveness.serves_reads(store, &period) {
             add(store, None, &period, &|walk| walk.of_stall(store, &period));
         }
     }
 
-    for silence in states.all(FactKind::Silence).filter(|it| it.role != PeerRole::Candidate) {
+    for pause in long_runs(states.all(FactKind::Pause)) {
+        if liveness.serves_reads(pause.store, &pause.period) {
+            add(pause.store, None, &pause.period, &|walk| Some(walk.pause(pause)));
+        }
+    }
+    for State { store, period, .. } in states.all(FactKind::RuntimeBlocked) {
+        if length(period) >= OUTAGE_NS && liveness.serves_reads(*store, period) {
+            add(*store, None, period, &|walk| walk.halted(*store, period));
+        }
+    }
+
+    // A store that an error has stopped stays down, so it matters whatever it served.
+    for stop in states.all(FactKind::Stop) {
+        let Period { start, end } = states.downtime(stop);
+        let end = end.min(liveness.last_heard_ns().unwrap_or(0)).max(start.saturating_add(1));
+        add(stop.store, None, &(start..end), &|walk| walk.failed_store(stop.store, start));
+    }
+
+    let is_long = |state: &&State| length(&state.period) >= OUTAGE_NS;
+    let silences = states.all(FactKind::Silence).filter(is_long);
+    for silence in silences.filter(|it| it.role != PeerRole::Candidate) {
         if let Some(store) = silence.peer.filter(|it| liveness.serves_reads(*it, &silence.period)) {
             add(store, silence.region, &silence.period, &|walk| {
                 let fault = walk.of_silence(silence, &silence.period)?;
@@ -92,7 +130,7 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
         }
     }
 
-    for election in states.all(FactKind::Election) {
+    for election in states.all(FactKind::Election).filter(is_long) {
         add(election.store, election.region, &election.period, &|walk| {
             // A leader behind a slow or cut link goes on running.
             walk.of_vanished_leader(election).filter(|fault| {
@@ -101,6 +139,25 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
         });
     }
     found
+}
+
+/// Returns the pauses that add up to an outage, with those that they follow closely. A CPU quota leaves
+/// no single pause that long, but lets its process run for less time than it stops it.
+fn long_runs<'a>(pauses: impl Iterator<Item = &'a State>) -> Vec<&'a State> {
+    let pauses = Vec::from_iter(pauses);
+    let follows = |earlier: &&State, later: &&State| {
+        let gap = earlier.period.end..later.period.start;
+        earlier.store == later.store
+            && length(&gap) < length(&earlier.period).min(length(&later.period))
+    };
+
+    let mut long = Vec::new();
+    for run in pauses.chunk_by(follows) {
+        if run.iter().map(|it| length(&it.period)).fold(0, u64::saturating_add) >= OUTAGE_NS {
+            long.extend(run);
+        }
+    }
+    long
 }
 
 /// Returns a request that waited on a store for a whole period.

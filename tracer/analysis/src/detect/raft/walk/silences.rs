@@ -139,6 +139,10 @@ impl<'a> Walk<'a> {
             return blocked;
         }
 
+        if let Some(fault) = self.failed_store(silent, silence.noticed_ns) {
+            return Some(fault);
+        }
+
         // An idle store has no spans, so its outage may be a later one than this silence.
         let outage = self.timelines.liveness.down_around(silent, silence.noticed_ns);
         let is_down = outage.is_some_and(|it| !silence.is_answered || it.end <= silence.period.end);

@@ -1,0 +1,227 @@
+//! Explains a wait by the long fsync, poll round, stall or apply backlog that a store recorded during it.
+//!
+//! Elapsed time is not work, so the name of such a span is no cause. The times of its thread are. A
+//! store that records none keeps the claim of the name.
+
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::store_facts::{FactKind, ThreadTimes};
+
+use super::Walk;
+use super::faults::Fault;
+use crate::account::timeline::engine_work::EngineCall;
+use crate::account::timeline::states::State;
+use crate::account::timeline::thread_states::ThreadState;
+use crate::detect::raft::blame::Blame;
+use crate::requests::explanation::Subject;
+use crate::requests::holdup::Holdup;
+use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
+use crate::stats::periods::{Period, intersection, length, overlap};
+
+impl Walk<'_> {
+    /// Returns what kept the Raft threads of a store that records only its slow work.
+    pub(super) fn recorded_blocker(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let kinds = [FactKind::Stall, FactKind::Persist, FactKind::Poll];
+        let [stall, persist, poll] = kinds.map(|kind| self.covering(kind, store, wait));
+
+        // Work explains more than a stall, so the stall comes last.
+        let work = [persist, poll].into_iter().flatten().max_by_key(|(_, covered_ns)| *covered_ns);
+        match work.or(stall) {
+            Some((state, _)) => Some(self.of_long_state(state, wait)),
+            None => self.paused(store, wait),
+        }
+    }
+
+    /// Returns the backlog of a store's apply workers during a wait.
+    pub(super) fn slow_apply(&self, store: i64, wait: &Period) -> Option<Fault> {
+        let (state, _) = self.covering(FactKind::Apply, store, wait)?;
+        Some(self.of_long_state(state, wait))
+    }
+
+    fn of_long_state(&self, state: &State, wait: &Period) -> Fault {
+        let shared = intersection(&state.period, wait);
+        if let Some(fault) = self.paused(state.store, &shared) {
+            return fault;
+        }
+
+        // RocksDB lets one thread write at a time, so the fault may be that of the thread ahead.
+        let thread = self.thread_state(state);
+        let (state, thread) = match thread {
+            Some(ThreadState::InEngine) => self.writer_ahead(state).unwrap_or((state, thread)),
+            _ => (state, thread),
+        };
+
+        let mut fault = self.describe_long_state(state, thread);
+        if let Some(times) = &state.times {
+            let paused_ns = self.paused_ns(state.store, &state.period);
+            fault.blame.evidence.push(describe_times(state, times, paused_ns));
+        }
+        fault
+    }
+
+    fn thread_state(&self, state: &State) -> Option<ThreadState> {
+        let paused_ns = self.paused_ns(state.store, &state.period);
+        Some(ThreadState::new(state.times.as_ref()?, length(&state.period), paused_ns))
+    }
+
+    /// Returns the write of another thread that covers most of a state, and has a reason of its own.
+    fn writer_ahead(&self, waiting: &State) -> Option<(&State, Option<ThreadState>)> {
+        let (store, period) = (waiting.store, &waiting.period);
+        let writers = [FactKind::Persist, FactKind::Apply]
+            .into_iter()
+            .flat_map(|kind| self.states.on_store(kind, store, period));
+
+        let mut held_up = Vec::new();
+        for writer in writers {
+            let thread = self.thread_state(writer);
+            if let Some(ThreadState::Runnable | ThreadState::WriteStall | ThreadState::Wal) = thread
+            {
+                held_up.push((writer, thread));
+            }
+        }
+
+        let overlap_ns = |(writer, _): &(&State, _)| overlap(&writer.period, period);
+        if held_up.iter().map(overlap_ns).fold(0, u64::saturating_add) <= length(period) / 2 {
+            return None;
+        }
+        held_up.into_iter().max_by_key(overlap_ns)
+    }
+
+    fn describe_long_state(&self, state: &State, thread: Option<ThreadState>) -> Fault {
+        let store = state.store;
+        let held_up = |cause, holdup| {
+            Fault::measured(Blame::held_up(cause, holdup, &[store]), span_name(state), state)
+        };
+
+        // These reasons are the same in any state.
+        match thread {
+            Some(ThreadState::Runnable) => {
+                return held_up(CauseId::RuntimeStall, Holdup::CpuStarvation);
+            }
+            Some(ThreadState::WriteStall) => {
+                return held_up(CauseId::WriteStall, Holdup::WriteStall);
+            }
+            Some(ThreadState::InEngine) => {
+                let mut fault = held_up(CauseId::RuntimeStall, Holdup::BlockedInEngine);
+                fault.blame = fault.blame.at_most(Confidence::Possible);
+                return fault;
+            }
+            _ => {}
+        }
+
+        if state.kind == FactKind::Apply {
+            return self.describe_apply_backlog(state, thread);
+        }
+        if state.kind == FactKind::Poll
+            && let Some(call) = self.states.engine_calls_in(state)
+        {
+            return Fault::slow_engine(call, state);
+        }
+
+        // A store may measure its thread, and not its engine. A persist that slept is then the fsync.
+        let has_engine_times = state.times.is_some_and(|times| times.write_ns > 0);
+        match (state.kind, thread) {
+            (_, Some(ThreadState::Running)) | (FactKind::Poll, None) => Fault::busy_thread(state),
+            (FactKind::Persist, Some(ThreadState::Asleep)) if has_engine_times => {
+                held_up(CauseId::RuntimeStall, Holdup::BlockedRaftThread)
+            }
+            (FactKind::Persist, _) => Fault::measured(Blame::slow_fsync(store), "fsync", state),
+            (_, Some(ThreadState::Asleep)) => {
+                held_up(CauseId::RuntimeStall, Holdup::BlockedRaftThread)
+            }
+            _ => {
+                let sentence = format!("Raft thread on store {store} off-CPU");
+                Fault::measured(
+                    Blame::new(CauseId::RuntimeStall, sentence),
+                    span_name(state),
+                    state,
+                )
+            }
+        }
+    }
+
+    fn describe_apply_backlog(&self, state: &State, thread: Option<ThreadState>) -> Fault {
+        let lag = Blame::apply_lag(self.request, self.timelines);
+        let blame = match thread {
+            Some(ThreadState::Running) => {
+                Blame::held_up(lag.cause, Holdup::BusyApplyThread, &[state.store])
+            }
+            Some(ThreadState::Asleep) => {
+                Blame::held_up(lag.cause, Holdup::BlockedApplyThread, &[state.store])
+            }
+            Some(ThreadState::Wal) => {
+                Blame::new(CauseId::DiskSync, format!("slow WAL write on store {}", state.store))
+            }
+            _ => lag,
+        };
+        Fault::measured(blame, span_name(state), state)
+    }
+}
+
+impl Fault {
+    /// A Raft thread that worked without a break.
+    fn busy_thread(state: &State) -> Fault {
+        let thread = format!("Raft thread on store {}", state.store);
+        let blame = match (state.kind, state.region) {
+            (FactKind::Poll, Some(region)) => {
+                Blame::new(CauseId::PollerBusy, format!("{thread} busy with region {region}"))
+                    .about(Subject::Region(region))
+            }
+            (FactKind::Persist, _) => {
+                Blame::new(CauseId::PollerBusy, format!("{thread} busy writing its log"))
+                    .advising("write smaller values, or fewer at a time")
+            }
+            _ => Blame::new(CauseId::PollerBusy, format!("{thread} busy")),
+        };
+        Fault::measured(blame, span_name(state), state)
+    }
+
+    /// A poll round that was long because of the reads that it served.
+    fn slow_engine(call: EngineCall, poll: &State) -> Fault {
+        let (cause, what, name) = match call {
+            EngineCall::BlockReads | EngineCall::Scan => {
+                (CauseId::EngineBlocks, "block cache misses", "block reads in a poll round")
+            }
+            EngineCall::Snapshot => (
+                CauseId::EngineSnapshot,
+                "slow engine snapshot",
+                "engine snapshots in a poll round",
+            ),
+        };
+        Fault::measured(Blame::new(cause, format!("{what} on store {}", poll.store)), name, poll)
+    }
+}
+
+/// Returns the name of a state, which claims no reason.
+fn span_name(state: &State) -> &'static str {
+    match state.kind {
+        FactKind::Persist => "Raft log write",
+        FactKind::Poll => "poll round",
+        FactKind::Apply => "apply backlog",
+        _ => "Raft thread stall",
+    }
+}
+
+/// Lists the recorded times that are at least a hundredth of their state.
+fn describe_times(state: &State, times: &ThreadTimes, paused_ns: u64) -> String {
+    let length_ns = length(&state.period);
+    let thread = if state.kind == FactKind::Apply { "apply" } else { "Raft" };
+    let mut line = format!(
+        "of those {}, the {thread} thread ran for {}",
+        write_duration(length_ns),
+        write_duration(times.cpu_ns.min(length_ns))
+    );
+
+    let parts = [
+        (times.run_queue_ns.unwrap_or(0), "waiting for a CPU"),
+        (times.wal_ns, "in the WAL and its fsync"),
+        (times.write_delay_ns, "in a write stall"),
+        (paused_ns, "in a process pause"),
+    ];
+    for (ns, what) in parts {
+        if ns > length_ns / 100 {
+            line += &format!("; {} {what}", write_duration(ns.min(length_ns)));
+        }
+    }
+    line
+}

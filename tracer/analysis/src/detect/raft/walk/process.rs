@@ -1,0 +1,138 @@
+//! Explains a wait by a fault of the whole process: a pause, CPU starvation, or a blocked async runtime.
+//!
+//! The wider fact wins. A pause explains every span that is open during it, for as long as it lasts, and
+//! also why the runtime ran no task.
+
+use raftlens_model::WaitState;
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::store_facts::FactKind;
+
+use super::Walk;
+use super::faults::Fault;
+use crate::account::timeline::engine_work::EngineCall;
+use crate::account::timeline::states::State;
+use crate::detect::raft::blame::Blame;
+use crate::requests::holdup::Holdup;
+use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
+use crate::results::place::list_stores;
+use crate::stats::periods::{Period, is_concurrent, length, overlap};
+
+impl<'a> Walk<'a> {
+    /// Explains a request by its own process, given the wait `state` that has most of its time.
+    pub(super) fn of_own_process(&self, state: Option<WaitState>) -> Option<Fault> {
+        let store = self.request.facts.store?;
+        if let Some(fault) = self.paused(store, &(self.request.start_ns..self.request.end_ns())) {
+            return Some(fault);
+        }
+
+        // Only these waits need the runtime, and not a thread of the store.
+        let state = state.filter(|it| matches!(it, WaitState::Wake | WaitState::Backoff))?;
+        self.halted(store, &self.request.longest_interval(state)?)
+    }
+
+    /// Explains a lease that ran out while no tick could renew it.
+    pub(super) fn of_missed_renewal(&self, store: i64) -> Option<Fault> {
+        let expired_for_ns = self.request.facts.lease_remaining_ns.filter(|ns| *ns < 0)?;
+        let start_ns = self.request.start_ns;
+        self.halted(store, &(start_ns.saturating_add_signed(expired_for_ns)..start_ns))
+    }
+
+    /// Returns why the runtime of a store ran no task for most of a period.
+    pub(super) fn halted(&self, store: i64, period: &Period) -> Option<Fault> {
+        if let Some(fault) = self.paused(store, period) {
+            return Some(fault);
+        }
+
+        // The workers record no times of their own. A plain thread that had no CPU either stands in for them.
+        let (blocked, _) = self.covering(FactKind::RuntimeBlocked, store, period)?;
+        if let Some((late, covered_ns)) = self.covering(FactKind::Pause, store, &blocked.period)
+            && covered_ns > length(&blocked.period) / 2
+        {
+            return Some(self.pause(late));
+        }
+        Some(self.of_blocked_runtime(blocked))
+    }
+
+    /// Returns the pause of a store's process, if pauses cover most of a period.
+    pub(super) fn paused(&self, store: i64, period: &Period) -> Option<Fault> {
+        if self.paused_ns(store, period) <= length(period) / 2 {
+            return None;
+        }
+        let pause = self.pauses(store, period).max_by_key(|it| overlap(&it.period, period))?;
+        Some(self.pause(pause))
+    }
+
+    /// Returns the nanoseconds of a period in which the process of a store was paused.
+    pub(super) fn paused_ns(&self, store: i64, period: &Period) -> u64 {
+        let overlaps_ns = self.pauses(store, period).map(|pause| overlap(&pause.period, period));
+        overlaps_ns.fold(0, u64::saturating_add)
+    }
+
+    /// Iterates over the pauses in a period. One thread that waited for a CPU says nothing of the others.
+    fn pauses(&self, store: i64, period: &Period) -> impl Iterator<Item = &'a State> + use<'a> {
+        self.states.on_store(FactKind::Pause, store, period).filter(|it| !it.has_waited_for_cpu())
+    }
+
+    /// Describes a `raft.pause`.
+    pub(super) fn pause(&self, pause: &State) -> Fault {
+        let lasted = write_duration(length(&pause.period));
+        if !pause.is_recorded {
+            let blame = Blame::held_up(CauseId::RuntimeStall, Holdup::SharedStall, &[]);
+            let text = format!("stall of {lasted} on all stores");
+            let blame = blame.at_most(Confidence::Likely);
+            return Fault::new(blame, "stall", text, pause.store, &pause.period);
+        }
+
+        let stores = self.stores_sharing(pause);
+        let holdup =
+            if pause.has_waited_for_cpu() { Holdup::CpuStarvation } else { Holdup::ProcessPause };
+        let mut blame = Blame::held_up(CauseId::RuntimeStall, holdup, &stores);
+
+        // The thread that woke late was a sample of one, or its system does not say whether it had a CPU.
+        if pause.has_waited_for_cpu() || pause.times.is_none_or(|it| it.run_queue_ns.is_none()) {
+            blame = blame.at_most(Confidence::Likely);
+        }
+
+        let text = format!("{} of {lasted} on {}", holdup.name(), list_stores(&stores));
+        Fault::new(blame, holdup.name(), text, pause.store, &pause.period)
+    }
+
+    /// Explains a blocked runtime by the engine reads on its workers. Without those, it is the fault itself.
+    fn of_blocked_runtime(&self, blocked: &State) -> Fault {
+        let lasted = write_duration(length(&blocked.period));
+        let mut stores = self.stores_sharing(blocked);
+
+        if let Some((store, call)) = self.states.caller_reads_in(&stores, &blocked.period) {
+            let (cause, what) = match call {
+                EngineCall::BlockReads => (CauseId::EngineBlocks, "block cache misses"),
+                EngineCall::Scan | EngineCall::Snapshot => (CauseId::Engine, "large scan"),
+            };
+            let blame = Blame::new(cause, format!("{what} on store {store}")).on(store);
+            let text = format!("engine reads on store {store} blocked the runtime for {lasted}");
+            return Fault::new(blame, "engine reads", text, store, &blocked.period);
+        }
+
+        // A runtime that all stores share is the application's, and no store is at fault.
+        if stores.len() == self.timelines.stores().count() {
+            stores.clear();
+        }
+        let blame = Blame::held_up(CauseId::RuntimeStall, Holdup::BlockedRuntime, &stores);
+        let text = format!("{lasted} in which the runtime ran no task, while the process ran");
+        Fault::new(blame, "blocked runtime", text, blocked.store, &blocked.period)
+    }
+
+    /// Returns the sorted stores that recorded a state at the same time as this one, with its own.
+    fn stores_sharing(&self, state: &State) -> Vec<i64> {
+        let mut stores = vec![state.store];
+        for other in self.states.in_group(state.kind, None, &state.period) {
+            if is_concurrent(&other.period, &state.period) {
+                stores.push(other.store);
+            }
+        }
+
+        stores.sort_unstable();
+        stores.dedup();
+        stores
+    }
+}

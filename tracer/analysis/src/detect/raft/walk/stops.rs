@@ -1,0 +1,93 @@
+//! Explains a request or a silence by a store that was down, and by the reason that the store recorded.
+
+use raftlens_model::view::store_facts::{FactKind, FactReason};
+
+use super::Walk;
+use super::faults::Fault;
+use crate::account::raft::errors::known_error;
+use crate::account::timeline::states::{State, StopError};
+use crate::account::timeline::store::LONG_NS;
+use crate::detect::raft::blame::Blame;
+use crate::requests::explanation::Subject;
+use crate::results::cause::CauseId;
+use crate::results::confidence::Confidence;
+use crate::stats::periods::Period;
+
+impl<'a> Walk<'a> {
+    /// Returns the error that had stopped a store by `at_ns`.
+    pub(super) fn failed_store(&self, store: i64, at_ns: u64) -> Option<Fault> {
+        let (stop, period) = self.recorded_stop(store, at_ns)?;
+        Some(Fault::stop_error(store, stop.error.as_deref()?, &period))
+    }
+
+    /// Returns the outage of a store that is known to have been down at `at_ns`.
+    pub(super) fn down(&self, store: i64, at_ns: u64) -> Fault {
+        if let Some(fault) = self.failed_store(store, at_ns) {
+            return fault;
+        }
+
+        let blame = Blame::new(CauseId::MemberDown, format!("store {store} was down")).on(store);
+        if let Some((_, period)) = self.recorded_stop(store, at_ns) {
+            let blame = blame.advising("check why the program shut that store down");
+            return Fault::new(
+                blame,
+                "down",
+                format!("store {store} was shut down"),
+                store,
+                &period,
+            );
+        }
+
+        // An adapter does not see its store start, and the restart follows from a peer that was created again.
+        let period = self.timelines.liveness.down_around(store, at_ns).unwrap_or(at_ns..at_ns);
+        let mut starts = self.states.on_store(FactKind::Start, store, &period);
+        if starts.next().is_some_and(|start| !start.is_recorded) {
+            let text = format!("store {store} went down (inferred from its restart)");
+            return Fault::new(blame.at_most(Confidence::Likely), "down", text, store, &period);
+        }
+        Fault::new(blame, "down", format!("store {store} went down"), store, &period)
+    }
+
+    /// Returns the outage of a store that restarted within a period.
+    pub(super) fn restarted(&self, store: i64, period: &Period) -> Option<Fault> {
+        let start = self.states.on_store(FactKind::Start, store, period).next()?;
+        (start.reason == FactReason::Restart)
+            .then(|| self.down(store, start.period.start.saturating_sub(1)))
+    }
+
+    /// Returns the `raft.stop` of a store that was not started again by `at_ns`, and the time until it was.
+    fn recorded_stop(&self, store: i64, at_ns: u64) -> Option<(&'a State, Period)> {
+        // A thread that fails drops its requests on the way out, just before the store records the stop.
+        let so_far = 0..at_ns.saturating_add(LONG_NS);
+        let stop = self.states.on_store(FactKind::Stop, store, &so_far).next()?;
+
+        let period = self.states.downtime(stop);
+        (at_ns < period.end).then_some((stop, period))
+    }
+}
+
+impl Fault {
+    fn stop_error(store: i64, error: &StopError, period: &Period) -> Fault {
+        let known = known_error(Some(&error.code), "");
+        let reason = match known {
+            Some(known) => known.sentence.to_owned(),
+            None => format!("`{}`", error.code),
+        };
+
+        // Any other error says only that the store is down.
+        let (cause, advice) = match known {
+            Some(known) if known.cause == CauseId::OutOfSpace => {
+                (known.cause, "free space on that disk, then start the store again")
+            }
+            _ => (CauseId::MemberDown, "fix what its error names, then start the store again"),
+        };
+
+        let sentence = format!("store {store} stopped: {reason}");
+        let mut blame = Blame::new(cause, &sentence)
+            .on(store)
+            .about(Subject::Error(error.code.clone()))
+            .advising(advice);
+        blame.evidence.extend(error.message.as_ref().map(|it| format!("it stopped with: {it}")));
+        Fault::new(blame, "down", sentence, store, period)
+    }
+}
