@@ -130,6 +130,7 @@ impl Builder {
     }
 
     /// Sets the maximum number of 2 KiB blocks per trace. The default is 64, about 1,000 spans.
+    /// Two more are reserved for the fields of its root span, so that a full trace keeps its outcome.
     pub fn max_blocks_per_trace(mut self, blocks: usize) -> Self {
         self.max_blocks = blocks.max(1);
         self

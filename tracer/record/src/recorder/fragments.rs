@@ -49,7 +49,7 @@ impl Recording {
         self.is_long_trace(span) && !has_needed_text(values)
     }
 
-    /// Marks a span as failed in place of an ERROR event, which would take room each time.
+    /// Marks a span as failed in place of an ERROR event or field, for which its trace has no room.
     #[cold]
     pub(super) fn mark_failed(&self, span: SpanRef) {
         let Some((block, at)) = self.span(span) else { return };

@@ -22,15 +22,15 @@ use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
 use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{Block, CELL_WORDS, HEAD_DROPPED, HEAD_FLAGS, HEAD_ROOT};
-use crate::recorder::memory::claim::Claim;
+use crate::recorder::memory::claim::{Claim, ClaimError};
 use crate::recorder::memory::entry::{
     CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
     LINK_WORDS, RECORD_WORDS, SPAN, SPAN_STATE, SpanState, Tag, cells_for,
 };
 use crate::recorder::memory::fields::Fields;
 use crate::recorder::memory::lease::LeasedCells;
-use crate::recorder::memory::pool::Pool;
-use crate::recorder::memory::read_fields;
+use crate::recorder::memory::pool::{Pool, RESERVED_BLOCKS};
+use crate::recorder::memory::read_fields::{self, EncodedField};
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::{self, Thread};
 use crate::recorder::polls::DropsSeen;
@@ -205,11 +205,44 @@ impl Recording {
     fn record_from_scratch(&self, thread: &Thread, span: SpanRef, mut fields: Fields<'_>) {
         let callsite = self.callsite_number(span);
         let words = fields.finish();
-        self.add(thread, span, (Kind::Record, RECORD_WORDS, words), |block, at| {
+        let cells = cells_for(RECORD_WORDS + words);
+
+        let claim = match self.pool.claim(span, cells, thread, self) {
+            Err(ClaimError::TraceFull | ClaimError::PoolEmpty) => {
+                let is_error = has_error(callsite, fields.written(words));
+                self.claim_for_outcome(thread, span, cells, is_error)
+            }
+            claim => claim,
+        };
+        self.write_entry(thread, span, claim, (Kind::Record, cells, words), |block, at| {
             block.set(at + CALLSITE, u64::from(callsite));
             block.copy_in(at + RECORD_WORDS, fields.written(words));
         });
         self.check_watched_fields(span, callsite, &fields, words);
+    }
+
+    /// Finds room for fields that had none. The outcome of a request is recorded last, when its children may
+    /// have filled the trace, so a root span has a reserve. Without room, a span still gets the status of its error.
+    #[cold]
+    fn claim_for_outcome(
+        &self,
+        thread: &Thread,
+        span: SpanRef,
+        cells: usize,
+        is_error: bool,
+    ) -> Result<Claim, ClaimError> {
+        let is_root = self.span(span).is_some_and(|(block, _)| block.get(HEAD_ROOT) == span.0);
+        let reserved = if is_error { RESERVED_BLOCKS } else { RESERVED_BLOCKS - 1 };
+
+        let claim = if is_root {
+            self.pool.claim_reserved(span, (cells, reserved), thread, self)
+        } else {
+            Err(ClaimError::TraceFull)
+        };
+        if is_error && claim.is_err() {
+            self.mark_failed(span);
+        }
+        claim
     }
 
     /// Records an event in a span, given its callsite and whether it is an error.
@@ -223,11 +256,15 @@ impl Recording {
         let mut fields = thread.scratch.fields();
         visit(&mut fields);
         let words = fields.finish();
-        self.add(thread, span, (Kind::Event, EVENT_WORDS, words), |block, at| {
+        let is_added = self.add(thread, span, (Kind::Event, EVENT_WORDS, words), |block, at| {
             block.set(at + CALLSITE, u64::from(callsite));
             block.set(at + EVENT_TIME, self.timer.clock.now());
             block.copy_in(at + EVENT_WORDS, fields.written(words));
         });
+
+        if is_error && !is_added {
+            self.mark_failed(span);
+        }
         if is_error {
             self.flag(span, Reason::Error);
         } else {
@@ -250,7 +287,7 @@ impl Recording {
     }
 
     /// Adds an entry for `span`, given its kind and its fixed and variable word counts. `fill`
-    /// writes the words.
+    /// writes the words. Returns whether it had room.
     #[inline]
     fn add(
         &self,
@@ -258,19 +295,31 @@ impl Recording {
         span: SpanRef,
         (kind, fixed, words): (Kind, usize, usize),
         fill: impl FnOnce(&Block, usize),
-    ) {
+    ) -> bool {
         let cells = cells_for(fixed + words);
-        match self.pool.claim(span, cells, thread, self) {
-            Ok(Claim { root, at: address, .. }) => {
-                let block = self.pool.block(address.block());
-                let at = address.cell() * CELL_WORDS;
-                fill(block, at);
-                block.set(at + SPAN, span.0);
-                publish(block, at, Tag::new(address.generation(), kind, cells, words));
-                self.pool.release(root, thread, self);
-            }
-            Err(_) => self.entry_lost(span),
-        }
+        let claim = self.pool.claim(span, cells, thread, self);
+        self.write_entry(thread, span, claim, (kind, cells, words), fill);
+        claim.is_ok()
+    }
+
+    /// Writes an entry into its claimed cells, or counts it as lost.
+    #[inline(always)]
+    fn write_entry(
+        &self,
+        thread: &Thread,
+        span: SpanRef,
+        claim: Result<Claim, ClaimError>,
+        (kind, cells, words): (Kind, usize, usize),
+        fill: impl FnOnce(&Block, usize),
+    ) {
+        let Ok(Claim { root, at: address }) = claim else { return self.entry_lost(span) };
+
+        let block = self.pool.block(address.block());
+        let at = address.cell() * CELL_WORDS;
+        fill(block, at);
+        block.set(at + SPAN, span.0);
+        publish(block, at, Tag::new(address.generation(), kind, cells, words));
+        self.pool.release(root, thread, self);
     }
 
     #[cold]
@@ -342,8 +391,7 @@ impl Recording {
         let Some(callsite) = callsites::find(callsite) else { return };
         for field in read_fields::in_place(fields) {
             let Some(name) = callsite.field(field.index()) else { continue };
-            let is_other_status = name == ERROR_FIELDS[1] && field.is_text_other_than("error");
-            if field.is_false() || is_other_status {
+            if is_negative(name, &field) {
                 continue;
             }
             if self.rules.is_flag(name) {
@@ -377,6 +425,22 @@ impl Recording {
     pub(super) fn link_on_this_thread(&self, span: SpanRef, from: TraceContext, kind: &str) {
         thread::with(|thread| self.link(thread, span, from, kind));
     }
+}
+
+/// Whether a watched field says that its condition does not hold: it is `false`, or a status other than an error.
+fn is_negative(name: &str, field: &EncodedField<'_>) -> bool {
+    field.is_false() || (name == ERROR_FIELDS[1] && field.is_text_other_than("error"))
+}
+
+/// Whether the encoded fields of a callsite state an error.
+#[cold]
+fn has_error(callsite: u32, fields: &[AtomicU64]) -> bool {
+    let Some(callsite) = callsites::find(callsite) else { return false };
+
+    read_fields::in_place(fields).any(|field| {
+        let name = callsite.field(field.index()).unwrap_or_default();
+        ERROR_FIELDS.contains(&name) && !is_negative(name, &field)
+    })
 }
 
 /// Publishes a complete entry by storing its tag with release ordering.

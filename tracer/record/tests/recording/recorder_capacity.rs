@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use crate::manual_clock::{MANY, named, recorded, recorder};
-use raftlens_model::Value;
+use raftlens_model::{Status, Value};
+use tracing::field::Empty;
 use tracing::info_span;
 
 #[test]
@@ -61,6 +62,74 @@ fn an_oversized_trace_reports_its_dropped_entries() {
     assert!(missing > 0 && counts.spans_in_full_traces == missing, "{counts:?}");
     let dropped = named(&kept, "root").attribute("raftlens.dropped_entries");
     assert_eq!(dropped, Some(&Value::Int(missing as i64)));
+}
+
+#[test]
+fn a_full_trace_keeps_the_outcome_and_the_end_of_its_root_span() {
+    for is_entered in [true, false] {
+        let (recorder, time) = recorder(|builder| builder.max_blocks_per_trace(2));
+        recorder.keep_all_for(Duration::MAX);
+
+        tracing::subscriber::with_default(recorder.clone(), || {
+            let root =
+                info_span!("root", attempts = Empty, otel.status_code = Empty, error.type = Empty);
+            let _entered = is_entered.then(|| root.enter());
+
+            // Neither the children nor the other fields of the root span may take the room of its error.
+            for attempts in 1..=100 {
+                drop(info_span!(parent: &root, "attempt"));
+                root.record("attempts", attempts);
+            }
+            time.advance_us(7);
+            root.record("otel.status_code", "ERROR").record("error.type", "timeout");
+        });
+
+        let (kept, counts) = (recorder.kept(), recorder.counts());
+        let root = named(&kept, "root");
+        assert_eq!(root.text("error.type"), Some("timeout"));
+        assert_eq!((&root.status, root.duration_ns()), (&Status::Error("".into()), 7_000));
+
+        assert_eq!(counts.spans_in_full_traces, 101 - kept.spans.len() as u64);
+        let dropped = Value::Int((counts.spans_in_full_traces + counts.entries_lost) as i64);
+        assert_eq!(root.attribute("raftlens.dropped_entries"), Some(&dropped));
+        assert_eq!(recorder.memory().blocks_in_use, 0);
+    }
+}
+
+#[test]
+fn children_do_not_fill_the_reserve_of_the_root_span() {
+    let (recorder, _) = recorder(|builder| builder.max_blocks_per_trace(2));
+    recorder.keep_all_for(Duration::MAX);
+
+    tracing::subscriber::with_default(recorder.clone(), || {
+        let root = info_span!("root", round = Empty).entered();
+        for round in 1..=3 {
+            (0..100).for_each(|_| drop(info_span!("child")));
+            root.record("round", round);
+        }
+    });
+    assert_eq!(named(&recorder.kept(), "root").attribute("round"), Some(&Value::Int(3)));
+}
+
+#[test]
+fn a_span_whose_error_has_no_room_still_fails() {
+    let (recorder, _) = recorder(|builder| builder.max_blocks_per_trace(2));
+    recorder.keep_all_for(Duration::MAX);
+
+    tracing::subscriber::with_default(recorder.clone(), || {
+        let _root = info_span!("root").entered();
+        let failed = info_span!("failed", error.type = Empty);
+        let succeeded = info_span!("succeeded", otel.status_code = Empty);
+        (0..100).for_each(|_| drop(info_span!("child")));
+
+        failed.record("error.type", "timeout");
+        succeeded.record("otel.status_code", "OK");
+        tracing::error!("gave up");
+    });
+
+    let kept = recorder.kept();
+    let has_failed = |name| matches!(named(&kept, name).status, Status::Error(_));
+    assert_eq!(["root", "failed", "succeeded"].map(has_failed), [true, true, false]);
 }
 
 /// A lease is used up to its last cell, by spans with and without fields.

@@ -77,7 +77,7 @@ impl Pool {
         let wanted = ClaimRequest { within, root, cells, live: 1 };
         let claimed = self.claim_shared(wanted, on_end)?;
         let location = match claimed {
-            Cells::NONE if cells > 0 => self.claim_continuation(root, cells, cells, thread),
+            Cells::NONE if cells > 0 => self.claim_continuation(root, (cells, cells), 0, thread),
             claimed => Ok((root.block(), claimed)),
         };
         match location {
@@ -87,6 +87,29 @@ impl Pool {
             }
             Err(reason) => {
                 self.release_shared(root.block(), 1, Cells::NONE, on_end);
+                Err(reason)
+            }
+        }
+    }
+
+    /// Like [`claim`](Self::claim) for a root span whose trace is full, with `reserved` further blocks. It
+    /// leases none of their cells, which other entries would then fill.
+    #[cold]
+    pub(crate) fn claim_reserved(
+        &self,
+        root: SpanRef,
+        (cells, reserved): (usize, u64),
+        thread: &Thread,
+        on_end: &impl TraceEndHandler,
+    ) -> Result<Claim, ClaimError> {
+        let held = self.claim(root, 0, thread, on_end)?;
+
+        match self.claim_continuation(root, (cells, cells), reserved, thread) {
+            Ok((block, claimed)) => {
+                Ok(Claim { root: held.root, at: self.block(block).address(block, claimed.first) })
+            }
+            Err(reason) => {
+                self.release(held.root, thread, on_end);
                 Err(reason)
             }
         }
@@ -176,7 +199,7 @@ impl Pool {
         // The remaining old cells are already marked as a hole.
         let wanted = cells + LEASED_CELLS;
         let location = match root_block.claim_more(cells, wanted) {
-            Cells::NONE => self.claim_continuation(root, cells, wanted, thread),
+            Cells::NONE => self.claim_continuation(root, (cells, wanted), 0, thread),
             claimed => Ok((root.block(), claimed)),
         };
         let (block, claimed) = location?;
@@ -185,16 +208,18 @@ impl Pool {
         Ok(Claim { root: root.block(), at })
     }
 
-    /// Claims cells in a continuation block, adding one if necessary.
+    /// Claims cells in a continuation block, adding one if necessary. The trace may exceed its limit by
+    /// `reserved` blocks.
     #[cold]
     fn claim_continuation(
         &self,
         root: SpanRef,
-        needed: usize,
-        wanted: usize,
+        (needed, wanted): (usize, usize),
+        reserved: u64,
         thread: &Thread,
     ) -> Result<(u32, Cells), ClaimError> {
         let (root_block, list) = (self.block(root.block()), thread.number());
+        let max_blocks = self.max_blocks_per_trace + reserved;
         loop {
             let tail = root_block.word(HEAD_TAIL).load(Ordering::Acquire);
             let tail_number = match u32::try_from(tail).unwrap_or(0) {
@@ -202,14 +227,14 @@ impl Pool {
                 number => number - 1,
             };
             let tail_block = self.block(tail_number);
-            if tail != 0 {
+            let depth = tail_block.get(HEAD_DEPTH) + 1;
+            if tail != 0 && depth <= max_blocks {
                 let cells = tail_block.claim_more(needed, wanted);
                 if cells != Cells::NONE {
                     return Ok((tail_number, cells));
                 }
             }
-            let depth = tail_block.get(HEAD_DEPTH) + 1;
-            if depth >= self.max_blocks_per_trace {
+            if depth >= max_blocks {
                 return Err(ClaimError::TraceFull);
             }
             let number = self.take(list).ok_or(ClaimError::PoolEmpty)?;

@@ -22,6 +22,10 @@ pub(crate) const LISTS: usize = 16;
 #[cfg(loom)]
 pub(crate) const LISTS: usize = 1;
 
+/// The blocks beyond the limit of a trace that only the fields of its root span may take: one for any field,
+/// and one for an error.
+pub(crate) const RESERVED_BLOCKS: u64 = 2;
+
 /// A free list head: `count:32 | first block + 1:32`. Padded to two cache lines against false
 /// sharing.
 #[repr(align(128))]
@@ -35,7 +39,7 @@ pub(crate) struct Pool {
     /// The number of blocks that have ever been in use or in a list. The others take no memory yet.
     issued: AtomicUsize,
     free: Box<[FreeList; LISTS]>,
-    /// The most blocks that one trace may have.
+    /// The most blocks that one trace may have, without the [`RESERVED_BLOCKS`].
     pub(crate) max_blocks_per_trace: u64,
 }
 
@@ -180,7 +184,7 @@ impl Pool {
             next = u32::try_from(continues).ok().and_then(|number| number.checked_sub(1));
             Some(number)
         })
-        .take(self.max_blocks_per_trace as usize)
+        .take((self.max_blocks_per_trace + RESERVED_BLOCKS) as usize)
     }
 
     /// Iterates over the root blocks of the finished traces attached to `root`.
