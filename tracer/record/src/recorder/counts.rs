@@ -1,9 +1,9 @@
 //! The recorder's counters: all traces, and all losses by cause.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use raftlens_model::view::recorded::DROPPED_TRACES;
-use raftlens_model::{Attribute, TraceSet, Value};
+use raftlens_model::{Attribute, Span, TraceSet, Value};
 
 use crate::recorder::memory::thread::{EXCLUSIVE_NUMBERS, SHARED_NUMBER};
 
@@ -43,6 +43,10 @@ pub(super) struct Counters {
     sample_every: AtomicU64,
     /// The tick until which everything is kept.
     keep_all_until: AtomicU64,
+    /// Whether the sampling rules have left out a trace of this run.
+    has_sampled_out: AtomicBool,
+    /// The number of traces that earlier runs have lost.
+    lost_before_run: AtomicU64,
     pub(super) traces_without_room: Counter,
     pub(super) spans_without_room: Counter,
     pub(super) spans_in_full_traces: Counter,
@@ -60,6 +64,8 @@ impl Counters {
             threads: (0..=EXCLUSIVE_NUMBERS).map(|_| PerThread::default()).collect(),
             sample_every: AtomicU64::new(0),
             keep_all_until: AtomicU64::new(0),
+            has_sampled_out: AtomicBool::new(false),
+            lost_before_run: AtomicU64::new(0),
             traces_without_room: Counter::default(),
             spans_without_room: Counter::default(),
             spans_in_full_traces: Counter::default(),
@@ -109,14 +115,37 @@ impl Counters {
 
     /// Notes on the first span how many whole traces had no room, if any.
     pub(super) fn with_losses(&self, mut traces: TraceSet) -> TraceSet {
-        let lost = [&self.traces_without_room, &self.kept_without_room, &self.evicted];
-        let lost: u64 = lost.into_iter().map(Counter::get).sum();
+        let lost = self.uncollected() + self.evicted.get();
+        let lost = lost.saturating_sub(self.lost_before_run.load(Ordering::Relaxed));
 
-        if let Some(first) = traces.spans.first_mut().filter(|_| lost > 0) {
-            let value = Value::Int(i64::try_from(lost).unwrap_or(i64::MAX));
-            first.attributes.push(Attribute { key: DROPPED_TRACES.into(), value });
-        }
+        note_dropped_traces(&mut traces.spans, lost);
         traces
+    }
+
+    /// Returns the number of traces that never reached the collector, for lack of a block or of room in its queue.
+    pub(super) fn uncollected(&self) -> u64 {
+        self.traces_without_room.get() + self.kept_without_room.get()
+    }
+
+    /// Begins a run, whose recording says nothing of the earlier losses and sampling decisions.
+    pub(super) fn begin_run(&self) {
+        self.lost_before_run.store(self.uncollected() + self.evicted.get(), Ordering::Relaxed);
+        self.has_sampled_out.store(false, Ordering::Relaxed);
+    }
+
+    /// Notes that the sampling rules did not keep a trace.
+    #[inline(always)]
+    pub(super) fn note_sampled_out(&self) {
+        // Only the first one writes, so the cache line stays shared.
+        if !self.has_sampled_out.load(Ordering::Relaxed) {
+            self.has_sampled_out.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether the kept traces are a sample. They are not if the program asked for all, and no rule left one out.
+    pub(super) fn is_sample(&self) -> bool {
+        self.keep_all_until.load(Ordering::Relaxed) == 0
+            || self.has_sampled_out.load(Ordering::Relaxed)
     }
 
     /// Returns the number of finished traces.
@@ -158,6 +187,14 @@ impl Counters {
 
     pub(super) fn stop_keeping_all(&self) {
         self.keep_all_until.store(0, Ordering::Relaxed);
+    }
+}
+
+/// Notes a number of lost traces on the first span, unless it is zero.
+pub(super) fn note_dropped_traces(spans: &mut [Span], lost: u64) {
+    if let Some(first) = spans.first_mut().filter(|_| lost > 0) {
+        let value = Value::Int(i64::try_from(lost).unwrap_or(i64::MAX));
+        first.attributes.push(Attribute { key: DROPPED_TRACES.into(), value });
     }
 }
 

@@ -91,6 +91,8 @@ pub use admission::Overload;
 pub use builder::Builder;
 pub use collect::dump::{DumpError, DumpTo};
 #[doc(hidden)]
+pub use collect::rolling::{RollingOptions, RollingWriter};
+#[doc(hidden)]
 pub use collect::saved_spans::SavedSpans;
 pub use collect::sinks::KeptSink;
 #[doc(hidden)]

@@ -5,6 +5,7 @@
 //! of [`Instant`]. Simulations and tests can inject a clock.
 
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::clock::TimeSource;
@@ -141,6 +142,8 @@ pub(super) struct Timer {
     scale: ForkMutex<Scale>,
     /// The scale for the hot path, for a chart, and for a child that was forked while `scale` was locked.
     pub(super) first_scale: Scale,
+    /// Whether `scale` is no longer recalibrated.
+    is_pinned: AtomicBool,
 }
 
 /// Duration of the initial TSC frequency calibration.
@@ -160,7 +163,14 @@ impl Timer {
         };
 
         let scale = Scale { anchor: anchor(&clock), ns_per_tick };
-        Timer { clock, started, first_ticks, scale: ForkMutex::new(scale), first_scale: scale }
+        Timer {
+            clock,
+            started,
+            first_ticks,
+            scale: ForkMutex::new(scale),
+            first_scale: scale,
+            is_pinned: AtomicBool::new(false),
+        }
     }
 
     pub(super) fn scale(&self) -> Scale {
@@ -194,11 +204,24 @@ impl Timer {
         anchor.unix_ns = anchor.unix_ns.saturating_add_signed(step_ns);
     }
 
+    /// Recalibrates for the last time, so that all later timestamps are on one monotonic timeline.
+    pub(super) fn pin(&self) {
+        self.is_pinned.store(false, Ordering::Relaxed);
+        self.refine();
+        self.is_pinned.store(true, Ordering::Relaxed);
+    }
+
     /// Recalibrates. The wall clock may have been stepped, and a longer interval gives a more
-    /// accurate TSC frequency.
-    pub(super) fn refine(&self) {
+    /// accurate TSC frequency. Returns how far that moves the present time, in nanoseconds.
+    pub(super) fn refine(&self) -> i64 {
+        if self.is_pinned.load(Ordering::Relaxed) {
+            return 0;
+        }
+
         let mut scale = self.scale();
-        scale.anchor = anchor(&self.clock);
+        let present = anchor(&self.clock);
+        let step_ns = present.unix_ns.wrapping_sub(scale.unix_ns(present.ticks)) as i64;
+        scale.anchor = present;
 
         let is_tsc = !matches!(self.clock, Clock::Monotonic(_) | Clock::Injected(_));
         if is_tsc {
@@ -209,6 +232,7 @@ impl Timer {
             }
         }
         *self.scale.lock_or(|| self.first_scale) = scale;
+        step_ns
     }
 }
 
@@ -237,7 +261,7 @@ fn tsc_ns_per_tick() -> &'static f64 {
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::sync::atomic::{AtomicU64, Ordering};
+    use std::sync::atomic::AtomicU64;
 
     use super::*;
 

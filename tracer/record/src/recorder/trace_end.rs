@@ -190,8 +190,11 @@ impl Recording {
         let admitted = self.quotas.admit(reasons);
         let block = self.pool.block(root.block());
         if !admitted.is_empty() {
-            self.keep(root, admitted, MAX_LINK_DEPTH, list);
-        } else if block.get(HEAD_FLAGS) & SHARED != 0 || block.get(HEAD_TRACE_LOW) != 0 {
+            return self.keep(root, admitted, MAX_LINK_DEPTH, list);
+        }
+
+        self.counters.note_sampled_out();
+        if block.get(HEAD_FLAGS) & SHARED != 0 || block.get(HEAD_TRACE_LOW) != 0 {
             self.park(root, list);
         } else {
             self.pool.recycle(root.block(), list);

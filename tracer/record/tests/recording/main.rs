@@ -34,9 +34,13 @@ mod recorder_front_ends;
 #[cfg(feature = "recorder")]
 mod recorder_listener;
 #[cfg(feature = "recorder")]
+mod recorder_losses;
+#[cfg(feature = "recorder")]
 mod recorder_percentiles;
 #[cfg(all(feature = "otel", feature = "recorder"))]
 mod recorder_with_otel;
+#[cfg(feature = "recorder")]
+mod rolling;
 #[cfg(feature = "simulated")]
 mod simulated;
 #[cfg(feature = "recorder")]

@@ -6,6 +6,7 @@
 //!
 //! [`FlightRecorder::poll`]: crate::recorder::FlightRecorder::poll
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
@@ -13,6 +14,7 @@ use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
 use crate::recorder::collect::attributes::set;
 use crate::recorder::collect::decode::{Decoder, is_open};
 use crate::recorder::collect::span_sink::{SpanSink, deliver};
+use crate::recorder::collect::unwritten::Unwritten;
 use crate::recorder::memory::copy::{copy_finished, copy_open, open_root};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
@@ -36,6 +38,10 @@ const CHART_BATCH_SPANS: usize = 2_048;
 /// The time after which a rule that has matched no span is reported, unless a dump comes first.
 const UNMATCHED_RULE_DELAY: Duration = Duration::from_secs(60);
 
+/// The least correction of the clock that is a step of the wall clock, in nanoseconds. In the second between
+/// two calibrations, their error adds up to microseconds.
+const MIN_CLOCK_STEP_NS: u64 = 1_000_000;
+
 /// Whether collected traces go into the store.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Storing {
@@ -55,6 +61,8 @@ pub(crate) struct Collector {
     pub(crate) has_sinks: bool,
     /// The collected traces that the sinks have yet to receive.
     pub(crate) undelivered: Vec<TraceSet>,
+    /// The collected traces that a rolling writer has yet to take, if there is one.
+    pub(crate) unwritten: Option<Unwritten>,
     pub(crate) resource: Resource,
     /// The age at which an unfinished trace is reported; `None` for never.
     open_after: Option<Duration>,
@@ -87,6 +95,7 @@ impl Collector {
             span_sink: None,
             has_sinks: false,
             undelivered: Vec::new(),
+            unwritten: None,
             resource,
             open_after,
             baseline_per_second,
@@ -146,7 +155,7 @@ impl Collector {
         roots
     }
 
-    /// Passes traces to the store, and queues them for the host's sinks.
+    /// Passes traces to the store, and queues them for the host's sinks and the rolling writer.
     fn keep(&mut self, recording: &Recording, traces: Vec<KeptTrace>) {
         if self.undelivered.len() >= MAX_UNDELIVERED {
             recording.counters.kept_without_room.add_many(traces.len() as u64);
@@ -157,6 +166,11 @@ impl Collector {
             if let Some(root) = trace.spans.first() {
                 // This version supersedes any earlier snapshot of the open trace.
                 self.store.remove_open_snapshot(root.trace_id, root.span_id);
+            }
+
+            let trace = Arc::new(trace);
+            if let Some(unwritten) = &mut self.unwritten {
+                unwritten.push(&trace);
             }
             let evicted = self.store.push(trace);
             recording.counters.evicted.add_many(evicted);
@@ -169,7 +183,13 @@ impl Collector {
     }
 
     fn update(&mut self, recording: &Recording, elapsed: Duration) {
-        recording.timer.refine();
+        // The stored traces follow a step, or they would lose their order and distance to later ones. Those of
+        // a chart are on its first scale.
+        let step_ns = recording.timer.refine();
+        if step_ns.unsigned_abs() >= MIN_CLOCK_STEP_NS && !recording.rules.is_for_chart {
+            self.store.shift(step_ns);
+        }
+
         let scale = recording.timer.scale();
         let Recording { limits, rules, histograms, .. } = recording;
         self.recent.update(limits, rules, histograms, scale, elapsed);
@@ -259,6 +279,20 @@ impl Collector {
             .filter(|trace| trace.spans.first().is_some_and(|root| root.duration_ns() >= min_ns))
             .collect()
     }
+}
+
+/// Returns snapshots of the unfinished traces that began at least `age` ago, even if their root span has ended.
+pub(crate) fn overdue_traces(recording: &Recording, age: Duration) -> Vec<KeptTrace> {
+    let latest_start = recording.timer.clock.now().checked_sub(recording.timer.scale().ticks(age));
+    let Some(latest_start) = latest_start else { return Vec::new() };
+
+    let mut traces = Vec::new();
+    for number in 0..recording.pool.issued() as u32 {
+        if open_root(&recording.pool, number).is_some_and(|(_, start)| start <= latest_start) {
+            traces.extend(open_trace(recording, number));
+        }
+    }
+    traces
 }
 
 /// Returns the ids of the traces that were kept in their own right, and of the traces that they link

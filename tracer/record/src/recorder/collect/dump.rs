@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use crate::fork::try_lock;
 use crate::recorder::collect::collector::Collector;
 use crate::recorder::collect::sinks::is_in_sink;
-use crate::recorder::rules::kept::{KeptTrace, trace_set};
+use crate::recorder::rules::kept::{KeptTrace, remove_reasons, trace_set};
 use crate::recorder::timer::Timer;
 use crate::recorder::{FlightRecorder, Shared};
 use crate::warn::warn;
@@ -115,6 +115,9 @@ impl DumpRequest {
 impl FlightRecorder {
     /// Writes the traces that were kept, and those that are still open, to a file.
     ///
+    /// Each root span says why it was kept, in `raftlens.kept`. That marks the dump as a sample, so it is left
+    /// out if [`keep_all_for`](Self::keep_all_for) has kept every trace.
+    ///
     /// # Errors
     ///
     /// [`WriteFileError`], which names the file.
@@ -210,7 +213,7 @@ impl Shared {
 }
 
 /// Returns the kept and the open traces. An open trace replaces an earlier snapshot of itself.
-fn snapshot(mut collector: MutexGuard<'_, Collector>, recorder: &Shared) -> TraceSet {
+pub(super) fn snapshot(mut collector: MutexGuard<'_, Collector>, recorder: &Shared) -> TraceSet {
     let recording = &recorder.recording;
     collector.poll(recording, true);
     let open = Collector::open_traces(recording, Duration::ZERO);
@@ -224,6 +227,10 @@ fn snapshot(mut collector: MutexGuard<'_, Collector>, recorder: &Shared) -> Trac
     let finished =
         stored.iter().map(|trace| &**trace).filter(|trace| !open_ids.contains(&id_of(trace)));
     let mut dump = trace_set(finished.chain(&open), &resource);
+    if !recording.counters.is_sample() {
+        remove_reasons(&mut dump.spans);
+    }
+
     recorder.add_source_to(&mut dump);
     recording.counters.with_losses(dump)
 }

@@ -7,11 +7,14 @@ pub(crate) mod collector;
 pub(crate) mod decode;
 pub(crate) mod dump;
 mod polls;
+pub(crate) mod rolling;
 mod routes;
+mod run;
 pub(crate) mod saved_spans;
 pub(crate) mod sinks;
 pub(crate) mod span_sink;
 pub(crate) mod thread;
+mod unwritten;
 
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,7 @@ use raftlens_model::{Attribute, Resource, Span, TraceSet, Value};
 
 use crate::recorder::FlightRecorder;
 use crate::recorder::collect::collector::{Collector, Storing};
-use crate::recorder::rules::kept::KeptTrace;
+use crate::recorder::rules::kept::{KeptTrace, shift_span};
 
 /// The number of spans from which a part is complete: about 1 MB.
 const PART_SPANS: usize = 2_048;
@@ -76,7 +76,7 @@ impl Iterator for SavedSpans {
         }
         for span in &mut spans {
             self.settle_cancellation(span);
-            self.shift_to_wall_clock(span);
+            shift_span(span, self.drift_ns);
         }
 
         let part = TraceSet { resources: vec![self.resource.clone()], spans };
@@ -85,14 +85,6 @@ impl Iterator for SavedSpans {
 }
 
 impl SavedSpans {
-    fn shift_to_wall_clock(&self, span: &mut Span) {
-        span.start_ns = span.start_ns.saturating_add_signed(self.drift_ns);
-        span.end_ns = span.end_ns.saturating_add_signed(self.drift_ns);
-        for event in &mut span.events {
-            event.time_ns = event.time_ns.saturating_add_signed(self.drift_ns);
-        }
-    }
-
     /// Marks a span as cancelled if later calls have proven that, and removes the doubt otherwise.
     fn settle_cancellation(&self, span: &mut Span) {
         let is_doubt = |attribute: &mut Attribute| &*attribute.key == UNPROVEN_CANCELLATION;

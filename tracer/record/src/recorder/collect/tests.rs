@@ -1,4 +1,4 @@
-//! A recalibration between two polls changes no order or distance among the spans of a chart.
+//! A recalibration between two polls changes no order or distance among the spans of a chart or a dump.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -83,5 +83,44 @@ fn saved_spans_follow_the_wall_clock_together() {
         let origin_ns = START_NS.saturating_add_signed(step_ns);
         assert_eq!(times_since(origin_ns, &spans), TIMES, "step of {step_ns} ns");
         assert_eq!(spans[0].events[0].time_ns, spans[0].start_ns, "step of {step_ns} ns");
+    }
+}
+
+/// Returns a recorder without a thread, and the time in nanoseconds that drives its clock and its calibrations.
+fn recorder_with_clock() -> (FlightRecorder, Arc<AtomicU64>) {
+    let now_ns = Arc::new(AtomicU64::new(START_NS));
+    let (clock, pace) = (Arc::clone(&now_ns), Arc::clone(&now_ns));
+    let recorder = FlightRecorder::builder()
+        .memory_bytes(1 << 20)
+        .time(move || clock.load(Ordering::Relaxed))
+        .paced_by(move || pace.load(Ordering::Relaxed) - START_NS)
+        .poll_every(None)
+        .build();
+    (recorder, now_ns)
+}
+
+#[test]
+fn a_dump_keeps_its_distances_across_a_step_and_only_a_run_ignores_the_step() {
+    const GAP_NS: i64 = 2_000_000_000;
+
+    for (step_ns, is_run) in [(STEPS_NS[1], false), (STEPS_NS[2], false), (STEPS_NS[1], true)] {
+        let (recorder, now_ns) = recorder_with_clock();
+        recorder.keep_all_for(Duration::MAX);
+        if is_run {
+            recorder.begin_run();
+        }
+        let _default = tracing::subscriber::set_default(recorder.clone());
+
+        // The wall clock is off at first, and the next calibration finds that it has stepped.
+        recorder.0.recording.timer.step_wall_clock(-step_ns);
+        drop(info_span!("before"));
+        recorder.poll();
+        now_ns.fetch_add(GAP_NS as u64, Ordering::Relaxed);
+        drop(info_span!("after"));
+
+        let origin_ns = if is_run { START_NS.saturating_add_signed(-step_ns) } else { START_NS };
+        let spans = recorder.run_traces().spans;
+        let expected = [("before", 0, 0), ("after", GAP_NS, GAP_NS)];
+        assert_eq!(times_since(origin_ns, &spans), expected, "step of {step_ns} ns");
     }
 }

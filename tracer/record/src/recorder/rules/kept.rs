@@ -12,6 +12,7 @@ use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::rules::outliers::outlier_threshold_ns;
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use raftlens_model::sketch::Sketch;
+use raftlens_model::view::recorded::KEPT;
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
 /// Maximum number of root span names whose durations the store knows. Each takes a few kilobytes.
@@ -74,8 +75,24 @@ pub struct KeptTrace {
 
 impl KeptTrace {
     /// Returns the approximate size in bytes.
-    fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.spans.iter().map(span_bytes).sum::<usize>() + size_of::<KeptTrace>()
+    }
+}
+
+/// Moves a span and its events in time, by a number of nanoseconds.
+pub(crate) fn shift_span(span: &mut Span, by_ns: i64) {
+    span.start_ns = span.start_ns.saturating_add_signed(by_ns);
+    span.end_ns = span.end_ns.saturating_add_signed(by_ns);
+    for event in &mut span.events {
+        event.time_ns = event.time_ns.saturating_add_signed(by_ns);
+    }
+}
+
+/// Removes the reasons for keeping each trace, with which an analysis takes the spans for a tail sample.
+pub(crate) fn remove_reasons(spans: &mut [Span]) {
+    for span in spans {
+        span.attributes.retain(|attribute| &*attribute.key != KEPT);
     }
 }
 
@@ -147,7 +164,8 @@ impl Store {
 
     /// Adds a trace and returns the number evicted. Eviction takes the oldest trace of the reason
     /// that uses the most bytes.
-    pub(crate) fn push(&mut self, trace: KeptTrace) -> u64 {
+    pub(crate) fn push(&mut self, trace: impl Into<Arc<KeptTrace>>) -> u64 {
+        let trace: Arc<KeptTrace> = trace.into();
         let reason = trace.reasons.iter().next().unwrap_or(Reason::Baseline);
         if let Some(root) = trace.spans.first().filter(|_| reason == Reason::Manual)
             && (self.durations.len() < MAX_ROOT_NAMES || self.durations.contains_key(&root.name))
@@ -156,7 +174,7 @@ impl Store {
         }
 
         self.added += 1;
-        let stored = Stored { number: self.added, bytes: trace.bytes(), trace: Arc::new(trace) };
+        let stored = Stored { number: self.added, bytes: trace.bytes(), trace };
         self.by_reason[reason as usize].push(stored);
 
         // Never empty the store, however large the last trace is: a caller may be waiting for it.
@@ -208,6 +226,15 @@ impl Store {
         };
         if let Some(index) = snapshots.traces.iter().position(matches) {
             snapshots.remove(index);
+        }
+    }
+
+    /// Moves all traces in time, by a number of nanoseconds.
+    pub(crate) fn shift(&mut self, by_ns: i64) {
+        for stored in self.by_reason.iter_mut().flat_map(|share| &mut share.traces) {
+            for span in &mut Arc::make_mut(&mut stored.trace).spans {
+                shift_span(span, by_ns);
+            }
         }
     }
 

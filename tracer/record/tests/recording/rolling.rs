@@ -1,0 +1,195 @@
+//! The files of a rolling writer: their size limit, their counts of losses, open traces, and earlier runs.
+
+#![cfg(not(miri))]
+
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use raftlens_model::TraceSet;
+use raftlens_record::recorder::{FlightRecorder, RollingOptions, RollingWriter};
+use tracing::info_span;
+use tracing::subscriber::set_default;
+
+use crate::manual_clock::recorder;
+use crate::recorder_losses::{SMALL_BYTES, count, dropped, is_sample, overload};
+
+const MAX_BYTES: u64 = 1 << 20;
+/// Only ends a hang.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+fn options(directory: &Path) -> RollingOptions {
+    let directory = directory.to_owned();
+    RollingOptions { directory, max_bytes: MAX_BYTES, reserve_bytes: 1_000, free_bytes: |_| None }
+}
+
+fn start(recorder: &FlightRecorder, options: RollingOptions) -> RollingWriter {
+    recorder.begin_run();
+    RollingWriter::start(recorder, options)
+}
+
+/// Returns the content of each file in a directory that a writer may be changing.
+fn files(directory: &Path) -> Vec<Vec<u8>> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.filter_map(|entry| fs::read(entry.path()).ok()).collect()
+}
+
+/// Waits until the spans in a directory meet a condition, and returns them.
+#[track_caller]
+fn wait_for(directory: &Path, is_met: impl Fn(&TraceSet) -> bool) -> TraceSet {
+    let start = Instant::now();
+    loop {
+        let mut traces = TraceSet::default();
+        for file in files(directory) {
+            traces.append(raftlens_formats::format::read_partial(&*file).traces);
+        }
+        if is_met(&traces) {
+            return traces;
+        }
+
+        let (spans, dropped) = (traces.spans.len(), dropped(&traces));
+        assert!(start.elapsed() < TIMEOUT, "{spans} spans, and {dropped} dropped traces");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}
+
+#[test]
+fn rotation_keeps_the_limit_the_count_and_the_slow_requests() {
+    let (data, (recorder, time)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+    let _writer = start(&recorder, options(&directory));
+
+    info_span!("slow").in_scope(|| time.advance_us(50_000));
+
+    // Each round writes more than the limit, so it also deletes the counts of the one before.
+    for total in [5_000, 10_000] {
+        for _ in 0..5_000 {
+            drop(info_span!("request", text = "x".repeat(100)));
+            recorder.poll();
+        }
+
+        let traces = wait_for(&directory, |it| count(it, "request") + dropped(it) == total);
+        assert!(count(&traces, "request") > 1_000 && dropped(&traces) > 1_000);
+        assert_eq!(count(&traces, "slow"), 1);
+        assert!(!is_sample(&traces));
+        assert!(files(&directory).concat().len() as u64 <= MAX_BYTES);
+    }
+}
+
+#[test]
+fn the_files_count_what_the_recorder_lost_and_hold_what_it_evicted() {
+    let data = tempfile::tempdir().unwrap();
+    let (recorder, _) = recorder(|builder| builder.memory_bytes(SMALL_BYTES));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+
+    let writer = start(&recorder, options(&directory));
+    overload(&recorder);
+    drop(writer);
+
+    let traces = wait_for(&directory, |it| count(it, "request") + dropped(it) == 1_200);
+    let counts = recorder.counts();
+    assert_eq!(u64::from(dropped(&traces)), counts.traces_without_room + counts.kept_without_room);
+}
+
+#[test]
+fn a_request_that_hangs_is_written_and_later_replaced() {
+    let (data, (recorder, time)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+    let _writer = start(&recorder, options(&directory));
+    let has_one_of =
+        |traces: &TraceSet, ns| traces.spans.iter().map(|it| it.duration_ns()).eq([ns]);
+
+    time.advance_us(1);
+    let request = info_span!("request");
+    time.advance_us(2_000_000);
+    let open = wait_for(&directory, |traces| has_one_of(traces, 2_000_000_000));
+    assert!(open.spans[0].attribute("raftlens.open").is_some());
+
+    time.advance_us(1_000_000);
+    drop(request);
+    wait_for(&directory, |traces| has_one_of(traces, 3_000_000_000));
+}
+
+#[test]
+fn traces_wait_while_the_disk_has_only_its_reserve() {
+    static FREE_BYTES: AtomicU64 = AtomicU64::new(1_000);
+    static CHECKS: AtomicU64 = AtomicU64::new(0);
+    let free_bytes = |_: &Path| {
+        let free = FREE_BYTES.load(Ordering::SeqCst);
+        CHECKS.fetch_add(1, Ordering::SeqCst);
+        Some(free)
+    };
+
+    let (data, (recorder, _)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+    let _writer = start(&recorder, RollingOptions { free_bytes, ..options(&directory) });
+
+    drop(info_span!("request"));
+    wait_for(&directory, |_| CHECKS.load(Ordering::SeqCst) >= 2);
+    assert!(files(&directory).is_empty());
+
+    FREE_BYTES.store(u64::MAX, Ordering::SeqCst);
+    wait_for(&directory, |traces| count(traces, "request") == 1);
+}
+
+#[test]
+fn short_stalls_of_an_idle_store_wait_for_a_request() {
+    let (data, (recorder, _)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+    let _writer = start(&recorder, options(&directory));
+
+    // Two rounds.
+    drop(info_span!("raft.stall", raft.elapsed_ns = 20_000_000));
+    std::thread::sleep(Duration::from_millis(2_200));
+    assert!(!directory.exists());
+
+    drop(info_span!("request"));
+    wait_for(&directory, |traces| traces.spans.len() == 2);
+
+    // A fault needs no request.
+    drop(info_span!("raft.stall", raft.elapsed_ns = 1_000_000_000));
+    wait_for(&directory, |traces| traces.spans.len() == 3);
+}
+
+#[test]
+fn three_earlier_runs_are_kept_and_an_idle_one_displaces_none() {
+    let (data, (recorder, _)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+
+    for requests in [1, 2, 3, 0, 4, 5] {
+        let writer = start(&recorder, options(&directory));
+        (0..requests).for_each(|_| drop(info_span!("request")));
+        drop(writer);
+        wait_for(&directory, |traces| count(traces, "request") == requests);
+    }
+
+    for (name, requests) in [(".recording-1", 4), (".recording-2", 3), (".recording-3", 2)] {
+        wait_for(&data.path().join(name), |traces| count(traces, "request") == requests);
+    }
+    assert!(!data.path().join(".recording-4").exists());
+}
+
+#[test]
+fn a_second_run_leaves_the_directory_of_a_running_one_alone() {
+    let data = tempfile::tempdir().unwrap();
+    let directory = data.path().join("recording");
+    let [(first, _), (second, _)] = [(); 2].map(|()| recorder(|builder| builder));
+
+    let _writer = start(&first, options(&directory));
+    tracing::subscriber::with_default(first, || drop(info_span!("first")));
+    wait_for(&directory, |traces| count(traces, "first") == 1);
+
+    let writer = start(&second, options(&directory));
+    tracing::subscriber::with_default(second, || drop(info_span!("second")));
+    drop(writer);
+
+    let traces = wait_for(&directory, |_| true);
+    assert_eq!((count(&traces, "first"), count(&traces, "second")), (1, 0));
+}
