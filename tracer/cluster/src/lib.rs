@@ -31,11 +31,13 @@
 //! | find or move the leader | [`Cluster::leader`], [`Cluster::transfer_leader`] |
 //! | stop or restart a node | [`Cluster::stop_store`], [`Cluster::restart_store`] |
 //! | record only with the program's own subscriber | [`tracer`] |
-//! | store the data on disk | the feature `rocksdb`; without it, the path of the data is only a name |
+//! | store the data on disk | the feature `rocksdb`; without it, the data directory holds only the recording |
+//! | explain a run that crashed or was killed | `raftlens slow data/recording`; see [`start`] |
 
 #[cfg(feature = "otlp")]
 mod export;
 mod file;
+mod on_disk;
 mod propagation;
 mod recording;
 mod tee;

@@ -2,12 +2,10 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use raftlens_core::Tracer;
 use raftlens_record::model::TraceSet;
-use raftlens_record::model::view::recorded::KEPT;
-use raftlens_record::recorder::FlightRecorder;
+use raftlens_record::recorder::{FlightRecorder, RollingOptions, RollingWriter};
 use tracing::dispatcher::{Dispatch, get_default};
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::NoSubscriber;
@@ -27,6 +25,8 @@ static IS_GLOBAL_IN_USE: AtomicBool = AtomicBool::new(false);
 pub(crate) struct Recording {
     pub(crate) recorder: FlightRecorder,
     is_global: bool,
+    /// The writer of its files, from `begin` on.
+    writer: Option<RollingWriter>,
 }
 
 impl Recording {
@@ -37,7 +37,7 @@ impl Recording {
         // In a program without a subscriber, the recorder becomes that, and so has the program's spans too.
         if let Some(recorder) = global_recorder(&host) {
             if !IS_GLOBAL_IN_USE.swap(true, Ordering::AcqRel) {
-                return (Recording { recorder, is_global: true }, tracer());
+                return (Recording { recorder, is_global: true, writer: None }, tracer());
             }
 
             // Another cluster has that recorder, and must not get the spans of this one.
@@ -46,30 +46,26 @@ impl Recording {
 
         let recorder = new_recorder();
         let tee = Tee::new(Dispatch::new(recorder.clone()), host);
-        (Recording { recorder, is_global: false }, tee_tracer(tee))
+        (Recording { recorder, is_global: false, writer: None }, tee_tracer(tee))
     }
 
-    /// Starts to keep every trace, with the spans of its stages.
-    pub(crate) fn begin(&self) {
-        self.recorder.keep_all_for(Duration::MAX);
+    /// Starts to keep every trace, with the spans of its stages, in memory and in `files`.
+    pub(crate) fn begin(&mut self, files: RollingOptions) {
+        self.recorder.begin_run();
+        self.writer = Some(RollingWriter::start(&self.recorder, files));
         self.recorder.set_level(LevelFilter::INFO);
     }
 
-    /// Returns the traces. If some had no room, the first span counts them.
+    /// Returns the traces, including those that are still open. If some had no room, the first span counts them.
     pub(crate) fn end(self) -> TraceSet {
-        let mut traces = self.recorder.kept();
-
-        // All traces are kept. With the reasons for keeping each, an analysis would take them for a sample.
-        for span in &mut traces.spans {
-            span.attributes.retain(|attribute| &*attribute.key != KEPT);
-        }
-        traces
+        self.recorder.run_traces()
     }
 }
 
 impl Drop for Recording {
     fn drop(&mut self) {
         self.recorder.set_level(LevelFilter::OFF);
+        drop(self.writer.take());
         drop(self.recorder.take_kept());
         if self.is_global {
             IS_GLOBAL_IN_USE.store(false, Ordering::Release);

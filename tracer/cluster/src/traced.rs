@@ -11,6 +11,7 @@ use thiserror::Error;
 
 #[cfg(feature = "otlp")]
 use crate::export::Export;
+use crate::on_disk::rolling_options;
 use crate::recording::Recording;
 
 /// The first leaders are awaited for this many election timeouts: as long as the simulator gives a cluster
@@ -63,14 +64,18 @@ pub struct TracedCluster {
 /// Starts a cluster on the current tokio runtime, and waits for its leaders. From then on, its
 /// traces are recorded in memory, at the level INFO. Beyond 96 MiB the oldest traces are dropped.
 ///
+/// A thread also appends them every second to the directory `recording` in `config.path`, which
+/// `raftlens slow` can read after a crash. That takes at most 64 MiB. The three runs before it are kept as
+/// `.recording-1` to `.recording-3`. A write error is reported once on stderr, and fails nothing.
+///
 /// It replaces `config.tracer`. Set up a logger or chart first: that then gets the stores' events and spans
 /// too. In a program without one, the recorder becomes the global subscriber.
 ///
 /// # Errors
 /// Fails if a store does not start, or a region elects no leader.
 pub async fn start(mut config: ClusterConfig) -> Result<TracedCluster, ClusterError> {
-    let (recording, tracer) = Recording::claim();
-    let settings = config.config.clone();
+    let (mut recording, tracer) = Recording::claim();
+    let (settings, files) = (config.config.clone(), rolling_options(&config));
     config.tracer = tracer;
 
     let cluster = Cluster::start(config).await?;
@@ -81,7 +86,7 @@ pub async fn start(mut config: ClusterConfig) -> Result<TracedCluster, ClusterEr
     }
 
     // The reads that waited for the leaders are not the user's.
-    recording.begin();
+    recording.begin(files);
     Ok(TracedCluster {
         cluster,
         recording,
@@ -110,7 +115,8 @@ impl TracedCluster {
         &self.recording.recorder
     }
 
-    /// Stops all stores, and returns the recorded spans.
+    /// Stops all stores, and returns the recorded spans. It waits up to 1 s for the last write to the directory
+    /// `recording`, as dropping the cluster does.
     ///
     /// # Errors
     /// Fails only if the cluster has an OTLP endpoint, and the traces did not reach it. They are then

@@ -10,6 +10,7 @@ use raftlens_analysis::analysis::inputs::defects;
 use raftlens_analysis::analysis::{Analysis, Cause, Finding, Options, Place, Population};
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
 use raftlens_record::recorder::FlightRecorder;
+#[cfg(feature = "otlp")]
 use raftlens_test_support::ports::reserved_address;
 use tempfile::TempDir;
 use tokio::sync::{Mutex, MutexGuard};
