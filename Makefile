@@ -60,7 +60,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 	tests::blocked_ tests::slow_apply tests::slow_disk tests::slow_leader_disk tests::stall
 
 .PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
-.PHONY: test test-browser test-cli test-core test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
+.PHONY: test test-browser test-cli test-core test-clickhouse test-etcd test-faults test-full test-go test-jaeger test-openraft test-page
 .PHONY: build-outside test-outside test-workspace test-oldest-deps check-release package test-dist
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
@@ -184,6 +184,11 @@ pictures: setup
 questions: test-cli
 	"$(RAFTLENS)" sim --question all -o dot/questions
 
+## Run a RocksDB cluster under faults of the operating system, and compare each report with the client's own
+## log. Needs Linux and a C compiler, and otherwise prints SKIPPED. ARGS selects cases by name.
+test-faults: setup
+	$(TEST) --test faults -- --ignored --test-threads=1 $(ARGS)
+
 ## Send traces to a real Jaeger and read them back. Builds Jaeger once; needs Go.
 test-jaeger: setup
 	@$(TEST_SCRIPT) .ci/jaeger
@@ -217,11 +222,13 @@ test-page: test-cli
 	RAFTLENS="$(RAFTLENS)" sh .ci/page
 
 ## Ten minutes each of the flight recorder at full load, and of stores that are killed at random
-## during splits, merges and moves. Then the simulator on fresh seeds.
+## during splits, merges and moves. Then the simulator on fresh seeds, and the dearest long tests with all of theirs.
 soak: setup
 	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(RELEASE) -p raftlens-record --features formats,recorder --test recording soak:: -- --nocapture
 	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --features sim --test stores soak:: -- --nocapture
 	$(BUILD) test $(RELEASE) -p raftlens-store --features sim --test sim seeds::fresh -- --ignored
+	export RAFTLENS_SOAK=1; $(TEST) --test cli -- --include-ignored every_output_shows_each_cause \
+		more_evidence_keeps_a_right_answer confidence_and_estimates_are_calibrated
 
 ## Fuzz each reader and the layout for a minute. Needs cargo-fuzz.
 ## `cfg(fuzzing)` is off, because proc-macro2 drops line numbers under it.
