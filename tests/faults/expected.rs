@@ -130,18 +130,27 @@ fn stores_at_fault(finding: &Value) -> BTreeSet<u64> {
 /// Returns the numbers in phrases such as `store 1` and `stores 1, 2 and 3`.
 fn stores_in(headline: &str) -> BTreeSet<u64> {
     let mut stores = BTreeSet::new();
-    let mut words = headline.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty());
+    let mut words = headline.split([' ', '(']);
 
     while let Some(word) = words.next() {
-        let following = words.clone().filter(|word| *word != "and");
-        let numbers = following.map_while(|word| word.parse::<u64>().ok());
-        match word {
-            "store" => stores.extend(numbers.take(1)),
-            "stores" => stores.extend(numbers),
-            _ => {}
-        }
+        let following = Vec::from_iter(words.clone());
+        let list = match word {
+            "store" => following.get(..1),
+            // A list ends with the number after its `and`.
+            "stores" => {
+                following.iter().position(|it| *it == "and").and_then(|at| following.get(..at + 2))
+            }
+            _ => None,
+        };
+
+        let items = list.into_iter().flatten().filter(|item| **item != "and");
+        stores.extend(items.map_while(|item| leading_number(item)));
     }
     stores
+}
+
+fn leading_number(word: &str) -> Option<u64> {
+    word.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
 }
 
 fn mistakes_in_figures(
@@ -202,6 +211,18 @@ fn p99_bounds(requests: &[&Request]) -> Option<[Duration; 2]> {
         least.mul_f64(1.0 - P99_SHARE).saturating_sub(P99_SLACK),
         most.mul_f64(1.0 + P99_SHARE) + P99_SLACK,
     ])
+}
+
+#[test]
+fn a_headline_names_stores_and_no_other_numbers() {
+    for (headline, stores) in [
+        ("store 2, 9 times (store 3's disk)", &[2, 3][..]),
+        ("fsync on stores 1 and 2; 54 requests on other stores, links or regions", &[1, 2]),
+        ("stores 1, 2 and 3, 40 times", &[1, 2, 3]),
+        ("all stores paused for 2 s and 5 ms", &[]),
+    ] {
+        assert_eq!(Vec::from_iter(stores_in(headline)), stores, "{headline}");
+    }
 }
 
 #[test]
