@@ -64,7 +64,7 @@ pub struct TracedCluster {
 /// Starts a cluster on the current tokio runtime, and waits for its leaders. From then on, its
 /// traces are recorded in memory, at the level INFO. Beyond 96 MiB the oldest traces are dropped.
 ///
-/// A thread also appends them every second to the directory `recording` in `config.path`, which
+/// A thread also writes them every second to the directory `recording` in `config.path`, which
 /// `raftlens slow` can read after a crash. That takes at most 64 MiB. The three runs before it are kept as
 /// `.recording-1` to `.recording-3`. A write error is reported once on stderr, and fails nothing.
 ///

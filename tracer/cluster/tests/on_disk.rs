@@ -212,9 +212,9 @@ fn a_flood_keeps_the_size_limit_and_is_counted() {
     assert!(bytes <= 64 << 20, "{files:?}");
 
     let (mut written, mut dropped) = (0, 0);
-    for (path, _) in files {
+    for (path, _) in files.into_iter().filter(|(path, _)| !path.ends_with(".partial")) {
         let file = fs::read(path).unwrap();
-        for span in raftlens_formats::format::read_partial(&*file).traces.spans {
+        for span in raftlens_formats::format::read(&*file).unwrap().traces.spans {
             written += usize::from(&*span.name == "flood");
             dropped += Dropped::of(&span).traces as usize;
         }

@@ -44,13 +44,13 @@ pub fn write_otlp_protobuf_parts(
     written.map_err(|source| WriteFileError { path: path.to_owned(), source })
 }
 
-/// Writes `traces` as one OTLP protobuf message. Appended to a file of such messages, it extends that file.
+/// Writes `traces` as OTLP protobuf, for a caller that manages its own files.
 ///
 /// # Errors
 ///
 /// Returns those of `output`.
 #[doc(hidden)]
-pub fn append_otlp_protobuf(traces: &TraceSet, output: &mut dyn io::Write) -> io::Result<()> {
+pub fn encode_otlp_protobuf(traces: &TraceSet, output: &mut dyn io::Write) -> io::Result<()> {
     otlp_protobuf::document(traces, output)
 }
 

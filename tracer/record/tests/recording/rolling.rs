@@ -32,7 +32,8 @@ fn start(recorder: &FlightRecorder, options: RollingOptions) -> RollingWriter {
 /// Returns the content of each file in a directory that a writer may be changing.
 fn files(directory: &Path) -> Vec<Vec<u8>> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    entries.filter_map(|entry| fs::read(entry.path()).ok()).collect()
+    let complete = entries.filter(|entry| entry.file_name() != ".partial");
+    complete.filter_map(|entry| fs::read(entry.path()).ok()).collect()
 }
 
 /// Waits until the spans in a directory meet a condition, and returns them.
@@ -42,7 +43,7 @@ fn wait_for(directory: &Path, is_met: impl Fn(&TraceSet) -> bool) -> TraceSet {
     loop {
         let mut traces = TraceSet::default();
         for file in files(directory) {
-            traces.append(raftlens_formats::format::read_partial(&*file).traces);
+            traces.append(raftlens_formats::format::read(&*file).unwrap().traces);
         }
         if is_met(&traces) {
             return traces;

@@ -38,6 +38,18 @@ impl RunDirectory {
         fs::create_dir_all(&self.path)
     }
 
+    /// Writes a new file. A reader never sees a part of it, whenever the process dies.
+    pub(super) fn write(&self, name: &str, content: &[u8]) -> io::Result<()> {
+        let partial = self.path.join(".partial");
+
+        if let Err(error) = fs::write(&partial, content) {
+            // On a full disk, the program needs that space.
+            let _ = fs::remove_file(&partial);
+            return Err(error);
+        }
+        fs::rename(partial, self.path.join(name))
+    }
+
     /// Takes the name for this run, and moves an earlier run out of the way.
     pub(super) fn claim(&mut self) -> io::Result<()> {
         if self.lock.is_some() {

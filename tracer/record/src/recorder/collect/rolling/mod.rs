@@ -1,11 +1,14 @@
-//! Appends the kept traces to rotating files every second, so that a recording survives its process.
+//! Writes the kept traces to rotating files every second, so that a recording survives its process.
 //!
 //! ```text
 //! collector -> unwritten.rs -> rounds.rs -> series.rs -> the directory of this run (directory.rs)
 //! ```
 //!
 //! It needs no signal handler or panic hook, and never calls fsync: the page cache outlives a process,
-//! though not its machine. The files are OTLP protobuf, in which messages in a row are one message.
+//! though not its machine.
+//!
+//! Each round adds files of OTLP protobuf, and appends to none. SIGKILL can end a `write` between two pages,
+//! and a reader rejects a truncated file.
 
 mod directory;
 mod rounds;

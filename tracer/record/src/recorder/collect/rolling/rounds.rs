@@ -1,13 +1,13 @@
 //! One round of a rolling writer: takes the new traces from the collector, and writes them with their losses.
 //!
-//! The first span of a message counts the traces that were lost since the message before, in
-//! `raftlens.dropped_traces`. A deleted file passes its traces and its counts on to the next message. So
+//! One span of a file counts the traces that were lost since the file before, in
+//! `raftlens.dropped_traces`. A deleted file passes its traces and its counts on to the next one. So
 //! the sum of that attribute over the directory is the number of traces that are not in it.
 
 use std::fs;
 use std::io;
 
-use raftlens_formats::export::append_otlp_protobuf;
+use raftlens_formats::export::encode_otlp_protobuf;
 use raftlens_model::{Resource, SpanId, TraceSet};
 
 use super::RollingOptions;
@@ -20,16 +20,16 @@ use crate::recorder::counts::note_dropped_traces;
 use crate::recorder::rules::kept::{KeptTrace, remove_reasons, trace_set};
 use crate::warn::warn;
 
-/// The numbers of files in the two series. With that of the open traces there are 16, so a rotation drops an
-/// eighth of a series.
-const NORMAL_FILES: usize = 8;
-const SLOW_FILES: usize = 7;
-const ALL_FILES: u64 = (NORMAL_FILES + SLOW_FILES + 1) as u64;
+/// The shares of the size limit, in sixteenths: of the two series, and of the open traces.
+const NORMAL_SHARE: u64 = 8;
+const SLOW_SHARE: u64 = 7;
+const OPEN_SHARE: u64 = 1;
+const SHARES: u64 = NORMAL_SHARE + SLOW_SHARE + OPEN_SHARE;
+/// The decoded traces of one file have at most 1/N of the limit of its series, so a rotation drops little.
+const FILE_DIVISOR: u64 = 16;
 /// The file with the traces that have not ended, which each round replaces.
 const OPEN_FILE: &str = "open.otlp.pb";
-/// The number of spans from which a message is complete: about 40 kB.
-const MESSAGE_SPANS: usize = 128;
-/// An upper bound on what the count of dropped traces adds to a message, in bytes.
+/// An upper bound on what the count of dropped traces adds to a file, in bytes.
 const COUNT_BYTES: u64 = 64;
 
 /// The state of a writer between its rounds.
@@ -49,11 +49,11 @@ pub(super) struct Rounds {
 
 impl Rounds {
     pub(super) fn new(recorder: FlightRecorder, options: &RollingOptions) -> Rounds {
-        let max_file_bytes = options.max_bytes / ALL_FILES;
+        let share_bytes = options.max_bytes / SHARES;
         let output = Output {
             directory: RunDirectory::new(options.directory.clone()),
             options: options.clone(),
-            max_file_bytes,
+            max_open_bytes: OPEN_SHARE * share_bytes,
             resource: recorder.0.collector().resource.clone(),
             is_sample: true,
         };
@@ -62,8 +62,8 @@ impl Rounds {
             uncollected: recorder.0.recording.counters.uncollected(),
             recorder,
             output,
-            slow: Series::new("slow", SLOW_FILES, max_file_bytes),
-            normal: Series::new("normal", NORMAL_FILES, max_file_bytes),
+            slow: Series::new("slow", SLOW_SHARE * share_bytes),
+            normal: Series::new("normal", NORMAL_SHARE * share_bytes),
             unwritten: Unwritten::default(),
             open: Vec::new(),
             has_warned: false,
@@ -123,8 +123,7 @@ impl Rounds {
         output.directory.create()?;
 
         // The old snapshots go first: a trace must never be in two files.
-        let open_path = output.directory.path().join(OPEN_FILE);
-        ignore_missing(fs::remove_file(&open_path))?;
+        ignore_missing(fs::remove_file(output.directory.path().join(OPEN_FILE)))?;
 
         output.drain(&mut unwritten.slow, &mut self.slow, &mut unwritten.dropped)?;
         output.drain(&mut unwritten.normal, &mut self.normal, &mut unwritten.dropped)?;
@@ -134,7 +133,7 @@ impl Rounds {
             return Ok(());
         }
         output.check_free_space(snapshots.len() as u64)?;
-        fs::write(open_path, snapshots)
+        output.directory.write(OPEN_FILE, &snapshots)
     }
 
     fn report(&mut self, result: io::Result<()>) {
@@ -166,7 +165,7 @@ fn root_and_size(trace: &KeptTrace) -> Option<(SpanId, usize)> {
 struct Output {
     directory: RunDirectory,
     options: RollingOptions,
-    max_file_bytes: u64,
+    max_open_bytes: u64,
     resource: Resource,
     is_sample: bool,
 }
@@ -175,24 +174,24 @@ impl Output {
     /// Moves the traces of `queue` to `series`. `dropped` counts the lost traces that no file counts yet.
     fn drain(&self, queue: &mut Queue, series: &mut Series, dropped: &mut u64) -> io::Result<()> {
         while !queue.is_empty() {
-            let traces = next_message(queue);
+            let traces = next_file(queue, series.max_bytes / FILE_DIVISOR);
             let count = traces.len();
             let mut message = self.encode(&traces, 0)?;
 
             let bytes = message.len() as u64 + COUNT_BYTES;
-            if bytes > self.max_file_bytes {
+            if bytes > series.max_bytes {
                 *dropped += count as u64;
                 queue.remove_oldest(count);
                 continue;
             }
 
             self.check_free_space(bytes)?;
-            *dropped += series.make_room(bytes)?;
+            series.make_room(bytes, dropped)?;
             if *dropped > 0 {
                 message = self.encode(&traces, *dropped)?;
             }
 
-            series.append(self.directory.path(), &message, count as u64 + *dropped)?;
+            series.add(&self.directory, &message, count as u64 + *dropped)?;
             *dropped = 0;
             queue.remove_oldest(count);
         }
@@ -204,7 +203,7 @@ impl Output {
         let (mut fitting, mut bytes) = (Vec::new(), COUNT_BYTES);
         for trace in open {
             let trace_bytes = self.encode(&[trace], 0)?.len() as u64;
-            if bytes + trace_bytes <= self.max_file_bytes {
+            if bytes + trace_bytes <= self.max_open_bytes {
                 bytes += trace_bytes;
                 fitting.push(trace);
             }
@@ -220,7 +219,7 @@ impl Output {
         note_dropped_traces(&mut set.spans, dropped);
 
         let mut message = Vec::new();
-        append_otlp_protobuf(&set, &mut message)?;
+        encode_otlp_protobuf(&set, &mut message)?;
         Ok(message)
     }
 
@@ -237,12 +236,12 @@ impl Output {
     }
 }
 
-/// Returns the oldest traces of a queue that fill one message, and at least one.
-fn next_message(queue: &Queue) -> Vec<&KeptTrace> {
-    let (mut traces, mut spans) = (Vec::new(), 0);
+/// Returns the oldest traces of a queue that have `max_bytes` while decoded, and at least one.
+fn next_file(queue: &Queue, max_bytes: u64) -> Vec<&KeptTrace> {
+    let (mut traces, mut bytes) = (Vec::new(), 0);
     for trace in queue.iter() {
-        spans += trace.spans.len();
-        if spans > MESSAGE_SPANS && !traces.is_empty() {
+        bytes += trace.bytes() as u64;
+        if bytes > max_bytes && !traces.is_empty() {
             break;
         }
         traces.push(trace);
