@@ -57,7 +57,7 @@ pub(crate) struct Lab {
 
 /// Says why a case does not run. The test harness would capture `eprintln!`.
 pub(crate) fn skip(reason: &str) {
-    writeln!(std::io::stderr(), "SKIPPED: {reason}").unwrap();
+    std::io::stderr().write_all(format!("SKIPPED: {reason}\n").as_bytes()).unwrap();
 }
 
 impl Lab {

@@ -1,6 +1,5 @@
 //! The process under test: a traced cluster with a steady load, which takes commands on stdin.
 
-use std::io::Write as _;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Barrier};
@@ -135,8 +134,10 @@ async fn serve(load: Load, directory: &Path) {
     raftlens_cluster::save(&cluster.stop().await.unwrap(), directory.join(SAVED)).unwrap();
 }
 
+#[allow(clippy::print_stdout, reason = "the lab reads it")]
 fn answer(number: u64) {
-    writeln!(std::io::stdout(), "\n{ANSWER}{number}").unwrap();
+    // The test harness may have left its line unfinished.
+    println!("\n{ANSWER}{number}");
 }
 
 fn start_clients(load: Load, caller: &Caller) -> JoinSet<()> {
