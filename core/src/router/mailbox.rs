@@ -107,8 +107,11 @@ impl<S> Mailbox<S> {
             queue.filled_at = self.clock.0.monotonic_raw_now();
         }
         queue.messages.push_back(message);
-        if !queue.scheduled {
-            queue.scheduled = true;
+        let was_scheduled = std::mem::replace(&mut queue.scheduled, true);
+
+        // The woken thread may take this one's CPU, and needs the lock first.
+        drop(queue);
+        if !was_scheduled {
             // The poller is gone only if the store is stopping, and the mailbox is then closed too.
             let _ = self.scheduler.send(Scheduled::Region(self.region));
         }
@@ -145,8 +148,11 @@ impl<S> Mailbox<S> {
     /// Ends a poll. Reschedules the region if it has new messages or `unfinished` is set.
     pub(crate) fn release(&self, unfinished: bool) {
         let mut queue = self.lock();
-        queue.scheduled = (unfinished || !queue.messages.is_empty()) && !queue.closed;
-        if queue.scheduled {
+        let is_scheduled = (unfinished || !queue.messages.is_empty()) && !queue.closed;
+        queue.scheduled = is_scheduled;
+
+        drop(queue);
+        if is_scheduled {
             let _ = self.scheduler.send(Scheduled::Region(self.region));
         }
     }

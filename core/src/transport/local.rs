@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
@@ -65,7 +65,7 @@ struct Inner<S> {
 }
 
 /// The network of an embedded cluster. Delivery between two stores is FIFO.
-pub struct LocalNetwork<S>(Arc<Mutex<Inner<S>>>);
+pub struct LocalNetwork<S>(Arc<RwLock<Inner<S>>>);
 
 impl<S> Clone for LocalNetwork<S> {
     fn clone(&self) -> Self {
@@ -81,13 +81,17 @@ impl<S> Default for LocalNetwork<S> {
             next_id: 0,
             delayed: BTreeMap::new(),
         };
-        LocalNetwork(Arc::new(Mutex::new(inner)))
+        LocalNetwork(Arc::new(RwLock::new(inner)))
     }
 }
 
 impl<S> LocalNetwork<S> {
-    fn lock(&self) -> MutexGuard<'_, Inner<S>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> RwLockWriteGuard<'_, Inner<S>> {
+        self.0.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn read(&self) -> RwLockReadGuard<'_, Inner<S>> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A store of the same cluster with different election or lease settings (gap H6).
@@ -119,7 +123,7 @@ impl<S> LocalNetwork<S> {
 
     /// The number of messages that a filter holds.
     pub fn held(&self, id: FilterId) -> usize {
-        let inner = self.lock();
+        let inner = self.read();
         inner.filters.iter().find(|active| active.id == id).map_or(0, |active| active.held.len())
     }
 
@@ -179,25 +183,50 @@ fn deliver<S>(inner: &mut Inner<S>, message: RaftMessage) {
     match hit {
         Some(Active { action: Action::Drop, .. }) => {}
         Some(Active { action: Action::Hold, held, .. }) => held.push(message),
-        None => {
-            let Some((router, gate)) = inner.stores.get(&message.to.store()) else { return };
-            if let Some(message) = gate.receive(Box::new(message)) {
-                router.deliver(message);
-            }
+        None => inner.pass(message),
+    }
+}
+
+impl<S> Inner<S> {
+    /// Whether neither a filter nor a delay applies to a message.
+    fn is_clear_for(&self, message: &RaftMessage) -> bool {
+        let link = (message.from.store(), message.to.store());
+        !self.delayed.get(&link).is_some_and(DelayedLink::is_active)
+            && !self.filters.iter().any(|active| active.filter.matches(message))
+    }
+
+    /// Begins the transit of a message. The wait for the lock, and for earlier messages, is the sender's.
+    fn hand_over(&self, message: &mut RaftMessage) {
+        if let Some((_, sender)) = self.stores.get(&message.from.store()) {
+            message.hand_over(&*sender.clock.0);
+        }
+    }
+
+    /// Gives a message to its store.
+    fn pass(&self, message: RaftMessage) {
+        let Some((router, gate)) = self.stores.get(&message.to.store()) else { return };
+        if let Some(message) = gate.receive(Box::new(message)) {
+            router.deliver(message);
         }
     }
 }
 
 impl<S: Send + Sync + 'static> Transport for LocalNetwork<S> {
     fn send(&self, messages: Vec<RaftMessage>) {
-        let mut inner = self.lock();
         for mut message in messages {
-            // Transit begins here. The wait for the lock, and for earlier messages, is the sender's.
-            let link = (message.from.store(), message.to.store());
-            if let Some((_, sender)) = inner.stores.get(&link.0) {
-                message.hand_over(&*sender.clock.0);
+            // A sender often loses its CPU to the thread that it wakes. Under an exclusive lock, one starved
+            // store would then stop all others.
+            let shared = self.read();
+            if shared.is_clear_for(&message) {
+                shared.hand_over(&mut message);
+                shared.pass(message);
+                continue;
             }
+            drop(shared);
 
+            let mut inner = self.lock();
+            inner.hand_over(&mut message);
+            let link = (message.from.store(), message.to.store());
             match inner.delayed.get_mut(&link).filter(|delayed| delayed.is_active()) {
                 Some(delayed) => delayed.send(message),
                 None => deliver(&mut inner, message),
