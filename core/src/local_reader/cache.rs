@@ -27,15 +27,15 @@ pub(super) struct Cache<S> {
 
 impl<S> Cache<S> {
     pub(super) fn new() -> Self {
-        // Allocated on demand: a cloned reader often serves a single read.
-        let delegates = Delegates { by_region: LruCache::unbounded(), last: None };
+        let delegates = Delegates { by_region: None, last: None };
         Cache { delegates, snapshots: SnapCache::default() }
     }
 }
 
 /// LRU cache of read delegates.
 struct Delegates {
-    by_region: LruCache<RegionId, Arc<ReadDelegate>>,
+    /// Allocated for the second region, because a cloned reader often serves a single read.
+    by_region: Option<LruCache<RegionId, Arc<ReadDelegate>>>,
     /// The most recently used delegate. Consecutive reads of a thread usually hit the same region.
     last: Option<Arc<ReadDelegate>>,
 }
@@ -52,23 +52,34 @@ impl Delegates {
         {
             return Some(Arc::clone(last));
         }
-        let found = self.by_region.get(&region).filter(|found| is_current(found)).cloned();
+
+        let by_region = self.by_region.as_mut()?;
+        let found = by_region.get(&region).filter(|found| is_current(found)).cloned();
         self.last.clone_from(&found);
         found
     }
 
     /// Caches the result of a lookup in [`StoreMeta`](super::delegate::StoreMeta).
     fn put(&mut self, region: RegionId, delegate: Option<&Arc<ReadDelegate>>) {
-        self.last = delegate.cloned();
+        let previous = std::mem::replace(&mut self.last, delegate.cloned());
+        if let Some(previous) = previous
+            && self.by_region.is_none()
+            && previous.region.region_id() != region
+        {
+            let by_region = self.by_region.insert(LruCache::unbounded());
+            by_region.put(previous.region.region_id(), previous);
+        }
+
+        let Some(by_region) = &mut self.by_region else { return };
         match delegate {
             Some(delegate) => {
-                self.by_region.put(region, Arc::clone(delegate));
-                if self.by_region.len() > DELEGATES_MAX {
-                    self.by_region.pop_lru();
+                by_region.put(region, Arc::clone(delegate));
+                if by_region.len() > DELEGATES_MAX {
+                    by_region.pop_lru();
                 }
             }
             None => {
-                self.by_region.pop(&region);
+                by_region.pop(&region);
             }
         }
     }

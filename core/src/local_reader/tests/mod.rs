@@ -243,6 +243,21 @@ fn read_under_lease_is_served_locally() {
     assert_eq!(world.read(header()).counted, [RejectReason::CacheMiss]);
 }
 
+#[test]
+fn a_reader_keeps_the_delegate_of_each_region_that_it_has_read() {
+    let world = World::new();
+    let elsewhere = || RequestHeader { region_id: RegionId(2), ..header() };
+    world.lead(RegionId(2), &Arc::default());
+
+    assert_eq!(world.read(header()).counted, [RejectReason::CacheMiss]);
+    assert_eq!(world.read(elsewhere()).counted, [RejectReason::CacheMiss]);
+    assert_eq!(world.read(header()).counted, []);
+    assert_eq!(world.read(elsewhere()).counted, []);
+
+    world.change(Progress::AppliedTerm(TERM));
+    assert_eq!(world.read(header()).counted, [RejectReason::CacheMiss]);
+}
+
 /// The expected outcome for a reject reason.
 enum Expected {
     Sent,
