@@ -26,8 +26,13 @@ use crate::trace::context::Tracer;
 /// The [`RaftKv`] of each running store, shared with clients.
 pub(crate) type StoreHandles = Arc<RwLock<BTreeMap<StoreId, RaftKv<StoreEngine>>>>;
 
-/// Delay between retries.
-const BACKOFF: Duration = Duration::from_millis(5);
+/// The shortest delay between two attempts.
+const MIN_BACKOFF: Duration = Duration::from_millis(5);
+/// The longest one: the default tick.
+const MAX_BACKOFF: Duration = Duration::from_millis(100);
+/// In between, the delay is 1/N of the time since the first retry, which is the most that it adds to a
+/// request. A request then makes about 75 attempts in the default deadline, and its trace has room for them.
+const BACKOFF_DIVISOR: u32 = 8;
 
 /// The peer and method that serve a read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -132,8 +137,9 @@ impl Client {
 
     /// Repeats a read until it succeeds, or fails for good.
     async fn retry(&self, key: &[u8], from: ReadFrom) -> Result<Answer<Option<Vec<u8>>>, Error> {
+        let started = Instant::now();
         loop {
-            Client::back_off().await;
+            Client::back_off_since(started).await;
             match self.attempt(key, from, Attempt::Retry).await {
                 Err(failed) if may_retry(from, &failed.error) => {}
                 result => return result.map_err(|failed| failed.error),
@@ -142,7 +148,13 @@ impl Client {
     }
 
     pub(super) async fn back_off() {
-        tokio::time::sleep(BACKOFF).await;
+        tokio::time::sleep(MIN_BACKOFF).await;
+    }
+
+    /// Waits before a further attempt of a request whose retries began at `started`.
+    async fn back_off_since(started: Instant) {
+        let delay = started.elapsed() / BACKOFF_DIVISOR;
+        tokio::time::sleep(delay.clamp(MIN_BACKOFF, MAX_BACKOFF)).await;
     }
 
     /// Checks that a leader serves `key`. Until one is known, that is no request and leaves no span.
@@ -243,8 +255,9 @@ impl Client {
 
     /// Repeats a write until it succeeds, or fails for good.
     async fn retry_write(&self, mutation: &Mutation) -> Result<(), Error> {
+        let started = Instant::now();
         loop {
-            Client::back_off().await;
+            Client::back_off_since(started).await;
             match self.write_once(mutation, Attempt::Retry).await {
                 Err(write) if write.may_retry => {}
                 result => return result.map_err(|write| write.failed.error),
@@ -262,7 +275,7 @@ impl Client {
 
         let target = ctx.header.peer_id;
         let body = Body::Write(vec![mutation.clone()]);
-        let Err(failed) = kv.attempt_write(ctx, body, attempt).await else { return Ok(()) };
+        let Err(failed) = kv.async_write(ctx, body, attempt).await else { return Ok(()) };
 
         // Any error but an undetermined one means that the write was not applied.
         self.learn(target, &failed.error);

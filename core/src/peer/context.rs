@@ -29,7 +29,7 @@ use crate::rules::{Rule, Rules};
 use crate::trace::context::Tracer;
 use crate::trace::spans::{case, enter_function};
 use crate::trace::thread_log::{ThreadLog, Work};
-use crate::trace::thread_meter::ThreadMeter;
+use crate::trace::thread_meter::{ThreadMeter, ThreadTimes};
 use crate::trace::watchdog::Watchdog;
 
 /// A request to start a peer whose state is already in the engine.
@@ -104,6 +104,8 @@ pub(crate) struct PollContext<E: Engine> {
     pub(crate) watchdog: Watchdog,
     /// The meter of the thread that has this context.
     pub(crate) meter: ThreadMeter,
+    /// In a round of a real thread, when its last work ended. No simulated time passes between work.
+    pub(crate) between_work_since: Option<Instant>,
     /// A restarted store grants no vote before this time: a lease may rely on it (rule L15).
     pub(crate) votes_from: Instant,
     /// Enabled safety rules: all of them, except in a simulation.
@@ -125,22 +127,49 @@ impl<E: Engine> PollContext<E> {
         self.watchdog.on_running(waiting_since, self.meter.lap(now), now);
     }
 
+    /// Notes that this real thread begins a round. Its messages wait since `waiting_since`.
+    pub(crate) fn begin_round(&mut self, waiting_since: Option<Instant>) {
+        self.watchdog.begin_round();
+        self.note_running(waiting_since);
+        self.between_work_since = Some(self.monotonic_raw_now());
+    }
+
+    /// Notes the end of that round.
+    pub(crate) fn end_round(&mut self) {
+        let now = self.monotonic_raw_now();
+        let lap = self.lap(Work::Round, self.between_work_since, now);
+        self.watchdog.end_round(lap, now);
+        self.between_work_since = None;
+    }
+
     /// Notes that this Raft thread begins some work, and returns the time.
     pub(crate) fn begin_work(&mut self, work: Work) -> Instant {
         let now = self.monotonic_raw_now();
-        self.watchdog.begin(work.into(), self.meter.lap(now), now);
+        let lap = self.lap(Work::Round, self.between_work_since, now);
+        self.watchdog.begin(work.into(), lap, now);
         now
     }
 
     /// Notes the end of the work that began at `since`.
     pub(crate) fn end_work(&mut self, work: Work, since: Instant) {
         let now = self.monotonic_raw_now();
+        let lap = self.lap(work, Some(since), now);
+        self.watchdog.end(work.into(), since, lap, now);
+        if self.between_work_since.is_some() {
+            self.between_work_since = Some(now);
+        }
+    }
+
+    /// Takes a lap of the meter, and logs the `work` that this thread has done `since`.
+    fn lap(&mut self, work: Work, since: Option<Instant>, now: Instant) -> Option<ThreadTimes> {
         let lap = self.meter.lap(now);
 
         // A wait for a CPU is no work, however short. When in the interval it came is not known.
-        let run_queue = lap.and_then(|lap| lap.run_queue).unwrap_or_default();
-        self.log.note(work, since + run_queue, now);
-        self.watchdog.end(work.into(), since, lap, now);
+        if let Some(since) = since {
+            let run_queue = lap.and_then(|lap| lap.run_queue).unwrap_or_default();
+            self.log.note(work, since + run_queue, now);
+        }
+        lap
     }
 
     /// The seed for a new peer's election timeouts.

@@ -145,7 +145,7 @@ impl<E: Engine> RaftKv<E> {
         ctx: SnapContext,
     ) -> Result<Answer<RegionSnapshot<E::Snapshot>>, Error> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Snap, Attempt::Only, &mut slot);
+        let read = self.submit(&ctx, ReadCommand::Snap, None, Attempt::Only, &mut slot);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
         }
@@ -165,7 +165,7 @@ impl<E: Engine> RaftKv<E> {
         attempt: Attempt,
     ) -> Result<Answer<Option<Vec<u8>>>, FailedAttempt> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit_with_key(&ctx, ReadCommand::Snap, Some(key), attempt, &mut slot);
+        let read = self.submit(&ctx, ReadCommand::Snap, Some(key), attempt, &mut slot);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             let mut response = self.receive(&ctx, &read, receiver).await;
 
@@ -212,7 +212,7 @@ impl<E: Engine> RaftKv<E> {
         key: Vec<u8>,
     ) -> Result<Answer<Option<Vec<u8>>>, Error> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Get { key }, Attempt::Only, &mut slot);
+        let read = self.submit(&ctx, ReadCommand::Get { key }, None, Attempt::Only, &mut slot);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
         }
@@ -236,7 +236,7 @@ impl<E: Engine> RaftKv<E> {
         range: ScanRange,
     ) -> Result<Answer<Vec<KeyValue>>, Error> {
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::Snap, Attempt::Only, &mut slot);
+        let read = self.submit(&ctx, ReadCommand::Snap, None, Attempt::Only, &mut slot);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
         }
@@ -260,7 +260,7 @@ impl<E: Engine> RaftKv<E> {
         // The local reader has no index that another node could rely on.
         ctx.header.read_quorum |= !ctx.header.replica_read;
         let mut slot = ResponseSlot::Empty;
-        let read = self.submit(&ctx, ReadCommand::ReadIndex, Attempt::Only, &mut slot);
+        let read = self.submit(&ctx, ReadCommand::ReadIndex, None, Attempt::Only, &mut slot);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
         }
@@ -270,22 +270,11 @@ impl<E: Engine> RaftKv<E> {
         })
     }
 
-    /// First half of a read: submits it and leaves the response, or its channel, in `slot`.
-    #[inline(always)]
-    pub(crate) fn submit(
-        &self,
-        ctx: &SnapContext,
-        read: ReadCommand,
-        attempt: Attempt,
-        slot: &mut ResponseSlot<E::Snapshot>,
-    ) -> SubmittedRead {
-        self.submit_with_key(ctx, read, None, attempt, slot)
-    }
-
-    /// Like [`RaftKv::submit`]. If a snapshot is ready at once, it also reads `key` from that.
+    /// First half of a read: submits it and leaves the response, or its channel, in `slot`. If that is a
+    /// snapshot, and `key` is given, the response has the value of that key instead.
     // Inlined, so that the branches on `key` and `attempt` fold away.
     #[inline(always)]
-    fn submit_with_key(
+    pub(crate) fn submit(
         &self,
         ctx: &SnapContext,
         read: ReadCommand,
@@ -467,7 +456,8 @@ impl<E: Engine> RaftKv<E> {
     /// # Errors
     /// Any [`Error`]. If [`Error::is_undetermined`], the write may still have taken effect.
     pub async fn write(&self, ctx: SnapContext, mutations: Vec<Mutation>) -> Result<u64, Error> {
-        self.async_write(ctx, Body::Write(mutations)).await
+        let written = self.async_write(ctx, Body::Write(mutations), Attempt::Only).await;
+        written.map_err(|failed| failed.error)
     }
 
     /// Proposes an admin command. Returns the log index once the entry is applied.
@@ -475,7 +465,8 @@ impl<E: Engine> RaftKv<E> {
     /// # Errors
     /// Those of [`RaftKv::write`].
     pub async fn admin(&self, ctx: SnapContext, command: AdminCommand) -> Result<u64, Error> {
-        self.async_write(ctx, Body::Admin(command)).await
+        let applied = self.async_write(ctx, Body::Admin(command), Attempt::Only).await;
+        applied.map_err(|failed| failed.error)
     }
 
     /// Starts a leader transfer to `to`. Success does not mean that the transfer has completed.
@@ -483,15 +474,12 @@ impl<E: Engine> RaftKv<E> {
     /// # Errors
     /// Those of [`RaftKv::write`].
     pub async fn transfer_leader(&self, ctx: SnapContext, to: PeerId) -> Result<(), Error> {
-        self.async_write(ctx, Body::TransferLeader(to)).await.map(drop)
-    }
-
-    async fn async_write(&self, ctx: SnapContext, body: Body) -> Result<u64, Error> {
-        self.attempt_write(ctx, body, Attempt::Only).await.map_err(|failed| failed.error)
+        let started = self.async_write(ctx, Body::TransferLeader(to), Attempt::Only).await;
+        started.map(drop).map_err(|failed| failed.error)
     }
 
     /// Submits a write or admin command and waits for it, as one attempt of a caller that may retry.
-    pub(crate) async fn attempt_write(
+    pub(crate) async fn async_write(
         &self,
         ctx: SnapContext,
         body: Body,

@@ -22,7 +22,7 @@ use crate::trace::thread_meter::ThreadMeter;
 
 /// The time between two probes, by which a pause can be longer than its span says. A CPU quota stops a
 /// process for a part of each 100 ms, so this is well below that.
-const INTERVAL: Duration = Duration::from_millis(10);
+const INTERVAL: Duration = Duration::from_millis(20);
 /// The same while no subscriber takes spans: the default tick, at which a store wakes anyway.
 const IDLE_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -89,9 +89,7 @@ impl<E: Engine> Poller<E> {
                 drop(fsm);
                 mailbox.release(unfinished);
             }
-
-            let now = self.ctx.monotonic_raw_now();
-            self.ctx.watchdog.end_round(self.ctx.meter.lap(now), now);
+            self.ctx.end_round();
         }
         Ok(())
     }
@@ -131,8 +129,7 @@ impl<E: Engine> Poller<E> {
         let mut store =
             Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity, clock };
         ctx.now = ctx.monotonic_raw_now();
-        ctx.watchdog.begin_round();
-        ctx.note_running(waiting_since);
+        ctx.begin_round(waiting_since);
         create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;
         for region in store.polled.iter_mut() {
             let work = Work::Region(region.fsm.peer.region_id());

@@ -305,6 +305,7 @@ impl Starting {
             log: self.log.clone(),
             watchdog: self.watchdog.clone(),
             meter: ThreadMeter::default(),
+            between_work_since: None,
             votes_from: now + silence,
             rules: Rules::ALL_ON,
             seeds: SmallRng::seed_from_u64(self.rng.random()),

@@ -56,6 +56,8 @@ impl From<Work> for Fact {
     fn from(work: Work) -> Fact {
         match work {
             Work::Region(region) => Fact::Poll { region },
+            // The times of its thread say whether that ran.
+            Work::Round => Fact::Stall,
             Work::Disk => Fact::Persist,
         }
     }

@@ -5,7 +5,7 @@
 //! | stage: `async_snapshot`, `route`, `propose`, `inspect`, `apply_reads` | INFO | always |
 //! | stage of a write: `async_write`, `route`, `propose`, `on_persisted`, `answer_write` | INFO | always |
 //! | message: `step`, for a message that a read or write caused | INFO | always |
-//! | wait: `raft.apply_wait`; retries: `raft.retry`, `raft.attempt` | INFO | if a read has one |
+//! | wait: `raft.apply_wait`; retries: `raft.retry`, `raft.attempt` | INFO | if a request has one |
 //! | fact of the store: see `facts.rs` | INFO | if it is rare or slow |
 //! | function: every other function in the charts | TRACE | when enabled |
 //! | event `case`, `variable`, `struct`: the other chart nodes; `data`: an edge | TRACE | when enabled |

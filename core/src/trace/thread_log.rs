@@ -22,6 +22,8 @@ const CAPACITY: usize = 256;
 pub(crate) enum Work {
     /// Handling a region's messages.
     Region(RegionId),
+    /// The rest of a round: collecting Readies, and sending their messages.
+    Round,
     /// Waiting for a disk write.
     Disk,
 }
@@ -79,6 +81,7 @@ impl ThreadLog {
             at = at.max(note.to.min(to));
             match note.work {
                 Work::Disk => parts.disk += taken,
+                Work::Round => parts.poller += taken,
                 Work::Region(region) => {
                     parts.poller += taken;
                     if taken > longest {

@@ -102,6 +102,37 @@ async fn a_value_survives_a_transfer_and_a_restart() {
     cluster.stop().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn each_read_of_the_client_has_its_engine_read() {
+    let (cluster, _data, _turn) = start().await;
+    let client = cluster.client();
+    client.get(b"key").await.unwrap();
+    client.read(b"key", ReadFrom::Replica(StoreId(2))).await.unwrap();
+    client.read_once(b"key", ReadFrom::LeaderQuorum).await.unwrap();
+
+    let traces = cluster.stop().await.unwrap();
+    let reads = traces.spans.iter().filter(|span| &*span.name == "async_snapshot");
+    let threads = Vec::from_iter(reads.map(|read| read.text("engine.thread")));
+    assert_eq!(threads, [Some("caller"); 3]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_write_that_is_retried_is_one_request() {
+    let (mut cluster, _data, _turn) = start().await;
+    let leader = cluster.leader(b"key").unwrap();
+    cluster.stop_store(leader).await;
+    cluster.client().put(b"key", b"value").await.unwrap();
+
+    let traces = cluster.stop().await.unwrap();
+    assert!(traces.spans.iter().any(|span| &*span.name == "raft.attempt"));
+    let analysis = Analysis::from_traces(traces, &Options::default());
+
+    let (report, gaps) = (analysis.report(), &analysis.report().gaps);
+    let writes = report.budget(Population::Writes).unwrap();
+    assert_eq!((writes.requests, writes.failed), (1, 0));
+    assert!(gaps.iter().all(|gap| !gap.description.contains("dropped")), "{gaps:?}");
+}
+
 /// A logger that lists the scope of each span that closes, and counts the open ones.
 #[derive(Clone, Default)]
 struct Scopes {

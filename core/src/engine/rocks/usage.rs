@@ -7,7 +7,6 @@ use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
 use super::super::{Care, EngineUsage, WriteTimes};
 use crate::clock::{Clock as _, MonotonicRawClock};
-use crate::trace::spans::stage_spans_enabled;
 
 /// The perf level for counts and wall times, without mutex times. RocksDB added a level (writer
 /// waits) that the binding's names do not reflect: the value of this variant, 4, excludes CPU time.
@@ -27,10 +26,6 @@ thread_local! {
 
 /// Runs `write` on this thread, and adds its times to [`write_times`].
 pub(super) fn time_write<R>(write: impl FnOnce() -> R) -> R {
-    if !stage_spans_enabled() {
-        return write();
-    }
-
     let before = MonotonicRawClock.monotonic_raw_now();
     set_perf_stats(TIMES);
     let written = write();

@@ -107,6 +107,7 @@ impl Node {
             log: Default::default(),
             watchdog: crate::trace::watchdog::Watchdog::start(StoreId(id), true),
             meter: Default::default(),
+            between_work_since: None,
             votes_from,
             rules: Rules::ALL_ON,
             seeds: SmallRng::seed_from_u64(1),

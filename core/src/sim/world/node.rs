@@ -252,6 +252,7 @@ impl Node {
             log: ThreadLog::default(),
             watchdog: Watchdog::start(StoreId(self.id), self.incarnation == 1),
             meter: ThreadMeter::default(),
+            between_work_since: None,
             votes_from: now + silence,
             seeds: SmallRng::seed_from_u64(rng.random()),
             effects: Effects::default(),

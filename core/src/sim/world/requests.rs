@@ -324,7 +324,7 @@ impl World {
                 let context = SnapContext { header, read_id, deadline: Some(deadline) };
                 let mut place = ResponseSlot::Empty;
                 let SubmittedRead { span, .. } =
-                    reader.submit(&context, read, Attempt::Only, &mut place);
+                    reader.submit(&context, read, None, Attempt::Only, &mut place);
                 if let Some((_, true)) = request.batch {
                     reader.end_batch();
                 }
