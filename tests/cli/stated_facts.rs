@@ -125,10 +125,10 @@ fn a_store_with_a_lasting_fault_names_the_limit_that_it_applied() {
     )
     .unwrap();
 
-    // Each of the 20 reads takes 60 ms, which is their median.
+    // Each of the 20 reads takes 60 ms, so none shows what is normal.
     let report = report(&directory, "");
     assert!(report.contains(" 20 slow "), "{report}");
-    assert!(report.contains("Slow means 1.00 ms or more for quorum reads on store 1;"), "{report}");
+    assert!(report.contains("Slow means 1.00 ms or more for quorum reads;"), "{report}");
 }
 
 #[test]

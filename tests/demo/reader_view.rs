@@ -181,6 +181,7 @@ fn two_reads_are_compared_by_their_waits() {
     let folder = demo_dir();
     let all = shown(&folder.join("slow_reads.jaeger.json"));
     let mut reads: Vec<&Span> = all.spans.iter().filter(|it| it.text("cause").is_some()).collect();
+    reads.retain(|span| span.name.starts_with("async_snapshot"));
     reads.sort_by_key(|span| span.duration_ns());
     let of = |read: &Span, file: &str| {
         let id = read.trace_id.to_string();

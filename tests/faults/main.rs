@@ -47,7 +47,7 @@ fn a_stopped_process() {
     sleep(FAULT);
     lab.signal("CONT");
 
-    lab.stop().check(Expected::of_process(&["runtime_stall"]));
+    lab.stop().check(Expected::of_process(&["runtime_stall"]).saying("process pause"));
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn blocked_tokio_workers() {
     let Some(mut lab) = Lab::start(Load::Mixed) else { return };
     lab.run(load::BLOCK_WORKERS, FAULT);
 
-    lab.stop().check(Expected::of_process(&["runtime_stall"]));
+    lab.stop().check(Expected::of_process(&["runtime_stall"]).saying("runtime was blocked"));
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn raft_threads_without_a_cpu() {
         return lab::skip(&reason);
     }
 
-    lab.stop().check(Expected::on_store(follower, &["runtime_stall"]));
+    lab.stop().check(Expected::on_store(follower, &["runtime_stall"]).saying("CPU starvation"));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn an_fsync_that_fails_with_eio() {
     sleep(FAULT);
     lab.heal();
 
-    lab.stop().check(Expected::on_store(follower, &["member_down", "disk_sync"]));
+    lab.stop().check(Expected::on_store(follower, &["member_down"]).saying("storage error"));
 }
 
 #[test]

@@ -80,7 +80,10 @@ fn one_cause_on_two_stores_at_two_times_is_two_findings() {
     let found: Vec<_> = run.findings.iter().map(|it| (&*it.headline, it.affected)).collect();
     assert_eq!(
         found,
-        [("Raft thread on store 2 off-CPU", 16), ("Raft thread on store 3 off-CPU", 12)]
+        [
+            ("Raft thread on store 2 blocked off-CPU", 16),
+            ("Raft thread on store 3 blocked off-CPU", 12)
+        ]
     );
     assert_eq!(run.requests.iter().map(Vec::len).collect::<Vec<_>>(), [16, 12]);
 }

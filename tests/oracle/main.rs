@@ -13,8 +13,10 @@
 //! `RAFTLENS_ORACLE_SEEDS=5000..6000` runs other seeds. With one seed, its script is printed.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that prints its score")]
 
+mod errors;
 mod faults;
 mod figures;
+mod holdups;
 mod map_svg;
 mod maps;
 mod properties;

@@ -8,7 +8,7 @@ use raftlens_core::sim::AskRead;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::duration::parse_duration;
 
-use crate::run::{Issued, Truth, operations, record};
+use crate::run::{HARMED_NS, Issued, Truth, operations, record};
 use crate::scenario::Scenario;
 
 const MS: f64 = 1e6;
@@ -64,16 +64,17 @@ fn quantile_ns<'a>(requests: impl Iterator<Item = &'a Issued>, quantile: f64) ->
     sorted.get(((sorted.len() as f64 * quantile).ceil() as usize).max(1) - 1).copied()
 }
 
-/// Returns the median latency of the successful requests of one kind, in nanoseconds.
+/// Returns the median latency of the requests of one kind that no fault harmed, in nanoseconds.
 fn median_ns(truth: &Truth, request: &Issued) -> Option<f64> {
-    let peers = truth.requests.values().filter(|it| it.kind == request.kind && !it.has_failed);
-    quantile_ns(peers, 0.5)
+    let is_healthy = |it: &&Issued| !it.has_failed && latency_ns(it) < HARMED_NS as f64;
+    let peers = truth.requests.values().filter(|it| it.kind == request.kind);
+    quantile_ns(peers.filter(is_healthy), 0.5)
 }
 
-/// Applies the printed rule: over three times the median success of its kind, and at least 1 ms.
+/// Applies the printed rule: over three times the healthy median of its kind, and at least 1 ms.
 fn is_slow(truth: &Truth, request: &Issued) -> bool {
     let ns = latency_ns(request);
-    !request.has_failed && ns >= MS && median_ns(truth, request).is_some_and(|it| ns > 3.0 * it)
+    !request.has_failed && ns >= MS && median_ns(truth, request).is_none_or(|it| ns > 3.0 * it)
 }
 
 /// Checks the first line, and the sentence on the lost time.
@@ -86,10 +87,6 @@ fn check_counts(truth: &Truth, flat: &str) -> Checked {
     same("failed", count_before(flat, " failed"), all().filter(|it| it.has_failed).count())?;
     near("p99", duration_after(flat, "p99 ")?, quantile_ns(reads(), 0.99).unwrap())?;
 
-    // The limit of a store that has one of its own depends on its leader at each time.
-    if flat.contains("; otherwise ") {
-        return Ok(());
-    }
     same("slow", count_before(flat, " slow "), all().filter(|it| is_slow(truth, it)).count())?;
 
     let harmed = all().filter(|request| request.has_failed || is_slow(truth, request));

@@ -18,7 +18,7 @@ use crate::scenario::Scenario;
 mod propagation;
 
 /// A read that takes longer is harmed, in nanoseconds: 25 times the slowest healthy read.
-const HARMED_NS: u64 = 10_000_000;
+pub(crate) const HARMED_NS: u64 = 10_000_000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Counts {

@@ -9,7 +9,7 @@ causes! {
     /// Slow engine snapshot.
     EngineSnapshot = "engine_snapshot", "slow engine snapshot", [Scheduling], "check the engine for write stalls, flushes and lock contention";
     /// Block cache misses.
-    EngineBlocks = "engine_blocks", "block cache misses", [], "enlarge the block cache, and check the disk for other readers";
+    EngineBlocks = "engine_blocks", "block cache misses", [Scheduling], "enlarge the block cache, and check the disk for other readers";
     /// A scan skipped many tombstones.
     EngineTombstones = "engine_tombstones", "tombstone scan", [], "compact the key range, and use range deletes";
     /// A slow engine read with another cause.

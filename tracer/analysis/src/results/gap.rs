@@ -90,10 +90,20 @@ impl Gap {
 
     /// Creates the gap for what a recorder has dropped; `None` if that is nothing.
     pub(crate) fn dropped(dropped: Dropped) -> Option<Gap> {
-        let mut reason = format!("the recorder dropped {}", dropped.describe()?);
+        // The states of a store are traces too, so their number is only a bound.
+        let mut losses = Vec::new();
         if dropped.traces > 0 {
-            reason += ", which no figure counts";
+            losses.push(format!(
+                "up to {}, which no figure counts",
+                count(dropped.traces, "request")
+            ));
         }
+        losses.extend(Dropped { traces: 0, ..dropped }.describe());
+        if losses.is_empty() {
+            return None;
+        }
+
+        let reason = format!("the recorder dropped {}", losses.join(", and "));
         Some(Gap::new(GapKind::Dropped, Vec::new()).because(&reason))
     }
 

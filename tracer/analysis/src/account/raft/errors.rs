@@ -1,7 +1,7 @@
 //! The errors with which a Raft request can fail, or a store can stop.
 //!
 //! The table has each code of the reference store, except for timeouts and cancellations, whose cause is
-//! that of their wait. `tests/cli/store_errors.rs` compares the two.
+//! that of their wait. `tests/oracle/errors.rs` compares the two.
 
 use crate::results::cause::CauseId;
 

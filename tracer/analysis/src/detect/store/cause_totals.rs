@@ -78,6 +78,7 @@ pub(crate) struct CauseTotals {
 #[derive(Clone, Debug)]
 pub(crate) struct PlaceTotals {
     pub(crate) count: u64,
+    pub(crate) failed: u64,
     pub(crate) excess_ns: u64,
     /// The request with the surest verdict and the longest dominant wait, and its explanation.
     pub(crate) example: TraceId,
@@ -141,7 +142,7 @@ impl CauseTotals {
 
         add_to(&mut self.confidences, explanation.confidence, excess_ns);
         self.bursts.add(read.start_ns..read.end_ns());
-        self.add_to_place(read.trace_id, explanation, excess_ns);
+        self.add_to_place(read, explanation, excess_ns);
     }
 
     pub(super) fn add_caller(&mut self, caller: &ArcStr, requests: u64) {
@@ -150,7 +151,7 @@ impl CauseTotals {
         }
     }
 
-    fn add_to_place(&mut self, trace: TraceId, explanation: &Explanation, excess_ns: u64) {
+    fn add_to_place(&mut self, read: &Attribution, explanation: &Explanation, excess_ns: u64) {
         for place in &explanation.at_fault {
             if self.blamed.len() < MAX_KINDS || self.blamed.contains_key(place) {
                 add_to(&mut self.blamed, place.clone(), excess_ns);
@@ -164,13 +165,15 @@ impl CauseTotals {
 
         let totals = self.places.entry(key).or_insert_with(|| PlaceTotals {
             count: 0,
+            failed: 0,
             excess_ns: 0,
-            example: trace,
+            example: read.trace_id,
             explanation: explanation.clone(),
         });
         totals.count += 1;
+        totals.failed += u64::from(read.facts.error.is_some());
         totals.excess_ns = totals.excess_ns.saturating_add(excess_ns);
-        totals.offer_example(trace, explanation);
+        totals.offer_example(read.trace_id, explanation);
     }
 
     /// Adds a request to the tests of whether the cause stands out.
@@ -243,6 +246,7 @@ impl CauseTotals {
         for (key, more) in &other.places {
             let add = |totals: &mut PlaceTotals| {
                 totals.count += more.count;
+                totals.failed += more.failed;
                 totals.excess_ns = totals.excess_ns.saturating_add(more.excess_ns);
             };
             self.places.entry(key.clone()).and_modify(add).or_insert_with(|| more.clone());

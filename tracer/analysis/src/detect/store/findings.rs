@@ -116,17 +116,20 @@ fn doubt_symptoms(findings: &mut [Finding]) {
     }
 }
 
-/// Weakens a finding on the network in a biased sample, if a larger one is on a store at an end of its
+/// Weakens each finding on the network in a biased sample, if a larger one is on a store at an end of its
 /// links. The network is only what no span explains, and such a sample lacks the short spans of that store.
 fn doubt_network(findings: &mut [Finding]) {
-    let is_network = |finding: &Finding| finding.cause == Some(Cause::QuorumNetwork);
-    let Some(position) = findings.iter().position(is_network) else { return };
-    let (larger, [network, ..]) = findings.split_at_mut(position) else { return };
+    for position in 0..findings.len() {
+        let (larger, [network, ..]) = findings.split_at_mut(position) else { return };
+        if network.cause != Some(Cause::QuorumNetwork) || network.confidence == Confidence::Possible
+        {
+            continue;
+        }
 
-    let ends: Vec<&Place> = network.at_fault.iter().flat_map(Place::ends).collect();
-    let is_at_end = |finding: &&Finding| finding.at_fault.iter().any(|place| ends.contains(&place));
-    let Some(other) = larger.iter().find(is_at_end) else { return };
-    if network.confidence > Confidence::Possible {
+        let ends: Vec<&Place> = network.at_fault.iter().flat_map(Place::ends).collect();
+        let is_at_end = |it: &&Finding| it.at_fault.iter().any(|place| ends.contains(&place));
+        let Some(other) = larger.iter().find(is_at_end) else { continue };
+
         network.confidence = Confidence::Possible;
         network.evidence.insert(
             1 + usize::from(!network.chain.is_empty()),

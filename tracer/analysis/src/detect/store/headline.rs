@@ -86,20 +86,27 @@ fn describe(totals: &CauseTotals) -> (String, u64) {
 }
 
 /// Splits the groups, which are sorted by excess time, into those that a headline names and the others.
-/// It names each place at fault, and each other verdict with a real part of the time.
+/// It names each place at fault, and each other verdict with a real part of the time or of the failures.
 fn split_named<'a>(
     groups: &[&'a PlaceTotals],
     at_fault: &[Place],
 ) -> (Vec<&'a PlaceTotals>, Vec<&'a PlaceTotals>) {
     let least_ns = groups.first().map_or(0, |main| main.excess_ns / NAMED_DIVISOR);
+    let failures: u64 = groups.iter().map(|group| group.failed).sum();
     let (mut named, mut others) = (Vec::new(), Vec::new());
     let mut unnamed: Vec<&Place> = at_fault.iter().collect();
 
     for group in groups {
         let place = group.explanation.at_fault.first();
         let is_needed = place.is_some_and(|place| unnamed.contains(&place));
-        if is_needed || group.excess_ns > least_ns {
+        let has_part = group.excess_ns > least_ns || group.failed > failures / NAMED_DIVISOR;
+        if named.is_empty() || is_needed || has_part {
             unnamed.retain(|other| Some(*other) != place);
+
+            // The sentence of a holdup has all of its stores.
+            if group.explanation.holdup().is_some() {
+                unnamed.retain(|other| !group.explanation.at_fault.contains(other));
+            }
             named.push(*group);
         } else {
             others.push(*group);

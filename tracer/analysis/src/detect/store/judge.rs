@@ -590,7 +590,12 @@ impl ReadJudge {
             };
             let own_ns = latencies.threshold_ns();
             let last_ns = self.threshold_ns.unwrap_or(own_ns.min(before_ns.unwrap_or(u64::MAX)));
-            self.totals.earlier_limits.extend((last_ns < own_ns).then_some(*asked));
+
+            // The report must name a limit that is no multiple of the median.
+            let has_only_faults = latencies.has_faults && latencies.median_ns.is_none();
+            if last_ns < own_ns || has_only_faults {
+                self.totals.other_limits.insert(*asked);
+            }
 
             let new = Limit { asked: *asked, reads: 0, first_ns: last_ns, last_ns };
             let limit = self.totals.limits.entry(*asked).or_insert(new);

@@ -117,8 +117,9 @@ pub struct ReadTotals {
     pub(crate) are_writes: bool,
     waits: WaitTotals,
     pub(super) norms: Norms,
-    /// The kinds whose limit is that of a baseline, or of the time before the period.
-    pub(super) earlier_limits: BTreeSet<ReadKind>,
+    /// The kinds whose limit is that of a baseline or of the time before the period, or that have no
+    /// median outside faults.
+    pub(super) other_limits: BTreeSet<ReadKind>,
     pub(super) gains: Gains,
     pub(super) placement: Placement,
     /// What the input lacks of the stores.
@@ -526,10 +527,9 @@ impl ReadTotals {
 
     /// Iterates over the limits that are no multiple of the median of their kind, in nanoseconds.
     pub(crate) fn own_limits_ns(&self) -> impl Iterator<Item = (Series, u64)> {
-        let earlier =
-            self.limits.values().filter(|limit| self.earlier_limits.contains(&limit.asked));
-        let earlier = earlier.map(|limit| ((limit.asked, None, None), limit.last_ns));
-        self.norms.limits_ns().chain(earlier)
+        let other = self.limits.values().filter(|limit| self.other_limits.contains(&limit.asked));
+        let other = other.map(|limit| ((limit.asked, None, None), limit.last_ns));
+        self.norms.limits_ns().chain(other)
     }
 
     /// Returns the threshold of each kind.

@@ -221,9 +221,12 @@ impl<'a> Walk<'a> {
     /// queued up, and steps down before it has sent a heartbeat.
     fn just_blocked(&self, store: i64, at_ns: u64) -> Option<Fault> {
         let kinds = [FactKind::Persist, FactKind::Poll, FactKind::Stall].into_iter();
-        let last = kinds.filter_map(|kind| self.states.on_store(kind, store, &(0..at_ns)).next());
-        let last = last.max_by_key(|state| state.period.end)?;
-        self.blocked(store, &(at_ns.saturating_sub(length(&last.period))..at_ns))
+        let earlier = kinds.flat_map(|kind| self.states.on_store(kind, store, &(0..at_ns)));
+
+        // Short states follow a long one while its backlog is handled, so the longest recent one counts.
+        let recent = earlier.filter(|it| length(&(it.period.end..at_ns)) < length(&it.period));
+        let longest = recent.max_by_key(|state| length(&state.period))?;
+        self.blocked(store, &(at_ns.saturating_sub(length(&longest.period))..at_ns))
     }
 
     /// Returns the leader transfer that a store took part in during a wait.

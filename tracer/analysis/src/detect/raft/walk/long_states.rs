@@ -18,6 +18,10 @@ use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::{Period, intersection, length, overlap};
 
+/// The words for two of the recorded times.
+const RUN_QUEUE: &str = "waiting for a CPU";
+const WRITE_DELAY: &str = "in a write stall";
+
 impl Walk<'_> {
     /// Returns what kept the Raft threads of a store that records only its slow work.
     pub(super) fn recorded_blocker(&self, store: i64, wait: &Period) -> Option<Fault> {
@@ -52,10 +56,18 @@ impl Walk<'_> {
         };
 
         let mut fault = self.describe_long_state(state, thread);
-        if let Some(times) = &state.times {
-            let paused_ns = self.paused_ns(state.store, &state.period);
-            fault.blame.evidence.push(describe_times(state, times, paused_ns));
-        }
+        let Some(times) = &state.times else { return fault };
+        let paused_ns = self.paused_ns(state.store, &state.period);
+        fault.blame.evidence.push(describe_times(state, times, paused_ns));
+
+        // A short report has only the chain, so that needs the time behind these claims.
+        let (ns, what) = match thread {
+            Some(ThreadState::Runnable) => (times.run_queue_ns.unwrap_or(0), RUN_QUEUE),
+            Some(ThreadState::WriteStall) => (times.write_delay_ns, WRITE_DELAY),
+            _ => return fault,
+        };
+        let part = write_duration(ns.min(length(&state.period)));
+        fault.chain.fault.text += &format!(", with {part} {what}");
         fault
     }
 
@@ -213,9 +225,9 @@ fn describe_times(state: &State, times: &ThreadTimes, paused_ns: u64) -> String 
     );
 
     let parts = [
-        (times.run_queue_ns.unwrap_or(0), "waiting for a CPU"),
+        (times.run_queue_ns.unwrap_or(0), RUN_QUEUE),
         (times.wal_ns, "in the WAL and its fsync"),
-        (times.write_delay_ns, "in a write stall"),
+        (times.write_delay_ns, WRITE_DELAY),
         (paused_ns, "in a process pause"),
     ];
     for (ns, what) in parts {

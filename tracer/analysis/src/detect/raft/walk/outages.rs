@@ -15,6 +15,7 @@ use crate::account::timeline::store::OUTAGE_NS;
 use crate::detect::raft::blame::Blame;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::chain::ChainLink;
+use crate::requests::explanation::Subject;
 use crate::requests::holdup::Holdup;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
@@ -56,6 +57,12 @@ impl Walk<'_> {
             intersection(&chain.fault.period, &(self.request.start_ns..self.request.end_ns()));
         let holdup = blame.holdup();
 
+        // The finding on an outage has no chain, which is where the error of a stop stands.
+        let mut evidence = blame.evidence;
+        if matches!(blame.subject, Some(Subject::Error(_))) {
+            evidence.push(chain.fault.text.clone());
+        }
+
         // Only a holdup of all stores has none at fault, and the leader is one of those.
         let mut at_fault = vec![Place::Store(chain.fault.store)];
         if holdup.is_some() {
@@ -69,7 +76,7 @@ impl Walk<'_> {
             was_leader,
             at_fault,
             holdup,
-            evidence: blame.evidence,
+            evidence,
             fault: ChainLink { period, ..chain.fault },
             headline: blame.sentence,
             confidence: blame.confidence,

@@ -16,7 +16,7 @@ use crate::requests::holdup::Holdup;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
 use crate::results::place::list_stores;
-use crate::stats::periods::{Period, is_concurrent, length, overlap};
+use crate::stats::periods::{Period, length, overlap};
 
 impl<'a> Walk<'a> {
     /// Explains a request by its own process, given the wait `state` that has most of its time.
@@ -126,7 +126,9 @@ impl<'a> Walk<'a> {
     fn stores_sharing(&self, state: &State) -> Vec<i64> {
         let mut stores = vec![state.store];
         for other in self.states.in_group(state.kind, None, &state.period) {
-            if is_concurrent(&other.period, &state.period) {
+            // A worker that is free for a moment may run the probe of one store, and not that of the next.
+            let shorter_ns = length(&other.period).min(length(&state.period));
+            if overlap(&other.period, &state.period) > shorter_ns / 2 {
                 stores.push(other.store);
             }
         }

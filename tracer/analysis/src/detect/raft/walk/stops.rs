@@ -83,11 +83,15 @@ impl Fault {
         };
 
         let sentence = format!("store {store} stopped: {reason}");
-        let mut blame = Blame::new(cause, &sentence)
+        let text = match &error.message {
+            Some(message) => format!("store {store} stopped with the error {:?}", &**message),
+            None => sentence.clone(),
+        };
+
+        let blame = Blame::new(cause, sentence)
             .on(store)
             .about(Subject::Error(error.code.clone()))
             .advising(advice);
-        blame.evidence.extend(error.message.as_ref().map(|it| format!("it stopped with: {it}")));
-        Fault::new(blame, "down", sentence, store, period)
+        Fault::new(blame, "down", text, store, period)
     }
 }

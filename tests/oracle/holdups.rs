@@ -1,0 +1,147 @@
+//! A long state gets the reason that its store recorded, and noise beside it changes nothing.
+
+use raftlens_tracer::analysis::{Confidence, Finding, Place};
+use raftlens_tracer::model::{Attribute, Span, TraceSet, Value};
+
+use crate::run::Run;
+use crate::stories::{first, script};
+
+/// One write of the leader's log takes 80 ms, while reads wait for its Raft thread.
+const SLOW_WRITE: &str = "stall disk n1 80ms; w: write n1 k w; run 1ms; stall disk n1 0ms; \
+                          repeat 10ms for 200ms read n1 k quorum; run 1s";
+const MS: i64 = 1_000_000;
+
+fn set(span: &mut Span, key: &'static str, value: Option<Value>) {
+    span.attributes.retain(|attribute| attribute.key != key);
+    span.attributes.extend(value.map(|value| Attribute { key: key.into(), value }));
+}
+
+/// Returns the first finding, once each span of this name has other times, in milliseconds.
+fn with_times(commands: &str, name: &str, times_ms: &[(&'static str, Option<i64>)]) -> Finding {
+    let mut run = Run::with_spans(&script("", commands), |traces| {
+        for span in traces.spans.iter_mut().filter(|span| span.name == name) {
+            for (key, ms) in times_ms {
+                set(span, key, ms.map(|ms| Value::Int(ms * MS)));
+            }
+        }
+    });
+    run.findings.remove(0)
+}
+
+/// Makes the spans those of a release that recorded neither pauses nor the times of threads.
+fn without_new_facts(traces: &mut TraceSet) {
+    traces.spans.retain(|span| span.name != "raft.pause");
+    for span in &mut traces.spans {
+        set(span, "thread.cpu_ns", None);
+    }
+}
+
+#[test]
+fn the_times_of_its_thread_say_why_a_log_write_was_long() {
+    let no_wal = ("engine.wal_ns", Some(0));
+    let cases = [
+        (vec![], "disk_sync", "slow Raft log fsync on store 1"),
+        (vec![("thread.cpu_ns", None)], "disk_sync", "slow Raft log fsync on store 1"),
+        (vec![("thread.run_queue_ns", Some(75))], "runtime_stall", "CPU starvation on store 1"),
+        (
+            vec![("thread.cpu_ns", Some(75))],
+            "poller_busy",
+            "Raft thread on store 1 busy writing its log",
+        ),
+        (
+            vec![no_wal, ("engine.write_delay_ns", Some(75))],
+            "write_stall",
+            "RocksDB write stall on store 1",
+        ),
+        (vec![no_wal], "runtime_stall", "engine write on store 1 blocked, outside its fsync"),
+    ];
+
+    let mut advice = std::collections::BTreeSet::new();
+    for (times, label, headline) in &cases {
+        let finding = with_times(SLOW_WRITE, "raft.persist", times);
+        assert_eq!((finding.label, &*finding.headline), (*label, *headline));
+        assert_eq!(finding.at_fault, [Place::Store(1)]);
+        advice.insert(finding.help[0].clone());
+    }
+    assert_eq!(advice.len(), cases.len() - 1, "each reason has its own advice");
+}
+
+#[test]
+fn without_the_run_queue_time_a_stall_is_only_off_cpu() {
+    let stall = "pause raft n3; repeat 5ms for 80ms read n3 k replica; resume raft n3; run 1s";
+    assert_eq!(first("", stall).headline, "Raft thread on store 3 blocked off-CPU");
+
+    let finding = with_times(stall, "raft.stall", &[("thread.run_queue_ns", None)]);
+    assert_eq!(finding.headline, "Raft thread on store 3 off-CPU");
+    assert_eq!(finding.confidence, Confidence::Likely);
+}
+
+#[test]
+fn a_pause_explains_the_span_that_was_open() {
+    let commands = "stall apply n1 500us; w: write n1 k w; run 500us; r: read n1 k quorum; run 250us; \
+                    pause all *; run 700ms; resume all *; stall apply n1 0ms; run 1s";
+    let run = Run::new(&script("tick=100ms lease=850ms deadline=5s", commands));
+    assert_eq!(run.findings.len(), 1, "{}", run.headlines());
+    assert_eq!(run.findings[0].headline, "process pause on stores 1, 2 and 3");
+
+    let run =
+        Run::with_spans(&script("tick=100ms lease=850ms deadline=5s", commands), without_new_facts);
+    assert!(run.findings[0].headline.starts_with("all stores stalled"), "{}", run.headlines());
+    assert_eq!(run.findings[0].confidence, Confidence::Likely);
+}
+
+#[test]
+fn a_fault_of_all_stores_is_one_finding_without_requests() {
+    let load = "repeat 10ms for 100ms read n3 k replica";
+    for (part, headline) in [
+        ("all", "process pause on stores 1, 2 and 3"),
+        ("reader", "the callers' async runtime was blocked"),
+        ("raft", "Raft thread on stores 1 and 3 blocked off-CPU"),
+    ] {
+        let commands = format!(
+            "repeat 10ms for 20ms read n1 k quorum; pause {part} *; run 500ms; resume {part} *; run 5ms; {load}"
+        );
+        let run = Run::new(&script("tick=100ms lease=850ms renew-by-tick=on", &commands));
+        let headlines = Vec::from_iter(run.findings.iter().map(|it| &*it.headline));
+        assert_eq!(headlines, [headline]);
+    }
+}
+
+#[test]
+fn short_pauses_add_up_as_under_a_cpu_quota() {
+    let periods = "pause all *; run 80ms; resume all *; run 5ms; read n1 k; run 15ms; ".repeat(5);
+    let finding = first("tick=100ms lease=850ms renew-by-tick=on", &format!("{periods}run 10ms"));
+    assert_eq!(
+        (&*finding.headline, finding.windows_ns.len()),
+        ("process pause on stores 1, 2 and 3", 5)
+    );
+}
+
+#[test]
+fn noise_changes_neither_the_store_nor_the_period_of_a_fault() {
+    let pause = |store: u64, ms: u64| {
+        format!(
+            "pause raft n{store}; repeat 4ms for {ms}ms read n{store} k replica; resume raft n{store}; run 3s"
+        )
+    };
+    let world = "tick=100ms lease=850ms deadline=5s renew-by-tick=on";
+    let (fault, noise) = (pause(3, 500), [pause(2, 4), pause(3, 16), pause(2, 8)].join("; "));
+
+    let alone = first(world, &fault);
+    let run = Run::new(&script(world, &format!("{fault}; {noise}")));
+    let beside = &run.findings[0];
+    assert_eq!((&beside.headline, &beside.windows_ns), (&alone.headline, &alone.windows_ns));
+    assert_eq!((beside.affected, run.requests[0].len() as u64), (alone.affected, alone.affected));
+}
+
+#[test]
+fn a_long_fault_takes_no_healthy_read() {
+    let reads = |ms: u64| format!("repeat 10ms for {ms}ms read n3 k replica");
+    let commands = format!(
+        "slow * 500us; {}; slow n1<->n3 25ms; {}; run 200ms; slow n1<->n3 500us; run 200ms; {}",
+        reads(400),
+        reads(1500),
+        reads(400)
+    );
+    assert_eq!(first("renew-by-tick=on", &commands).affected, 150);
+}
