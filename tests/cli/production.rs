@@ -103,6 +103,11 @@ fn analyze(traces: TraceSet) -> Report {
     Analysis::from_traces(traces, &Options::default()).report().clone()
 }
 
+/// Whether `make soak` runs the test, with all of its seeds or cases.
+pub(crate) fn is_soak() -> bool {
+    std::env::var_os("RAFTLENS_SOAK").is_some()
+}
+
 pub(crate) fn seeds(default: &str) -> std::ops::RangeInclusive<u64> {
     let text = std::env::var("SEEDS").unwrap_or_else(|_| default.to_owned());
     let (first, last) = text.split_once("..").unwrap();
@@ -112,7 +117,9 @@ pub(crate) fn seeds(default: &str) -> std::ops::RangeInclusive<u64> {
 #[test]
 fn confidence_and_estimates_are_calibrated() {
     let mut rows: BTreeMap<String, (u32, u32)> = BTreeMap::new();
-    for run in seeds("1..30").map(|seed| Run::new(seed, "random", "random")) {
+    for run in seeds(if is_soak() { "1..30" } else { "1..15" })
+        .map(|seed| Run::new(seed, "random", "random"))
+    {
         let report = run.report();
         let first = report.first_finding();
         let mut count = |row: &str, holds: bool, finding| {
@@ -221,7 +228,7 @@ fn lossy_changes(traces: &TraceSet, rng: &mut SmallRng) -> Vec<(&'static str, Tr
 #[test]
 fn more_evidence_keeps_a_right_answer_and_less_is_never_confidently_wrong() {
     let (mut violations, mut lossy, mut still_named) = (Vec::new(), 0, 0);
-    for seed in seeds("1..14") {
+    for seed in seeds(if is_soak() { "1..14" } else { "1..4" }) {
         let conditions = ["none", "five-voters,load", "distance", "constant"][seed as usize % 4];
         let (run, rng) = (Run::new(seed, "random", conditions), &mut SmallRng::seed_from_u64(seed));
         if !run.report().first_finding().is_some_and(|finding| run.is_right(finding)) {

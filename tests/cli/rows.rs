@@ -94,7 +94,11 @@ fn every_output_shows_each_cause() {
     // The analysis takes over the verdicts that an export has stored, so any cause can be given to these reads.
     let causes =
         Cause::ALL.iter().filter(|cause| ![Cause::Unknown, Cause::QuorumNetwork].contains(cause));
-    let step = if std::env::var_os("RAFTLENS_QUICK").is_some() { 20 } else { 1 };
+    let step = match std::env::var_os("RAFTLENS_QUICK") {
+        Some(_) => 20,
+        None if crate::production::is_soak() => 1,
+        None => 5,
+    };
     for cause in causes.step_by(step) {
         let label = cause.as_str();
         sandbox
