@@ -80,6 +80,24 @@ fn rotation_keeps_the_limit_the_count_and_the_slow_requests() {
 }
 
 #[test]
+fn the_state_of_a_store_outlasts_a_flood_of_slow_requests() {
+    let (data, (recorder, time)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+    let _writer = start(&recorder, options(&directory));
+
+    drop(info_span!("raft.stop", raft.elapsed_ns = 0));
+    for _ in 0..5_000 {
+        info_span!("request", text = "x".repeat(100)).in_scope(|| time.advance_us(50_000));
+        recorder.poll();
+    }
+
+    let traces = wait_for(&directory, |it| count(it, "request") + dropped(it) >= 5_000);
+    assert!(dropped(&traces) > 1_000);
+    assert_eq!(count(&traces, "raft.stop"), 1);
+}
+
+#[test]
 fn the_files_count_what_the_recorder_lost_and_hold_what_it_evicted() {
     let data = tempfile::tempdir().unwrap();
     let (recorder, _) = recorder(|builder| builder.memory_bytes(SMALL_BYTES));

@@ -7,7 +7,7 @@ use raftlens_model::view::store_facts::ELAPSED;
 use raftlens_model::{Span, Status, Value};
 
 use crate::recorder::collect::decode::is_open;
-use crate::recorder::rules::kept::KeptTrace;
+use crate::recorder::rules::kept::{KeptTrace, is_state};
 use crate::recorder::rules::reasons::Reason;
 
 /// The limit on each queue, in bytes of decoded spans. It also limits what is written in one second. The
@@ -56,10 +56,12 @@ impl Queue {
     }
 }
 
-/// The traces that are not in a file yet. A flood of normal requests displaces no evidence of a fault.
+/// The traces that are not in a file yet. A flood of one kind displaces none of another.
 #[derive(Clone, Default)]
 pub(crate) struct Unwritten {
-    /// Slow and failed requests, and the states of stores.
+    /// The states of stores.
+    pub(super) states: Queue,
+    /// Slow and failed requests.
     pub(super) slow: Queue,
     pub(super) normal: Queue,
     /// The number of lost traces that no file counts yet.
@@ -74,17 +76,24 @@ impl Unwritten {
         }
         let Some(root) = trace.spans.first() else { return };
 
-        let is_slow = root.duration_ns() >= SLOW_NS || root.attribute(ELAPSED).is_some();
         let has_failed =
             matches!(root.status, Status::Error(_)) || trace.reasons.has(Reason::Error);
-        let queue = if is_slow || has_failed { &mut self.slow } else { &mut self.normal };
+        let queue = if is_state(root) {
+            &mut self.states
+        } else if has_failed || root.duration_ns() >= SLOW_NS {
+            &mut self.slow
+        } else {
+            &mut self.normal
+        };
         self.dropped += queue.push(Arc::clone(trace));
     }
 
     /// Adds the traces and losses of a later period.
     pub(super) fn append(&mut self, later: Unwritten) {
         self.dropped += later.dropped;
-        for (queue, later) in [(&mut self.slow, later.slow), (&mut self.normal, later.normal)] {
+
+        let queues = [&mut self.states, &mut self.slow, &mut self.normal];
+        for (queue, later) in queues.into_iter().zip([later.states, later.slow, later.normal]) {
             for trace in later.traces {
                 self.dropped += queue.push(trace);
             }
@@ -94,7 +103,8 @@ impl Unwritten {
     /// Whether it has nothing but short states of stores, which a busy host causes even without requests.
     pub(super) fn is_idle(&self) -> bool {
         self.normal.is_empty()
-            && self.slow.iter().all(|trace| trace.spans.iter().all(is_short_state))
+            && self.slow.is_empty()
+            && self.states.iter().all(|trace| trace.spans.iter().all(is_short_state))
     }
 }
 

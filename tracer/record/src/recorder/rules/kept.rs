@@ -13,6 +13,7 @@ use crate::recorder::rules::outliers::outlier_threshold_ns;
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use raftlens_model::sketch::Sketch;
 use raftlens_model::view::recorded::KEPT;
+use raftlens_model::view::store_facts::ELAPSED;
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
 /// Maximum number of root span names whose durations the store knows. Each takes a few kilobytes.
@@ -78,6 +79,11 @@ impl KeptTrace {
     pub(crate) fn bytes(&self) -> usize {
         self.spans.iter().map(span_bytes).sum::<usize>() + size_of::<KeptTrace>()
     }
+}
+
+/// Whether a root span is a state or an event of a store, and no request.
+pub(crate) fn is_state(root: &Span) -> bool {
+    root.attribute(ELAPSED).is_some()
 }
 
 /// Moves a span and its events in time, by a number of nanoseconds.
@@ -197,8 +203,10 @@ impl Store {
             return true;
         }
 
-        // If all traces are kept, the slow and the failed ones go last. Only now is the usual duration known.
+        // If all traces are kept, the slow and the failed ones go last, and so do the states that explain
+        // them. Only now is the usual duration known.
         let reason = match oldest.trace.spans.first() {
+            Some(root) if is_state(root) => Reason::Flagged,
             Some(root) if self.is_outlier(root) => Reason::Slow,
             _ if oldest.trace.reasons.has(Reason::Error) => Reason::Error,
             _ => return true,
@@ -291,6 +299,21 @@ mod tests {
         assert_eq!(names.iter().filter(|name| *name == "slow").count(), 9);
         assert_eq!(names[0], "the error");
         assert_eq!((store.take().len(), store.bytes()), (10, 0));
+    }
+
+    #[test]
+    fn of_all_traces_the_state_of_a_store_outlasts_the_failures_that_it_causes() {
+        let mut store = Store::new(10 * trace(Reason::Manual, "").bytes());
+        let mut stop = trace(Reason::Manual, "raft.stop");
+        stop.spans[0].attributes.push(Attribute { key: ELAPSED.into(), value: Value::Int(0) });
+        store.push(stop);
+
+        for _ in 0..100 {
+            let mut failed = trace(Reason::Manual, "get");
+            failed.reasons.add(Reason::Error);
+            store.push(failed);
+        }
+        assert_eq!(store.traces()[0].spans[0].name, "raft.stop");
     }
 
     #[test]

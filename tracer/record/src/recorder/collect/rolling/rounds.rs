@@ -20,11 +20,12 @@ use crate::recorder::counts::note_dropped_traces;
 use crate::recorder::rules::kept::{KeptTrace, remove_reasons, trace_set};
 use crate::warn::warn;
 
-/// The shares of the size limit, in sixteenths: of the two series, and of the open traces.
-const NORMAL_SHARE: u64 = 8;
-const SLOW_SHARE: u64 = 7;
+/// The shares of the size limit, in sixteenths: of the three series, and of the open traces.
+const NORMAL_SHARE: u64 = 7;
+const SLOW_SHARE: u64 = 6;
+const STATES_SHARE: u64 = 2;
 const OPEN_SHARE: u64 = 1;
-const SHARES: u64 = NORMAL_SHARE + SLOW_SHARE + OPEN_SHARE;
+const SHARES: u64 = NORMAL_SHARE + SLOW_SHARE + STATES_SHARE + OPEN_SHARE;
 /// The decoded traces of one file have at most 1/N of the limit of its series, so a rotation drops little.
 const FILE_DIVISOR: u64 = 16;
 /// The file with the traces that have not ended, which each round replaces.
@@ -36,6 +37,7 @@ const COUNT_BYTES: u64 = 64;
 pub(super) struct Rounds {
     recorder: FlightRecorder,
     output: Output,
+    states: Series,
     slow: Series,
     normal: Series,
     /// The traces that wait for a request, or for the end of a write error.
@@ -62,6 +64,7 @@ impl Rounds {
             uncollected: recorder.0.recording.counters.uncollected(),
             recorder,
             output,
+            states: Series::new("states", STATES_SHARE * share_bytes),
             slow: Series::new("slow", SLOW_SHARE * share_bytes),
             normal: Series::new("normal", NORMAL_SHARE * share_bytes),
             unwritten: Unwritten::default(),
@@ -125,6 +128,7 @@ impl Rounds {
         // The old snapshots go first: a trace must never be in two files.
         ignore_missing(fs::remove_file(output.directory.path().join(OPEN_FILE)))?;
 
+        output.drain(&mut unwritten.states, &mut self.states, &mut unwritten.dropped)?;
         output.drain(&mut unwritten.slow, &mut self.slow, &mut unwritten.dropped)?;
         output.drain(&mut unwritten.normal, &mut self.normal, &mut unwritten.dropped)?;
 
