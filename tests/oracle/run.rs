@@ -7,6 +7,7 @@ use raftlens_core::Tracer;
 use raftlens_core::sim::script::play_with;
 use raftlens_core::sim::{AskRead, Asked, Happening, OpId, OpResult, ReadQuorum, Watch};
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Population, Retain};
+use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet, Value};
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::simulated::Recorder;
@@ -142,6 +143,8 @@ pub(crate) struct Run {
     pub(crate) requests: Vec<Vec<OpId>>,
     /// The store of each row in Jaeger that says that an ack completed a quorum, by its read.
     pub(crate) completing_acks: Vec<(OpId, String)>,
+    /// The timeline of the first finding.
+    pub(crate) timeline: Incident,
 }
 
 impl Run {
@@ -174,7 +177,9 @@ impl Run {
             let store = view.resources[row.resource as usize].service_name().unwrap();
             completing_acks.extend(operations.get(&row.trace_id).map(|op| (*op, store.to_owned())));
         }
-        Run { truth, reported, findings, requests, completing_acks }
+
+        let timeline = Incident::new(&analysis, None, Some(0));
+        Run { truth, reported, findings, requests, completing_acks, timeline }
     }
 
     /// Whether it has a harmed read that is healthy in the same script without one fault.

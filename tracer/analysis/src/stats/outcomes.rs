@@ -56,6 +56,10 @@ impl RequestsByOutcome {
         parts
     }
 
+    pub(crate) fn count(&self) -> u64 {
+        self.failed.values().chain([&self.succeeded]).map(|peaks| peaks.lengths.count()).sum()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.succeeded.lengths.count() == 0 && self.failed.is_empty()
     }

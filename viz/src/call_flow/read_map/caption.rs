@@ -52,6 +52,10 @@ impl ReadMap<'_> {
             (None, None) => self.plain_title(graph, options),
         };
 
+        // Without a request, only this line says how large the fault was.
+        if let Some(finding) = self.finding.filter(|finding| finding.affected == 0) {
+            sentences.extend(finding.evidence.first().cloned().map(sentence));
+        }
         sentences.extend(self.counts(options.title.is_some()));
         sentences.extend(
             self.finding.and_then(Finding::chain_line).map(|chain| sentence(chain.to_owned())),
@@ -174,7 +178,7 @@ impl ReadMap<'_> {
         if self.reference.failed() + self.subject.failed() > 0 {
             legend.push(format!("Failed {noun}s leave to the left."));
         }
-        if self.finding.is_some() {
+        if self.finding.is_some_and(|finding| finding.affected > 0) {
             legend.push("Orange marks the finding.".to_owned());
         }
         legend.push(match self.view() {

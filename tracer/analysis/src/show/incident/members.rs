@@ -12,6 +12,7 @@ use super::zoom;
 use crate::account::timeline::history::{History, Judged, PlaceHistory, Track};
 use crate::account::timeline::store::LONG_NS;
 use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
+use crate::results::cause::CauseId;
 use crate::results::evidence::Evidence;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peak;
@@ -73,30 +74,43 @@ fn judged(finding: &Finding) -> Judged {
     Judged::new(finding.label, finding.basis.is_logged())
 }
 
+/// Returns the requests of a finding, of the other findings, and the rest.
 fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
-    let findings = &analysis.report().findings;
+    let is_own = |found: &Finding| finding.is_some_and(|own| std::ptr::eq(own, found));
     let [mut own, mut other, mut rest] = <[RequestsByOutcome; 3]>::default();
+
     for (cause, peaks) in &analysis.history.requests {
-        match cause {
-            Some(cause) if Some(*cause) == finding.map(judged) => {
-                // Another fault may have the same cause, at another time.
-                let is_shared = findings.iter().filter(|found| judged(found) == *cause).count() > 1;
-                let Some(finding) = finding.filter(|_| is_shared && !cause.is_logged) else {
-                    own.merge(peaks);
-                    continue;
-                };
-                let [during, outside] = peaks
-                    .partition(|peak| !touching(&finding.windows_ns, &peak.period()).is_empty());
-                own.merge(&during);
-                other.merge(&outside);
-            }
-            Some(cause) if findings.iter().any(|found| judged(found) == *cause) => {
-                other.merge(peaks)
-            }
-            _ => rest.merge(peaks),
+        let mut remaining = peaks.clone();
+        let findings = analysis.report().findings.iter();
+        let mut with_cause = Vec::from_iter(findings.filter(|it| Some(judged(it)) == *cause));
+        with_cause.order_by_key(|found| !is_own(found));
+
+        for found in with_cause {
+            let series = if is_own(found) { &mut own } else { &mut other };
+            series.merge(&take_requests(found, &mut remaining));
         }
+        rest.merge(&remaining);
     }
     Requests::series([own, other, rest])
+}
+
+/// Takes the requests of a finding out of those with its cause, which other faults and noise may have too.
+fn take_requests(finding: &Finding, with_cause: &mut RequestsByOutcome) -> RequestsByOutcome {
+    if finding.basis.is_logged() || finding.affected == with_cause.count() {
+        return std::mem::take(with_cause);
+    }
+
+    // An analysis that retains no requests knows only their periods.
+    let traces = BTreeSet::from_iter(&finding.requests);
+    let is_listed = finding.requests.len() as u64 == finding.affected;
+    let [taken, remaining] = with_cause.partition(|peak| {
+        if is_listed {
+            return traces.contains(&peak.trace_id);
+        }
+        !touching(&finding.windows_ns, &peak.period()).is_empty()
+    });
+    *with_cause = remaining;
+    taken
 }
 
 /// Returns the period of the requests and of the finding, with some of the logs around it.
@@ -129,6 +143,10 @@ fn places_of(history: &History, finding: &Finding) -> BTreeSet<Place> {
 
 /// Returns the track that measures a cause, if any does.
 fn track_of(finding: &Finding) -> Option<Track> {
+    if is_write_stall(finding) {
+        return Some(Track::Fsync);
+    }
+
     match finding.cause? {
         Cause::DiskSync => Some(Track::Fsync),
         Cause::ApplyLagLeader | Cause::ApplyLagReplica => Some(Track::Apply),
@@ -138,6 +156,10 @@ fn track_of(finding: &Finding) -> Option<Track> {
     }
 }
 
+fn is_write_stall(finding: &Finding) -> bool {
+    finding.cause_id() == Some(CauseId::WriteStall) && !finding.basis.is_logged()
+}
+
 /// Returns the track to draw as bars, and its name.
 fn measure(finding: Option<&Finding>, faulty: &BTreeSet<Place>) -> (Track, &'static str) {
     let has_link = faulty.iter().any(|place| matches!(place, Place::Link(_)));
@@ -145,6 +167,7 @@ fn measure(finding: Option<&Finding>, faulty: &BTreeSet<Place>) -> (Track, &'sta
         Some(Track::RoundTrip) => (Track::RoundTrip, "round trip"),
         Some(Track::Apply) => (Track::Apply, "apply"),
         Some(Track::Stall) => (Track::Stall, "stall"),
+        _ if finding.is_some_and(is_write_stall) => (Track::Fsync, "log write"),
         _ => (Track::Fsync, "fsync"),
     }
 }
@@ -259,6 +282,8 @@ impl Drawing<'_> {
         let verdict = finding.verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);
         match (verdict, finding.cause_id()) {
             (Some((_, verdict)), _) => verdict.clone(),
+            // Only the headline has the reason of a stall.
+            (None, Some(CauseId::RuntimeStall)) => finding.headline.clone(),
             (None, Some(cause)) if self.faulty.len() > 1 => cause.traced_name().to_owned(),
             _ => finding.headline.clone(),
         }
