@@ -28,6 +28,11 @@ fn with_times(commands: &str, name: &str, times_ms: &[(&'static str, Option<i64>
     run.findings.remove(0)
 }
 
+fn marked_in_timeline(run: &Run) -> u64 {
+    let own = run.timeline.requests.iter().filter(|series| series.name == "this finding");
+    own.map(|series| series.latencies.count()).sum()
+}
+
 /// Makes the spans those of a release that recorded neither pauses nor the times of threads.
 fn without_new_facts(traces: &mut TraceSet) {
     traces.spans.retain(|span| span.name != "raft.pause");
@@ -77,6 +82,25 @@ fn without_the_run_queue_time_a_stall_is_only_off_cpu() {
 }
 
 #[test]
+fn a_thread_that_slept_beside_a_starved_one_is_only_a_possible_cause() {
+    let stall = "pause raft n3; repeat 5ms for 80ms read n3 k replica; resume raft n3; run 1s";
+    assert_eq!(first("", stall).confidence, Confidence::Confirmed);
+
+    // The monitor's thread woke late for as long, and had waited for a CPU.
+    let run = Run::with_spans(&script("", stall), |traces| {
+        let stalls = traces.spans.iter().filter(|span| span.name == "raft.stall");
+        for mut pause in Vec::from_iter(stalls.cloned()) {
+            pause.name = "raft.pause".into();
+            pause.trace_id.0 = !pause.trace_id.0;
+            set(&mut pause, "thread.run_queue_ns", Some(Value::Int(80 * MS)));
+            traces.spans.push(pause);
+        }
+    });
+    let blocked = run.findings.iter().find(|it| it.headline.contains("blocked off-CPU"));
+    assert_eq!(blocked.unwrap().confidence, Confidence::Possible, "{}", run.headlines());
+}
+
+#[test]
 fn a_pause_explains_the_span_that_was_open() {
     let commands = "stall apply n1 500us; w: write n1 k w; run 500us; r: read n1 k quorum; run 250us; \
                     pause all *; run 700ms; resume all *; stall apply n1 0ms; run 1s";
@@ -104,6 +128,10 @@ fn a_fault_of_all_stores_is_one_finding_without_requests() {
         let run = Run::new(&script("tick=100ms lease=850ms renew-by-tick=on", &commands));
         let headlines = Vec::from_iter(run.findings.iter().map(|it| &*it.headline));
         assert_eq!(headlines, [headline]);
+        assert_eq!(marked_in_timeline(&run), run.findings[0].affected);
+
+        let mut lanes = run.timeline.lanes.iter().filter(|lane| lane.is_at_fault());
+        assert!(lanes.all(|lane| lane.fault == headline), "{:?}", run.timeline.lanes);
     }
 }
 
@@ -132,6 +160,7 @@ fn noise_changes_neither_the_store_nor_the_period_of_a_fault() {
     let beside = &run.findings[0];
     assert_eq!((&beside.headline, &beside.windows_ns), (&alone.headline, &alone.windows_ns));
     assert_eq!((beside.affected, run.requests[0].len() as u64), (alone.affected, alone.affected));
+    assert_eq!(marked_in_timeline(&run), alone.affected);
 }
 
 #[test]

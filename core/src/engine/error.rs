@@ -53,8 +53,8 @@ pub enum EngineError {
     },
     /// An I/O error.
     #[error(
-        "the data directory {} cannot be read or written ({place}): check that it is a directory this \
-         user may write to and that its disk is healthy ({detail})", path.display()
+        "the data directory {} cannot be read or written ({place}): {detail}; check its permissions, \
+         its disk and the limits of the process", path.display()
     )]
     Io {
         /// The data directory.

@@ -50,6 +50,10 @@ impl ThreadState {
             return ThreadState::InEngine;
         }
 
+        // A thread that waits for a CPU that long also sleeps on the locks of others that do.
+        if run_queue_ns > asleep_ns / 2 {
+            return ThreadState::Runnable;
+        }
         if times.run_queue_ns.is_some() { ThreadState::Asleep } else { ThreadState::NotRunning }
     }
 }
@@ -69,6 +73,7 @@ mod tests {
             ((1, Some(1), 100, 2, 95, 0), ThreadState::WriteStall),
             ((1, Some(1), 100, 2, 0, 0), ThreadState::InEngine),
             ((1, Some(1), 0, 0, 0, 0), ThreadState::Asleep),
+            ((1, Some(45), 0, 0, 0, 0), ThreadState::Runnable),
             ((1, None, 0, 0, 0, 0), ThreadState::NotRunning),
             ((30, Some(0), 0, 0, 0, 65), ThreadState::Running),
         ];

@@ -1,5 +1,6 @@
 //! Finds the election behind a request's error, and follows its recorded reason.
 
+use raftlens_model::WaitState;
 use raftlens_model::view::store_facts::{FactKind, FactReason};
 
 use super::Walk;
@@ -106,9 +107,15 @@ impl<'a> Walk<'a> {
             return None;
         }
 
+        // A request that was refused waited in its backoff, and not in the attempt that then succeeded.
         let request = self.request.start_ns..self.request.end_ns();
-        let mut elections = self.states.in_group(FactKind::Election, self.region, &request);
-        elections.retain(|election| overlap(&election.period, &request) >= length(&request) / 2);
+        let waited = match self.request.longest_interval(WaitState::Backoff) {
+            Some(backoff) if symptom.cause == CauseId::Refused => backoff,
+            _ => request,
+        };
+
+        let mut elections = self.states.in_group(FactKind::Election, self.region, &waited);
+        elections.retain(|election| overlap(&election.period, &waited) >= length(&waited) / 2);
         elections.into_iter().find_map(|election| self.of_vanished_leader(election))
     }
 
