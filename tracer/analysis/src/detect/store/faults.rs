@@ -87,9 +87,9 @@ impl<'a> Group<'a> {
     }
 
     fn is_same_fault(&self, other: &Group<'_>) -> bool {
-        let is_concurrent = other.periods.iter().any(|it| self.is_near(it, CONCURRENT_NS));
+        let is_within = |gap_ns| other.periods.iter().any(|it| self.is_near(it, gap_ns));
         if self.cause == other.cause {
-            return self.shares_place(other) || is_concurrent;
+            return self.shares_place(other) || is_within(CONCURRENT_NS);
         }
 
         // A store that is known to be down may have been silent before for another reason.
@@ -98,7 +98,7 @@ impl<'a> Group<'a> {
             && kind != CauseId::StoreUnreachable
             && self.main_place.is_some()
             && self.shares_place(other)
-            && is_concurrent
+            && is_within(0)
     }
 }
 
