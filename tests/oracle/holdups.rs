@@ -101,6 +101,13 @@ fn a_thread_that_slept_beside_a_starved_one_is_only_a_possible_cause() {
 }
 
 #[test]
+fn a_read_that_is_still_in_the_mailbox_does_not_call_its_thread_busy() {
+    let commands = "pause raft n3; repeat 2ms for 8ms read n3 k replica";
+    let finding = first("", &format!("repeat 2ms for 100ms read n3 k replica; {commands}"));
+    assert_eq!((finding.label, &finding.at_fault[..]), ("still_waits", &[Place::Store(3)][..]));
+}
+
+#[test]
 fn a_pause_explains_the_span_that_was_open() {
     let commands = "stall apply n1 500us; w: write n1 k w; run 500us; r: read n1 k quorum; run 250us; \
                     pause all *; run 700ms; resume all *; stall apply n1 0ms; run 1s";

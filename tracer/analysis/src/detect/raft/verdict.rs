@@ -292,6 +292,12 @@ fn unfinished_cause(
         Some(WaitState::Quorum) if wait.cause.is_coarse() && facts.mode.is_none() => {
             still_waiting(facts, open_span).on(None)
         }
+        // What its thread does is recorded only when the read leaves the mailbox.
+        Some(WaitState::Mailbox)
+            if wait.cause == CauseId::PollerBusy && wait.at_fault.is_none() =>
+        {
+            still_waiting(facts, open_span)
+        }
         Some(WaitState::Unattributed) | None => still_waiting(facts, open_span),
         _ => wait,
     }
