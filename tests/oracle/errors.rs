@@ -1,20 +1,24 @@
 //! The analysis knows each error of the store, and prints any other as it is.
 
-use raftlens_tracer::analysis::Place;
+use raftlens_tracer::analysis::{Finding, Place};
 use raftlens_tracer::model::Value;
 
 use crate::run::Run;
 use crate::stories::{first, script};
 
-/// Returns the headline of a read that its store rejected with this `error.type`.
-fn headline(code: &str) -> String {
-    let run = Run::with_spans(&script("", "read n2 k"), |traces| {
+/// Returns the finding on a read that its store rejected with this `error.type`.
+fn rejected(code: &str) -> Finding {
+    let mut run = Run::with_spans(&script("", "read n2 k"), |traces| {
         let attributes = traces.spans.iter_mut().flat_map(|span| &mut span.attributes);
         for attribute in attributes.filter(|attribute| attribute.key == "error.type") {
             attribute.value = Value::Str(code.into());
         }
     });
-    run.findings[0].headline.clone()
+    run.findings.remove(0)
+}
+
+fn headline(code: &str) -> String {
+    rejected(code).headline
 }
 
 /// Returns the string literals in the body of `Error::code`.
@@ -34,6 +38,12 @@ fn only_an_unknown_code_is_printed_as_it_is() {
     for code in codes {
         assert!(!headline(code).contains(&format!("`{code}`")), "{code} is not in the table");
     }
+}
+
+#[test]
+fn the_text_of_a_storage_error_is_its_first_evidence() {
+    let evidence = rejected("engine").evidence;
+    assert!(evidence[1].contains("failed with: "), "{evidence:?}");
 }
 
 #[test]

@@ -101,6 +101,34 @@ fn a_thread_that_slept_beside_a_starved_one_is_only_a_possible_cause() {
 }
 
 #[test]
+fn a_slow_engine_call_beside_a_starved_thread_is_only_a_possible_cause() {
+    let confidence = |run_queue_ms: i64| {
+        let run = Run::with_spans(&script("", "repeat 2ms for 100ms read n1 k"), |traces| {
+            let reads = traces.spans.iter_mut().filter(|span| span.name == "async_snapshot");
+            let read = reads.max_by_key(|span| span.start_ns).unwrap();
+            read.end_ns += 80 * MS as u64;
+            set(read, "wait.snapshot_ns", Some(Value::Int(80 * MS)));
+
+            // The Raft thread had a long round at the same time.
+            let mut round = Span { name: "raft.poll".into(), ..read.clone() };
+            round.trace_id.0 = !round.trace_id.0;
+            round.attributes.retain(|attribute| attribute.key == "raft.store_id");
+            for (key, ms) in [
+                ("raft.elapsed_ns", 0),
+                ("thread.cpu_ns", 1),
+                ("thread.run_queue_ns", run_queue_ms),
+            ] {
+                set(&mut round, key, Some(Value::Int(ms * MS)));
+            }
+            traces.spans.push(round);
+        });
+        let engine = run.findings.iter().find(|finding| finding.label.starts_with("engine"));
+        engine.unwrap_or_else(|| panic!("{}", run.headlines())).confidence
+    };
+    assert_eq!([confidence(0), confidence(75)], [Confidence::Confirmed, Confidence::Possible]);
+}
+
+#[test]
 fn a_read_that_is_still_in_the_mailbox_does_not_call_its_thread_busy() {
     let commands = "pause raft n3; repeat 2ms for 8ms read n3 k replica";
     let finding = first("", &format!("repeat 2ms for 100ms read n3 k replica; {commands}"));

@@ -68,7 +68,9 @@ impl GapKind {
             GapKind::Damaged => {
                 "export again, and let the pipeline keep events and attributes of 2,048 bytes"
             }
-            GapKind::Dropped => "record for a shorter time, or give the recorder more memory",
+            GapKind::Dropped => {
+                "the recording was full or could not be written; record fewer requests, or raise its limits"
+            }
             GapKind::Sampled => "exempt raft.persist, raft.apply and raft.stall from sampling",
         }
     }

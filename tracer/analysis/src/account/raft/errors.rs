@@ -8,6 +8,9 @@ use crate::results::cause::CauseId;
 /// The `error.type` of a request whose store was down, or stopped before it responded.
 pub(crate) const STORE_DOWN: &str = "stopped";
 
+/// The `error.type` of any other failure of the engine than a full disk.
+pub(crate) const STORAGE_ERROR: &str = "engine";
+
 /// The sentence for a request that a new leader held or rejected.
 pub(crate) const NEW_LEADER: &str = "the new leader had not yet committed an entry of its term";
 
@@ -56,7 +59,7 @@ const ERRORS: &[KnownError] = {
         row(STORE_DOWN, &[], MemberDown, "the store was down"),
         row("broken", &[], MemberDown, "a thread panicked"),
         row("disk_full", &["disk is full"], OutOfSpace, "disk full"),
-        row("engine", &[], Engine, "storage error"),
+        row(STORAGE_ERROR, &[], Engine, "storage error"),
         row("server_is_busy", &["busy"], MailboxFull, "the region's mailbox was full"),
         row("waits_for_snapshot", &["waits for a snapshot"], SnapshotInstall, "the replica was installing a snapshot"),
         row("waits_for_data", &["waits for its data"], SnapshotInstall, "the replica had no data yet"),

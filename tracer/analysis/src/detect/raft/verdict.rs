@@ -18,7 +18,7 @@ use super::threads::mailbox_cause;
 use super::waits::{Reference, Wait, follow, is_followed};
 use super::walk::walk_back;
 use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::errors::{is_timeout, known_error};
+use crate::account::raft::errors::{STORAGE_ERROR, is_timeout, known_error};
 use crate::account::raft::facts::{Facts, RETRIED, ReadKind};
 use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
@@ -148,6 +148,10 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     let mut evidence = Vec::from_iter(state.map(|state| time_in_state(read, state, wait_ns)));
     let error = if facts.is_cancelled() { None } else { facts.error.as_ref() };
     evidence.extend(error.map(|error| format!("failed with: {error}")));
+    // Only its text tells corruption from an I/O error, and a short report has only the first line.
+    if facts.error_type.as_deref() == Some(STORAGE_ERROR) {
+        evidence.reverse();
+    }
     if facts.is_cancelled() {
         evidence.push(format!("{CANCELLED} after {}", write_duration(read.duration_ns)));
     }

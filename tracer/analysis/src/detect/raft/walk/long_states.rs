@@ -8,6 +8,7 @@ use raftlens_model::view::store_facts::{FactKind, ThreadTimes};
 
 use super::Walk;
 use super::faults::Fault;
+use super::process::beside_starvation;
 use crate::account::timeline::engine_work::EngineCall;
 use crate::account::timeline::states::State;
 use crate::account::timeline::thread_states::ThreadState;
@@ -21,8 +22,6 @@ use crate::stats::periods::{Period, intersection, length, overlap};
 /// The words for two of the recorded times.
 const RUN_QUEUE: &str = "waiting for a CPU";
 const WRITE_DELAY: &str = "in a write stall";
-/// The reason to doubt that a sleeping thread is the fault.
-const STARVED_HOLDER: &str = "another thread waited for a CPU meanwhile, and may have blocked it";
 
 impl Walk<'_> {
     /// Returns what kept the Raft threads of a store that records only its slow work.
@@ -58,9 +57,8 @@ impl Walk<'_> {
         };
 
         let mut fault = self.describe_long_state(state, thread);
-        if thread == Some(ThreadState::Asleep) && self.was_other_thread_starved(state) {
-            fault.blame = fault.blame.at_most(Confidence::Possible);
-            fault.blame.evidence.push(STARVED_HOLDER.to_owned());
+        if thread == Some(ThreadState::Asleep) && self.has_starved(state.store, &state.period) {
+            fault.blame = beside_starvation(fault.blame);
         }
 
         let Some(times) = &state.times else { return fault };
@@ -81,18 +79,6 @@ impl Walk<'_> {
     fn thread_state(&self, state: &State) -> Option<ThreadState> {
         let paused_ns = self.paused_ns(state.store, &state.period);
         Some(ThreadState::new(state.times.as_ref()?, length(&state.period), paused_ns))
-    }
-
-    /// Whether another thread of its store waited for a CPU for most of a state.
-    fn was_other_thread_starved(&self, state: &State) -> bool {
-        let kinds =
-            [FactKind::Pause, FactKind::Persist, FactKind::Poll, FactKind::Stall, FactKind::Apply];
-        let others = kinds
-            .into_iter()
-            .flat_map(|kind| self.states.on_store(kind, state.store, &state.period));
-
-        let mut starved = others.filter(|other| other.has_waited_for_cpu());
-        starved.any(|other| overlap(&other.period, &state.period) > length(&state.period) / 2)
     }
 
     /// Returns the write of another thread that covers most of a state, and has a reason of its own.

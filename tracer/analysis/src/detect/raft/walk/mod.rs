@@ -75,14 +75,16 @@ pub(super) fn walk_back(
     let own_symptom = if of_process.is_some() { None } else { Some(symptom.cause) };
     let of_wait = of_process.or(of_wait).or_else(|| walk.of_failed_store());
 
-    let mut fault = match error {
+    let fault = match error {
         Some(cause @ (CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader)) => {
             walk.of_leader_error(cause, of_wait)
         }
         Some(cause) => of_wait.or_else(|| walk.of_error(cause)),
         None => of_wait,
-    }
-    .or_else(|| walk.of_time_without_leader(symptom))?;
+    };
+    let Some(mut fault) = fault.or_else(|| walk.of_time_without_leader(symptom)) else {
+        return walk.doubt_engine(symptom, state);
+    };
 
     // A transfer takes one round trip, so it is too small to explain a leader that cannot commit.
     if fault.blame.cause == CauseId::LeaderChange && symptom.cause == CauseId::NewLeader {

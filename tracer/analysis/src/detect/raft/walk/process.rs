@@ -51,7 +51,34 @@ impl<'a> Walk<'a> {
         {
             return Some(self.pause(late));
         }
-        Some(self.of_blocked_runtime(blocked))
+
+        let mut fault = self.of_blocked_runtime(blocked);
+        let mut stores = self.stores_sharing(blocked).into_iter();
+        if stores.any(|store| self.has_starved(store, &blocked.period)) {
+            fault.blame = beside_starvation(fault.blame);
+        }
+        Some(fault)
+    }
+
+    /// Doubts a slow engine call if threads had no CPU during it. The engine's times are wall-clock times.
+    pub(super) fn doubt_engine(&self, symptom: &Blame, state: Option<WaitState>) -> Option<Blame> {
+        let state =
+            state.filter(|it| matches!(it, WaitState::EngineRead | WaitState::EngineSnapshot))?;
+        let (facts, wait) = (&self.request.facts, self.request.longest_interval(state)?);
+        if facts.error.is_some() || !self.has_starved(facts.store?, &wait) {
+            return None;
+        }
+        Some(beside_starvation(symptom.clone()))
+    }
+
+    /// Whether a thread of a store waited for a CPU for most of a period.
+    pub(super) fn has_starved(&self, store: i64, period: &Period) -> bool {
+        let kinds =
+            [FactKind::Pause, FactKind::Persist, FactKind::Poll, FactKind::Stall, FactKind::Apply];
+        let states = kinds.into_iter().flat_map(|kind| self.states.on_store(kind, store, period));
+
+        let mut starved = states.filter(|state| state.has_waited_for_cpu());
+        starved.any(|state| overlap(&state.period, period) > length(period) / 2)
     }
 
     /// Returns the pause of a store's process, if pauses cover most of a period.
@@ -137,4 +164,10 @@ impl<'a> Walk<'a> {
         stores.dedup();
         stores
     }
+}
+
+/// Weakens the verdict on a thread that may have had no CPU either, or may have waited for one that had none.
+pub(super) fn beside_starvation(blame: Blame) -> Blame {
+    let line = "another thread waited for a CPU meanwhile, so this may be a symptom of that";
+    blame.at_most(Confidence::Possible).citing(line.to_owned())
 }
