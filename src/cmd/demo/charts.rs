@@ -8,7 +8,7 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_viz::internal::{DrawnWords, Edits};
 use raftlens_viz::{
-    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, Heat, NodeId,
+    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, NodeId,
     SpanSource, draw,
 };
 use serde::Deserialize;
@@ -40,7 +40,7 @@ pub(crate) fn write(
 ) -> Result<(Vec<PathBuf>, String)> {
     // A chart shows a link that equals its file as a source path, and follows only other links.
     let source_url = Some("./{file}".to_owned());
-    let options = DrawOptions { engine, source_url, heat: Heat::Share, ..DrawOptions::default() };
+    let mut options = DrawOptions { engine, source_url, ..DrawOptions::default() };
 
     let mut written = Vec::new();
     for chart in serde_json::from_str::<Vec<StageChart>>(STAGE_CHARTS)? {
@@ -53,6 +53,7 @@ pub(crate) fn write(
     }
 
     let overview = overview(traces, analysis, out)?;
+    options.heat = overview.default_heat();
     written.extend(write_dot_and_svg(&overview, &options, &out.join("read_path"))?);
     Ok((written, draw(&overview, &options)?))
 }
@@ -75,7 +76,8 @@ fn stage(chart: StageChart, traces: &TraceSet) -> Result<FlowGraph, CallFlowErro
 
     graph.annotations.overview = Some("./read_path.svg".to_owned());
     if let Some(report) = &mut graph.annotations.report {
-        report.subtitle += ". Back to the overview";
+        let sentences = [report.subtitle.as_str(), "Back to the overview"];
+        report.subtitle = Vec::from_iter(sentences.into_iter().filter(|it| !it.is_empty())).join(". ");
     }
     Ok(graph)
 }

@@ -44,6 +44,7 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
         ("--trace-id", args.trace_id.is_some()),
         ("--service", !args.service.is_empty()),
         ("--no-times", args.no_times),
+        ("--indented", args.indented),
         ("--all-roots", args.all_roots),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None) && args.trace.is_none()),
     ];
@@ -182,6 +183,7 @@ pub(super) fn recipe(args: &DrawArgs) -> Recipe {
     recipe.layout =
         choice_name(appearance.layout).filter(|_| appearance.layout != LayoutArg::default());
     recipe.times = args.no_times.then_some(false);
+    recipe.indented = args.indented;
     recipe.all_roots = args.all_roots;
     recipe.width = args.width;
     recipe.aspect = appearance.aspect;

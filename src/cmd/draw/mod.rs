@@ -115,9 +115,12 @@ pub(crate) struct DrawArgs {
     /// Draw only requests with a span of this service. May be repeated.
     #[arg(long, value_name = "NAME", help_heading = help::IN_TRACE)]
     service: Vec<String>,
-    /// Leave out times, shading and the bold path. Tooltips keep the times.
+    /// Leave out times and the bold path. Tooltips keep the times.
     #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]
     no_times: bool,
+    /// Indent callees below their caller instead of setting them in columns. A page then has room for 40 nodes.
+    #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]
+    indented: bool,
     /// Also draw the minor root spans, such as short queries outside the requests.
     #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]
     all_roots: bool,
@@ -150,8 +153,7 @@ pub(crate) struct DrawArgs {
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::APPEARANCE)]
     previous: Option<PathBuf>,
-    /// Shade nodes by this measure. The default for a trace is its share of the time. That, p50 and p99
-    /// are of self time.
+    /// Shade nodes by this measure. Share, p50 and p99 are of self time.
     #[arg(long, value_name = "MEASURE", help_heading = help::IN_TRACE)]
     heat: Option<HeatArg>,
     #[command(flatten)]
@@ -170,7 +172,7 @@ impl DrawArgs {
 
     /// Returns the measure that shades `graph`.
     fn heat(&self, graph: &FlowGraph) -> Heat {
-        self.heat.map_or(if graph.is_report() { Heat::Share } else { Heat::None }, Heat::from)
+        self.heat.map_or(graph.default_heat(), Heat::from)
     }
 
     /// Reads all inputs, joins logged requests to their spans, and applies `--service`.
@@ -197,6 +199,7 @@ impl DrawArgs {
         options.edits.show = self.show.iter().map(|name| name.trim().to_owned()).collect();
         options.edits.width = self.width;
         options.edits.omits_times = self.no_times;
+        options.edits.is_indented = self.indented;
         options.edits.has_all_roots = self.all_roots;
 
         // The map of reads has bars instead of shades.
@@ -211,6 +214,7 @@ impl DrawArgs {
             ("--show", !self.show.is_empty()),
             ("--width", self.width.is_some()),
             ("--no-times", self.no_times),
+            ("--indented", self.indented),
             ("--all-roots", self.all_roots),
             ("--outline", self.outline),
             ("--save-recipe", self.save_recipe.is_some()),

@@ -74,7 +74,8 @@ pub(super) fn report(args: &DrawArgs, flow: Result<CallFlow, CallFlowError>) -> 
         (_, None) => note_collapsed(&flow.graph, flow.full_node_count),
         (_, Some(0)) => {}
         (drawn, Some(count)) => note!(
-            "left out {}{}; to choose the steps for --show, see `raftlens draw {} --outline`",
+            "left out {}{}{}; to choose the steps for --show, see `raftlens draw {} --outline`",
+            if flow.graph.annotations.lacks_steps { "at least " } else { "" },
             figures::count(count, "step"),
             omitted_roots(drawn),
             to_paste(args.inputs())

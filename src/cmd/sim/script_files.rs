@@ -113,7 +113,8 @@ fn picture(run: &ScriptRun<'_>, analysis: &Analysis) -> (FlowGraph, Heat) {
 
     // Writes to a node that is down leave no span to draw.
     if has_many && let Some(chart) = chart(run, analysis) {
-        return (chart, Heat::Share);
+        let heat = chart.default_heat();
+        return (chart, heat);
     }
     (diagram(run.world, &run.world.story(), MESSAGES).graph(run.title), Heat::default())
 }

@@ -140,6 +140,6 @@ impl<'a> Drawn<'a> {
         let mut options = CallFlowOptions::default();
         title.clone_into(&mut options.spans.title);
         let flow = CallFlow::from_spans(self.analysis, traces, findings, &options)?;
-        PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, Heat::Share, None)
+        PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, flow.graph.default_heat(), None)
     }
 }

@@ -49,8 +49,7 @@ impl<'a> Chart<'a> {
             true => chart_of_spans(loader, &recipe, page, block)?,
             false => chart_of_source(loader, &recipe, page, block)?,
         };
-        let default_heat = if recipe.is_of_spans() { Heat::Share } else { Heat::None };
-        let heat = heat.map_or(default_heat, Heat::from);
+        let heat = heat.map_or(Heat::None, Heat::from);
         Ok(Chart { page, block, recipe, graph, snapshot, heat, picture })
     }
 
@@ -97,7 +96,7 @@ impl<'a> Chart<'a> {
 
         let bytes = self.picture.encode(&self.picture.output, &self.graph, self.heat, None)?;
         let (limit, widest) = (self.recipe.options().width, self.recipe.max_picture_width());
-        // A chart of spans grows only while it is legible in its column.
+        // A chart of spans has warned of that itself.
         let is_too_wide = |width: &f64| *width > widest && !self.recipe.is_of_spans();
         if let Some(width) = svg_width(&bytes).filter(is_too_wide) {
             note!(

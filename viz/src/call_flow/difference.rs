@@ -7,10 +7,10 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
 use super::read_map::ReadMap;
-use super::reads::{ReadFlow, attributed};
+use super::reads::attributed;
 use super::requests::RequestFlow;
 use super::{
-    CallFlow, CallFlowError, CallFlowOptions, Drawn, UNJUDGED, Waits, distribution, finding,
+    CallFlow, CallFlowError, CallFlowOptions, UNJUDGED, Waits, distribution, finding,
     retained_waits, slows_only_writes, store_requests,
 };
 
@@ -38,20 +38,12 @@ impl CallFlow {
         }
         let distribution = finding.and_then(|finding| before_and_after(runs, finding, options));
 
-        // A finding on a store is about a wait, which only the stages of reads have.
-        let earlier =
-            stages(runs[0], &scopes[0], &|assembly, root| attribute(assembly, root), options)?;
-        let later = match finding {
-            Some(finding) if finding.is_on_store() && options.source.is_none() => Some(
-                CallFlow::build(runs[1], std::slice::from_ref(finding), waits, UNJUDGED, options)?,
-            ),
-            None if earlier.is_some() => stages(runs[1], &scopes[1], waits, options)?,
-            _ => None,
-        };
-        if let Some(mut flow) = later {
-            earlier.inspect(|earlier| flow.graph.mark_changes(&earlier.graph));
+        // A finding on a store is about a wait, which the map of the later run has.
+        if let Some(finding) = finding.filter(|it| it.is_on_store() && !options.asks_for_calls()) {
+            let findings = std::slice::from_ref(finding);
+            let mut flow = CallFlow::build(runs[1], findings, waits, UNJUDGED, options)?;
             flow.graph.annotations.report = None;
-            finding::describe(&mut flow.graph, finding, options, distribution);
+            finding::describe(&mut flow.graph, Some(finding), options, distribution);
             return Ok(flow);
         }
 
@@ -72,10 +64,6 @@ fn map_of_two_runs(
     later_waits: Waits<'_>,
     options: &CallFlowOptions,
 ) -> Option<CallFlow> {
-    if options.asks_for_calls() {
-        return None;
-    }
-
     let mut map = ReadMap::new(finding);
     let has_only_writes =
         finding.is_some_and(|finding| slows_only_writes(finding, runs[1], &scopes[1], UNJUDGED));
@@ -87,25 +75,7 @@ fn map_of_two_runs(
         map.add_run(&assembly, &reads, run == 1);
     }
 
-    let graph = map.finish(options, true);
-    Some(CallFlow { full_node_count: graph.node_count(), graph, drawn: Drawn::Reads })
-}
-
-/// Returns the chart of the stages of a run, if that is about Raft reads.
-fn stages(
-    traces: &TraceSet,
-    scope: &Scope<'_>,
-    waits: Waits<'_>,
-    options: &CallFlowOptions,
-) -> Result<Option<CallFlow>, CallFlowError> {
-    let mut reads = scope.spans.clone();
-    reads.retain(|at| is_read(&traces.spans[*at]));
-    if reads.is_empty() {
-        return Ok(None);
-    }
-
-    let flow = ReadFlow::of(&assemble(traces), &reads, waits, UNJUDGED, None, options);
-    flow.map(|flow| flow.finish(options, false)).transpose()
+    Some(CallFlow::of_map(map, options, true))
 }
 
 /// Returns the latencies of the finding's calls in both runs.

@@ -11,10 +11,7 @@ mod distribution;
 mod finding;
 mod program;
 pub(crate) mod read_budget;
-mod read_calls;
 mod read_map;
-mod read_stages;
-mod read_walk;
 mod reads;
 mod requests;
 mod sample;
@@ -33,7 +30,7 @@ use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
-use reads::ReadFlow;
+use read_map::ReadMap;
 use requests::RequestFlow;
 use thiserror::Error;
 
@@ -118,7 +115,7 @@ impl From<StepError> for CallFlowError {
 pub enum Drawn {
     /// All of them.
     All,
-    /// The stages and waits of the Raft reads.
+    /// The map of the Raft reads.
     Reads,
     /// The requests of the first `drawn` of these root operations.
     Operations {
@@ -153,7 +150,7 @@ pub enum Drawn {
 /// Fails if the analysis has no request to draw, or did not retain its spans.
 pub fn call_flow(analysis: &Analysis) -> Result<String, CallFlowError> {
     let flow = CallFlow::from_analysis(analysis, &CallFlowOptions::default())?;
-    let options = crate::DrawOptions { heat: crate::Heat::Share, ..Default::default() };
+    let options = crate::DrawOptions { heat: flow.graph.default_heat(), ..Default::default() };
     crate::draw(&flow.graph, &options).map_err(|error| CallFlowError::Layout(error.to_string()))
 }
 
@@ -253,8 +250,8 @@ impl CallFlow {
             });
         }
 
-        if let Some(flow) = ReadFlow::of(&assembly, &reads, waits, is_normal, finding, options) {
-            return flow.finish(options, true);
+        if let Some(map) = ReadMap::of(&assembly, &reads, waits, is_normal, finding, options) {
+            return Ok(CallFlow::of_map(map, options, true));
         }
 
         let mut flow = RequestFlow::new(finding, options);
@@ -312,14 +309,15 @@ fn draws_reads(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),
         Finding::is_on_store,
     );
-    !reads.is_empty() && is_about_reads && options.source.is_none()
+    !reads.is_empty() && is_about_reads
 }
 
 impl CallFlowOptions {
     /// Whether they name, limit or restyle steps. The map of reads has fixed ones.
     fn asks_for_calls(&self) -> bool {
         let has_limit = self.max_nodes.is_some() || self.max_depth.is_some();
-        self.draws_calls || has_limit || !self.expand.is_empty() || self.edits != Edits::default()
+        let has_edits = !self.expand.is_empty() || self.edits != Edits::default();
+        self.draws_calls || has_limit || has_edits || self.source.is_some()
     }
 
     /// Selects the spans to draw.

@@ -6,23 +6,23 @@
 use std::collections::BTreeMap;
 
 use raftlens_graph::internal::{
-    ContextId, ContextTree, Limits, RootOperationSum, Scope, StepError, TreeChart,
+    ContextId, ContextTree, Limits, RootOperationSum, Scope, TreeChart,
     apply_node_filter, graph_of_scope,
 };
 use raftlens_graph::{FromTraceError, RootOperation, root_operations};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::analysis::spans::{assemble, is_read};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::read_stages::StageRole;
+use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::operation_names::is_name_of;
 
-use super::read_stages::is_stage;
-use super::reads::ReadFlow;
+use super::read_map::ReadMap;
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, retained_waits};
 
 impl CallFlow {
-    /// Builds the chart of `traces`. Raft reads are drawn by their stages if there is an `analysis` of them.
+    /// Builds the chart of `traces`. Raft reads get their map if there is an `analysis` of them.
     #[doc(hidden)]
     pub fn of_program(
         traces: &TraceSet,
@@ -46,12 +46,9 @@ impl CallFlow {
         }
 
         let mut reads = scope.spans.clone();
-        let mut unknown_stage = None;
-        reads.retain(|at| {
-            (analysis.is_some() || options.source.is_some()) && is_read(&traces.spans[*at])
-        });
-        if let Some(analysis) = analysis.filter(|_| !reads.is_empty())
-            && let Some(flow) = ReadFlow::of(
+        reads.retain(|at| is_read(&traces.spans[*at]));
+        if let Some(analysis) = analysis.filter(|_| !reads.is_empty() && !options.asks_for_calls())
+            && let Some(map) = ReadMap::of(
                 &assemble(traces),
                 &reads,
                 &retained_waits(analysis),
@@ -60,13 +57,7 @@ impl CallFlow {
                 options,
             )
         {
-            // A name that is no stage or wait of the reads may be that of any other span.
-            match flow.finish(options, false) {
-                Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
-                    unknown_stage = Some(error)
-                }
-                flow => return flow,
-            }
+            return Ok(CallFlow::of_map(map, options, false));
         }
 
         let mut flow = ProgramFlow::new(options);
@@ -78,7 +69,7 @@ impl CallFlow {
         }
 
         let is_selection = scope.is_selection();
-        let chart = flow.plain_chart(options).map_err(|error| unknown_stage.unwrap_or(error))?;
+        let chart = flow.plain_chart(options)?;
         Ok(finished(chart, options, || {
             if is_selection { Vec::new() } else { root_operations(traces) }
         }))
@@ -129,7 +120,7 @@ impl ProgramFlow {
 
         self.selection = Ok(());
         let contexts = self.tree.add_chunk(assembly, &scope);
-        if options.source.is_some() && traces.spans.iter().any(is_read) {
+        if traces.spans.iter().any(is_read) {
             self.add_stages(traces, &scope, &|at| contexts.get(at));
         }
         self.operations.add(traces);
@@ -224,6 +215,11 @@ impl ProgramFlow {
         };
         Ok(self.tree.chart(&self.limits(options, Vec::new()), &describe)?)
     }
+}
+
+/// Whether a span is a read or one of its stages.
+fn is_stage(span: &Span) -> bool {
+    is_read(span) || StageRole::of(&span.name).is_some()
 }
 
 /// Says what a chart draws. `operations` returns all root operations, and is called only if some are not drawn.

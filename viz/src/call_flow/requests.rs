@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use raftlens_graph::internal::{
     ContextId, Distribution, PlotKind, Scope, TreeChart, graph_of_scope,
 };
-use raftlens_graph::{FlowGraph, NodeId, Options, RootOperation};
+use raftlens_graph::{FlowGraph, Options, RootOperation};
 use raftlens_tracer::analysis::spans::{
     StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path,
 };
@@ -230,26 +230,4 @@ fn request_roots(
         roots.retain(|at| is_read(&spans[*at]) || !is_store_span(&spans[*at]));
     }
     roots
-}
-
-/// Returns the graph with its nodes in depth-first order, and the callees of each in the order
-/// of their calls. The layout keeps siblings in that order.
-pub(super) fn in_time_order(graph: &FlowGraph) -> FlowGraph {
-    let mut callees: Vec<Vec<(u128, NodeId)>> = vec![Vec::new(); graph.node_count()];
-    let mut is_called = vec![false; graph.node_count()];
-    for (id, from, to, edge) in graph.edges().filter(|(_, from, to, _)| from != to) {
-        callees[from.index()].push((graph.mean_call_position(id).unwrap_or(0), to));
-        is_called[to.index()] |= edge.via.as_deref() != Some("callback");
-    }
-    callees.iter_mut().for_each(|callees| callees.order());
-    let mut open: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
-    open.order_by_key(|id| Reverse((is_called[id.index()], *id)));
-    let (mut order, mut is_seen) = (Vec::new(), vec![false; graph.node_count()]);
-    while let Some(id) = open.pop() {
-        if !std::mem::replace(&mut is_seen[id.index()], true) {
-            order.push(id);
-            open.extend(callees[id.index()].iter().rev().map(|(_, to)| *to));
-        }
-    }
-    graph.subgraph(order.into_iter())
 }

@@ -12,8 +12,7 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::format::tell_nodes_apart;
 use raftlens_tracer::model::TraceSet;
 
-use super::read_calls::StateTimes;
-use super::reads::ReadFlow;
+use super::read_map::ReadMap;
 use super::{CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, UNJUDGED, draws_reads};
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
@@ -28,8 +27,8 @@ impl CallFlow {
         reopen: Reopen<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        if let Some(flow) = of_reads(analysis, reopen, options)? {
-            return flow.finish(options, false);
+        if let Some(map) = of_reads(analysis, reopen, options)? {
+            return Ok(CallFlow::of_map(map, options, false));
         }
 
         let mut flow = ProgramFlow::new(options);
@@ -46,20 +45,14 @@ fn of_reads(
     analysis: &Analysis,
     reopen: Reopen<'_>,
     options: &CallFlowOptions,
-) -> Result<Option<ReadFlow<'static>>, CallFlowError> {
+) -> Result<Option<ReadMap<'static>>, CallFlowError> {
     // The chart of a log has its writes too.
     let Breakdown { reads, writes, .. } = analysis.breakdown();
-    let logged_writes = if writes.logged > 0 { &writes.states[..] } else { &[] };
-    if reads.requests == 0 && writes.logged == 0 {
+    if reads.requests == 0 && writes.logged == 0 || options.asks_for_calls() {
         return Ok(None);
     }
 
-    let mut totals_ns = StateTimes::default();
-    for total in reads.states.iter().chain(logged_writes) {
-        *totals_ns.entry(total.state).or_default() += total.times.sum_ns();
-    }
-    let mut flow = ReadFlow::new(&totals_ns, &[], None, options);
-
+    let mut map = ReadMap::new(None);
     let mut has_reads = false;
     replay(analysis, reopen, &mut |chunk| {
         let Ok(scope) = Scope::new(chunk, &options.spans, |_| true) else {
@@ -76,10 +69,10 @@ fn of_reads(
             }
             has_reads = true;
         }
-        flow.add(&assembly, &reads, UNJUDGED);
+        map.add(&assembly, &reads, UNJUDGED);
         ControlFlow::Continue(())
     })?;
-    Ok(has_reads.then_some(flow))
+    Ok(has_reads.then_some(map))
 }
 
 fn replay(

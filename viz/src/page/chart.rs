@@ -1,7 +1,7 @@
 //! The call flow of `raftlens draw`, with the position and the operations of each node.
 
 use raftlens_graph::internal::{Geometry, draw_with_geometry, number};
-use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, Heat, NodeId, Rect};
+use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, NodeId, Rect};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::Span;
 
@@ -27,9 +27,8 @@ const MAX_TITLE: usize = 200;
 /// nothing to draw.
 pub(super) fn chart(page: &Content, expand: &str) -> Option<Chart> {
     let graph = call_flow(page, expand)?;
-    let (svg, geometry) =
-        draw_with_geometry(&graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() })
-            .ok()?;
+    let options = DrawOptions { heat: graph.default_heat(), ..DrawOptions::default() };
+    let (svg, geometry) = draw_with_geometry(&graph, &options).ok()?;
     let Geometry { size, origin, placed } = &geometry;
     let moved = |rect: &Rect| Rect { x: rect.x + origin.x, y: rect.y + origin.y, ..*rect };
 

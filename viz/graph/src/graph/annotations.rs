@@ -23,14 +23,20 @@ pub struct Annotations {
     /// Whether the nodes are calling contexts in pre-order. The first edge into each is from its caller, and
     /// shared code has more.
     pub(crate) is_context_tree: bool,
+    /// For a tree of contexts: whether it is set in columns, and not indented.
+    pub(crate) has_columns: bool,
     /// For a chart of spans: the width that it is read at, in points, if that is not a page's.
     pub screen_width: Option<u32>,
     /// For a chart of spans: whether only its tooltips have times, and it has no shading or bold path.
     pub(crate) omits_times: bool,
+    /// For a chart of spans: whether only its tooltips have counts and error rates.
+    pub(crate) omits_counts: bool,
     /// Set if the graph is drawn as a route map.
     pub route_map: Option<Box<RouteMap>>,
     /// For a tree of contexts: the number of its steps that have no node.
     pub omitted_steps: Option<usize>,
+    /// Whether that tree has reached a limit, so that the program has further steps.
+    pub lacks_steps: bool,
     /// For a tree of contexts: its frames.
     pub(crate) frames: Frames,
     /// For a tree of contexts: what `check` compares.

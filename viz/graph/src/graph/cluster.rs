@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
+use crate::graph::geometry::Direction;
 
 /// A cluster: an owner path that contains a node or another cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +29,7 @@ pub(crate) struct Frames {
     pub(crate) clusters: Vec<Cluster>,
     /// The innermost frame of each node.
     pub(crate) of_node: Vec<Option<usize>>,
-    /// The frames that stand for a condition.
+    /// The frames that stand for a condition or another case, in ascending order.
     pub(crate) conditions: Vec<usize>,
     /// The edges into those frames.
     pub(crate) labels: HashMap<EdgeId, FramedLabel>,
@@ -51,7 +52,14 @@ impl FlowGraph {
             .then_some(frames)
     }
 
-    /// Whether a cluster stands for a condition that several calls share.
+    /// Whether it is a tree of calling contexts that is set in columns from left to right.
+    pub(crate) fn is_in_columns(&self) -> bool {
+        self.annotations.has_columns
+            && self.direction().unwrap_or_default() == Direction::LeftRight
+            && self.frames().is_some()
+    }
+
+    /// Whether a cluster stands for a condition that several calls share, or for another case.
     pub(crate) fn is_condition(&self, cluster: &Cluster) -> bool {
         let Frames { clusters, conditions, .. } = &self.annotations.frames;
         conditions.iter().any(|index| clusters[*index] == *cluster)
@@ -106,7 +114,7 @@ impl FlowGraph {
         members
     }
 
-    /// Returns the lines of a cluster's title. Only a condition has several.
+    /// Returns the lines of a cluster's title. Only a case has several.
     pub(crate) fn cluster_title_lines(&self, cluster: &Cluster) -> Vec<String> {
         let title = self.cluster_title(cluster);
         if self.call_tree().is_none()

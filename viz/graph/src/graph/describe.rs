@@ -5,11 +5,14 @@ use raftlens_model::text::truncated;
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::provenance::{Presence, Provenance};
-use crate::graph::text::{has_right_to_left, printable};
+use crate::graph::style::MEASUREMENT_SIZE;
+use crate::graph::text::{has_right_to_left, printable, wrap_at_spaces};
 use crate::graph::units;
 
 /// Maximum tooltip length, in characters; no real name is longer.
 const MAX_LENGTH: usize = 4_000;
+/// Width of a note in a chart of spans, in points. Three nodes with notes then fit a page.
+pub(crate) const NOTE_WIDTH: f64 = 290.0;
 
 /// Returns the lines below a node's title: measurements, then notes.
 pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
@@ -18,9 +21,17 @@ pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
         Some(map) => map.lines(id),
         None => Vec::from_iter(measurements(graph, id)),
     };
-    lines.extend(node.note.iter().flat_map(|note| note.split('\n')).map(str::to_owned));
+    for note in node.note.iter().flat_map(|note| note.split('\n')) {
+        // In columns, only the SVG writer has broken a note into lines. The name of a further step stays whole.
+        if graph.annotations.has_columns && !note.starts_with('→') {
+            lines.extend(wrap_at_spaces(note, MEASUREMENT_SIZE, NOTE_WIDTH));
+        } else {
+            lines.push(note.to_owned());
+        }
+    }
 
     if let Some(context) = graph.timings.contexts.get(&id) {
+        lines.extend(context.quote.lines().map(str::to_owned));
         lines.extend(context.database.iter().map(|name| format!("database: {name}")));
         if !context.qualifier.is_empty() {
             lines.push(format!("in {}", context.qualifier.trim_end_matches([':', '.', ' '])));
@@ -80,7 +91,7 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
 
     // An entry point that calls shared code once has that count itself.
     let is_on_tail = graph.annotations.is_context_tree && edge.count == graph.tail(id).calls;
-    if edge.count > 0 && edge.count != head.calls && !is_on_tail {
+    if edge.count > 0 && edge.count != head.calls && !is_on_tail && !graph.annotations.omits_counts {
         lines.push(format!("{}×", units::count(edge.count)));
     }
     let is_on_head = graph.annotations.is_context_tree

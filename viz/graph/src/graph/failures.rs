@@ -13,7 +13,7 @@ pub(crate) fn is_failure_line(line: &str, failures: u64) -> bool {
 
 /// Returns the graph with failure rates added to its labels; `None` if it has no failures.
 pub(crate) fn with_error_rates(graph: &FlowGraph) -> Option<FlowGraph> {
-    if !graph.has_failures() {
+    if !graph.has_failures() || graph.annotations.omits_counts {
         return None;
     }
     let mut labelled = graph.clone();

@@ -43,6 +43,11 @@ pub(crate) trait Reader {
     /// Says what the function of a site does with such a state, if anything.
     fn usage(&self, name: &str, site: usize) -> Option<String>;
 
+    /// Whether the function of a site has some code. Stored words were checked when they were stored.
+    fn has_code(&self, _site: usize, _code: &str) -> bool {
+        true
+    }
+
     /// Returns the author's labels that no condition so far has taken.
     fn unused_labels(&self) -> Vec<String> {
         Vec::new()

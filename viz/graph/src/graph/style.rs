@@ -23,6 +23,9 @@ pub(crate) const NOTE_SIZE: f64 = 9.5;
 pub(crate) const EDGE_LABEL_SIZE: f64 = 9.0;
 /// Font size of measurements in a chart of spans, where they are most of the text, in points.
 pub(crate) const MEASUREMENT_SIZE: f64 = 11.0;
+/// Font size and fonts of quoted code. Each of those fonts is 0.6 of its size wide.
+pub(crate) const CODE_SIZE: f64 = 11.0;
+pub(crate) const CODE_FONT_STACK: &str = "'Liberation Mono', 'Courier New', Cousine, monospace";
 /// Font size of a cluster title, in points.
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
 /// Font size of the chart title, in points.

@@ -8,11 +8,13 @@
 //! Text is wrapped and truncated only at grapheme cluster boundaries (UAX #29), never inside an
 //! accented character, a flag or an emoji sequence.
 
+mod pinned;
 mod widths;
 
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthChar;
 
+pub(crate) use pinned::{code_lines, longest_piece, wrap_pinned};
 use widths::WIDTHS;
 
 /// Maximum text length considered, in grapheme clusters; more never fits into a node.

@@ -20,6 +20,10 @@ pub(crate) struct ContextNode {
     pub(crate) measurement: Option<String>,
     /// The same beside its title in SVG, without what its caller or the subtitle says already.
     pub(crate) figure: String,
+    /// What follows that: the number of its callees that have no node, as in `(+3 more)`.
+    pub(crate) more: String,
+    /// The code that an author quotes from its function.
+    pub(crate) quote: String,
     /// The type, module or service before its title, with a separator, if no frame names that.
     pub(crate) qualifier: String,
     /// The database that it calls, unless its name says so.

@@ -6,6 +6,7 @@
 
 mod call_tree;
 mod channels;
+pub(crate) mod columns;
 mod context_tree;
 mod embedded;
 mod fit;

@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
+use crate::layout::columns::{place_columns, size_in_columns};
 use crate::layout::{
     Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit, place_tree,
     tree_size,
@@ -47,7 +48,13 @@ pub fn is_legible(graph: &FlowGraph) -> bool {
     }
 
     let graph = &*graph.labelled();
-    let Ok(size) = tree_size(&measure(graph).sized, svg::inner_width(graph)) else { return false };
+    let sized = measure(graph).sized;
+    let size = match graph.is_in_columns() {
+        true => size_in_columns(&sized),
+        false => tree_size(&sized, svg::inner_width(graph)).map(Some),
+    };
+    let Ok(Some(size)) = size else { return false };
+
     let whole = svg::size(graph, &Placed { size, ..Placed::default() });
     TITLE_SIZE * whole.scale_to_fit(svg::screen(graph)) >= min_font_size(graph)
 }
@@ -72,11 +79,14 @@ pub(super) fn place_on_screen(
     }
 
     // If the tree has no room for an edge, the layered engine routes it.
-    if sized.hints.aspect.is_none()
-        && graph.frames().is_some()
-        && let Some(placed) = place_tree(sized, svg::inner_width(graph))?
-    {
-        return Ok(placed);
+    if sized.hints.aspect.is_none() && graph.frames().is_some() {
+        let placed = match graph.is_in_columns() {
+            true => place_columns(sized)?,
+            false => place_tree(sized, svg::inner_width(graph))?,
+        };
+        if let Some(placed) = placed {
+            return Ok(placed);
+        }
     }
     if !graph.is_report()
         || sized.hints.aspect.is_some()

@@ -1,6 +1,7 @@
 //! Measures a [`FlowGraph`]: computes the text lines of each node and the size they need.
 
 pub(crate) mod cells;
+mod columns;
 pub(crate) mod compact;
 pub(crate) mod end_labels;
 mod hints;
@@ -57,12 +58,16 @@ const SHAPE_PADDING: f64 = 5.0;
 /// Minimum rank separation when edges have endpoint labels: the layout's default.
 const END_LABEL_GAP: f64 = 36.0;
 const MIN_WIDTH: f64 = 46.0;
+/// Arial Bold is this much wider than Arial, on English text.
+const BOLD_WIDENING: f64 = 1.07;
 
 /// The text of a node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct NodeText {
     /// The texts of a compact node, which replace title and notes.
     pub(crate) placed: Vec<compact::PlacedText>,
+    /// The y of the rule above its quoted code, in points from its top.
+    pub(crate) rule: Option<f64>,
     pub(crate) title: Vec<Line>,
     /// Measurements and notes.
     pub(crate) notes: Vec<Line>,
@@ -79,6 +84,8 @@ pub(crate) struct Scene {
     pub(crate) nodes: Vec<NodeText>,
     /// The lines of each cluster's title.
     pub(crate) clusters: Vec<Vec<Line>>,
+    /// In a chart in columns, the texts that replace those.
+    pub(crate) frame_titles: Vec<Vec<compact::PlacedText>>,
     pub(crate) edges: Vec<Vec<Line>>,
     /// The tail and head labels of each edge.
     pub(crate) end_labels: Vec<[Vec<Line>; 2]>,
@@ -86,8 +93,15 @@ pub(crate) struct Scene {
 
 /// Measures all text in the chart of `graph`.
 pub(crate) fn measure(graph: &FlowGraph) -> Scene {
+    if graph.is_in_columns()
+        && let Some(scene) = columns::measure(graph)
+    {
+        return scene;
+    }
+
     let (clusters, node_clusters) = graph.clusters();
     let mut scene = Scene {
+        frame_titles: Vec::new(),
         sized: SizedGraph::default(),
         nodes: Vec::with_capacity(graph.node_count()),
         clusters: Vec::with_capacity(clusters.len()),
@@ -221,8 +235,6 @@ impl Scene {
 
 /// Widens a measured line to its width in bold type.
 pub(crate) fn embolden(line: &mut Line) {
-    /// Arial Bold is this much wider than Arial, on English text.
-    const BOLD_WIDENING: f64 = 1.07;
     line.width *= BOLD_WIDENING;
     line.max_width *= BOLD_WIDENING;
 }

@@ -30,12 +30,20 @@ pub struct Edits {
     pub names: BTreeMap<String, String>,
     /// The steps in each titled frame.
     pub groups: BTreeMap<String, Vec<String>>,
+    /// A name for the frame of a case, by a step in it.
+    pub frames: BTreeMap<String, String>,
+    /// Some code from the function of each of some steps.
+    pub quotes: BTreeMap<String, String>,
+    /// Whether callees are indented below their caller, and not set in columns.
+    pub is_indented: bool,
     /// The width of the column that the chart is read in, in points; by default, that of a page.
     pub width: Option<u32>,
     /// Whether to leave out times, shading and the bold path.
     pub omits_times: bool,
     /// Whether queues keep their waits nevertheless.
     pub has_wait_times: bool,
+    /// Whether to leave out counts and error rates.
+    pub omits_counts: bool,
     /// Whether to draw minor roots too: short ones without a step of the program.
     pub has_all_roots: bool,
 }
@@ -55,6 +63,14 @@ pub enum StepError {
         /// Similar names, best match first.
         near: Vec<String>,
     },
+    /// The source of a step lacks the code that an author quotes.
+    #[error("the function of {name:?} does not have the quoted code `{code}`; copy it from the source")]
+    Quote {
+        /// The name of the step.
+        name: String,
+        /// The quote, on one line.
+        code: String,
+    },
     /// Without this step, the chart would have paths that no request took.
     #[error(
         "{name:?} cannot be hidden, because several paths meet and part there; hide its callees too, or use `show`"
@@ -71,6 +87,7 @@ impl StepError {
         match self {
             StepError::Expand(ExpandError { name, .. })
             | StepError::Unknown { name, .. }
+            | StepError::Quote { name, .. }
             | StepError::Junction { name } => name,
         }
     }
@@ -80,7 +97,7 @@ impl StepError {
 impl crate::source_chart::recipe::Recipe {
     /// Returns what it changes in a chart of spans.
     pub fn edits(&self) -> Edits {
-        let Self { hide, show, highlight, notes, names, groups, width, .. } = self.clone();
+        let Self { hide, show, highlight, notes, names, groups, frames, width, .. } = self.clone();
         let (omits_times, has_all_roots) = (self.times == Some(false), self.all_roots);
         Edits {
             hide,
@@ -89,8 +106,12 @@ impl crate::source_chart::recipe::Recipe {
             notes,
             names,
             groups,
+            frames,
+            quotes: self.quote.code.clone(),
+            is_indented: self.indented,
             width,
             omits_times,
+            omits_counts: self.counts == Some(false),
             has_wait_times: self.wait_times,
             has_all_roots,
         }
@@ -101,7 +122,8 @@ impl Edits {
     /// Returns the names of the steps that must be drawn.
     pub(super) fn named_steps(&self) -> impl Iterator<Item = &String> {
         let listed = self.show.iter().chain(&self.highlight).chain(self.groups.values().flatten());
-        listed.chain(self.notes.keys()).chain(self.names.keys())
+        let tables = [&self.notes, &self.names, &self.frames, &self.quotes];
+        listed.chain(tables.into_iter().flat_map(BTreeMap::keys))
     }
 
     /// Removes a name wherever it asks for a step. Returns whether it did.
@@ -112,8 +134,9 @@ impl Edits {
         {
             list.retain(|own| own != name);
         }
-        self.notes.remove(name);
-        self.names.remove(name);
+        for table in [&mut self.notes, &mut self.names, &mut self.frames, &mut self.quotes] {
+            table.remove(name);
+        }
         self.named_steps().count() < before
     }
 
@@ -121,6 +144,7 @@ impl Edits {
     pub(super) fn annotate(&self, graph: &mut FlowGraph, is_named: &dyn Fn(NodeId, &str) -> bool) {
         graph.annotations.screen_width = self.width;
         graph.annotations.omits_times = self.omits_times;
+        graph.annotations.omits_counts = self.omits_counts;
         if self.omits_times {
             graph.emphasis.clear_main_path();
         }

@@ -4,7 +4,7 @@ use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
 
 use super::contexts::ContextTree;
-use super::edits::{StepError, unused_hide};
+use super::edits::{Edits, StepError, unused_hide};
 use super::growth::{Form, Growth, Limits, TreeChart};
 use super::source_words::SourceWords;
 use crate::change::collapse::DEFAULT_MAX_NODES;
@@ -16,6 +16,10 @@ use crate::output::legible::is_legible;
 /// A chart that cannot have all calls gives up 1/N of those that would fit, if it gets clearer frames.
 /// The title of a frame takes one row, and a frame has about three nodes.
 const FRAME_COST_DIVISOR: usize = 4;
+/// Maximum number of nodes of a first chart in columns. The documented charts have 9 to 24.
+const MAX_FIRST_NODES: usize = 24;
+/// The number of further calls that may not fit before a chart in columns counts as full.
+const MAX_REFUSALS: usize = 16;
 
 impl FlowGraph {
     /// Builds the call flow of `traces`: the chart of `raftlens draw` for any program but a Raft store. It
@@ -104,6 +108,12 @@ impl ContextTree {
         Ok(chart.map_err(|_| FromTraceError::Empty)?.graph)
     }
 
+    /// Builds the indented chart that versions up to 0.1.5 drew by default.
+    pub fn indented_chart(&self) -> Option<FlowGraph> {
+        let edits = Edits { is_indented: true, ..Edits::default() };
+        Some(self.chart(&Limits { edits, ..Limits::default() }, &|_| {}).ok()?.graph)
+    }
+
     /// Builds the largest chart within `limits`. `describe` adds what takes room beside the nodes.
     ///
     /// # Errors
@@ -116,23 +126,33 @@ impl ContextTree {
         // What is expanded is added to the chart that would be drawn without it.
         let unexpanded = Limits { expand: Vec::new(), ..limits.clone() };
         let words = SourceWords::new(self, &limits.edits);
-        let growth = Growth::new(self, &unexpanded, &words)?;
+        let mut growth = Growth::new(self, &unexpanded, &words)?;
         let build = |growth: &Growth<'_>, form: Form| {
             let mut chart = growth.chart(form);
             describe(&mut chart);
             chart
         };
 
-        let form = best_form(&growth, limits, &|form| build(&growth, form));
+        let fits = |growth: &Growth<'_>, form: Form| is_within(limits, &build(growth, form));
+        let dense = if limits.edits.is_indented || limits.max_nodes.is_some() {
+            densest_form(&growth, limits, &|form| fits(&growth, form))
+        } else {
+            fill_columns(&mut growth, limits, &fits)
+        };
+
+        let form = with_best_frames(&growth, limits, dense, &|form| build(&growth, form));
         let mut chart = match limits.expand.is_empty() {
             true => build(&growth, form),
             false => {
                 let form = Form { has_chains: false, columns: form.columns.min(1), ..form };
-                build(&Growth::new(self, limits, &words)?, form)
+                let mut expanded = Growth::new(self, limits, &words)?;
+                let count = expanded.begin_with(&growth, form.count);
+                build(&expanded, Form { count, ..form })
             }
         };
         let mut contexts = Vec::from_iter(chart.nodes.keys().copied());
         contexts.sort_unstable();
+        words.check_quotes(&contexts)?;
         if let Some(drawn) = words.drawn(&contexts) {
             chart.graph.annotations.warnings.extend(words.warnings(&drawn));
             chart.graph.annotations.words = Some(Box::new(drawn));
@@ -146,20 +166,86 @@ impl ContextTree {
                     .into(),
             );
         }
+        if limits.max_nodes.is_none() && limits.expand.is_empty() {
+            chart.graph.annotations.warnings.extend(too_large(&chart.graph, &limits.edits));
+        }
+        if let Some(limit) = self.reached_limit() {
+            chart.graph.annotations.lacks_steps = true;
+            chart.graph.annotations.warnings.push(format!(
+                "the chart is incomplete: beyond the limit of {limit}, spans are counted as `all further spans`"
+            ));
+        }
         Ok(chart)
     }
 }
 
-/// Finds how many calls fit without frames, and then the best frames with which most of those do.
-fn best_form(growth: &Growth<'_>, limits: &Limits, build: &dyn Fn(Form) -> TreeChart) -> Form {
-    let fits = |form: Form| {
-        let TreeChart { graph, state_count, .. } = build(form);
-        match limits.max_nodes {
-            Some(max) => graph.node_count() - state_count <= max,
-            None => graph.node_count() <= DEFAULT_MAX_NODES && is_legible(&graph),
-        }
+/// Returns a warning if the steps that an author names do not fit the columns of a page.
+fn too_large(graph: &FlowGraph, edits: &Edits) -> Option<String> {
+    let is_too_large =
+        !edits.is_indented && edits.named_steps().next().is_some() && !is_legible(graph);
+    is_too_large.then(|| {
+        "the named steps need more room than a page has; hide some, or use `indented` or `width`".to_owned()
+    })
+}
+
+/// Whether a chart keeps to its number of nodes or, without one, to its page.
+fn is_within(limits: &Limits, TreeChart { graph, state_count, .. }: &TreeChart) -> bool {
+    if let Some(max) = limits.max_nodes {
+        return graph.node_count() - state_count <= max;
+    }
+
+    let is_first = !limits.edits.is_indented && limits.edits.show.is_empty();
+    let max = if is_first { MAX_FIRST_NODES } else { DEFAULT_MAX_NODES };
+    graph.node_count() <= max && is_legible(graph)
+}
+
+/// Moves the calls that fit the columns of a page to the start of the order of growth, and returns their form.
+fn fill_columns(
+    growth: &mut Growth<'_>,
+    limits: &Limits,
+    fits: &dyn Fn(&Growth<'_>, Form) -> bool,
+) -> Form {
+    let most = (2 * DEFAULT_MAX_NODES).clamp(growth.required, growth.len());
+    let fill = |growth: &mut Growth<'_>, has_chains: bool| {
+        let form = |count| Form { count, has_chains, columns: 0 };
+        let first = largest(growth.required, most, &|count| fits(growth, form(count)));
+
+        let count = first.unwrap_or(growth.required);
+        form(growth.add_fitting(count, MAX_REFUSALS, &|growth, count| fits(growth, form(count))))
     };
-    let dense = densest_form(growth, limits, &fits);
+
+    let all = growth.ranking();
+    let wanted = if limits.edits.show.is_empty() { growth.major } else { growth.len() };
+    let score = |growth: &Growth<'_>, form: Form| {
+        let drawn = if limits.edits.show.is_empty() { growth.major } else { form.count };
+        (fits(growth, form), drawn)
+    };
+
+    let plain = fill(growth, false);
+    let plain_score = score(growth, plain);
+    if plain_score == (true, wanted) {
+        return plain;
+    }
+
+    // Pass-throughs give up their own nodes only for steps that matter or that an author chose.
+    let plain_ranking = growth.ranking();
+    growth.set_ranking(all);
+    let chained = fill(growth, true);
+    if score(growth, chained) > plain_score {
+        return chained;
+    }
+    growth.set_ranking(plain_ranking);
+    plain
+}
+
+/// Finds the best frames of owners with which most of the calls of `dense` fit.
+fn with_best_frames(
+    growth: &Growth<'_>,
+    limits: &Limits,
+    dense: Form,
+    build: &dyn Fn(Form) -> TreeChart,
+) -> Form {
+    let fits = |form: Form| is_within(limits, &build(form));
 
     // No frame is worth a stage, a step that an author chose, or the last steps of a complete chart.
     let is_fixed =

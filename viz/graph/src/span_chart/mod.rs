@@ -9,6 +9,7 @@
 //! | fold the wrappers between the steps to show | `contexts/wrappers.rs` |
 //! | find equal siblings | `siblings.rs` |
 //! | merge those, and the contexts of shared code | `steps.rs` |
+//! | find the callees that exclude each other | `branches.rs` |
 //! | order the calls, and build the graph of the first ones | `growth/` |
 //! | list the calls as text | `growth/outline.rs` |
 //! | choose how many fit a page, and with which frames | `fit.rs` |
@@ -16,8 +17,10 @@
 //! | add an author's notes, names and groups | `edits.rs` |
 //! | list the drawn calls, for `check` | `drawn_calls.rs` |
 //!
-//! `layout/context_tree.rs` then places its nodes. The tests are in `tests/drawing/span_chart/`.
+//! `layout/columns/` then places its nodes, or `layout/indented/` if an author asks for that. The tests
+//! are in `tests/drawing/span_chart/`.
 
+mod branches;
 mod contexts;
 mod drawn_calls;
 mod edits;

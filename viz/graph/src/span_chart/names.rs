@@ -19,6 +19,11 @@ const KEPT_START: usize = 26;
 const MAX_QUALIFIED: usize = 40;
 /// Maximum length of a module as the title of a cluster, in characters: the width of a large node.
 const MAX_MODULE: usize = 26;
+/// What stands for any text in a name.
+const WILDCARDS: [char; 2] = ['*', '…'];
+
+/// Some operations for each name.
+pub(super) type ExactNames = HashMap<String, HashSet<usize>>;
 
 /// Returns the cluster of an operation. Among several services, each is one cluster. Within one, the
 /// modules or types are.
@@ -105,8 +110,33 @@ fn short_module(module: &str) -> &str {
     }
 }
 
-/// Whether a user's name means an operation: as a chart writes it, or with or without its module.
-pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
+/// Whether a user's name means an operation of a tree. A name that the outline has for some operations means
+/// only those, although it is also a pattern.
+pub(super) fn means(tree: &ContextTree, operation: usize, name: &str) -> bool {
+    if name.contains(WILDCARDS)
+        && let Some(own) = tree.exact_names.get_or_init(|| exact_names(tree.operations())).get(name)
+    {
+        return own.contains(&operation);
+    }
+    is_operation(&tree.operations()[operation], name)
+}
+
+/// Returns the operations whose own names have wildcards, by each form of those names.
+fn exact_names(operations: &[Operation]) -> ExactNames {
+    let mut names = ExactNames::new();
+    for (index, (operation, printed)) in operations.iter().zip(arguments(operations)).enumerate() {
+        let title = &operation.node.title;
+        for name in [printed, argument(title), title.clone()] {
+            if name.contains(WILDCARDS) {
+                names.entry(name).or_default().insert(index);
+            }
+        }
+    }
+    names
+}
+
+/// Whether a name or a pattern fits an operation: as a chart writes it, or with or without its module.
+fn is_operation(operation: &Operation, name: &str) -> bool {
     let Operation { node, module, .. } = operation;
     if is_node(node, name)
         || matches(name, operation.recorded_name())
@@ -152,7 +182,7 @@ pub(super) fn is_function(path: &str, name: &str) -> bool {
 
 /// Whether a text matches a name in which `*` and `…` stand for anything, as they do in a chart.
 fn matches(name: &str, text: &str) -> bool {
-    let mut pieces = name.split(['*', '…']);
+    let mut pieces = name.split(WILDCARDS);
     let Some(mut rest) = pieces.next().and_then(|first| text.strip_prefix(first)) else {
         return false;
     };
@@ -166,13 +196,18 @@ fn matches(name: &str, text: &str) -> bool {
 }
 
 /// Whether a user's name means an operation, or its module or service.
-pub(super) fn is_part(operation: &Operation, name: &str) -> bool {
-    is_operation(operation, name) || !name.is_empty() && is_owner(operation, name)
+pub(super) fn is_part(tree: &ContextTree, operation: usize, name: &str) -> bool {
+    means(tree, operation, name) || !name.is_empty() && is_owner(&tree.operations()[operation], name)
+}
+
+/// Whether a user's name means a context itself, and not its module or service.
+pub(super) fn is_step(tree: &ContextTree, id: ContextId, name: &str) -> bool {
+    means(tree, tree.contexts[id].operation, name) || name.contains(" > ") && is_context(tree, id, name)
 }
 
 /// Whether a user's name means a context. `a > b` means `b` only where `a` is its caller.
 pub(super) fn is_context(tree: &ContextTree, id: ContextId, name: &str) -> bool {
-    if is_part(tree.operation(id), name) {
+    if is_part(tree, tree.contexts[id].operation, name) {
         return true;
     }
 
@@ -182,7 +217,7 @@ pub(super) fn is_context(tree: &ContextTree, id: ContextId, name: &str) -> bool 
     // A branch is no caller, so a name may leave it out.
     let is_branch = tree.operation(caller).node.kind == NodeKind::Case;
     let above_branch = if is_branch { tree.contexts[caller].caller } else { None };
-    is_operation(tree.operation(id), own)
+    means(tree, tree.contexts[id].operation, own)
         && [caller].into_iter().chain(above_branch).any(|caller| is_context(tree, caller, outer))
 }
 

@@ -129,7 +129,7 @@ impl Siblings<'_> {
             return None;
         }
         let shown =
-            self.show.iter().filter(|it| it.contains('…') && names::is_operation(operation, it));
+            self.show.iter().filter(|it| it.contains('…') && names::means(self.tree, context.operation, it));
         if let Some(name) = shown.max_by_key(|name| name.len()) {
             return Some(Likeness::Shown(name));
         }

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
 use super::contexts::{ContextId, ContextTree, QueueId};
-use super::edits::Edits;
+use super::edits::{Edits, StepError};
 use super::names;
 use crate::graph::flow_graph::NodeKind;
 use crate::graph::span_source::{CallWords, DrawnWords, Passage, Placement, Queue, Reader, State};
@@ -35,7 +35,7 @@ impl<'a> SourceWords<'a> {
 
         // A type is the record only if no step has its name, and not the cluster of its methods.
         let is_step =
-            |name: &str| tree.operations().iter().any(|one| names::is_operation(one, name));
+            |name: &str| (0..tree.operations().len()).any(|one| names::means(tree, one, name));
         let named = edits.named_steps().filter(|name| !is_step(name));
         let recorded_queue = |name: &str| {
             let is_recorded = (0..tree.node_count()).any(|id| tree.queue_name(id) == Some(name));
@@ -115,6 +115,26 @@ impl<'a> SourceWords<'a> {
             shown.filter_map(|name| Some((name.clone(), reader.usage(name, operation)?))).collect()
         };
         self.usages.borrow_mut().entry(operation).or_insert_with(find).clone()
+    }
+
+    /// Verifies an author's quotes against the functions of some contexts. An event has that of its span.
+    pub(super) fn check_quotes(&self, contexts: &[ContextId]) -> Result<(), StepError> {
+        let Some(reader) = &self.reader else { return Ok(()) };
+
+        for (name, code) in &self.edits.quotes {
+            let mut named = contexts.iter().filter(|id| names::is_step(self.tree, **id, name));
+            let is_verified = !self.is_state(name)
+                && named.all(|id| {
+                    let own = self.tree.contexts[*id].operation;
+                    reader.has_code(self.tree.operation(*id).outer.unwrap_or(own), code)
+                });
+
+            if !is_verified {
+                let code = Vec::from_iter(code.split_whitespace()).join(" ");
+                return Err(StepError::Quote { name: name.clone(), code });
+            }
+        }
+        Ok(())
     }
 
     /// Returns the words of some contexts, if there is a source.

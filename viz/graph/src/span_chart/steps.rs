@@ -60,6 +60,8 @@ pub(super) struct Call<'a> {
     /// `arrivals`, both look past a client span without a node.
     pub(super) distinct_callers: u64,
     detached: u64,
+    /// Whether it is not known which other calls those spans make.
+    pub(super) has_unknown_siblings: bool,
     /// The time in which the caller has such a call open, in nanoseconds. That includes the transit.
     pub(super) time_ns: u128,
     /// The critical-path time of its client spans, in nanoseconds, if those have no node.
@@ -98,6 +100,8 @@ pub(super) struct Steps<'a> {
     pub(super) calls: Vec<Call<'a>>,
     /// By context. A client span without a node has the call of its server span.
     pub(super) call_of: Vec<CallId>,
+    /// For each two calls in ascending order: the number of spans of their caller that make both.
+    pub(super) together: HashMap<(CallId, CallId), u64>,
     /// Whether the spans are one run, whose steps have a total time, and not repeated requests.
     pub(super) has_totals: bool,
 }
@@ -125,6 +129,7 @@ impl<'a> Steps<'a> {
             steps: Vec::new(),
             calls: Vec::new(),
             call_of: vec![0; callees.len()],
+            together: HashMap::default(),
             has_totals: tree.subject != Subject::Requests,
         };
         let mut codes = shared_code(tree, &callees);
@@ -138,9 +143,21 @@ impl<'a> Steps<'a> {
         for (call, is_shown) in steps.call_of.iter().zip(is_shown) {
             steps.calls[*call].is_shown |= is_shown;
         }
-        steps.order_calls(&is_edge, &|id| {
+
+        // The place of a call among its siblings is that of its client span.
+        let placed = tree.contexts.iter().zip(&steps.call_of).map(|(context, call)| {
+            context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
+        });
+        let placed = Vec::from_iter(placed);
+        steps.count_together(&placed);
+        steps.order_calls(&placed, &|id| {
             if is_shown[id] { words.call(id).position } else { Vec::new() }
         });
+
+        // The stored PNG and PDF files of tests have the order without this.
+        if !(tree.is_timeless && words.edits.is_indented) {
+            (0..steps.steps.len()).for_each(|step| steps.keep_branches_together(step));
+        }
         steps.find_concurrent();
         if tree.is_timeless {
             steps.sort_concurrent_by_name();
@@ -276,15 +293,32 @@ impl<'a> Steps<'a> {
         }
     }
 
-    fn order_calls(&mut self, is_edge: &[bool], in_source: &dyn Fn(ContextId) -> Vec<usize>) {
-        // The place of a call among its siblings is that of its client span.
-        let placed = self.tree.contexts.iter().zip(&self.call_of).map(|(context, call)| {
-            context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
-        });
+    /// Counts the spans of a caller that make each call and each two. `placed` has the call of each context.
+    fn count_together(&mut self, placed: &[Option<CallId>]) {
+        let together = self.tree.order.count_together(placed);
 
+        // One span may reach a remote step through client spans of several names.
+        let mut context_counts = vec![0; self.calls.len()];
+        placed.iter().flatten().for_each(|call| context_counts[*call] += 1);
+        for (id, call) in self.calls.iter_mut().enumerate() {
+            call.has_unknown_siblings = together.unknown.contains(&id);
+            if call.has_unknown_siblings && context_counts[id] > 1 {
+                call.distinct_callers = 0;
+            }
+            let repeats = together.repeats.get(&id).copied().unwrap_or(0);
+            call.distinct_callers = call.distinct_callers.saturating_sub(repeats);
+        }
+        self.together = together.counts;
+    }
+
+    fn order_calls(
+        &mut self,
+        placed: &[Option<CallId>],
+        in_source: &dyn Fn(ContextId) -> Vec<usize>,
+    ) {
         let in_source = Vec::from_iter(self.calls.iter().map(|call| in_source(call.context)));
         let first_starts = self.has_totals.then(|| self.first_starts());
-        for call in self.tree.order.sort(&Vec::from_iter(placed), &in_source, first_starts) {
+        for call in self.tree.order.sort(placed, &in_source, first_starts) {
             if let Some(caller) = self.calls[call].caller {
                 self.steps[caller].calls.push(call);
             }

@@ -1,4 +1,4 @@
-//! Measures a node of a tree of calling contexts: its qualifier, name and figure on one line, and its notes
+//! Measures a node of an indented tree of calling contexts: its qualifier, name and figure on one line, and its notes
 //! below them.
 //!
 //! SVG pins each text to its measured width, so these nodes reserve no room for a wider fallback font.
@@ -9,8 +9,8 @@ use super::{
 };
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
-use crate::graph::style::{MEASUREMENT_SIZE, TITLE_SIZE};
-use crate::graph::text::{Line, wrap, wrap_between_names};
+use crate::graph::style::{CODE_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
+use crate::graph::text::{Line, code_lines, wrap, wrap_between_names};
 use crate::layout::{Point, SizedNode};
 
 /// Padding of the text, the gap before a figure, and the height of a note, in points.
@@ -19,7 +19,7 @@ const PAD_Y: f64 = 3.5;
 const FIGURE_GAP: f64 = 9.0;
 const NOTE_LINE: f64 = 13.0;
 /// The baseline of a text, as a fraction of its line.
-const BASELINE: f64 = 0.78;
+pub(super) const BASELINE: f64 = 0.78;
 /// Maximum width of a line in points, by the number of frames that share the width of a page.
 const LINE_WIDTHS: [f64; 4] = [480.0, 480.0, 340.0, 230.0];
 /// Maximum width of a note, in points: about 50 characters.
@@ -31,6 +31,7 @@ pub(crate) enum Role {
     Name,
     Qualifier,
     Note,
+    Code,
 }
 
 /// A text, with the start of its baseline relative to the corner of its node.
@@ -56,7 +57,7 @@ struct Header {
 
 impl Header {
     fn add_line(&mut self, role: Role, line: Line) {
-        let height = if role == Role::Note { NOTE_LINE } else { TITLE_LINE };
+        let height = if matches!(role, Role::Note | Role::Code) { NOTE_LINE } else { TITLE_LINE };
         let at = Point { x: self.left, y: self.bottom + height * BASELINE };
         self.texts.push(PlacedText { role, line, at });
         self.bottom += height;
@@ -113,10 +114,11 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
         }
     }
 
-    let figures = context.iter().flat_map(|it| it.database.iter().chain([&it.figure]));
+    let figures = context.iter().flat_map(|it| it.database.iter().chain([&it.figure, &it.more]));
     let figures = Vec::from_iter(figures.map(String::as_str).filter(|text| !text.is_empty()));
+    let figures = joined(&figures);
     if !figures.is_empty() {
-        let line = Line::truncated(&figures.join(" · "), MEASUREMENT_SIZE, TREE_TEXT_WIDTH);
+        let line = Line::truncated(&figures, MEASUREMENT_SIZE, TREE_TEXT_WIDTH);
         header.add_figure(line, max_width);
     }
     for note in node.note.iter().flat_map(|note| note.split('\n')) {
@@ -125,6 +127,10 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
         for line in wrap_between_names(note, MEASUREMENT_SIZE, width, MAX_NOTE_LINES + 1) {
             header.add_line(Role::Note, line);
         }
+    }
+
+    for line in code_lines(context.map_or("", |it| &it.quote), CODE_SIZE, max_width) {
+        header.add_line(Role::Code, line);
     }
 
     let fields = field_lines(node, MEASUREMENT_SIZE, NOTE_WIDTH);
@@ -137,6 +143,11 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
     let mut sized = with_fields(width, header.bottom + PAD_Y, fields.len());
     sized.anchor = (!has_tips).then_some(PAD_Y + TITLE_LINE / 2.0);
     (sized, NodeText { placed: header.texts, fields, ..NodeText::default() })
+}
+
+/// Joins figures as in `redis · 2 ms (+3 more)`.
+pub(super) fn joined(figures: &[&str]) -> String {
+    figures.join(" · ").replace(" · (+", " (+")
 }
 
 /// Wraps the name of a node. It is short and distinct already, and must not be cut again.

@@ -5,6 +5,7 @@ use raftlens_model::sorting::Order as _;
 use super::Shading;
 use super::arrowheads;
 use super::authored;
+use super::frames;
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::nodes::classes;
@@ -124,7 +125,8 @@ pub(super) fn write(
             Some(authored) => authored_line(out, points, authored, color, width),
             None => line(out, points, color, dashed, width),
         }
-        if is_concurrent {
+        // In columns, a frame or a note says that.
+        if is_concurrent && !graph.annotations.has_columns {
             parallel_bars(out, points, color);
         }
         if link.is_some() {
@@ -263,7 +265,10 @@ fn rounded_path(points: &[Point], shaft: &[Point]) -> String {
 /// Writes the labels, each on a background that matches the colour beneath it.
 pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: &Placed) {
     let mut occupied: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
-    let depths = scene.cluster_depths();
+    let depths = match scene.frame_titles.is_empty() {
+        true => scene.cluster_depths().into_iter().map(Some).collect(),
+        false => frames::fill_levels(graph),
+    };
     for (id, from, to, edge) in graph.edges() {
         if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
@@ -339,12 +344,12 @@ fn write_end_labels(
     }
 }
 
-/// Returns the depth of the innermost cluster under a label.
-fn depth_at(label: &Rect, placed: &Placed, depths: &[usize]) -> Option<usize> {
+/// Returns the depth of the innermost filled cluster under a label.
+fn depth_at(label: &Rect, placed: &Placed, depths: &[Option<usize>]) -> Option<usize> {
     let middle = label.center();
     let point = Rect { x: middle.x, y: middle.y, width: 0.0, height: 0.0 };
     let around = placed.clusters.iter().zip(depths).filter(|(rect, _)| rect.contains(&point, 0.0));
-    around.map(|(_, depth)| *depth).max()
+    around.filter_map(|(_, depth)| *depth).max()
 }
 
 /// Returns the CSS class of an edge kind.

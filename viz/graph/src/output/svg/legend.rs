@@ -261,7 +261,8 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         let same =
             |other: &NodeKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
         // A report's plain nodes need no explanation.
-        let is_obvious = graph.is_report() && kind == NodeKind::Function;
+        let is_obvious = graph.is_report() && kind == NodeKind::Function
+            || graph.annotations.has_columns && kind == NodeKind::Case;
 
         // An external function has its own entry.
         let mut nodes = graph
@@ -277,7 +278,8 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         }
     }
     for mark in Mark::ALL {
-        if graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark)) {
+        let is_obvious = graph.annotations.has_columns && mark == Mark::Highlight;
+        if !is_obvious && graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark)) {
             entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
         }
     }
@@ -320,7 +322,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             }
         });
     }
-    if !graph.emphasis.concurrent_edges.is_empty() {
+    if !graph.emphasis.concurrent_edges.is_empty() && !graph.annotations.has_columns {
         entries.push(Entry::new(Sample::Concurrent, "concurrent"));
     }
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {

@@ -7,6 +7,7 @@
 mod arrowheads;
 mod authored;
 mod edges;
+mod frames;
 mod ids;
 mod legend;
 pub(crate) mod markup;
@@ -51,6 +52,8 @@ impl Shading {
 
 /// Returns the size of the chart for `graph` laid out as `placed`, including title and legend.
 pub(crate) fn size(graph: &FlowGraph, placed: &Placed) -> Size {
+
+    // Any shading adds about as much to the legend as this one.
     let heat = if graph.is_report() { Heat::Share } else { Heat::None };
     PageLayout::new(graph, placed, &Shading::new(graph, heat)).size
 }
@@ -83,7 +86,12 @@ pub(crate) fn write(
     page.write_heading(&mut out, graph);
     let (left, top) = (number(page.graph_at.x), number(page.graph_at.y));
     out.open("g", &[("transform", &format!("translate({left} {top})"))]);
-    let crossed = clusters(&mut out, graph, scene, placed);
+    let mut crossed = Vec::new();
+    if scene.frame_titles.is_empty() {
+        crossed = clusters(&mut out, graph, scene, placed);
+    } else {
+        frames::write(&mut out, graph, scene, placed);
+    }
     let ids = Ids::new(graph);
     // Edges go under nodes, so that no arrowhead covers a border; labels go on top of both.
     edges::write(&mut out, graph, placed, (&ids, source_url), &shading);

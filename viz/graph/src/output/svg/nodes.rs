@@ -35,6 +35,7 @@ const FAILED_STYLE: TextStyle =
     TextStyle { class: "note failed", size: NOTE_SIZE, fill: style::ERROR.stroke.light };
 const FIELD_STYLE: TextStyle =
     TextStyle { class: "field", size: NOTE_SIZE, fill: SECONDARY_TEXT.light };
+const CODE_STYLE: TextStyle = TextStyle { class: "code", size: style::CODE_SIZE, fill: TEXT.light };
 
 /// Writes all nodes.
 pub(super) fn write(
@@ -56,6 +57,11 @@ pub(super) fn write(
             true => style::node_style(&node.kind),
             false => style::effective_node_style(node),
         };
+        let is_plain_branch = graph.annotations.has_columns && node.kind == NodeKind::Case;
+        if is_plain_branch && style.fill == style::node_style(&node.kind).fill {
+            let NodeStyle { fill, stroke, .. } = style::node_style(&NodeKind::Function);
+            style = NodeStyle { fill, stroke, ..style };
+        }
         if let Some(step) = heat {
             let (fill, stroke) = shading.heat_map.scale[step];
             style = NodeStyle { fill, stroke, ..style };
@@ -125,6 +131,7 @@ pub(super) fn write(
                 }
                 match mark {
                     Some(Mark::Wait) => wait_shape(out, rect, style),
+                    _ if is_plain_branch => branch_shape(out, rect, style, &[]),
                     _ => shape(out, rect, &node.kind, style),
                 }
                 texts(out, rect, text, (graph, id), style);
@@ -196,13 +203,16 @@ pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, style: NodeS
     match kind {
         NodeKind::Function => out.rect("shape", rect, 5.0, &colors),
         NodeKind::Struct { .. } => out.rect("shape", rect, 0.0, &colors),
-        NodeKind::Case => {
-            // Round ends and a dashed border distinguish it from functions without colour.
-            let dashed = [colors[0], colors[1], ("stroke-dasharray", "4 2")];
-            out.rect("shape", rect, (rect.height / 2.0).min(16.0), &dashed);
-        }
+        // Round ends and a dashed border distinguish it from functions without colour.
+        NodeKind::Case => branch_shape(out, rect, style, &[("stroke-dasharray", "4 2")]),
         NodeKind::Variable => note_shape(out, rect, colors),
     }
+}
+
+/// Writes the outline of a branch, which has round ends.
+fn branch_shape(out: &mut Markup, rect: &Rect, style: NodeStyle, dashes: &[(&str, &str)]) {
+    let colors = [("fill", style.fill.light), ("stroke", style.stroke.light)];
+    out.rect("shape", rect, (rect.height / 2.0).min(16.0), &[&colors[..], dashes].concat());
 }
 
 /// Writes the outline of a wait: a hexagon, which no function has.
@@ -258,7 +268,7 @@ fn texts(
         out.close("g");
     }
 
-    for other in text.placed.iter().filter(|text| text.role != Role::Name) {
+    for other in text.placed.iter().filter(|it| matches!(it.role, Role::Qualifier | Role::Note)) {
         let size = if other.role == Role::Qualifier { TITLE_SIZE } else { size };
         placed_text(out, rect, other, TextStyle { size, ..note_style(graph, id, &other.line) });
     }
@@ -267,6 +277,7 @@ fn texts(
         out.centered(TextStyle { size, ..note_style(graph, id, note) }, note, baseline);
         y += NOTE_LINE;
     }
+    quote(out, rect, text, style);
     if matches!(node.kind, NodeKind::Struct { .. }) {
         // The rules stay thin inside a bold border.
         let is_bold = is_finding || graph.annotations.mark(&node.identity) == Some(Mark::Highlight);
@@ -278,6 +289,22 @@ fn texts(
             out.close("g");
         }
     }
+}
+
+/// Writes the code that a node quotes.
+fn quote(out: &mut Markup, rect: &Rect, text: &NodeText, style: NodeStyle) {
+    let mut lines = text.placed.iter().filter(|text| text.role == Role::Code).peekable();
+    if lines.peek().is_none() {
+        return;
+    }
+
+    out.open("g", &[("font-family", style::CODE_FONT_STACK), ("stroke-width", "0.6")]);
+    if let Some(y) = text.rule {
+        let rule = format!("M{} {}H{}", number(rect.x), number(rect.y + y), number(rect.right()));
+        out.empty("path", &[("class", "rule"), ("d", &rule), ("stroke", style.stroke.light)]);
+    }
+    lines.for_each(|line| placed_text(out, rect, line, CODE_STYLE));
+    out.close("g");
 }
 
 fn placed_text(out: &mut Markup, node: &Rect, text: &PlacedText, style: TextStyle) {

@@ -3,7 +3,7 @@
 //! It is wrapped in `@supports`, so viewers without CSS variables skip it entirely and use the
 //! elements' presentation attributes.
 
-use super::route_map;
+use super::{frames, route_map};
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::graph::heat::{self, STEPS};
@@ -60,7 +60,9 @@ pub(super) fn css(graph: &FlowGraph) -> String {
     let emphasis =
         EMPHASIS_RULES.iter().filter(|_| is_emphasized(graph)).map(|rule| (*rule).to_owned());
     let overrides = override_rules(&provenances).into_iter().chain(emphasis);
-    for rule in rules(has_errors).into_iter().chain(marks).chain(overrides) {
+    let of_columns = frames::RULES.iter().filter(|_| graph.annotations.has_columns);
+    let of_columns = of_columns.map(|rule| (*rule).to_owned());
+    for rule in rules(has_errors).into_iter().chain(of_columns).chain(marks).chain(overrides) {
         out.push_str(&rule);
         out.push('\n');
     }

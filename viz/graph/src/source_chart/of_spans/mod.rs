@@ -9,12 +9,14 @@
 //! | where is a recorded branch decided? | `branches.rs` |
 //! | through which queue does a hand-off go? | `queues.rs` |
 //! | which step uses this field or record? | `states.rs` |
+//! | does a step have the code that an author quotes? | `quotes.rs` |
 
 mod branches;
 mod callsites;
 mod conditions;
 pub(super) mod places;
 mod queues;
+mod quotes;
 mod routes;
 mod states;
 
@@ -260,6 +262,10 @@ impl Reader for Chart<'_> {
     fn usage(&self, name: &str, site: usize) -> Option<String> {
         let place = self.places[site].filter(|place| place.is_whole)?;
         self.usage_in(place.host, self.find_state(name)?)
+    }
+
+    fn has_code(&self, site: usize, code: &str) -> bool {
+        self.places[site].is_some_and(|place| self.has_quote(place.host, code))
     }
 
     fn unused_labels(&self) -> Vec<String> {

@@ -65,8 +65,10 @@ pub struct Recipe {
     conditions: BTreeMap<String, String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
     pub(crate) highlight: Vec<String>,
-    #[serde(skip_serializing, deserialize_with = "one_or_more")]
-    quote: Vec<String>,
+    #[serde(skip_serializing)]
+    pub(crate) quote: Quotes,
+    #[serde(skip_serializing)]
+    pub(crate) frames: BTreeMap<String, String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
     number: Vec<String>,
     #[serde(skip_serializing, deserialize_with = "one_or_more")]
@@ -76,6 +78,8 @@ pub struct Recipe {
     pub title: Option<String>,
     pub width: Option<u32>,
     pub times: Option<bool>,
+    pub counts: Option<bool>,
+    pub indented: bool,
     pub wait_times: bool,
     pub all_roots: bool,
     pub trace: Option<String>,
@@ -94,6 +98,29 @@ pub struct Recipe {
     pub direction: Option<String>,
     pub layout: Option<String>,
     pub aspect: Option<f64>,
+}
+
+/// The key `quote`: the functions whose bodies a chart of source shows, or some code for each of some spans.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Quotes {
+    functions: Vec<String>,
+    pub(crate) code: BTreeMap<String, String>,
+}
+
+impl<'de> Deserialize<'de> for Quotes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Quotes, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged, expecting = "expected a string, a list of strings, or a table of strings")]
+        enum Written {
+            Functions(#[serde(deserialize_with = "one_or_more")] Vec<String>),
+            Code(BTreeMap<String, String>),
+        }
+
+        Ok(match Written::deserialize(deserializer)? {
+            Written::Functions(functions) => Quotes { functions, ..Quotes::default() },
+            Written::Code(code) => Quotes { code, ..Quotes::default() },
+        })
+    }
 }
 
 /// A mistake in the text of a recipe.
@@ -201,7 +228,7 @@ impl Recipe {
             ("style", self.style.is_none()),
             ("guards", self.guards.is_none()),
             ("highlight", self.highlight.is_empty()),
-            ("quote", self.quote.is_empty()),
+            ("quote", self.quote.functions.is_empty()),
             ("number", self.number.is_empty()),
             ("comments", self.comments.is_none()),
             ("width", self.width.is_none()),
@@ -215,11 +242,19 @@ impl Recipe {
         if !self.is_of_spans() {
             let of_spans = [
                 ("times", self.times.is_some()),
+                ("counts", self.counts.is_some()),
+                ("indented", self.indented),
+                ("frames", !self.frames.is_empty()),
                 ("wait-times", self.wait_times),
                 ("all-roots", self.all_roots),
             ];
             if let Some((key, _)) = of_spans.into_iter().find(|(_, is_set)| *is_set) {
                 return Some((key, "applies only to a chart of spans".to_owned()));
+            }
+
+            if !self.quote.code.is_empty() {
+                let reason = "takes a list of functions here; a table applies to a chart of spans";
+                return Some(("quote", reason.to_owned()));
             }
 
             let reason =
@@ -232,12 +267,22 @@ impl Recipe {
                 "takes one name in a chart of spans; `show` takes several".to_owned(),
             ));
         }
-        if self
-            .names
-            .values()
-            .any(|name| !(1..=MAX_LABEL_CHARS).contains(&name.trim().chars().count()))
-        {
-            return Some(("names", format!("must have 1 to {MAX_LABEL_CHARS} characters each")));
+        let tables = [
+            ("names", &self.names, MAX_LABEL_CHARS),
+            ("frames", &self.frames, MAX_LABEL_CHARS),
+            ("quote", &self.quote.code, MAX_NOTE_CHARS),
+        ];
+        for (key, table, limit) in tables {
+            if table.values().any(|text| !(1..=limit).contains(&text.trim().chars().count())) {
+                return Some((key, format!("must have 1 to {limit} characters each")));
+            }
+        }
+        if !self.quote.functions.is_empty() {
+            let reason = "takes a table in a chart of spans, as in { step = \"code\" }";
+            return Some(("quote", reason.to_owned()));
+        }
+        if self.indented && !self.frames.is_empty() {
+            return Some(("frames", "names the cases of a chart in columns; remove `indented`".to_owned()));
         }
 
         if self.trace.is_none() {
@@ -253,13 +298,13 @@ impl Recipe {
             ("guards", self.guards.is_none()),
             ("edges", self.edges.is_empty()),
             ("hide-edges", self.hide_edges.is_empty()),
-            ("quote", self.quote.is_empty()),
             ("number", self.number.is_empty()),
             ("branches", self.branches.is_empty()),
             ("all-calls", !self.all_calls),
             ("by", self.by.is_none()),
         ];
         let of_words = [
+            ("quote", self.quote.code.is_empty()),
             ("conditions", self.conditions.is_empty()),
             ("comments", self.comments.is_none()),
             ("features", self.features.is_empty()),
@@ -343,7 +388,7 @@ impl Recipe {
             other_roots: self.other_roots.clone(),
             emphasis: Emphasis {
                 highlight: self.highlight.clone(),
-                quote: self.quote.clone(),
+                quote: self.quote.functions.clone(),
                 number: self.number.clone(),
                 branches: self.branches.clone(),
             },
@@ -387,7 +432,7 @@ impl Recipe {
             // Strings, numbers and Booleans of JSON are also TOML.
             let value = match value {
                 Value::Null => continue,
-                Value::Bool(false) if !matches!(&*key, "guards" | "times") => continue,
+                Value::Bool(false) if !matches!(&*key, "guards" | "times" | "counts") => continue,
                 Value::Array(items) if items.is_empty() => continue,
                 Value::Array(items) if items.len() == 1 && matches!(&*key, "source" | "root") => {
                     items[0].to_string()

@@ -107,7 +107,7 @@ fn entries(text: &str) -> Vec<Mention> {
     let mut found = Vec::new();
     for (key, value) in table.get_ref() {
         match (&**key.get_ref(), value.get_ref()) {
-            ("notes" | "names" | "conditions", DeValue::Table(notes)) => {
+            ("notes" | "names" | "conditions" | "frames" | "quote", DeValue::Table(notes)) => {
                 found.extend(notes.keys().map(|name| (name.get_ref().to_string(), name.span())))
             }
             ("groups", DeValue::Table(groups)) => {

@@ -154,6 +154,8 @@ pub(crate) struct Arrivals {
     pub(crate) outlasting: u64,
     /// The number that their caller did not wait for.
     pub(crate) detached: u64,
+    /// The number that had nine tenths of their time after the server span of their caller.
+    pub(crate) after_response: u64,
     /// The number that only the times connect to their caller, and of those that stick out of it.
     pub(crate) inferred: u64,
     pub(crate) outside: u64,
@@ -179,6 +181,7 @@ impl Arrivals {
         self.answered += other.answered;
         self.outlasting += other.outlasting;
         self.detached += other.detached;
+        self.after_response += other.after_response;
         self.inferred += other.inferred;
         self.outside += other.outside;
         self.nested += other.nested;

@@ -24,13 +24,14 @@ mod whole_run;
 mod wrappers;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use foldhash::{HashMap, HashSet};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::open_spans::Unrecorded;
 use raftlens_model::view::recorded::Dropped;
 
-use super::names;
+use super::names::{self, ExactNames};
 use crate::graph::flow_graph::Omitted;
 use crate::graph::span_source::SpanSource;
 use crate::graph::units;
@@ -109,6 +110,8 @@ pub(crate) struct Recursion {
 pub struct ContextTree {
     pub(crate) contexts: Vec<Context>,
     operations: Operations,
+    /// The operations whose own names look like patterns, by those names. It is built when a user's name is one.
+    pub(super) exact_names: OnceLock<ExactNames>,
     /// The context that each call leads to.
     callees: HashMap<Call, ContextId>,
     /// The names of the queues.
@@ -262,14 +265,14 @@ impl ContextTree {
 
     /// Returns, for each operation, whether it is hidden.
     pub(super) fn hidden_operations(&self) -> Vec<bool> {
-        let is_hidden = |one| self.hide.iter().any(|name| names::is_part(one, name));
-        self.operations.all.iter().map(is_hidden).collect()
+        let is_hidden = |one| self.hide.iter().any(|name| names::is_part(self, one, name));
+        (0..self.operations.all.len()).map(is_hidden).collect()
     }
 
     /// Returns the names to hide that match no span.
     pub(super) fn unused_hide(&self) -> impl Iterator<Item = &String> {
-        let all = &self.operations.all;
-        self.hide.iter().filter(|name| !all.iter().any(|one| names::is_part(one, name)))
+        let count = self.operations.all.len();
+        self.hide.iter().filter(move |name| !(0..count).any(|one| names::is_part(self, one, name)))
     }
 
     /// Adds nanoseconds of a critical path, which lie in the spans of a context or else before them.
@@ -292,10 +295,7 @@ impl ContextTree {
         name: &str,
     ) -> Vec<usize> {
         let contexts = self.add_chunk(assembly, scope);
-        let is_named = Vec::from_iter((0..self.node_count()).map(|id| {
-            names::is_operation(self.operation(id), name)
-                || name.contains(" > ") && names::is_context(&self, id, name)
-        }));
+        let is_named = Vec::from_iter((0..self.node_count()).map(|id| names::is_step(&self, id, name)));
         let mut spans = scope.spans.clone();
         spans.retain(|at| contexts.get(*at).is_some_and(|id| is_named[id]));
         spans

@@ -11,7 +11,7 @@
 
 use std::collections::BTreeSet;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 
@@ -25,6 +25,8 @@ const MAX_DISTANCE: usize = 64;
 const PROVEN_VOTES: u64 = 1 << 20;
 /// The least margin of those, which allows for some single votes against it.
 const PROVEN_MARGIN: u128 = PROVEN_VOTES as u128 / 2;
+/// The rank of all callees in a sequence that is of a whole request, and not of one call.
+const ACROSS_CALLS: u32 = u32::MAX;
 
 /// The first call of a context within one call of its caller.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -59,6 +61,8 @@ pub(crate) struct CallOrder {
     /// The sequences of one and of two, which are most, apart from those: their keys need no pointer.
     singles: Vec<u64>,
     pairs: HashMap<[FirstCall; 2], u64>,
+    /// The contexts of the sequences of one call that are kept only as pairs.
+    in_pairs: HashSet<u32>,
     /// By context, and the contexts for which it has starts.
     pending: Vec<Pending>,
     callers: Vec<ContextId>,
@@ -97,7 +101,7 @@ impl CallOrder {
             all.sort_by_key(|(start_ns, _)| *start_ns);
             self.sequence.clear();
             self.sequence.extend(
-                all.drain(..).map(|(_, context)| FirstCall { context: context as u32, rank: 0 }),
+                all.drain(..).map(|(_, context)| FirstCall { context: context as u32, rank: ACROSS_CALLS }),
             );
             self.count_sequence();
         }
@@ -143,9 +147,16 @@ impl CallOrder {
             }
         }
 
+        let is_of_call = self.sequence.first().is_some_and(|first| first.rank != ACROSS_CALLS);
+        if is_of_call && self.sequence.len() > 2 {
+            self.in_pairs.extend(self.sequence.iter().map(|first| first.context));
+        }
+
         for (first, second) in pairs(&self.sequence) {
-            let rank = u32::from(first.rank < second.rank);
-            let pair = [FirstCall { rank: 0, ..first }, FirstCall { rank, ..second }];
+            let mut pair = [first, second];
+            if is_of_call {
+                (pair[0].rank, pair[1].rank) = (0, u32::from(first.rank < second.rank));
+            }
             *self.pairs.entry(pair).or_default() += 1;
         }
     }
@@ -154,6 +165,7 @@ impl CallOrder {
     pub(super) fn shift(&mut self) {
         let shifted = |first: FirstCall| FirstCall { context: first.context + 1, ..first };
         self.singles.insert(0, 0);
+        self.in_pairs = self.in_pairs.iter().map(|context| context + 1).collect();
         self.pairs = self.pairs.drain().map(|(pair, count)| (pair.map(shifted), count)).collect();
         for (sequence, count) in std::mem::take(&mut self.sequences) {
             self.sequences.insert(sequence.into_iter().map(shifted).collect(), count);
@@ -223,14 +235,42 @@ impl CallOrder {
         order
     }
 
+    /// Counts the calls of a caller that make each two of its calls. `calls` has the call of each context.
+    pub(crate) fn count_together(&self, calls: &[Option<usize>]) -> Together {
+        let call_of = |context: u32| calls[context as usize];
+        let mut together = Together::default();
+        together.unknown.extend(self.in_pairs.iter().filter_map(|context| call_of(*context)));
+
+        for (sequence, times) in self.all_sequences().filter(|(it, _)| it[0].rank != ACROSS_CALLS) {
+            let mut own = Vec::from_iter(sequence.iter().filter_map(|it| call_of(it.context)));
+            own.sort_unstable();
+
+            for equal in own.chunk_by(|one, next| one == next).filter(|equal| equal.len() > 1) {
+                *together.repeats.entry(equal[0]).or_default() += (equal.len() as u64 - 1) * times;
+            }
+            own.dedup();
+
+            if own.len() > MAX_DISTANCE {
+                together.unknown.extend(own);
+                continue;
+            }
+            pairs(&own).for_each(|pair| *together.counts.entry(pair).or_default() += times);
+        }
+        together
+    }
+
+    /// Iterates over the sequences of two or more callees, each with how often it occurred.
+    fn all_sequences(&self) -> impl Iterator<Item = (&[FirstCall], &u64)> {
+        let long = self.sequences.iter().map(|(sequence, times)| (&sequence[..], times));
+        long.chain(self.pairs.iter().map(|(pair, times)| (&pair[..], times)))
+    }
+
     fn tally(&self, calls: &[Option<usize>], count: usize) -> Tally {
         let mut votes = HashMap::default();
         let (mut sums, mut occurrences) = (vec![0; count], vec![0; count]);
 
         let (mut own, mut last_seen) = (Vec::new(), vec![0; count]);
-        let long = self.sequences.iter().map(|(sequence, times)| (&sequence[..], times));
-        let all = long.chain(self.pairs.iter().map(|(pair, times)| (&pair[..], times)));
-        for (number, (sequence, times)) in (1_usize..).zip(all) {
+        for (number, (sequence, times)) in (1_usize..).zip(self.all_sequences()) {
             // Equal siblings are one call, which starts with the first of them.
             own.clear();
             for first in sequence {
@@ -258,6 +298,17 @@ impl CallOrder {
         let means = sums.iter().zip(occurrences).map(|(sum, times)| sum * 1_000 / times.max(1));
         Tally { votes, positions: means.collect() }
     }
+}
+
+/// Which calls of a chart are made by the same span of their caller.
+#[derive(Default)]
+pub(crate) struct Together {
+    /// The number of those spans, for each two calls in ascending order.
+    pub(crate) counts: HashMap<(usize, usize), u64>,
+    /// By call: how often such a span reached it through a further one of its contexts.
+    pub(crate) repeats: HashMap<usize, u64>,
+    /// The calls for which those figures are incomplete.
+    pub(crate) unknown: HashSet<usize>,
 }
 
 /// What the sequences say about the calls of a chart.

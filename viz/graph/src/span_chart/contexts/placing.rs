@@ -14,6 +14,7 @@ impl ContextTree {
 
     /// Places all operations again, since a new one may show that a file has changed.
     pub(super) fn place_operations(&mut self) {
+        self.exact_names.take();
         let (Some(source), all) = (&self.source, &mut self.operations.all) else { return };
         if all.iter().all(|operation| operation.recorded.is_some()) && !self.is_comparison {
             return;

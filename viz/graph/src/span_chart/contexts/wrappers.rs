@@ -39,8 +39,8 @@ impl ContextTree {
             return;
         }
 
-        let is_named = |one| self.shown.iter().any(|name| names::is_part(one, name));
-        let is_named = Vec::from_iter(self.operations().iter().map(is_named));
+        let is_named = |one| self.shown.iter().any(|name| names::is_part(self, one, name));
+        let is_named = Vec::from_iter((0..self.operations().len()).map(is_named));
         let tops = HashSet::from_iter(tops.iter().map(|top| top.span));
 
         // A slice directly within its namesake may be the same span, which is entered again.

@@ -1,12 +1,14 @@
 //! Grows a chart from the roots of a calling context tree.
 //!
 //! This is a best-first search, so every drawn node has its caller. One order of all calls serves every
-//! node limit, so a higher limit only adds nodes:
+//! node limit:
 //!
 //! 1. the paths to the steps that a finding or an author names;
 //! 2. the stages, which have a tenth of all time;
 //! 3. in a comparison, the steps that are new or gone;
 //! 4. all others, by their time, which counts less after each fork.
+//!
+//! In columns, a deep call may have no room where a later one has. It is then skipped, with all below it.
 //!
 //! pprof trims its graph by cumulative time alone. One slow step then fills the chart with its details,
 //! and hides the other stages of the program. `chart` turns the first calls of the order into a graph.
@@ -16,7 +18,7 @@ mod conditions;
 mod outline;
 
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::{BinaryHeap, HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
@@ -58,6 +60,12 @@ enum Tier {
     Detail,
     Changed,
     Stage,
+}
+
+/// An order of growth, with the number of its calls before the details.
+pub(super) struct Ranking {
+    order: Vec<CallId>,
+    major: usize,
 }
 
 /// The steps of a tree, with the order in which their calls enter a chart.
@@ -192,7 +200,63 @@ impl<'a> Growth<'a> {
     /// Returns the numbers of columns that its frames may have, the best first. Services are worth the
     /// width of a column each, and a page has three.
     pub(super) fn column_choices(&self) -> &'static [usize] {
-        if self.steps.has_services() { &[3, 2, 1, 0] } else { &[1, 0] }
+        if self.edits.is_indented && self.steps.has_services() { &[3, 2, 1, 0] } else { &[1, 0] }
+    }
+
+    pub(super) fn ranking(&self) -> Ranking {
+        Ranking { order: self.order.clone(), major: self.major }
+    }
+
+    pub(super) fn set_ranking(&mut self, Ranking { order, major }: Ranking) {
+        (self.order, self.major) = (order, major);
+    }
+
+    /// Begins its order with the contexts of the first `count` calls of another growth of the same tree. Returns
+    /// the number of its own calls that those are.
+    pub(super) fn begin_with(&mut self, other: &Growth<'_>, count: usize) -> usize {
+        let drawn = HashSet::<CallId>::from_iter(other.order.iter().take(count).copied());
+        let is_drawn = Vec::from_iter(other.steps.call_of.iter().map(|call| drawn.contains(call)));
+        let own = HashSet::<CallId>::from_iter(self.calls_of(&is_drawn));
+
+        self.order.sort_by_key(|call| !own.contains(call));
+        self.order.iter().take_while(|call| own.contains(call)).count()
+    }
+
+    /// Lets each call after the first `count` join those if the chart then still `fits`. The others move behind
+    /// them. Returns the number that are drawn, once `max_refusals` calls did not fit.
+    pub(super) fn add_fitting(
+        &mut self,
+        mut count: usize,
+        max_refusals: usize,
+        fits: &dyn Fn(&Growth<'_>, usize) -> bool,
+    ) -> usize {
+        let mut has_node = vec![false; self.steps.steps.len()];
+        self.order[..count].iter().for_each(|call| has_node[self.steps.calls[*call].step] = true);
+
+        let mut refusals = 0;
+        let all_major = self.major;
+        self.major = all_major.min(count);
+        for next in count..self.order.len() {
+            let call = &self.steps.calls[self.order[next]];
+            let step = call.step;
+            if refusals == max_refusals {
+                break;
+            }
+            if call.caller.is_some_and(|caller| !has_node[caller]) {
+                continue;
+            }
+
+            self.order[count..=next].rotate_right(1);
+            if fits(self, count + 1) {
+                has_node[step] = true;
+                count += 1;
+                self.major += usize::from(next < all_major);
+            } else {
+                self.order[count..=next].rotate_left(1);
+                refusals += 1;
+            }
+        }
+        count
     }
 
     fn calls_of(&self, is_chosen: &[bool]) -> impl Iterator<Item = CallId> {
@@ -447,7 +511,7 @@ fn longest_named(
     // An operation comes before a module or a service of its name, and a server span before its client.
     let key = |id: &ContextId| {
         let operation = tree.operation(*id);
-        let is_own = names::is_operation(operation, name);
+        let is_own = names::means(tree, tree.contexts[*id].operation, name);
         (is_own, is_shown[*id], !operation.is_client, tree.total_time_ns(*id))
     };
     named.rev().max_by_key(key).ok_or_else(|| StepError::Unknown {
@@ -477,7 +541,7 @@ fn expanded(tree: &ContextTree, names: &[String]) -> Result<Vec<bool>, ExpandErr
         for (id, context) in tree.contexts.iter().enumerate() {
             let operation = tree.operation(id);
             is_below[id] = context.caller.is_some_and(|caller| is_below[caller])
-                || names::is_operation(operation, name);
+                || names::means(tree, context.operation, name);
             if is_below[id] || names::is_owner(operation, name) {
                 (is_chosen[id], is_found) = (true, true);
             }

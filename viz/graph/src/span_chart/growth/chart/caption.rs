@@ -28,7 +28,7 @@ impl Builder<'_> {
         }
 
         let mut subtitle =
-            self.largest_share().unwrap_or_else(|| self.figures_caption().to_owned());
+            self.largest_share().unwrap_or_else(|| self.figures_caption());
         if self.tree.is_comparison {
             subtitle += "; before → after where they changed";
         }

@@ -22,6 +22,11 @@ pub(super) fn condition_title(parts: &[String]) -> String {
     whole.unwrap_or_else(|| shortened(parts, TITLE_WIDTH)).join("\n")
 }
 
+/// Returns a condition as one phrase, which a column breaks into lines.
+pub(super) fn condition_phrase(parts: &[String]) -> String {
+    condition_title(parts).replace('\n', " ")
+}
+
 /// Returns the lines of a text, unless they are too many.
 fn wrapped(text: &str, width: f64) -> Option<Vec<String>> {
     Some(wrap_at_spaces(text, MEASUREMENT_SIZE, width)).filter(|lines| lines.len() <= MAX_LINES)

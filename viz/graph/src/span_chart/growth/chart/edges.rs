@@ -1,6 +1,6 @@
 //! Adds the edges of a chart of spans, and marks its concurrent calls and its main path.
 
-use raftlens_model::text::truncated;
+use std::collections::BTreeMap;
 
 use super::Builder;
 use super::figures::presence;
@@ -12,16 +12,16 @@ use crate::graph::units;
 use crate::span_chart::contexts::{Arrivals, ContextId};
 use crate::span_chart::steps::{Call, CallId, StepId};
 
-/// Maximum length of the names of wrappers on an edge, in characters: about the width of a small node.
-const MAX_VIA: usize = 24;
-
 impl Builder<'_> {
     pub(super) fn add_edge(&mut self, caller: StepId, id: CallId) {
         let call = &self.steps.calls[id];
         let (arrivals, operation) = (&call.arrivals, self.steps.operation(call.step));
 
         let is_hand_off = arrivals.are_most(arrivals.hand_offs);
-        let kind = if is_hand_off || operation.is_data { EdgeKind::Data } else { EdgeKind::Call };
+
+        // In columns, the way to a branch is drawn as the flow of control that it is.
+        let is_branch = !self.growth.edits.is_indented && operation.node.kind == NodeKind::Case;
+        let kind = if is_hand_off || operation.is_data && !is_branch { EdgeKind::Data } else { EdgeKind::Call };
         let figures = if call.figures.calls == 0 { &call.before } else { &call.figures };
         let count = figures.calls - figures.recursive_calls;
         let mut edge = FlowEdge {
@@ -118,15 +118,9 @@ impl Builder<'_> {
         arrivals.wrappers.iter().map(|it| &*self.tree.operations()[*it].node.title).collect()
     }
 
-    /// Names the wrappers that are folded into an edge, or counts them if their names are long.
+    /// Counts the wrappers that are folded into an edge. Its tooltip has their names.
     fn wrappers_label(&self, arrivals: &Arrivals) -> Option<String> {
-        let names = self.wrapper_names(arrivals);
-        let all = names.join(", ");
-        let text = match names.len() > 1 && all.chars().count() > MAX_VIA {
-            true => units::pluralize(names.len(), "step", "steps"),
-            false => truncated(&all, MAX_VIA, "…"),
-        };
-
+        let text = units::pluralize(arrivals.wrappers.len(), "step", "steps");
         let some = if arrivals.indirect < arrivals.count { "some " } else { "" };
         (arrivals.indirect > 0).then(|| format!("{some}via {text}"))
     }
@@ -144,7 +138,7 @@ impl Builder<'_> {
     }
 
     /// Returns the calls that one overlaps. Behind a queue, that goes without saying.
-    fn concurrent(&self, id: CallId) -> Vec<CallId> {
+    pub(super) fn concurrent(&self, id: CallId) -> Vec<CallId> {
         let mut others = self.steps.calls[id].concurrent.clone();
         others
             .retain(|other| [id, *other].iter().all(|call| self.call_words(*call).queue.is_none()));
@@ -154,7 +148,14 @@ impl Builder<'_> {
     /// Says that a call overlaps others of its own or earlier callees of its caller, and names a single one.
     pub(super) fn concurrency_note(&self, id: CallId) -> Option<String> {
         let others = self.concurrent(id);
-        let earlier = Vec::from_iter(others.iter().filter(|call| self.edges.contains_key(call)));
+
+        // A frame says that of the calls in it. A call without an edge so far comes after all others.
+        let framed = self.concurrent_frames.get(&id).map_or(&[][..], Vec::as_slice);
+        let is_earlier = |call: &&CallId| {
+            let edge = self.edges.get(call).filter(|_| !framed.contains(call));
+            edge.is_some_and(|edge| self.edges.get(&id).is_none_or(|own| edge < own))
+        };
+        let earlier = Vec::from_iter(others.iter().filter(is_earlier));
 
         match (others.contains(&id), &earlier[..]) {
             (false, []) => None,
@@ -165,6 +166,22 @@ impl Builder<'_> {
                 Some(peak) => format!("concurrent, up to {} at once", units::count(peak as u64)),
                 None => "concurrent".to_owned(),
             }),
+        }
+    }
+
+    /// Adds that note to the head of the first edge into each node.
+    pub(super) fn add_concurrency_notes(&mut self) {
+        let mut first_calls = BTreeMap::new();
+        for (call, edge) in &self.edges {
+            let node = self.nodes[&self.steps.calls[*call].step];
+            let first = first_calls.entry(node).or_insert((*edge, *call));
+            *first = (*edge, *call).min(*first);
+        }
+
+        for (node, (_, call)) in first_calls {
+            if let Some(note) = self.concurrency_note(call) {
+                self.graph.node_mut(node).add_note(note);
+            }
         }
     }
 

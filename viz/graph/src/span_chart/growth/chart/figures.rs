@@ -27,12 +27,27 @@ impl Builder<'_> {
 
     /// Returns the text beside the name of a step in SVG.
     pub(super) fn figure(&self, id: StepId) -> String {
-        let times = arrows(self.shown(id).iter().filter_map(|one| self.time(one)));
-        match self.distinct_count(id) {
+        let times = self.times(id);
+        match self.distinct_count(id).filter(|_| !self.growth.edits.omits_counts) {
             Some(count) if times.is_empty() => count,
             Some(count) => format!("{count} · {times}"),
             None => times,
         }
+    }
+
+    /// Returns that text without its count.
+    pub(super) fn times(&self, id: StepId) -> String {
+        let times = arrows(self.shown(id).iter().filter_map(|one| self.time(one)));
+        if self.has_outermost_times(id) && !times.is_empty() {
+            return format!("outermost {times}");
+        }
+        times
+    }
+
+    /// Whether the median of a step lacks some of its calls: those that ran within another.
+    fn has_outermost_times(&self, id: StepId) -> bool {
+        let lacks_calls = |one: &&Figures| one.recursive_calls > 0 && one.latency.count() < one.calls;
+        !self.steps.has_totals && self.shown(id).iter().any(lacks_calls)
     }
 
     /// Returns the count of a step, unless it runs once for each call of its caller.
@@ -75,7 +90,14 @@ impl Builder<'_> {
         let counts = arrows(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
         let times = arrows(shown.iter().filter_map(|one| self.time(one)));
         let is_once = shown.iter().all(|one| one.calls == 1);
-        let kind = if self.steps.has_totals { "total" } else { "median" };
+        let kind = match self.steps.has_totals {
+            true => "total",
+            false if self.has_outermost_times(id) => "outermost median",
+            false => "median",
+        };
+        if self.growth.edits.omits_counts {
+            return (!times.is_empty()).then(|| format!("{kind} {times}"));
+        }
 
         // An event has no time. Among repeated requests, a single call is an exception.
         let is_implied = self.distinct_count(id).is_none();
@@ -109,14 +131,17 @@ impl Builder<'_> {
     }
 
     /// Says in words what the figures of the chart are.
-    pub(super) fn figures_caption(&self) -> &'static str {
-        if !self.has_times() {
-            "A step without a count runs once per call of its caller"
-        } else if self.steps.has_totals {
-            "Total time in which each step runs. One without a count runs once per call of its caller"
-        } else {
-            "Median time per call. A step without a count runs once per call of its caller"
-        }
+    pub(super) fn figures_caption(&self) -> String {
+        let (times, subject) = match self.steps.has_totals {
+            _ if !self.has_times() => (None, "A step"),
+            true => (Some("Total time in which each step runs"), "One"),
+            false => (Some("Median time per call"), "A step"),
+        };
+
+        let unit = if self.has_counted_frame { "its caller or its frame" } else { "its caller" };
+        let counts = format!("{subject} without a count runs once per call of {unit}");
+        let counts = Some(&*counts).filter(|_| !self.growth.edits.omits_counts);
+        Vec::from_iter(times.into_iter().chain(counts)).join(". ")
     }
 
     /// Returns how a step differs between two runs.

@@ -1,4 +1,4 @@
-//! Chooses the frames of a chart of spans: around the steps of one owner, and around the calls under one
+//! Chooses the frames of an indented chart: around the steps of one owner, and around the calls under one
 //! condition. A step outside the frame of its owner names that itself, as in `Type::method`.
 //!
 //! A frame is a rectangle that holds only its members. Successive nodes can always share one. To hold later
@@ -41,6 +41,10 @@ impl Builder<'_> {
     pub(super) fn add_frames(&mut self) {
         let Some(callers) = self.graph.context_callers() else { return };
         let callers = Vec::from_iter(callers.iter().map(|caller| caller.map(NodeId::index)));
+        if !self.growth.edits.is_indented {
+            return self.nest_frames(callers);
+        }
+
         let mut frames = Frames {
             of_node: vec![None; callers.len()],
             columns: self.form.columns,
@@ -57,7 +61,10 @@ impl Builder<'_> {
                 frames.clusters.push(Cluster { path: region.owner, parent: None });
             }
         }
-        self.remove_qualifiers(&callers, &frames);
+        let is_in_owner = Vec::from_iter(frames.of_node.iter().map(|frame| {
+            frame.is_some_and(|frame| !self.is_group(&frames.clusters[frame].path))
+        }));
+        self.remove_qualifiers(&callers, &is_in_owner);
 
         for Condition { title, nodes, .. } in conditions {
             let parent = frames.of_node[nodes.start];
@@ -71,17 +78,17 @@ impl Builder<'_> {
         self.graph.annotations.frames = frames;
     }
 
-    fn owner_of(&self, node: usize) -> &[String] {
+    pub(super) fn owner_of(&self, node: usize) -> &[String] {
         &self.graph.node(NodeId::new(node)).owner
     }
 
-    fn is_group(&self, owner: &[String]) -> bool {
+    pub(super) fn is_group(&self, owner: &[String]) -> bool {
         self.graph.annotations.groups.iter().any(|group| group == owner)
     }
 
     /// Whether a node runs on another thread or task, and so leaves the frame of its type or module. It
     /// stays in its service, and in an author's group.
-    fn leaves_frame(&self, node: usize) -> bool {
+    pub(super) fn leaves_frame(&self, node: usize) -> bool {
         self.hand_offs.contains(&NodeId::new(node)) && !self.is_group(self.owner_of(node))
     }
 
@@ -206,10 +213,12 @@ impl Builder<'_> {
     /// Whether a region has only some steps of the only service. Outside its frame, the others would seem to
     /// be of another service.
     fn is_part_of_only_service(&self, region: &Region) -> bool {
+        region.nodes.len() < self.graph.node_count() && self.is_only_service(&region.owner)
+    }
+
+    pub(super) fn is_only_service(&self, owner: &[String]) -> bool {
         let mut services = self.nodes.keys().map(|step| &self.steps.operation(*step).service);
-        !self.has_services
-            && region.nodes.len() < self.graph.node_count()
-            && services.any(|service| region.owner == [service.as_str()])
+        !self.has_services && services.any(|service| owner == [service.as_str()])
     }
 
     fn has_frame(&self, region: &Region) -> bool {
@@ -224,12 +233,7 @@ impl Builder<'_> {
     }
 
     /// Removes the qualifier of each node whose frame names its owner, or whose caller does.
-    fn remove_qualifiers(&mut self, callers: &[Option<usize>], frames: &Frames) {
-        let is_in_owner =
-            Vec::from_iter(frames.of_node.iter().map(|frame| {
-                frame.is_some_and(|frame| !self.is_group(&frames.clusters[frame].path))
-            }));
-
+    pub(super) fn remove_qualifiers(&mut self, callers: &[Option<usize>], is_in_owner: &[bool]) {
         // Callees come first, while their callers still have their qualifiers.
         for (node, caller) in callers.iter().enumerate().rev() {
             let contexts = &self.graph.timings.contexts;

@@ -1,11 +1,13 @@
 //! Builds the graph of the first calls in the order of growth, node by node.
 
 mod caption;
+mod cases;
 mod chains;
 mod condition_text;
 mod edges;
 mod figures;
 mod frames;
+mod nesting;
 mod nodes;
 mod queues;
 mod words;
@@ -50,7 +52,7 @@ pub(in crate::span_chart) struct Form {
     pub(in crate::span_chart) count: usize,
     /// Whether successive pass-throughs share a node.
     pub(in crate::span_chart) has_chains: bool,
-    /// The most frames of owners that stand side by side. With none, each node names its owner itself.
+    /// The most frames of owners that stand side by side in an indented chart. With none, each node names its owner itself.
     pub(in crate::span_chart) columns: usize,
 }
 
@@ -84,6 +86,12 @@ struct Builder<'a> {
     /// The nodes with a condition, and those that run on another thread or task than their type's frame.
     conditions: HashMap<NodeId, ConditionalCall>,
     hand_offs: HashSet<NodeId>,
+    /// The call that leads to each node, unless that has several.
+    only_calls: HashMap<NodeId, CallId>,
+    /// The calls in each frame of concurrent ones, by each of them.
+    concurrent_frames: HashMap<CallId, Vec<CallId>>,
+    /// Whether a frame states the count of the steps in it.
+    has_counted_frame: bool,
     has_services: bool,
     form: Form,
 }
@@ -109,9 +117,9 @@ impl Growth<'_> {
             builder.mark_main_path(*root);
         }
         builder.add_data_edges();
-        builder.describe(&roots);
         builder.apply_edits();
         builder.add_frames();
+        builder.describe(&roots);
         builder.graph.annotations.omitted_steps =
             Some(self.steps.steps.len() - builder.nodes.len());
 
@@ -161,6 +169,7 @@ impl<'a> Builder<'a> {
         graph.left_out = tree.left_out;
         graph.annotations.total_ns = tree.total_ns;
         graph.annotations.is_context_tree = true;
+        graph.annotations.has_columns = !growth.edits.is_indented;
 
         let mut builder = Builder {
             growth,
@@ -183,6 +192,9 @@ impl<'a> Builder<'a> {
             described: HashSet::new(),
             conditions: HashMap::new(),
             hand_offs: HashSet::new(),
+            only_calls: HashMap::new(),
+            concurrent_frames: HashMap::new(),
+            has_counted_frame: false,
             has_services: steps.has_services(),
             form,
         };
@@ -346,7 +358,9 @@ impl<'a> Builder<'a> {
         let is_wanted = undrawn.len() > 1
             && is_large
             && self.growth.edits.show.is_empty()
-            && !self.tree.is_timeless;
+            && !self.tree.is_timeless
+            // In columns, it would need one of its own, or keep an only callee from standing below its caller.
+            && (self.growth.edits.is_indented || self.calls(step, true).len() > 1);
         if is_wanted { undrawn } else { Vec::new() }
     }
 
@@ -379,7 +393,7 @@ impl<'a> Builder<'a> {
 /// Whether an author's name means a step itself, and not its module or service.
 fn is_named(steps: &Steps<'_>, step: StepId, name: &str) -> bool {
     let mut contexts = steps.steps[step].callers.iter().map(|call| steps.calls[*call].context);
-    names::is_operation(steps.operation(step), name)
+    names::means(steps.tree, steps.steps[step].operation, name)
         || name.contains(" > ") && contexts.any(|id| names::is_context(steps.tree, id, name))
 }
 

@@ -1,7 +1,7 @@
 //! Adds one call, or a collapsed group of calls, as a node with its notes and its tooltip.
 
 use super::chains::Chain;
-use super::{Builder, total_time};
+use super::{Builder, is_named, total_time};
 use crate::graph::annotations::Mark;
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
@@ -60,17 +60,23 @@ impl<'a> Builder<'a> {
             node.add_note("failures in steps that are not drawn".to_owned());
         }
 
-        let (mut measurement, mut figure) = (self.measurement(first), self.figure(first));
+        let (mut measurement, mut more) = (self.measurement(first), String::new());
         if !undrawn.is_empty() {
-            let count = self.steps.count_callees(&undrawn);
-            figure = format!("{figure} (+{count} more)").trim().to_owned();
+            more = format!("(+{} more)", self.steps.count_callees(&undrawn));
             let figures = measurement.unwrap_or_default();
-            measurement = Some(format!("{figures} (+{count} more)").trim().to_owned());
+            measurement = Some(format!("{figures} {more}").trim().to_owned());
         }
+        let mut quotes = self.growth.edits.quotes.iter();
+        let quote = quotes.find(|(name, _)| is_named(self.steps, first, name));
 
         let has_self_times = node.latency.count() > 0 && !figures.lacks_callees;
         let id = self.add_distinct(node);
         self.nodes.extend(chain.steps.iter().map(|step| (*step, id)));
+        if step.callers.iter().filter(|call| self.is_drawn[**call]).count() == 1
+            && !self.queues.contains_key(&call)
+        {
+            self.only_calls.insert(id, call);
+        }
         self.graph.add_failures(id, step.figures.failures);
         if operation.is_wait {
             self.graph.annotations.marks.insert(self.graph.node(id).identity.clone(), Mark::Wait);
@@ -80,7 +86,9 @@ impl<'a> Builder<'a> {
             service: operation.service.clone(),
             operation: operation.recorded_name().to_owned(),
             measurement,
-            figure,
+            figure: self.figure(first),
+            more,
+            quote: quote.map(|(_, code)| code.replace("...", "…")).unwrap_or_default(),
             qualifier: names::qualifier(operation, self.title(first), self.has_services),
             database: names::database(operation, self.title(first)),
             tooltip: self.tooltip(first, &undrawn),
@@ -99,7 +107,10 @@ impl<'a> Builder<'a> {
     pub(super) fn notes(&self, call: CallId, chain: &Chain) -> Vec<String> {
         let (first, inner) = (chain.steps[0], &chain.steps[1..]);
         let step = &self.steps.steps[first];
-        let mut notes = Vec::from_iter(self.concurrency_note(call));
+
+        // In columns, the frames decide which calls need a note on their concurrency.
+        let is_indented = self.growth.edits.is_indented;
+        let mut notes = Vec::from_iter(self.concurrency_note(call).filter(|_| is_indented));
 
         // A title without a pattern counts the equal siblings itself, and so does the node above `…::name`.
         if step

@@ -29,14 +29,13 @@ impl Builder<'_> {
         if self.tree.is_comparison {
             return;
         }
-        let mut figure = format!("{}×", units::count(call.arrivals.count));
-        if let Some(wait) = wait_text(&call.arrivals)
-            && (self.has_times() || self.growth.edits.has_wait_times)
-        {
-            figure += &format!(" · {wait}");
-        }
-        let details =
-            ContextNode { measurement: Some(figure.clone()), figure, ..ContextNode::default() };
+        let edits = self.growth.edits;
+        let count = (!edits.omits_counts).then(|| format!("{}×", units::count(call.arrivals.count)));
+        let wait = wait_text(&call.arrivals).filter(|_| self.has_times() || edits.has_wait_times);
+        let figure = Vec::from_iter(count.into_iter().chain(wait)).join(" · ");
+
+        let measurement = Some(figure.clone()).filter(|figure| !figure.is_empty());
+        let details = ContextNode { measurement, figure, ..ContextNode::default() };
         self.graph.timings.contexts.insert(node, details);
     }
 

@@ -3,22 +3,17 @@
 use super::condition_text::condition_lines;
 use super::queues::end_label;
 use super::{Builder, is_named};
+use crate::graph::describe::NOTE_WIDTH;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
 use crate::graph::span_source::{CallWords, Placement, State};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{wrap_at_spaces, wrap_between_names};
 use crate::span_chart::steps::{CallId, StepId};
 
-/// Width of a note and of the label of an edge, in points. Three nodes with notes then fit a page.
-const NOTE_WIDTH: f64 = 290.0;
+/// Width of the label of an edge, in points.
 const LABEL_WIDTH: f64 = 170.0;
 /// Most lines of a note, as for a full one in a map.
 const MAX_NOTE_LINES: usize = 10;
-
-fn note_lines(text: &str) -> impl Iterator<Item = String> + use<> {
-    let lines = wrap_between_names(text, MEASUREMENT_SIZE, NOTE_WIDTH, MAX_NOTE_LINES);
-    lines.into_iter().map(|line| line.text)
-}
 
 fn label_lines(code: &str) -> Vec<String> {
     wrap_at_spaces(code, MEASUREMENT_SIZE, LABEL_WIDTH)
@@ -31,6 +26,15 @@ pub(super) struct ConditionalCall {
 }
 
 impl Builder<'_> {
+    /// Returns the lines of a doc comment. A column breaks it to its own width.
+    fn note_lines(&self, text: &str) -> Vec<String> {
+        if !self.growth.edits.is_indented {
+            return vec![text.to_owned()];
+        }
+        let lines = wrap_between_names(text, MEASUREMENT_SIZE, NOTE_WIDTH, MAX_NOTE_LINES);
+        lines.into_iter().map(|line| line.text).collect()
+    }
+
     /// Adds the doc comment to the first node of a function, unless an author has a note for it.
     pub(super) fn add_doc_comment(&mut self, step: StepId, node: &mut FlowNode) {
         let operation = self.steps.operation(step);
@@ -52,7 +56,7 @@ impl Builder<'_> {
             words
                 .note
                 .iter()
-                .flat_map(|note| note_lines(note))
+                .flat_map(|note| self.note_lines(note))
                 .for_each(|line| node.add_note(line));
         }
     }
@@ -157,7 +161,7 @@ impl Builder<'_> {
 
         let mut named = self.growth.edits.notes.keys().filter_map(|it| self.growth.words.state(it));
         let note = state.note.iter().filter(|_| !named.any(|named| named == state));
-        let lines = state.type_name.iter().cloned().chain(note.flat_map(|text| note_lines(text)));
+        let lines = state.type_name.iter().cloned().chain(note.flat_map(|text| self.note_lines(text)));
         lines.for_each(|line| node.add_note(line));
 
         let id = self.add_distinct(node);

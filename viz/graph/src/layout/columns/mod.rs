@@ -1,0 +1,59 @@
+//! Lays out a tree of calls as a flow chart: in columns from left to right, with callees in input order.
+//!
+//! The layered engine reorders nodes to reduce crossings, and lets each have its own width. Here the order
+//! is meaningful, and a tree has no crossings to reduce. So the three phases of Sugiyama's method are simple:
+//!
+//! | phase | where |
+//! |---|---|
+//! | give each node a column, so that a page has room for them | `grid.rs` |
+//! | stack the subtrees, with each caller at the middle of its callees | `rows.rs` |
+//! | draw each edge as a curve of its own | `curves.rs` |
+//!
+//! The nodes are in pre-order, and the first edge into each is its tree edge. A frame holds successive
+//! siblings with the nodes below them. A callee that leaves the frame of its caller stands to the right of it.
+
+mod curves;
+mod grid;
+mod rows;
+mod tree;
+
+use super::geometry::{Placed, Size, SizedGraph};
+use super::{LayoutError, channels, validate};
+pub(crate) use grid::{Grid, limit_columns};
+use tree::Tree;
+
+/// Padding of a frame, in points.
+pub(crate) const FRAME_PADDING: f64 = 8.0;
+/// The distance of a label from the left side of its node where an edge arrives from above, in points.
+pub(crate) const LABEL_INDENT: f64 = 22.0;
+/// The room that routed edges may take beside and below the tree, in points: two tracks.
+const TRACK_ROOM: f64 = 12.0;
+
+/// Lays out a forest whose edges [`limit_columns`] has prepared. Returns `None` if an edge cannot be routed.
+pub(crate) fn place_columns(graph: &SizedGraph) -> Result<Option<Placed>, LayoutError> {
+    validate(graph)?;
+    let Some((placed, missing)) = place_with_curves(graph) else { return Ok(None) };
+    Ok(channels::add_edges(graph, placed, &missing))
+}
+
+/// Returns the size that [`place_columns`] needs. It routes no edge around the tree, which would take most of
+/// the time.
+pub(crate) fn size_in_columns(graph: &SizedGraph) -> Result<Option<Size>, LayoutError> {
+    validate(graph)?;
+    let Some((placed, missing)) = place_with_curves(graph) else { return Ok(None) };
+
+    let room = if missing.is_empty() { 0.0 } else { TRACK_ROOM };
+    Ok(Some(Size { width: placed.size.width + room, height: placed.size.height + room }))
+}
+
+/// Returns the layout, and the edges that have no curve in it.
+fn place_with_curves(graph: &SizedGraph) -> Option<(Placed, Vec<usize>)> {
+    let tree = Tree::new(graph);
+    let grid = Grid::of_tree(&tree)?;
+
+    let mut draft = rows::place(&tree, &grid);
+    let missing = curves::add(&tree, &grid, &mut draft);
+
+    draft.placed.normalize();
+    Some((draft.placed, missing))
+}
