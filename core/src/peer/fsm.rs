@@ -235,7 +235,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
             )
         };
         let _entered = span.enter();
-        record!("Ready", "Peer");
+        record!("Ready", "Peer", fields = "read_states");
         peer.handle_raft_ready_append(self.ctx);
         true
     }

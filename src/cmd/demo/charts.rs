@@ -8,8 +8,8 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_viz::internal::{DrawnWords, Edits};
 use raftlens_viz::{
-    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, NodeId,
-    SpanSource, draw,
+    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, NodeId, SpanSource,
+    draw,
 };
 use serde::Deserialize;
 
@@ -77,7 +77,8 @@ fn stage(chart: StageChart, traces: &TraceSet) -> Result<FlowGraph, CallFlowErro
     graph.annotations.overview = Some("./read_path.svg".to_owned());
     if let Some(report) = &mut graph.annotations.report {
         let sentences = [report.subtitle.as_str(), "Back to the overview"];
-        report.subtitle = Vec::from_iter(sentences.into_iter().filter(|it| !it.is_empty())).join(". ");
+        report.subtitle =
+            Vec::from_iter(sentences.into_iter().filter(|it| !it.is_empty())).join(". ");
     }
     Ok(graph)
 }

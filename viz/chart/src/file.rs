@@ -17,6 +17,9 @@ pub(crate) enum FileError {
     #[cfg(feature = "png")]
     #[error(transparent)]
     Picture(#[from] raftlens_graph::PictureError),
+    #[cfg(feature = "pdf")]
+    #[error("its PDF has no cross-reference table, for a defect in raftlens; please report it")]
+    NoPdfTrailer,
     #[error(transparent)]
     Write(#[from] io::Error),
 }
@@ -56,6 +59,23 @@ pub(crate) fn render(graph: &FlowGraph, path: &Path) -> Result<Vec<u8>, FileErro
         Kind::Png => raftlens_graph::png(&text(Format::Svg)?, &Default::default())?.bytes,
         #[cfg(feature = "pdf")]
         Kind::Pdf => raftlens_graph::pdf(&text(Format::Svg)?, &Default::default())?.bytes,
+    })
+}
+
+/// The same, for a test. A PNG or PDF then also has the SVG, whose calls no later layout changes.
+pub(crate) fn render_with_calls(graph: &FlowGraph, path: &Path) -> Result<Vec<u8>, FileError> {
+    let content = render(graph, path)?;
+    Ok(match Kind::of(path)? {
+        Kind::Text(_) => content,
+        #[cfg(feature = "png")]
+        Kind::Png => {
+            crate::stored::embedded::in_png(&content, &draw(graph, &DrawOptions::default())?)
+        }
+        #[cfg(feature = "pdf")]
+        Kind::Pdf => {
+            let svg = draw(graph, &DrawOptions::default())?;
+            crate::stored::embedded::in_pdf(&content, &svg).ok_or(FileError::NoPdfTrailer)?
+        }
     })
 }
 

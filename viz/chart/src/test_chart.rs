@@ -11,7 +11,7 @@ use tracing::subscriber::{DefaultGuard, NoSubscriber};
 
 use crate::file::Kind;
 use crate::options::{Options, Use, keeping_all};
-use crate::stored::{self, StoredChart};
+use crate::stored::{self, StoredChart, embedded};
 use crate::{file, tree};
 
 /// The environment variable that lets a test write its file.
@@ -21,6 +21,7 @@ const UPDATE: &str = "RAFTLENS_UPDATE";
 const TICK_NS: u64 = 101;
 /// The number of changes that a message lists, which fit a terminal.
 const MAX_CHANGES: usize = 16;
+const NO_SPAN: &str = "the test's thread has recorded no span at the chart's level";
 
 /// With only one subscriber in a process, `tracing` asks the first thread at a callsite whether that is enabled,
 /// and caches the answer for all. With this second one, it asks every subscriber.
@@ -79,7 +80,8 @@ impl TestChart {
 
     fn compare(&self, path: &Path, is_update: bool) -> Result<(), String> {
         let recording = self.recorder.sink_snapshot().map(tree::finish).unwrap_or_default();
-        let new = render(recording.current, path)?;
+        let tree = without_times(recording.current)?;
+        let new = render(&tree, path)?;
         if is_update {
             return file::write(path, &new).map_err(|error| error.to_string());
         }
@@ -90,18 +92,22 @@ impl TestChart {
             return Ok(());
         }
 
-        // PNG and PDF have no text to read the calls from.
-        if !matches!(Kind::of(path), Ok(Kind::Text(_))) {
-            let is_same = stored::is_same_picture(&old, &new)
-                || stored::is_same_picture(&old, &render(tree::released(recording.spans), path)?);
-            return if is_same {
-                Ok(())
-            } else {
-                Err(format!("the picture has changed; {advice}"))
-            };
-        }
+        let text = match Kind::of(path) {
+            Ok(Kind::Text(_)) => Some(String::from_utf8_lossy(&old).into_owned()),
+            _ => embedded::read(&old),
+        };
 
-        let chart = StoredChart::read(&String::from_utf8_lossy(&old)).unwrap_or_default();
+        // A PNG or PDF of up to version 0.1.5 has only its picture, which is indented.
+        let Some(text) = text else {
+            if is_released_picture(&old, &tree, path)
+                || is_released_picture(&old, &without_times(tree::released(recording.spans))?, path)
+            {
+                return Ok(());
+            }
+            return Err(format!("the picture has changed; {advice}"));
+        };
+
+        let chart = StoredChart::read(&text).unwrap_or_default();
         let mut changes = stored::changes(&chart, &recording.spans);
         if changes.is_empty() {
             return Ok(());
@@ -111,12 +117,20 @@ impl TestChart {
     }
 }
 
-/// Returns the content of a test's file.
-fn render(tree: Option<ContextTree>, path: &Path) -> Result<Vec<u8>, String> {
-    let no_span = "the test's thread has recorded no span at the chart's level";
-    let mut tree = tree.ok_or(no_span)?;
+fn without_times(tree: Option<ContextTree>) -> Result<ContextTree, String> {
+    let mut tree = tree.ok_or(NO_SPAN)?;
     tree.forget_times();
+    Ok(tree)
+}
 
-    let graph = tree.default_chart(&Default::default()).map_err(|_| no_span)?;
-    file::render(&graph, path).map_err(|error| error.to_string())
+/// Returns the content of a test's file.
+fn render(tree: &ContextTree, path: &Path) -> Result<Vec<u8>, String> {
+    let graph = tree.default_chart(&Default::default()).map_err(|_| NO_SPAN)?;
+    file::render_with_calls(&graph, path).map_err(|error| error.to_string())
+}
+
+/// Whether a file has the indented chart of a tree.
+fn is_released_picture(stored: &[u8], tree: &ContextTree, path: &Path) -> bool {
+    let picture = tree.indented_chart().and_then(|graph| file::render(&graph, path).ok());
+    picture.is_some_and(|picture| stored::is_same_picture(stored, &picture))
 }

@@ -3,7 +3,8 @@
 //! Raft reads are drawn as their map (`read_map/`), and any other request by its calling contexts (`requests.rs`).
 //! A diagnosis adds shares of the time and the first finding, whose node or edge has the one accent colour and is
 //! never collapsed. `finding.rs` marks it, and `distribution.rs` collects the latencies that are plotted beside the
-//! graph. `program.rs` builds the chart without a diagnosis, and `streamed.rs` does so for the reads of an input that
+//! graph. `read_calls.rs` builds the chart of the calls of reads, `program.rs` any other chart without a
+//! diagnosis, and `streamed.rs` does so for the reads of an input that
 //! exceeds the window.
 
 mod difference;
@@ -11,6 +12,7 @@ mod distribution;
 mod finding;
 mod program;
 pub(crate) mod read_budget;
+mod read_calls;
 mod read_map;
 mod reads;
 mod requests;
@@ -255,6 +257,13 @@ impl CallFlow {
         }
 
         let mut flow = RequestFlow::new(finding, options);
+        if options.source.is_none()
+            && options.asks_for_calls()
+            && draws_reads(&assembly, &reads, finding, options)
+        {
+            flow.add_reads(&assembly, scope, reads, options);
+            return flow.finish(options, Vec::new);
+        }
         flow.add(&assembly, &scope);
         flow.finish(options, || if is_selection { Vec::new() } else { root_operations(traces) })
     }
@@ -295,13 +304,13 @@ fn slows_only_writes(
 /// their own.
 fn draws_reads(
     assembly: &Assembly<'_>,
-    reads: &[Attribution],
+    reads: &[usize],
     finding: Option<&Finding>,
     options: &CallFlowOptions,
 ) -> bool {
     let spans = &assembly.traces().spans;
-    let is_request = |read: &&Attribution| {
-        let caller = assembly.parent(read.root).map(|parent| &spans[parent]);
+    let is_request = |read: &&usize| {
+        let caller = assembly.parent(**read).map(|parent| &spans[parent]);
         options.spans.root.is_some()
             || caller.is_none_or(raftlens_tracer::analysis::spans::is_store_span)
     };

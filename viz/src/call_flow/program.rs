@@ -6,20 +6,20 @@
 use std::collections::BTreeMap;
 
 use raftlens_graph::internal::{
-    ContextId, ContextTree, Limits, RootOperationSum, Scope, TreeChart,
+    ContextId, ContextTree, Limits, RootOperationSum, Scope, StepError, TreeChart,
     apply_node_filter, graph_of_scope,
 };
 use raftlens_graph::{FromTraceError, RootOperation, root_operations};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::analysis::spans::{assemble, is_read};
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::read_stages::StageRole;
 use raftlens_tracer::model::{Span, TraceSet};
-use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::operation_names::is_name_of;
 
 use super::read_map::ReadMap;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, retained_waits};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, retained_waits};
 
 impl CallFlow {
     /// Builds the chart of `traces`. Raft reads get their map if there is an `analysis` of them.
@@ -47,17 +47,24 @@ impl CallFlow {
 
         let mut reads = scope.spans.clone();
         reads.retain(|at| is_read(&traces.spans[*at]));
-        if let Some(analysis) = analysis.filter(|_| !reads.is_empty() && !options.asks_for_calls())
-            && let Some(map) = ReadMap::of(
-                &assemble(traces),
-                &reads,
-                &retained_waits(analysis),
-                super::UNJUDGED,
-                None,
-                options,
-            )
-        {
-            return Ok(CallFlow::of_map(map, options, false));
+        let mut unknown_step = None;
+        if let Some(analysis) = analysis.filter(|_| !reads.is_empty() && options.source.is_none()) {
+            let (assembly, waits) = (assemble(traces), retained_waits(analysis));
+            if let Some(map) =
+                ReadMap::of(&assembly, &reads, &waits, super::UNJUDGED, None, options)
+            {
+                return Ok(CallFlow::of_map(map, options, false));
+            }
+
+            // A name that is no step of the reads may be that of any other span.
+            if options.asks_for_calls() && draws_reads(&assembly, &reads, None, options) {
+                match CallFlow::of_read_calls(traces, reads.clone(), options) {
+                    Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
+                        unknown_step = Some(error)
+                    }
+                    flow => return flow,
+                }
+            }
         }
 
         let mut flow = ProgramFlow::new(options);
@@ -69,10 +76,26 @@ impl CallFlow {
         }
 
         let is_selection = scope.is_selection();
-        let chart = flow.plain_chart(options)?;
+        let chart = flow.plain_chart(options).map_err(|error| unknown_step.unwrap_or(error))?;
         Ok(finished(chart, options, || {
             if is_selection { Vec::new() } else { root_operations(traces) }
         }))
+    }
+
+    /// Builds the chart of the calls of the reads at some spans.
+    fn of_read_calls(
+        traces: &TraceSet,
+        reads: Vec<usize>,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let mut scope = options.scope(traces)?;
+        scope.select_below(traces, reads);
+
+        let mut flow = ProgramFlow::new(options);
+        flow.expect_reads(options);
+        let contexts = flow.tree.add(&Assembly::new(traces), &scope);
+        flow.add_stages(traces, &scope, &|at| contexts.get(at));
+        Ok(finished(flow.chart_of_reads(options)?, options, Vec::new))
     }
 }
 
@@ -81,6 +104,8 @@ pub struct ProgramFlow {
     pub(super) tree: ContextTree,
     /// The contexts of the stages of Raft reads, with their number of spans, by span name.
     stages: BTreeMap<String, BTreeMap<ContextId, u64>>,
+    /// Whether it has only Raft reads.
+    pub(super) is_of_reads: bool,
     /// For a stream: its root operations, and whether any span was selected.
     operations: RootOperationSum,
     selection: Result<(), FromTraceError>,
@@ -100,6 +125,7 @@ impl ProgramFlow {
         ProgramFlow {
             tree,
             stages: BTreeMap::new(),
+            is_of_reads: false,
             operations: RootOperationSum::default(),
             selection: Err(FromTraceError::Empty),
         }
@@ -108,7 +134,7 @@ impl ProgramFlow {
     /// Adds some complete traces of a stream. Of the options that select spans, only the root applies.
     pub fn add_chunk(&mut self, assembly: &Assembly<'_>, options: &CallFlowOptions) {
         let traces = assembly.traces();
-        let scope = match options.scope(traces) {
+        let mut scope = match options.scope(traces) {
             Ok(scope) => scope,
             Err(error) => {
                 if self.selection == Err(FromTraceError::Empty) {
@@ -117,6 +143,11 @@ impl ProgramFlow {
                 return;
             }
         };
+
+        if self.is_of_reads {
+            let reads = scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at]));
+            scope.select_below(traces, reads.collect());
+        }
 
         self.selection = Ok(());
         let contexts = self.tree.add_chunk(assembly, &scope);
@@ -132,6 +163,9 @@ impl ProgramFlow {
     /// Fails if no chunk had a selected span, or a name matches nothing.
     pub fn finish(mut self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
         std::mem::replace(&mut self.selection, Ok(()))?;
+        if self.is_of_reads {
+            return Ok(finished(self.chart_of_reads(options)?, options, Vec::new));
+        }
         Ok(finished(self.plain_chart(options)?, options, || self.operations.finish()))
     }
 
@@ -201,7 +235,10 @@ impl ProgramFlow {
         }
     }
 
-    fn plain_chart(&self, options: &CallFlowOptions) -> Result<TreeChart, CallFlowError> {
+    pub(super) fn plain_chart(
+        &self,
+        options: &CallFlowOptions,
+    ) -> Result<TreeChart, CallFlowError> {
         if self.tree.node_count() == 0 {
             return Err(CallFlowError::AllHidden);
         }

@@ -20,7 +20,8 @@ pub(super) fn attributed(
     }
 
     let reads = Vec::from_iter(roots.iter().filter_map(|root| waits(assembly, *root)));
-    draws_reads(assembly, &reads, finding, options).then_some(reads)
+    let roots = Vec::from_iter(reads.iter().map(|read| read.root));
+    draws_reads(assembly, &roots, finding, options).then_some(reads)
 }
 
 impl<'a> ReadMap<'a> {
@@ -42,7 +43,11 @@ impl<'a> ReadMap<'a> {
 
 impl CallFlow {
     /// Returns the picture of a map. A diagnosis names its input, and its finding or its largest wait.
-    pub(super) fn of_map(map: ReadMap<'_>, options: &CallFlowOptions, is_diagnosis: bool) -> CallFlow {
+    pub(super) fn of_map(
+        map: ReadMap<'_>,
+        options: &CallFlowOptions,
+        is_diagnosis: bool,
+    ) -> CallFlow {
         let graph = map.finish(options, is_diagnosis);
         CallFlow { full_node_count: graph.node_count(), graph, drawn: Drawn::Reads }
     }

@@ -8,7 +8,7 @@ use raftlens_graph::internal::{
 };
 use raftlens_graph::{FlowGraph, Options, RootOperation};
 use raftlens_tracer::analysis::spans::{
-    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path,
+    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path, wait_label,
 };
 use raftlens_tracer::analysis::{Finding, Part};
 use raftlens_tracer::assemble::Assembly;
@@ -37,10 +37,9 @@ pub(super) struct RequestFlow<'a> {
 }
 
 impl<'a> RequestFlow<'a> {
-    /// A finding on a Raft store is about a wait of whole reads, which this chart does not have.
     pub(super) fn new(finding: Option<&'a Finding>, options: &CallFlowOptions) -> Self {
         RequestFlow {
-            finding: finding.filter(|finding| !finding.is_on_store()),
+            finding,
             program: ProgramFlow::new(options),
             is_part: options.spans.root.is_some(),
             named: BTreeSet::new(),
@@ -61,6 +60,32 @@ impl<'a> RequestFlow<'a> {
             self.program.add_stages(traces, scope, &context_of);
         }
         self.find_named(assembly, scope, &context_of);
+    }
+
+    /// Adds the Raft reads or writes at some spans. Only their map has the shares of their time.
+    pub(super) fn add_reads(
+        &mut self,
+        assembly: &Assembly<'_>,
+        mut scope: Scope<'_>,
+        reads: Vec<usize>,
+        options: &CallFlowOptions,
+    ) {
+        let traces = assembly.traces();
+        scope.select_below(traces, reads.clone());
+
+        self.program.expect_reads(options);
+        let contexts = self.program.tree.add(&Assembly::new(traces), &scope);
+        self.program.add_stages(traces, &scope, &|at| contexts.get(at));
+
+        // A finding is about one wait of its requests, or else about the whole of them.
+        let Some(finding) = self.finding else { return };
+        let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
+        let own = reads.into_iter().filter(|at| affected.contains(&traces.spans[*at].trace_id));
+        for root in BTreeSet::from_iter(own.filter_map(|at| contexts.get(at))) {
+            let wait =
+                finding.wait_state.and_then(|it| self.program.tree.wait_of(root, wait_label(it)));
+            self.named.insert(wait.unwrap_or(root));
+        }
     }
 
     /// Adds the critical path of each request.
@@ -93,7 +118,8 @@ impl<'a> RequestFlow<'a> {
         scope: &Scope<'_>,
         context_of: ContextOf<'_>,
     ) {
-        let Some(finding) = self.finding else { return };
+        // A finding on a Raft store is about a wait of whole reads, which a chart of other requests does not have.
+        let Some(finding) = self.finding.filter(|finding| !finding.is_on_store()) else { return };
         self.culprit = finding::culprit(finding, assembly, scope).and_then(context_of);
 
         let found = finding::named_spans(finding, assembly, scope);
@@ -121,7 +147,11 @@ impl<'a> RequestFlow<'a> {
                 let nodes = marked.iter().map(|id| chart.nodes[id]).collect();
                 let culprit = self.culprit.and_then(|id| chart.nodes.get(&id).copied());
                 chart.graph.emphasis.clear_main_path();
-                finding::mark(&mut chart.graph, finding, nodes, culprit);
+                if finding.is_on_store() {
+                    finding::mark_store_node(&mut chart.graph, chart.nodes[&marked[0]], finding);
+                } else {
+                    finding::mark(&mut chart.graph, finding, nodes, culprit);
+                }
             }
 
             // Any plot takes the same room, so the samples are not copied for each size that is tried.

@@ -27,11 +27,13 @@ impl CallFlow {
         reopen: Reopen<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        if let Some(map) = of_reads(analysis, reopen, options)? {
-            return Ok(CallFlow::of_map(map, options, false));
+        let mut flow = ProgramFlow::new(options);
+        match of_reads(analysis, reopen, options)? {
+            Some(_) if options.asks_for_calls() => flow.expect_reads(options),
+            Some(map) => return Ok(CallFlow::of_map(map, options, false)),
+            None => {}
         }
 
-        let mut flow = ProgramFlow::new(options);
         replay(analysis, reopen, &mut |chunk| {
             flow.add_chunk(&Assembly::new(chunk), options);
             ControlFlow::Continue(())
@@ -40,7 +42,8 @@ impl CallFlow {
     }
 }
 
-/// Adds up the Raft reads, unless the first chunk with any shows that the chart is about other requests.
+/// Adds up the Raft reads, unless the first chunk with any shows that the chart is about other requests. The map
+/// stays empty if the options ask for calls.
 fn of_reads(
     analysis: &Analysis,
     reopen: Reopen<'_>,
@@ -48,7 +51,7 @@ fn of_reads(
 ) -> Result<Option<ReadMap<'static>>, CallFlowError> {
     // The chart of a log has its writes too.
     let Breakdown { reads, writes, .. } = analysis.breakdown();
-    if reads.requests == 0 && writes.logged == 0 || options.asks_for_calls() {
+    if reads.requests == 0 && writes.logged == 0 || options.source.is_some() {
         return Ok(None);
     }
 
@@ -64,10 +67,11 @@ fn of_reads(
             roots.filter_map(|root| analysis.waits_at(&assembly, *root)).collect();
 
         if !has_reads && !reads.is_empty() {
-            if !draws_reads(&assembly, &reads, None, options) {
+            let roots = Vec::from_iter(reads.iter().map(|read| read.root));
+            has_reads = draws_reads(&assembly, &roots, None, options);
+            if !has_reads || options.asks_for_calls() {
                 return ControlFlow::Break(());
             }
-            has_reads = true;
         }
         map.add(&assembly, &reads, UNJUDGED);
         ControlFlow::Continue(())

@@ -144,7 +144,7 @@ impl<E: Engine> Peer<E> {
     fn confirmations(&mut self, read_states: Vec<ReadState>) -> Vec<Confirmation> {
         let mut confirmations = Vec::with_capacity(read_states.len());
         for state in read_states {
-            record!("ReadState", "Peer", from = "Ready");
+            record!("ReadState", "Peer", from = "Ready", fields = "index|request_ctx");
             let Some(id) = read_id(&state.request_ctx) else { continue };
             let from_lease = self.take_lease_response(&state.request_ctx);
             let trace = self.message_traces.remove(&state.request_ctx);

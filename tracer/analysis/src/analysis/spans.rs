@@ -17,3 +17,4 @@ pub use crate::account::raft::attribution::{
 pub use crate::account::raft::facts::ThreadActivity;
 pub use crate::account::raft::shared_rounds::SharedRounds;
 pub use crate::results::one_request::{ComparedPart, Comparison, PartChange, TimeReason, TimeRow};
+pub use crate::results::wait_labels::wait_label;

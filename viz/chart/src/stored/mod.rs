@@ -5,6 +5,7 @@
 //! what this version would draw.
 
 mod compare;
+pub(crate) mod embedded;
 mod picture;
 mod read;
 #[cfg(test)]

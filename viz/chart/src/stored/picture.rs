@@ -1,4 +1,4 @@
-//! Compares two PNG or PDF files, which have no calls to read.
+//! Compares two PNG or PDF files, for those of up to version 0.1.5, which have no calls to read.
 
 /// The start of every PDF file (ISO 32000-1, section 7.5.2).
 const PDF_HEADER: &[u8] = b"%PDF-";

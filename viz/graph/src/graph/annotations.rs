@@ -59,7 +59,7 @@ pub struct Annotations {
     /// Additional entries of the legend.
     pub legend: Vec<String>,
     /// Problems in the input that did not prevent drawing it.
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// The subtitle and plot of a chart that carries a report.
     pub report: Option<Box<ReportSummary>>,
     /// The total duration of the drawn requests, in nanoseconds; zero if it is not known.
@@ -80,7 +80,10 @@ pub(crate) struct DrawnCalls {
     /// What the source says about each drawn call and its callee.
     #[cfg_attr(feature = "source", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]
     pub(crate) words: BTreeSet<(NamedCall, String)>,
-    /// The same, as a picture of version 0.1.3 may have it.
+    /// In a chart of Raft reads: the names of all their steps. Up to version 0.1.5, such a picture had no calls.
+    #[cfg_attr(feature = "source", serde(skip))]
+    pub(crate) steps_of_reads: BTreeSet<String>,
+    /// The words, as a picture of version 0.1.3 may have it.
     #[cfg_attr(feature = "source", serde(skip))]
     pub(crate) earlier_words: BTreeSet<(NamedCall, String)>,
 }

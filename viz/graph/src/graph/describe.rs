@@ -91,7 +91,8 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
 
     // An entry point that calls shared code once has that count itself.
     let is_on_tail = graph.annotations.is_context_tree && edge.count == graph.tail(id).calls;
-    if edge.count > 0 && edge.count != head.calls && !is_on_tail && !graph.annotations.omits_counts {
+    if edge.count > 0 && edge.count != head.calls && !is_on_tail && !graph.annotations.omits_counts
+    {
         lines.push(format!("{}×", units::count(edge.count)));
     }
     let is_on_head = graph.annotations.is_context_tree

@@ -70,11 +70,6 @@ impl Emphasis {
         self.main_edges.clear();
     }
 
-    /// Lets the head of an edge stay in the rank of its tail, which shortens a long chain.
-    pub fn keep_in_rank(&mut self, edge: EdgeId) {
-        self.routing.entry(edge).or_default().min_len = 0;
-    }
-
     pub(crate) fn has_main_path(&self) -> bool {
         !self.main_targets.is_empty() || !self.main_edges.is_empty()
     }

@@ -4,13 +4,12 @@
 //! Every engine takes a [`SizedGraph`] and returns a [`Placed`]. Measurement happens before and
 //! rendering after, so engines are interchangeable and can be compared.
 
-mod call_tree;
 mod channels;
 pub(crate) mod columns;
-mod context_tree;
 mod embedded;
 mod fit;
 mod graphviz;
+mod indented;
 mod json;
 mod labels;
 mod lanes;
@@ -25,7 +24,6 @@ use thiserror::Error;
 use crate::graph::geometry;
 
 pub(crate) use channels::{separate_edges, widen_gaps};
-pub(crate) use context_tree::{place_tree, tree_size};
 pub use embedded::Embedded;
 pub(crate) use fit::place_to_fit;
 pub use geometry::{
@@ -33,6 +31,7 @@ pub use geometry::{
     SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
 };
 pub use graphviz::Graphviz;
+pub(crate) use indented::{place_tree, tree_size};
 pub use json::layout_json;
 pub use lanes::Lanes;
 pub use quality::{Quality, quality};

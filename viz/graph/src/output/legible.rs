@@ -11,9 +11,8 @@ use crate::layout::{
     tree_size,
 };
 use crate::output::column::place_in_column;
-use crate::output::measure::measure;
+use crate::output::measure::{columns, measure};
 use crate::output::svg;
-use crate::output::tighten::tighten;
 
 /// Minimum legible font size, in points.
 const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
@@ -43,6 +42,11 @@ pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
 
 /// Whether all text of a report's chart is legible on its page or screen.
 pub fn is_legible(graph: &FlowGraph) -> bool {
+    fits_page(graph, false)
+}
+
+/// The same. With `is_first`, a chart must also have no more columns than its page is meant for.
+pub(crate) fn fits_page(graph: &FlowGraph, is_first: bool) -> bool {
     if graph.frames().is_none() {
         return fitted_font_size(graph).is_ok_and(|size| size >= min_font_size(graph));
     }
@@ -50,6 +54,7 @@ pub fn is_legible(graph: &FlowGraph) -> bool {
     let graph = &*graph.labelled();
     let sized = measure(graph).sized;
     let size = match graph.is_in_columns() {
+        true if is_first && columns::has_too_many(graph, &sized) => return false,
         true => size_in_columns(&sized),
         false => tree_size(&sized, svg::inner_width(graph)).map(Some),
     };
@@ -98,9 +103,6 @@ pub(super) fn place_on_screen(
     let mut best = Embedded.place(sized)?;
     let mut vertical = sized.clone();
     vertical.hints.direction = Direction::TopDown;
-    if svg::is_for_page(graph) && scale(&best) < 1.0 {
-        tighten(graph, &mut vertical)?;
-    }
 
     // A call to another cluster may stay in its caller's rank, which shortens a chain of services.
     let mut stepped = sized.clone();

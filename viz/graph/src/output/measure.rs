@@ -1,7 +1,7 @@
 //! Measures a [`FlowGraph`]: computes the text lines of each node and the size they need.
 
 pub(crate) mod cells;
-mod columns;
+pub(crate) mod columns;
 pub(crate) mod compact;
 pub(crate) mod end_labels;
 mod hints;

@@ -85,8 +85,11 @@ impl Steps<'_> {
     fn rest_of_branch(&self, earlier: &[CallId], later: &[CallId]) -> Option<usize> {
         let branch = earlier.iter().rev().take_while(|call| self.are_disjoint(**call, later[0]));
         for member in branch {
-            let is_free = |at: usize| later[..at].iter().all(|it| self.are_disjoint(*it, later[at]));
-            let found = (1..later.len()).find(|at| self.together(*member, later[*at]) > 0);
+            let is_free =
+                |at: usize| later[..at].iter().all(|it| self.are_disjoint(*it, later[at]));
+            let found = (1..later.len()).find(|at| {
+                self.is_within(later[*at], *member) || self.is_within(*member, later[*at])
+            });
             if let Some(at) = found.filter(|at| is_free(*at)) {
                 return Some(at);
             }
@@ -106,12 +109,13 @@ impl Steps<'_> {
         let mut open = Vec::from_iter(std::iter::once(0..callees.len()));
 
         while let Some(range) = open.pop() {
-            let heads = range.clone().filter_map(|at| Some((at, callees[at]?))).filter(|(_, call)| {
-                callees.len() <= MAX_CALLEES
-                    && self.has_set(*call)
-                    && self.calls[*call].distinct_callers < count
-                    && !self.is_recorded_branch(*call)
-            });
+            let heads =
+                range.clone().filter_map(|at| Some((at, callees[at]?))).filter(|(_, call)| {
+                    callees.len() <= MAX_CALLEES
+                        && self.has_set(*call)
+                        && self.calls[*call].distinct_callers < count
+                        && !self.is_recorded_branch(*call)
+                });
             let largest = heads.rev().max_by_key(|(_, call)| self.calls[*call].distinct_callers);
             let Some((at, head)) = largest else {
                 blocks.extend(range.map(|at| Block { callees: at..at + 1, head: None }));

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::operation_names::shape;
+use raftlens_model::read_stages::StageRole;
 
 use super::contexts::{Arrivals, ContextId, ContextTree, Operation};
 use super::growth::TreeChart;
@@ -69,6 +70,11 @@ impl ContextTree {
                     .extend(earlier_conditions(&terms).into_iter().filter_map(entry));
             }
             calls.recorded.insert(call);
+        }
+
+        if self.operations().iter().any(|one| StageRole::of(&one.site.name).is_some()) {
+            let operations = self.operations().iter();
+            calls.steps_of_reads.extend(operations.map(|one| one.recorded_name().to_owned()));
         }
 
         // A picture of version 0.1.4 has a node for each wrapper, below its caller or during it.

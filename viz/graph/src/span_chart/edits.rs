@@ -1,17 +1,14 @@
 //! An author's changes to a chart of spans: which steps it has, and what it says about them.
 //!
-//! A tree of contexts applies `hide` while it counts, and `show` while it grows. The stages of Raft reads
-//! have waits that no span records, so there both change the finished graph.
+//! A tree of contexts applies `hide` while it counts, and `show` while it grows.
 
 use std::collections::BTreeMap;
 
 use thiserror::Error;
 
-use super::names;
 use crate::change::collapse::ExpandError;
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{FlowGraph, NodeId};
-use crate::input::from_trace::similar_names;
 
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -64,20 +61,14 @@ pub enum StepError {
         near: Vec<String>,
     },
     /// The source of a step lacks the code that an author quotes.
-    #[error("the function of {name:?} does not have the quoted code `{code}`; copy it from the source")]
+    #[error(
+        "the function of {name:?} does not have the quoted code `{code}`; copy it from the source"
+    )]
     Quote {
         /// The name of the step.
         name: String,
         /// The quote, on one line.
         code: String,
-    },
-    /// Without this step, the chart would have paths that no request took.
-    #[error(
-        "{name:?} cannot be hidden, because several paths meet and part there; hide its callees too, or use `show`"
-    )]
-    Junction {
-        /// The name to hide.
-        name: String,
     },
 }
 
@@ -87,8 +78,7 @@ impl StepError {
         match self {
             StepError::Expand(ExpandError { name, .. })
             | StepError::Unknown { name, .. }
-            | StepError::Quote { name, .. }
-            | StepError::Junction { name } => name,
+            | StepError::Quote { name, .. } => name,
         }
     }
 }
@@ -178,91 +168,9 @@ impl Edits {
         }
         graph.annotations.groups.extend(self.groups.keys().map(|title| vec![title.clone()]));
     }
-
-    /// Applies all changes to a graph that has one node for each step.
-    ///
-    /// # Errors
-    /// Fails if a name matches no node, or a node cannot be hidden without adding false paths.
-    pub fn apply(&self, mut graph: FlowGraph) -> Result<FlowGraph, StepError> {
-        for name in &self.hide {
-            if find(&graph, name).is_none() {
-                graph.annotations.warnings.push(unused_hide(name));
-            }
-            while let Some(id) = find(&graph, name) {
-                graph = without(&graph, id)
-                    .ok_or_else(|| StepError::Junction { name: name.clone() })?;
-            }
-        }
-
-        if let Some(name) = self.named_steps().find(|name| find(&graph, name).is_none()) {
-            let near = similar_names(name, graph.nodes().map(|(_, node)| node.title.as_str()));
-            return Err(StepError::Unknown { name: name.clone(), near });
-        }
-        if !self.show.is_empty() {
-            graph = self.paths_to_named(&graph);
-        }
-
-        let nodes = Vec::from_iter(graph.nodes().map(|(_, node)| node.clone()));
-        self.annotate(&mut graph, &|id, name| names::is_node(&nodes[id.index()], name));
-        for (index, node) in nodes.iter().enumerate() {
-            if let Some((_, new)) = self.names.iter().find(|(old, _)| names::is_node(node, old)) {
-                graph.node_mut(NodeId::new(index)).title.clone_from(new);
-            }
-        }
-        Ok(graph)
-    }
-
-    /// Returns the named nodes, and those that lead to them.
-    fn paths_to_named(&self, graph: &FlowGraph) -> FlowGraph {
-        let named = graph
-            .nodes()
-            .filter(|(_, node)| self.named_steps().any(|name| names::is_node(node, name)));
-        let mut open = Vec::from_iter(named.map(|(id, _)| id));
-
-        let mut is_kept = vec![false; graph.node_count()];
-        while let Some(id) = open.pop() {
-            if !std::mem::replace(&mut is_kept[id.index()], true) {
-                open.extend(
-                    graph.edges().filter(|(_, _, to, _)| *to == id).map(|(_, from, ..)| from),
-                );
-            }
-        }
-        graph.subgraph(graph.nodes().map(|(id, _)| id).filter(|id| is_kept[id.index()]))
-    }
 }
 
 /// Returns the warning for a name to hide that matches nothing. A step may be missing from one run.
 pub(super) fn unused_hide(name: &str) -> String {
     format!("no step is named {name:?}, so it is not hidden")
-}
-
-fn find(graph: &FlowGraph, name: &str) -> Option<NodeId> {
-    graph.nodes().find(|(_, node)| names::is_node(node, name)).map(|(id, _)| id)
-}
-
-/// Removes a node, and joins the edges on its two sides. Returns `None` if each side has several, since
-/// the graph does not say which of them belong together.
-fn without(graph: &FlowGraph, hidden: NodeId) -> Option<FlowGraph> {
-    let edges = || graph.edges().filter(|(_, from, to, _)| from != to);
-    let incoming = Vec::from_iter(edges().filter(|(_, _, to, _)| *to == hidden));
-    let outgoing = Vec::from_iter(edges().filter(|(_, from, ..)| *from == hidden));
-    if incoming.len() > 1 && outgoing.len() > 1 {
-        return None;
-    }
-
-    let mut rest = graph.subgraph(graph.nodes().map(|(id, _)| id).filter(|id| *id != hidden));
-    let new_id = |id: NodeId| NodeId::new(id.index() - usize::from(id > hidden));
-    for before in &incoming {
-        for after in &outgoing {
-            // The side with several edges has the count of each path.
-            let (id, .., edge) = if incoming.len() > 1 { before } else { after };
-            let mut edge = (*edge).clone();
-            edge.kind = before.3.kind.max(after.3.kind);
-            edge.words = [&before.3.words[..], &after.3.words].concat();
-
-            let joined = rest.add_edge(new_id(before.1), new_id(after.2), edge);
-            rest.merge_edge_data(joined, graph, *id);
-        }
-    }
-    Some(rest)
 }

@@ -11,7 +11,7 @@ use crate::change::collapse::DEFAULT_MAX_NODES;
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::span_source::SpanSource;
 use crate::input::from_trace::{FromTraceError, Options, Scope};
-use crate::output::legible::is_legible;
+use crate::output::legible::{fits_page, is_legible};
 
 /// A chart that cannot have all calls gives up 1/N of those that would fit, if it gets clearer frames.
 /// The title of a frame takes one row, and a frame has about three nodes.
@@ -196,7 +196,7 @@ fn is_within(limits: &Limits, TreeChart { graph, state_count, .. }: &TreeChart) 
 
     let is_first = !limits.edits.is_indented && limits.edits.show.is_empty();
     let max = if is_first { MAX_FIRST_NODES } else { DEFAULT_MAX_NODES };
-    graph.node_count() <= max && is_legible(graph)
+    graph.node_count() <= max && fits_page(graph, is_first)
 }
 
 /// Moves the calls that fit the columns of a page to the start of the order of growth, and returns their form.
@@ -256,11 +256,11 @@ fn with_best_frames(
     // A chart with that many nodes fits no page in any form.
     if dense.count <= 4 * DEFAULT_MAX_NODES {
         for columns in growth.column_choices().iter().copied() {
-            let fits_page = |count| {
+            let is_fitting = |count| {
                 let form = Form { count, columns, ..dense };
                 if is_fixed { is_legible(&build(form).graph) } else { fits(form) }
             };
-            if let Some(count) = largest(least, dense.count, &fits_page) {
+            if let Some(count) = largest(least, dense.count, &is_fitting) {
                 return Form { count, columns, ..dense };
             }
         }

@@ -171,7 +171,7 @@ fn input_of(operation: &Operation) -> Option<&str> {
 }
 
 /// Whether a user's name is that of a node, with or without its type.
-pub(super) fn is_node(node: &FlowNode, name: &str) -> bool {
+fn is_node(node: &FlowNode, name: &str) -> bool {
     is_function(&node.identity, name) || matches(name, &node.title)
 }
 
@@ -197,12 +197,14 @@ fn matches(name: &str, text: &str) -> bool {
 
 /// Whether a user's name means an operation, or its module or service.
 pub(super) fn is_part(tree: &ContextTree, operation: usize, name: &str) -> bool {
-    means(tree, operation, name) || !name.is_empty() && is_owner(&tree.operations()[operation], name)
+    means(tree, operation, name)
+        || !name.is_empty() && is_owner(&tree.operations()[operation], name)
 }
 
 /// Whether a user's name means a context itself, and not its module or service.
 pub(super) fn is_step(tree: &ContextTree, id: ContextId, name: &str) -> bool {
-    means(tree, tree.contexts[id].operation, name) || name.contains(" > ") && is_context(tree, id, name)
+    means(tree, tree.contexts[id].operation, name)
+        || name.contains(" > ") && is_context(tree, id, name)
 }
 
 /// Whether a user's name means a context. `a > b` means `b` only where `a` is its caller.

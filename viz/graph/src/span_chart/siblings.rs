@@ -128,8 +128,10 @@ impl Siblings<'_> {
         if matches!(operation.placement, Placement::Found(_)) {
             return None;
         }
-        let shown =
-            self.show.iter().filter(|it| it.contains('…') && names::means(self.tree, context.operation, it));
+        let shown = self
+            .show
+            .iter()
+            .filter(|it| it.contains('…') && names::means(self.tree, context.operation, it));
         if let Some(name) = shown.max_by_key(|name| name.len()) {
             return Some(Likeness::Shown(name));
         }

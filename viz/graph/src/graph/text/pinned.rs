@@ -82,7 +82,9 @@ fn pieces(mut text: &str, first_break: fn(&str) -> usize) -> impl Iterator<Item 
 /// A name goes on after `_`, and a call after `(`. A line does not begin with a space or a closing bracket.
 fn after_name(text: &str) -> usize {
     let mut end = next_break(text);
-    while end < text.len() && (text[..end].ends_with(['_', '(']) || text[end..].starts_with([' ', ')'])) {
+    while end < text.len()
+        && (text[..end].ends_with(['_', '(']) || text[end..].starts_with([' ', ')']))
+    {
         end += next_break(&text[end..]);
     }
     end

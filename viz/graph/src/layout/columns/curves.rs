@@ -10,7 +10,7 @@ use super::LABEL_INDENT;
 use super::grid::Grid;
 use super::rows::Draft;
 use super::tree::Tree;
-use crate::layout::geometry::{Point, Rect};
+use crate::layout::geometry::{PlacedEdge, Point, Rect};
 use crate::layout::labels::title_rect;
 use crate::layout::verify::crosses;
 
@@ -20,6 +20,9 @@ const CORNER: f64 = 6.0;
 /// The part of a gap between the hub of a fan and the bend of its longest edge, and that of a flat one.
 const NEAREST_BEND: f64 = 0.1;
 const FARTHEST_BEND: f64 = 0.65;
+/// The other bends that a further edge tries, and the distance at which two edges read as one, in points.
+const OTHER_BENDS: [f64; 3] = [0.0, 0.5, 1.0];
+const NEAR: f64 = 3.0;
 /// The number of segments of a bend. The writers round their corners.
 const SEGMENTS: u32 = 10;
 
@@ -49,19 +52,51 @@ pub(super) fn add(tree: &Tree<'_>, grid: &Grid, draft: &mut Draft) -> Vec<usize>
     let titles = draft.placed.clusters.iter().zip(&tree.graph.clusters);
     let titles = Vec::from_iter(titles.map(|(rect, frame)| title_rect(rect, frame.title)));
 
-    for index in forward {
-        let points = curve(tree, grid, draft, index, (starts[index], ends[index]));
+    let (in_tree, further): (Vec<usize>, Vec<usize>) =
+        forward.iter().partition(|it| tree.is_tree_edge(**it));
+    for index in in_tree {
+        draft.placed.arrows[index].points =
+            curve(tree, grid, draft, index, (starts[index], ends[index]));
+    }
 
-        // The contours keep only the edges of the tree clear of the titles.
-        let is_crossed = |title: &Rect| points.windows(2).any(|it| crosses(&it[0], &it[1], title));
-        if tree.is_tree_edge(index) || !titles.iter().any(is_crossed) {
-            draft.placed.arrows[index].points = points;
-        } else {
-            draft.placed.arrows[index].label = None;
-            missing.push(index);
+    // The contours keep only the edges of the tree clear of the titles, and of each other.
+    for index in further {
+        let (start, end) = (starts[index], ends[index]);
+        let mut choices = vec![curve(tree, grid, draft, index, (start, end))];
+        for bend in OTHER_BENDS {
+            let is_direct = grid.columns[edges[index].from] + 1 == grid.columns[edges[index].to];
+            let start = Port { bend: start.bend.filter(|_| !is_direct), ..start };
+            choices.push(curve(
+                tree,
+                grid,
+                draft,
+                index,
+                (start, Port { bend: Some(bend), ..end }),
+            ));
+        }
+
+        choices.retain(|points| {
+            !titles.iter().any(|title| points.windows(2).any(|it| crosses(&it[0], &it[1], title)))
+        });
+        match choices.into_iter().min_by_key(|points| count_near(points, &draft.placed.arrows)) {
+            Some(points) => draft.placed.arrows[index].points = points,
+            None => {
+                draft.placed.arrows[index].label = None;
+                missing.push(index);
+            }
         }
     }
     missing
+}
+
+/// Counts the points of a path that lie on another edge, or nearly so. A crossing has at most one.
+fn count_near(path: &[Point], others: &[PlacedEdge]) -> usize {
+    let is_near = |point: &&Point| {
+        let (x, y) = (point.x - NEAR, point.y - NEAR);
+        let around = Rect { x, y, width: 2.0 * NEAR, height: 2.0 * NEAR };
+        others.iter().flat_map(|it| it.points.windows(2)).any(|it| crosses(&it[0], &it[1], &around))
+    };
+    path.iter().filter(is_near).count()
 }
 
 /// Returns the edge to a callee below its caller.

@@ -17,7 +17,7 @@ use crate::layout::geometry::{EdgeHints, SizedGraph};
 
 /// Maximum number of edges for the searches, whose time grows with their square. A larger tree keeps all its
 /// stacks, and its further edges are routed around it.
-const MAX_SEARCHED: usize = 1_000;
+const MAX_SEARCHED: usize = 600;
 /// The straight end of an edge, in points. It holds the arrowhead.
 const HEAD_STUB: f64 = 9.0;
 /// The width in which a single edge bends, what each further edge of a fan adds, and the most, in points.
@@ -205,7 +205,11 @@ impl Grid {
 
         let count = columns.iter().max().map_or(0, |last| last + 1);
         let mut grid = Grid {
-            frame_columns: first_columns.into_iter().zip(last_columns).map(|(a, b)| a..=b).collect(),
+            frame_columns: first_columns
+                .into_iter()
+                .zip(last_columns)
+                .map(|(a, b)| a..=b)
+                .collect(),
             frame_margins: vec![(FRAME_PADDING, FRAME_PADDING); tree.graph.clusters.len()],
             margins: vec![Margins::default(); count],
             columns,

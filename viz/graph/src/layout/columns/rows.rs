@@ -15,7 +15,7 @@ use crate::layout::geometry::{Placed, PlacedEdge, Rect, Size};
 /// The gaps between siblings, between the callees of two siblings, and between two trees, in points.
 const SIBLING_GAP: f64 = 10.0;
 const COUSIN_GAP: f64 = 14.0;
-const TREE_GAP: f64 = 18.0;
+const TREE_GAP: f64 = 26.0;
 /// The length of the edge to a callee below its caller, in points.
 const STACK_GAP: f64 = 15.0;
 /// What such a stack adds to the gaps above and below it, in points. Its nodes are then closer than siblings.
@@ -157,7 +157,8 @@ impl Stacker<'_> {
             Some(below) => {
                 // A label stands beside the edge, which is then long enough.
                 let callee = tree.graph.arrows[tree.out_edges[node][0]].to;
-                let gap = if tree.caption(callee).is_some() { SIBLING_GAP / 2.0 } else { STACK_GAP };
+                let gap =
+                    if tree.caption(callee).is_some() { SIBLING_GAP / 2.0 } else { STACK_GAP };
                 let distance = own.bottom + gap - below.top;
 
                 if tree.caller(node).is_some_and(|caller| self.grid.columns[caller] < column) {
@@ -280,7 +281,8 @@ impl Stacker<'_> {
                 Part::Frame(frame) => {
                     let (first, last) = grid.frame_columns[frame].clone().into_inner();
                     let x = draft.lefts[first] - grid.frame_margins[frame].0;
-                    let right = draft.lefts[last] + draft.widths[last] + grid.frame_margins[frame].1;
+                    let right =
+                        draft.lefts[last] + draft.widths[last] + grid.frame_margins[frame].1;
                     draft.placed.clusters[frame] =
                         Rect { x, y, width: right - x, height: self.frame_heights[frame] };
                 }

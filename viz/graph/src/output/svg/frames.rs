@@ -55,7 +55,12 @@ pub(super) fn write(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: 
             out.element("title", &[], &title);
 
             let stroke = ("stroke", style::edge_color(EdgeKind::Call).light);
-            out.rect("border", rect, RADIUS, &[("fill", "none"), stroke, ("stroke-dasharray", "4 3")]);
+            out.rect(
+                "border",
+                rect,
+                RADIUS,
+                &[("fill", "none"), stroke, ("stroke-dasharray", "4 3")],
+            );
             TEXT
         };
 
@@ -63,7 +68,11 @@ pub(super) fn write(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: 
             let at = Point { x: rect.x + text.at.x, y: rect.y + text.at.y };
             if text.role == Role::Name {
                 out.open("g", &[("font-weight", "bold")]);
-                out.text(TextStyle { class: "title", size: CLUSTER_SIZE, fill: color.light }, &text.line, at);
+                out.text(
+                    TextStyle { class: "title", size: CLUSTER_SIZE, fill: color.light },
+                    &text.line,
+                    at,
+                );
                 out.close("g");
             } else {
                 out.text(DETAIL_STYLE, &text.line, at);

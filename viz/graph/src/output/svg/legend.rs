@@ -279,7 +279,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     }
     for mark in Mark::ALL {
         let is_obvious = graph.annotations.has_columns && mark == Mark::Highlight;
-        if !is_obvious && graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark)) {
+        if !is_obvious
+            && graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark))
+        {
             entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
         }
     }

@@ -52,7 +52,6 @@ impl Shading {
 
 /// Returns the size of the chart for `graph` laid out as `placed`, including title and legend.
 pub(crate) fn size(graph: &FlowGraph, placed: &Placed) -> Size {
-
     // Any shading adds about as much to the legend as this one.
     let heat = if graph.is_report() { Heat::Share } else { Heat::None };
     PageLayout::new(graph, placed, &Shading::new(graph, heat)).size

@@ -51,10 +51,14 @@ mod tests {
     #[test]
     fn a_quote_may_differ_from_its_code_only_in_layout_and_marked_gaps() {
         let code = "self.applied_index >= index && !self.is_merging(now, true)";
-        for quote in ["applied_index>=index", "index\n&& !is_merging(…)", "self.applied_index ... true"] {
+        for quote in
+            ["applied_index>=index", "index\n&& !is_merging(…)", "self.applied_index ... true"]
+        {
             assert!(contains(code, quote), "{quote}");
         }
-        for quote in ["applied_index > index", "applied >= index", "true ... index", "&& is_merging"] {
+        for quote in
+            ["applied_index > index", "applied >= index", "true ... index", "&& is_merging"]
+        {
             assert!(!contains(code, quote), "{quote}");
         }
     }

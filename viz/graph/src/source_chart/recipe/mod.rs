@@ -110,7 +110,10 @@ pub(crate) struct Quotes {
 impl<'de> Deserialize<'de> for Quotes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Quotes, D::Error> {
         #[derive(Deserialize)]
-        #[serde(untagged, expecting = "expected a string, a list of strings, or a table of strings")]
+        #[serde(
+            untagged,
+            expecting = "expected a string, a list of strings, or a table of strings"
+        )]
         enum Written {
             Functions(#[serde(deserialize_with = "one_or_more")] Vec<String>),
             Code(BTreeMap<String, String>),
@@ -282,7 +285,10 @@ impl Recipe {
             return Some(("quote", reason.to_owned()));
         }
         if self.indented && !self.frames.is_empty() {
-            return Some(("frames", "names the cases of a chart in columns; remove `indented`".to_owned()));
+            return Some((
+                "frames",
+                "names the cases of a chart in columns; remove `indented`".to_owned(),
+            ));
         }
 
         if self.trace.is_none() {

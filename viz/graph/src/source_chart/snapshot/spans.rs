@@ -6,14 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Change, ChangeKind, Snapshot, VERSION, hash};
-use crate::graph::annotations::{DrawnCalls, Mark, NamedCall};
+use crate::graph::annotations::{DrawnCalls, NamedCall};
 use crate::graph::flow_graph::FlowGraph;
 
 impl Snapshot {
     /// Returns the snapshot of a chart of spans, which was drawn from the text `recipe`, and stores it there.
     pub fn of_spans(graph: &mut FlowGraph, recipe: &str) -> Snapshot {
-        let mut calls =
-            graph.annotations.calls.take().map_or_else(|| stages(graph), |calls| *calls);
+        let mut calls = *graph.annotations.calls.take().unwrap_or_default();
         for words in [&mut calls.words, &mut calls.earlier_words] {
             *words =
                 std::mem::take(words).into_iter().map(|(call, text)| (call, hash(&text))).collect();
@@ -47,6 +46,10 @@ impl Snapshot {
             return Vec::new();
         }
 
+        if let Some(changes) = changes_in_stages(old, new) {
+            return changes;
+        }
+
         let steps = drawn_steps(old);
         let is_new = |call: &&NamedCall| {
             // The picture has no caller for a step some of whose calls only ran during that.
@@ -77,13 +80,17 @@ fn drawn_steps(calls: &DrawnCalls) -> BTreeSet<&str> {
     calls.drawn.iter().map(|call| call.1.as_str()).chain([""]).collect()
 }
 
-/// Lists the nodes of a chart of Raft reads. Times decide which waits it has, and so which edges.
-fn stages(graph: &FlowGraph) -> DrawnCalls {
-    let names = graph.nodes().map(|(_, node)| &node.identity);
-    let stages = names.filter(|name| graph.annotations.mark(name) != Some(Mark::Wait));
+/// Returns the stages that are gone, if `old` is a picture of Raft reads of up to version 0.1.5. That lists its
+/// nodes without callers. A name with a space is of a message, a group or the response, which are no steps.
+fn changes_in_stages(old: &DrawnCalls, new: &DrawnCalls) -> Option<Vec<Change>> {
+    let has_only_nodes = old.recorded.is_empty() && old.drawn.iter().all(|call| call.0.is_empty());
+    if !has_only_nodes || new.steps_of_reads.is_empty() {
+        return None;
+    }
 
-    let drawn: BTreeSet<_> = stages.map(|name| NamedCall(String::new(), name.clone())).collect();
-    DrawnCalls { recorded: drawn.clone(), drawn, ..DrawnCalls::default() }
+    let is_gone =
+        |call: &&NamedCall| !call.1.contains(' ') && !new.steps_of_reads.contains(&call.1);
+    Some(old.drawn.iter().filter(is_gone).map(|call| change(ChangeKind::Gone, call)).collect())
 }
 
 fn change(kind: ChangeKind, NamedCall(caller, callee): &NamedCall) -> Change {

@@ -5,6 +5,7 @@
 //! took. In the tree, every path from a root happened, and the figures of a node do not depend on which
 //! others are drawn. As in that paper, a recursive call returns to the context of its ancestor.
 
+mod after_response;
 mod data;
 mod drops;
 mod figures;
@@ -122,7 +123,9 @@ pub struct ContextTree {
     hide: Vec<String>,
     /// If not empty, the names of the only steps besides the roots that get a context.
     shown: Vec<String>,
-    /// With those: the caller and the callee of every call, as operations, before any is folded.
+    /// Whether the stages of Raft reads get a context too, and no other span.
+    keeps_stages: bool,
+    /// With either: the caller and the callee of every call, as operations, before any is folded.
     pub(super) unfolded_calls: HashSet<(Option<u32>, u32)>,
     pub(super) source: Option<SpanSource>,
     /// The number of root spans.
@@ -295,7 +298,8 @@ impl ContextTree {
         name: &str,
     ) -> Vec<usize> {
         let contexts = self.add_chunk(assembly, scope);
-        let is_named = Vec::from_iter((0..self.node_count()).map(|id| names::is_step(&self, id, name)));
+        let is_named =
+            Vec::from_iter((0..self.node_count()).map(|id| names::is_step(&self, id, name)));
         let mut spans = scope.spans.clone();
         spans.retain(|at| contexts.get(*at).is_some_and(|id| is_named[id]));
         spans
@@ -344,6 +348,12 @@ impl ContextTree {
     /// Returns the time in which any span of a context is open, in nanoseconds, over all requests.
     pub fn total_time_ns(&self, id: ContextId) -> u128 {
         self.contexts[id].figures.open_ns
+    }
+
+    /// Returns the wait with this title that the spans of a context record.
+    pub fn wait_of(&self, id: ContextId, title: &str) -> Option<ContextId> {
+        let is_named = |one: &Operation| one.is_wait && one.node.title == title;
+        self.callees_of(id).find(|callee| is_named(self.operation(*callee)))
     }
 
     /// Returns the callees of a context.

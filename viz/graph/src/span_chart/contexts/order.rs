@@ -101,7 +101,8 @@ impl CallOrder {
             all.sort_by_key(|(start_ns, _)| *start_ns);
             self.sequence.clear();
             self.sequence.extend(
-                all.drain(..).map(|(_, context)| FirstCall { context: context as u32, rank: ACROSS_CALLS }),
+                all.drain(..)
+                    .map(|(_, context)| FirstCall { context: context as u32, rank: ACROSS_CALLS }),
             );
             self.count_sequence();
         }

@@ -6,7 +6,6 @@ use raftlens_model::assemble::{Assembly, Place};
 use raftlens_model::conventions::{EVENT_DATA, FROM, PORT};
 use raftlens_model::coverage::{self, Coverage};
 use raftlens_model::read_stages::StageRole;
-use raftlens_model::request_names::ROUTE;
 use raftlens_model::view::polls::{LONGEST_POLL, nanoseconds};
 use raftlens_model::view::recorded::BUSY;
 use raftlens_model::view::{Key, SpanView as _};
@@ -486,9 +485,8 @@ impl Walk<'_, '_, '_> {
             arrivals.outlasting +=
                 u64::from(span.end_ns > caller_span.end_ns.saturating_add(TICK_NS));
         }
-        // Another process has another clock, so only a span that nobody waits for is known to be late there.
-        if is_hand_off && is_recorded && (is_detached || !self.forest.is_remote(caller_span, span)) {
-            arrivals.after_response += u64::from(is_after_response(caller_span, span));
+        if is_hand_off && is_recorded {
+            arrivals.after_response += u64::from(self.forest.is_after_response(callee));
         }
         if is_hand_off && !is_detached && relation == Relation::Parent {
             arrivals.answered += u64::from(self.forest.is_answer(caller_span, span));
@@ -577,14 +575,6 @@ impl Walk<'_, '_, '_> {
             context.add_data_edges(event);
         }
     }
-}
-
-/// Whether a callee has nine tenths of its time after its caller, and that is the span of a request.
-fn is_after_response(caller: &Span, callee: &Span) -> bool {
-    let is_server = caller.kind == SpanKind::Server || caller.attribute(ROUTE).is_some();
-    is_server
-        && callee.end_ns > caller.end_ns.saturating_add(TICK_NS)
-        && caller.end_ns.saturating_sub(callee.start_ns) <= callee.duration_ns() / 10
 }
 
 /// Returns the time of a callee within its caller, if it lies outside although it cannot: it starts

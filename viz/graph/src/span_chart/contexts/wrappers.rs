@@ -6,6 +6,7 @@
 use foldhash::HashSet;
 use raftlens_model::Span;
 use raftlens_model::conventions::{QUEUE, TITLE};
+use raftlens_model::read_stages::StageRole;
 
 use super::ContextTree;
 use super::forest::{Callee, Forest, Visibility};
@@ -17,7 +18,19 @@ impl ContextTree {
     /// Lets it keep only the roots and the named steps, if `edits` has steps to show. That must be set before
     /// any span is added.
     pub fn set_shown(&mut self, edits: &Edits) {
-        for name in edits.named_steps().filter(|_| !edits.show.is_empty()) {
+        if !edits.show.is_empty() {
+            self.add_shown(edits);
+        }
+    }
+
+    /// Lets it keep only the stages of Raft reads, and the steps that `edits` names. That too must be set first.
+    pub fn keep_stages(&mut self, edits: &Edits) {
+        self.keeps_stages = true;
+        self.add_shown(edits);
+    }
+
+    fn add_shown(&mut self, edits: &Edits) {
+        for name in edits.named_steps() {
             // `a > b` names both steps, unless it is the name of one.
             self.shown.push(name.clone());
             self.shown.extend(name.split(" > ").filter(|part| part != name).map(str::to_owned));
@@ -25,7 +38,7 @@ impl ContextTree {
     }
 
     pub(crate) fn has_wrappers(&self) -> bool {
-        !self.shown.is_empty()
+        !self.shown.is_empty() || self.keeps_stages
     }
 
     /// Removes the spans that are neither among `tops` nor named. `operations` has that of each span.
@@ -55,6 +68,7 @@ impl ContextTree {
         forest.remove(Visibility::Wrapper, |at| {
             !is_named[operations[at] as usize]
                 && !tops.contains(&at)
+                && !(self.keeps_stages && StageRole::of(&spans[at].name).is_some())
                 && !self.has_named_part(&spans[at])
         });
     }

@@ -20,6 +20,8 @@ use texts::{FrameTitle, Widths};
 
 /// The width of a column with its gap, in points: a name of 20 characters. A page then has five.
 const USUAL_COLUMN: f64 = 165.0;
+/// The columns that a first chart may have in a narrower page too, if its names are short.
+const PAGE_COLUMNS: usize = 5;
 /// The least width of a node, in points. With its gap, a page has no room for seven.
 const MIN_COLUMN: f64 = 96.0;
 /// The room beside the text of a label, in points.
@@ -38,7 +40,9 @@ pub(super) fn measure(graph: &FlowGraph) -> Option<Scene> {
     let words = Words::of(graph, &clusters);
 
     let mut sized = SizedGraph { hints: hints::for_graph(graph), ..SizedGraph::default() };
-    sized.boxes.extend(node_clusters.iter().map(|it| SizedNode { cluster: *it, ..Default::default() }));
+    sized
+        .boxes
+        .extend(node_clusters.iter().map(|it| SizedNode { cluster: *it, ..Default::default() }));
     sized.clusters.extend(
         clusters.iter().map(|it| SizedCluster { parent: it.parent, title: Size::default() }),
     );
@@ -51,6 +55,15 @@ pub(super) fn measure(graph: &FlowGraph) -> Option<Scene> {
     Some(words.set(sized, &grid, &widths))
 }
 
+/// Whether a measured chart has more columns than its page is meant for. Its names are then cramped.
+pub(crate) fn has_too_many(graph: &FlowGraph, sized: &SizedGraph) -> bool {
+    Grid::of(sized).is_some_and(|grid| grid.len() > usual_count(graph).max(PAGE_COLUMNS))
+}
+
+fn usual_count(graph: &FlowGraph) -> usize {
+    ((inner_width(graph) / USUAL_COLUMN) as usize).max(1)
+}
+
 /// Decides on the columns, and stores that in the edges. Returns them with their greatest widths, in points.
 fn choose_columns(
     graph: &FlowGraph,
@@ -58,7 +71,6 @@ fn choose_columns(
     sized: &mut SizedGraph,
 ) -> Option<(Grid, Vec<f64>)> {
     let page = inner_width(graph);
-    let most = ((page / USUAL_COLUMN) as usize).max(1);
 
     // A value is not worth a column, but an edge back to shared code would read as a loop.
     let is_optional = Vec::from_iter(graph.edges().map(|(.., edge)| edge.count == 0));
@@ -66,7 +78,7 @@ fn choose_columns(
     let levels: [fn(&Widths) -> f64; 2] = [|widths| widths.good, |widths| widths.least];
     let mut tried = None;
     for level in levels {
-        for max_columns in (1..=most).rev() {
+        for max_columns in (1..=usual_count(graph)).rev() {
             limit_columns(sized, max_columns, &is_optional);
             let grid = Grid::of(sized)?;
             let needs = words.needs(sized, &grid);
@@ -166,7 +178,9 @@ impl<'a> Words<'a> {
 
         let mut edges = Vec::new();
         let places = label_places(&sized, grid);
-        for ((label, (column, indent)), edge) in self.labels.iter().zip(places).zip(&mut sized.arrows) {
+        for ((label, (column, indent)), edge) in
+            self.labels.iter().zip(places).zip(&mut sized.arrows)
+        {
             let wrap = |text: &String| wrap_pinned(text, MEASUREMENT_SIZE, limits[column] - indent);
             let lines: Vec<Line> = label.iter().flat_map(wrap).collect();
 
@@ -196,7 +210,8 @@ impl<'a> Words<'a> {
         };
         for (node, (lines, column)) in lines.into_iter().zip(&grid.columns).enumerate() {
             let (sized, text) = lines.centered(widths[*column]);
-            scene.sized.boxes[node] = SizedNode { cluster: scene.sized.boxes[node].cluster, ..sized };
+            scene.sized.boxes[node] =
+                SizedNode { cluster: scene.sized.boxes[node].cluster, ..sized };
             scene.nodes.push(text);
         }
         for (frame, title) in self.frames.iter().enumerate() {
@@ -215,7 +230,8 @@ fn label_places(sized: &SizedGraph, grid: &Grid) -> Vec<(usize, f64)> {
 
     let mut places = Vec::new();
     for edge in &sized.arrows {
-        let is_tree_edge = edge.from < edge.to && !std::mem::replace(&mut has_tree_edge[edge.to], true);
+        let is_tree_edge =
+            edge.from < edge.to && !std::mem::replace(&mut has_tree_edge[edge.to], true);
         let (tail, head) = (grid.columns[edge.from], grid.columns[edge.to]);
 
         places.push(match is_tree_edge {

@@ -47,7 +47,8 @@ impl<'a> NodeWords<'a> {
         let (node, context) = (graph.node(id), graph.timings.contexts.get(&id));
         let is_wait = graph.annotations.mark(&node.identity) == Some(Mark::Wait);
         let has_plain_sides = !is_wait && !matches!(node.kind, NodeKind::Case | NodeKind::Variable);
-        let figures = context.iter().flat_map(|it| it.database.iter().chain([&it.figure, &it.more]));
+        let figures =
+            context.iter().flat_map(|it| it.database.iter().chain([&it.figure, &it.more]));
 
         let mut words = NodeWords {
             qualifier: context.map_or("", |context| &context.qualifier),
@@ -109,7 +110,8 @@ impl<'a> NodeWords<'a> {
             rows.extend(lines.into_iter().map(|line| vec![(Role::Note, line)]));
         }
 
-        let mut fields = Vec::from_iter(self.fields.iter().map(|it| Line::new(it, MEASUREMENT_SIZE)));
+        let mut fields =
+            Vec::from_iter(self.fields.iter().map(|it| Line::new(it, MEASUREMENT_SIZE)));
         for field in fields.iter_mut().filter(|field| field_width(field) > room) {
             *field = Line::truncated(&field.text, MEASUREMENT_SIZE, room);
         }
@@ -154,7 +156,8 @@ fn field_width(field: &Line) -> f64 {
 
 /// Returns the gap after a text, in points. SVG drops the space at the end of `auth: `.
 fn gap_after(role: Role, line: &Line) -> f64 {
-    let has_space = role == Role::Qualifier && line.text.ends_with(':') && !line.text.ends_with("::");
+    let has_space =
+        role == Role::Qualifier && line.text.ends_with(':') && !line.text.ends_with("::");
     if has_space { Line::new(" ", TITLE_SIZE).width } else { 0.0 }
 }
 
@@ -167,7 +170,8 @@ impl NodeLines {
     /// Returns the least width of the node, in whole points.
     pub(super) fn width(&self) -> f64 {
         let rows = self.rows.iter().map(|row| row_width(row));
-        let code = self.quote.iter().map(|line| line.width).chain(self.fields.iter().map(field_width));
+        let code =
+            self.quote.iter().map(|line| line.width).chain(self.fields.iter().map(field_width));
         (rows.chain(code).fold(0.0, f64::max) + self.padding - 0.01).ceil()
     }
 
@@ -178,7 +182,8 @@ impl NodeLines {
         let mut bottom = TOP_PADDING;
         for row in self.rows {
             let height = if row[0].0 == Role::Note { NOTE_LINE } else { TITLE_LINE };
-            let mut at = Point { x: (width - row_width(&row)) / 2.0, y: bottom + height * BASELINE };
+            let mut at =
+                Point { x: (width - row_width(&row)) / 2.0, y: bottom + height * BASELINE };
             for (role, line) in row {
                 let next = at.x + line.width + gap_after(role, &line);
                 text.placed.push(PlacedText { role, line, at });

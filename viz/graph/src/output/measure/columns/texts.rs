@@ -8,8 +8,8 @@ use crate::layout::{Point, Size};
 use crate::output::measure::compact::{BASELINE, PlacedText, Role};
 use crate::output::measure::{BOLD_WIDENING, embolden};
 
-/// The widths of prose, in points: about 20, 27 and 42 characters.
-const PROSE: Widths = Widths { least: 105.0, good: 140.0, ideal: 215.0 };
+/// The widths of prose, in points: about 20, 27 and 56 characters.
+const PROSE: Widths = Widths { least: 105.0, good: 140.0, ideal: 290.0 };
 /// The same for a name. Up to the first two it stays on one line, and beyond the last it always breaks.
 const NAME: Widths = Widths { least: 80.0, good: 125.0, ideal: 250.0 };
 /// The longest part of a name that is never broken, in points: about 27 characters.
@@ -42,7 +42,8 @@ impl Widths {
     pub(super) fn of_name(text: &str, size: f64) -> Widths {
         let whole = Line::new(text, size).width;
         let mut widths = NAME.at_most(whole);
-        widths.add(Widths { least: whole / 2.6, good: whole / 1.75, ideal: 0.0 }.at_most(NAME.ideal));
+        widths
+            .add(Widths { least: whole / 2.6, good: whole / 1.75, ideal: 0.0 }.at_most(NAME.ideal));
         widths.add(Widths::fixed(longest_piece(text, size).min(MAX_PIECE)));
         widths
     }
@@ -102,7 +103,11 @@ impl FrameTitle {
             size.height += if indent.is_none() { TITLE_LINE } else { 0.0 };
             let (x, y) = (indent.unwrap_or(0.0), size.height - TITLE_LINE * (1.0 - BASELINE));
             size.width = size.width.max(x + line.width);
-            texts.push(PlacedText { role, line, at: Point { x: FRAME_PADDING + x, y: TITLE_TOP + y } });
+            texts.push(PlacedText {
+                role,
+                line,
+                at: Point { x: FRAME_PADDING + x, y: TITLE_TOP + y },
+            });
         };
 
         // A short detail follows the name on its line.

@@ -27,8 +27,7 @@ impl Builder<'_> {
             self.graph.title = self.with_sample(self.chart_title(roots));
         }
 
-        let mut subtitle =
-            self.largest_share().unwrap_or_else(|| self.figures_caption());
+        let mut subtitle = self.largest_share().unwrap_or_else(|| self.figures_caption());
         if self.tree.is_comparison {
             subtitle += "; before → after where they changed";
         }

@@ -87,7 +87,8 @@ impl Builder<'_> {
             let neighbours = at.checked_sub(1).into_iter().chain([at + 1]);
             let has_alternative = neighbours.filter_map(|at| runs.get(at)).any(|other| {
                 let calls = run[0].call.zip(other[0].call);
-                !other[0].unsaid.is_empty() && calls.is_some_and(|(a, b)| self.steps.are_disjoint(a, b))
+                !other[0].unsaid.is_empty()
+                    && calls.is_some_and(|(a, b)| self.steps.are_disjoint(a, b))
             });
 
             if scope.depth >= MAX_DEPTH {
@@ -153,7 +154,12 @@ impl Builder<'_> {
                 }
 
                 let name = if number == 0 { FIRST_BRANCH } else { LATER_BRANCH };
-                elements.push(Element::Case(self.case(name.to_owned(), members, Some(count), scope)));
+                elements.push(Element::Case(self.case(
+                    name.to_owned(),
+                    members,
+                    Some(count),
+                    scope,
+                )));
             }
         }
         elements

@@ -21,7 +21,11 @@ impl Builder<'_> {
 
         // In columns, the way to a branch is drawn as the flow of control that it is.
         let is_branch = !self.growth.edits.is_indented && operation.node.kind == NodeKind::Case;
-        let kind = if is_hand_off || operation.is_data && !is_branch { EdgeKind::Data } else { EdgeKind::Call };
+        let kind = if is_hand_off || operation.is_data && !is_branch {
+            EdgeKind::Data
+        } else {
+            EdgeKind::Call
+        };
         let figures = if call.figures.calls == 0 { &call.before } else { &call.figures };
         let count = figures.calls - figures.recursive_calls;
         let mut edge = FlowEdge {

@@ -46,7 +46,8 @@ impl Builder<'_> {
 
     /// Whether the median of a step lacks some of its calls: those that ran within another.
     fn has_outermost_times(&self, id: StepId) -> bool {
-        let lacks_calls = |one: &&Figures| one.recursive_calls > 0 && one.latency.count() < one.calls;
+        let lacks_calls =
+            |one: &&Figures| one.recursive_calls > 0 && one.latency.count() < one.calls;
         !self.steps.has_totals && self.shown(id).iter().any(lacks_calls)
     }
 

@@ -61,9 +61,10 @@ impl Builder<'_> {
                 frames.clusters.push(Cluster { path: region.owner, parent: None });
             }
         }
-        let is_in_owner = Vec::from_iter(frames.of_node.iter().map(|frame| {
-            frame.is_some_and(|frame| !self.is_group(&frames.clusters[frame].path))
-        }));
+        let is_in_owner =
+            Vec::from_iter(frames.of_node.iter().map(|frame| {
+                frame.is_some_and(|frame| !self.is_group(&frames.clusters[frame].path))
+            }));
         self.remove_qualifiers(&callers, &is_in_owner);
 
         for Condition { title, nodes, .. } in conditions {

@@ -12,6 +12,9 @@ use super::{Builder, is_named};
 use crate::graph::cluster::Cluster;
 use crate::graph::flow_graph::NodeId;
 
+/// Maximum length of a name with its module, in characters: one line of a column.
+const MAX_QUALIFIED: usize = 21;
+
 /// The tree of the drawn nodes, and the frames so far.
 struct Nesting {
     callers: Vec<Option<usize>>,
@@ -118,7 +121,15 @@ impl Builder<'_> {
         }
 
         let of_node = vec![None; count];
-        Nesting { callers, depths, ends, tails, frames: Vec::new(), of_node, used_names: Vec::new() }
+        Nesting {
+            callers,
+            depths,
+            ends,
+            tails,
+            frames: Vec::new(),
+            of_node,
+            used_names: Vec::new(),
+        }
     }
 
     /// Puts successive siblings into the frame `outer`, and those of one owner into a further frame.
@@ -137,8 +148,13 @@ impl Builder<'_> {
                     Element::Case(case) => {
                         let title = self.case_title(case, &mut nesting.used_names);
                         let nodes = nesting.range(&case.elements);
-                        let inner =
-                            Frame { parent: frame, title, owner: None, nodes, end_depth: usize::MAX };
+                        let inner = Frame {
+                            parent: frame,
+                            title,
+                            owner: None,
+                            nodes,
+                            end_depth: usize::MAX,
+                        };
                         let inner = nesting.add(inner);
                         self.add_owners(nesting, &case.elements, inner);
                     }
@@ -150,14 +166,20 @@ impl Builder<'_> {
     /// Returns the owner of all callees in an element, and whether they run on another task than their caller.
     fn common_owner(&self, element: &Element) -> Option<(&[String], bool)> {
         let nodes = element.nodes();
-        let mut owners = nodes.iter().map(|it| (self.owner_of(it.index()), self.leaves_frame(it.index())));
+        let mut owners =
+            nodes.iter().map(|it| (self.owner_of(it.index()), self.leaves_frame(it.index())));
 
         let first = owners.next().filter(|(owner, _)| !owner.is_empty())?;
         owners.all(|other| other == first).then_some(first)
     }
 
     /// Returns the frame of the owner of some siblings, if that holds all its steps there and nothing else.
-    fn owner_frame(&self, nesting: &Nesting, run: &[Element], outer: Option<usize>) -> Option<Frame> {
+    fn owner_frame(
+        &self,
+        nesting: &Nesting,
+        run: &[Element],
+        outer: Option<usize>,
+    ) -> Option<Frame> {
         let (owner, _) = self.common_owner(&run[0])?;
         let is_group = self.is_group(owner);
         let is_open = nesting.around(outer).any(|frame| frame.owner.as_deref() == Some(owner));
@@ -167,14 +189,23 @@ impl Builder<'_> {
 
         let nodes = nesting.range(run);
         let depth = nesting.depths[nodes.start];
+
+        // Some callees of a step are no part of their own beside the others of its owner.
+        let caller = nesting.callers[nodes.start].filter(|_| !self.leaves_frame(nodes.start));
+        if !is_group && caller.is_some_and(|caller| self.owner_of(caller) == owner) {
+            return None;
+        }
+
         let is_own = |node: usize| {
-            self.owner_of(node) == owner && (nesting.depths[node] == depth || !self.leaves_frame(node))
+            self.owner_of(node) == owner
+                && (nesting.depths[node] == depth || !self.leaves_frame(node))
         };
         let others = nodes.clone().filter(|node| !is_own(*node));
         let mut end_depth = others.map(|node| nesting.depths[node]).min().unwrap_or(usize::MAX);
 
         // An author's group is always drawn, and then has the other steps within it.
-        let parts_siblings = nodes.clone().any(|node| nesting.depths[node] == end_depth && is_own(node));
+        let parts_siblings =
+            nodes.clone().any(|node| nesting.depths[node] == end_depth && is_own(node));
         if is_group && parts_siblings {
             end_depth = usize::MAX;
         }
@@ -212,12 +243,28 @@ impl Builder<'_> {
         if details.is_empty() { name.clone() } else { format!("{name}\n{}", details.join(" · ")) }
     }
 
+    /// Removes each module that would take a line of its own before a name. The tooltip has it.
+    fn remove_long_modules(&mut self) {
+        for (step, node) in self.nodes.iter().filter(|_| !self.has_services) {
+            let is_type = !self.steps.operation(*step).node.owner.is_empty();
+            let title = self.graph.node(*node).title.chars().count();
+
+            if let Some(context) = self.graph.timings.contexts.get_mut(node)
+                && !is_type
+                && context.qualifier.chars().count() + title > MAX_QUALIFIED
+            {
+                context.qualifier.clear();
+            }
+        }
+    }
+
     fn store_frames(&mut self, nesting: Nesting) {
         let is_in_owner = Vec::from_iter(nesting.of_node.iter().map(|frame| {
             let owner = nesting.around(*frame).find_map(|frame| frame.owner.as_ref());
             owner.is_some_and(|owner| !self.is_group(owner))
         }));
         self.remove_qualifiers(&nesting.callers, &is_in_owner);
+        self.remove_long_modules();
 
         let annotations = &mut self.graph.annotations;
         for step in self.growth.edits.frames.keys().filter(|it| !nesting.used_names.contains(it)) {
@@ -226,7 +273,9 @@ impl Builder<'_> {
             ));
         }
         if nesting.frames.iter().any(|it| it.title.lines().next() == Some(FIRST_BRANCH)) {
-            annotations.legend.insert(0, "either, or: no recorded call took two of them".to_owned());
+            annotations
+                .legend
+                .insert(0, "either, or: no recorded call took two of them".to_owned());
         }
 
         let frames = &mut annotations.frames;

@@ -30,7 +30,8 @@ impl Builder<'_> {
             return;
         }
         let edits = self.growth.edits;
-        let count = (!edits.omits_counts).then(|| format!("{}×", units::count(call.arrivals.count)));
+        let count =
+            (!edits.omits_counts).then(|| format!("{}×", units::count(call.arrivals.count)));
         let wait = wait_text(&call.arrivals).filter(|_| self.has_times() || edits.has_wait_times);
         let figure = Vec::from_iter(count.into_iter().chain(wait)).join(" · ");
 

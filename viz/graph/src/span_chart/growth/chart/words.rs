@@ -161,7 +161,8 @@ impl Builder<'_> {
 
         let mut named = self.growth.edits.notes.keys().filter_map(|it| self.growth.words.state(it));
         let note = state.note.iter().filter(|_| !named.any(|named| named == state));
-        let lines = state.type_name.iter().cloned().chain(note.flat_map(|text| self.note_lines(text)));
+        let lines =
+            state.type_name.iter().cloned().chain(note.flat_map(|text| self.note_lines(text)));
         lines.for_each(|line| node.add_note(line));
 
         let id = self.add_distinct(node);
