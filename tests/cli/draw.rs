@@ -56,7 +56,7 @@ fn heat_is_in_the_colours_and_in_the_legend() {
     let plain = run_ok(draw(directory.path(), &["trace.json", "--heat", "none"]));
     assert!(!String::from_utf8(plain).unwrap().contains(" heat"));
     let by_default = run_ok(draw(directory.path(), &["trace.json"]));
-    assert_eq!(by_default, run_ok(draw(directory.path(), &["trace.json", "--heat", "share"])));
+    assert_eq!(by_default, run_ok(draw(directory.path(), &["trace.json", "--heat", "none"])));
     for measure in ["count", "p50", "p99", "share"] {
         let svg = run_ok(draw(directory.path(), &["trace.json", "-f", "svg", "--heat", measure]));
         let svg = String::from_utf8(svg).unwrap();

@@ -52,6 +52,7 @@ mod service_findings;
 mod shared_options;
 mod sim;
 mod span_charts;
+mod span_columns;
 mod span_outline;
 mod stated_facts;
 mod store_writes;

@@ -87,7 +87,7 @@ fn the_cancelled_loser_of_a_race_has_no_share() {
     let report = run(&sandbox, "slow");
     assert!(report.contains("primary (self time)") && !report.contains("replica"), "{report}");
     assert_has(&run(&sandbox, "explain"), &["replica [cancelled]"]);
-    assert_has(&run(&sandbox, "draw --format dot"), &["with primary\\ncancelled"]);
+    assert_has(&run(&sandbox, "draw --format dot"), &["label=\"concurrent\"", "\\ncancelled"]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use raftlens_tracer::model::profile::inferred_link;
 use raftlens_tracer::model::{
     Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
-use raftlens_viz::{DrawOptions, FlowGraph, Heat, draw};
+use raftlens_viz::{DrawOptions, FlowGraph, draw};
 use serde_json::json;
 
 use crate::invariants::command::Sandbox;
@@ -79,7 +79,7 @@ fn the_command_draws_the_chart_of_the_library_and_only_slow_adds_the_finding() {
 
     let graph = FlowGraph::call_flow(&traces, &Default::default()).unwrap();
     let format = raftlens_viz::Format::Dot;
-    let options = DrawOptions { format, heat: Heat::Share, ..DrawOptions::default() };
+    let options = DrawOptions { format, ..DrawOptions::default() };
     assert_eq!(drawn, draw(&graph, &options).unwrap());
 
     sandbox.stdout(&["slow", "t.jsonl", "-o", "why.dot"]);

@@ -132,9 +132,12 @@ fn show_folds_wrappers_into_edges_and_keeps_the_true_order() {
 
     let dot = sandbox.stdout(&["draw", "f.toml", "-f", "dot"]);
     assert_eq!(edges(&dot).len(), 2);
-    for label in
-        [r"fetch\n60× · median 18.0 ms", "label=\"via retry, cache\"", "label=\"via session\""]
-    {
+    for label in [
+        r"fetch\n60× · median 18.0 ms",
+        "label=\"via 2 steps\"",
+        r"through retry\nthrough cache",
+        "label=\"via 1 step\"",
+    ] {
         assert!(dot.contains(label), "{label}: {dot}");
     }
 

@@ -30,7 +30,7 @@ fn chart_of_any_service_draws_its_functions() {
 
     let chart = std::fs::read_to_string(out.path().join("flow.svg")).expect("a chart");
     assert!(chart.starts_with("<svg"), "{chart}");
-    for text in [">checkout<", ">pay<", "concurrent with", "cancelled<", ">spawned<"] {
+    for text in [">checkout<", ">pay<", ">concurrent<", "cancelled<", ">spawned<"] {
         assert!(chart.contains(text), "{text} is not in {chart}");
     }
 }

@@ -4,7 +4,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::from_source::recipe::{Recipe, blocks};
+use raftlens_viz::from_source::recipe::Recipe;
+use raftlens_viz::internal::draw_with_geometry;
 use raftlens_viz::{CallFlow, CallFlowOptions, Chart, FlowGraph, SpanSource};
 
 use crate::stage_charts::{CORE, DEMO_SPANS, from_source};
@@ -125,16 +126,14 @@ fn a_recipe_that_names_a_withdrawn_queue_or_condition_gets_a_warning() {
 fn the_six_charts_have_their_conditions_and_their_data() {
     let charts = from_source();
     let graph = |name: &str| &charts.iter().find(|chart| chart.0 == name).unwrap().2;
-    let recipes = blocks(include_str!("../../docs/read-path.md"));
-    assert!(recipes.iter().all(|recipe| !recipe.text.contains("conditions")));
     for (.., graph) in &charts {
         assert_nothing_false(graph);
     }
 
-    assert_eq!(heads(graph("async_snapshot"), "box_new_cb"), ["Callback::Read"]);
+    assert_eq!(heads(graph("async_snapshot"), "redirect"), ["RaftCommand", "send"]);
     assert!(
         label(graph("async_snapshot"), "propose_raft_command", "execute")
-            .ends_with("lease_check is Err(reason)")
+            .ends_with("unless the lease check fails")
     );
     assert_eq!(heads(graph("router_send"), "Queue.messages"), ["propose"]);
 
@@ -147,14 +146,47 @@ fn the_six_charts_have_their_conditions_and_their_data() {
         label(graph("read_local"), "read_local", "handle_read"),
         "unless must_wait_for_apply"
     );
-    assert_joining(graph("read_index"));
-    assert_eq!(heads(graph("read_index"), "ReadIdGen::new_v4"), ["read_index", "context_insert"]);
+    assert_eq!(
+        label(graph("read_index"), "read_index", "push_command"),
+        "if is_leader and a request is in flight and can_amend_read"
+    );
+    assert_eq!(heads(graph("read_index"), "push_command"), ["Peer.pending_reads"]);
+    assert_eq!(heads(graph("read_index"), "ReadIdGen::new_v4"), ["read_index"]);
 
     assert_eq!(heads(graph("apply_reads"), "Ready"), ["ReadState"]);
     assert_eq!(
         label(graph("apply_reads"), "apply_reads", "advance_replica_reads"),
         "if !is_leader()"
     );
+}
+
+#[test]
+fn the_six_charts_fit_a_screen_with_their_frames_and_quotes_and_no_count() {
+    let frames = [
+        ("inspect", "raft-rs"),
+        ("read_index", "raft-rs"),
+        ("read_index", "leader"),
+        ("apply_reads", "leader"),
+        ("apply_reads", "follower"),
+    ];
+
+    for (name, _, graph) in from_source() {
+        let (svg, geometry) = draw_with_geometry(&graph, &Default::default()).unwrap();
+        assert!(
+            geometry.size.width <= 880.0 && geometry.size.height <= 800.0,
+            "{name}: {:?}",
+            geometry.size
+        );
+        assert!(svg.contains("class=\"code\""), "{name} quotes nothing");
+
+        let texts = Vec::from_iter(
+            svg.lines().filter_map(|it| it.strip_suffix("</text>")?.rsplit('>').next()),
+        );
+        assert!(!texts.iter().any(|text| text.contains(['×', '%'])), "{name}: {texts:?}");
+        for (_, title) in frames.iter().filter(|(chart, _)| *chart == name) {
+            assert!(texts.contains(title), "{name} lacks the frame {title}");
+        }
+    }
 }
 
 #[test]

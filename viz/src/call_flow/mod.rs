@@ -32,6 +32,7 @@ use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
+use read_calls::Reads;
 use read_map::ReadMap;
 use requests::RequestFlow;
 use thiserror::Error;
@@ -261,7 +262,8 @@ impl CallFlow {
             && options.asks_for_calls()
             && draws_reads(&assembly, &reads, finding, options)
         {
-            flow.add_reads(&assembly, scope, reads, options);
+            let reads = Reads { assembly: &assembly, scope, roots: reads, waits, is_chunk: false };
+            flow.add_reads(reads, options);
             return flow.finish(options, Vec::new);
         }
         flow.add(&assembly, &scope);

@@ -18,6 +18,7 @@ use raftlens_tracer::model::read_stages::StageRole;
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::operation_names::is_name_of;
 
+use super::read_calls::Reads;
 use super::read_map::ReadMap;
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, retained_waits};
 
@@ -58,11 +59,22 @@ impl CallFlow {
 
             // A name that is no step of the reads may be that of any other span.
             if options.asks_for_calls() && draws_reads(&assembly, &reads, None, options) {
-                match CallFlow::of_read_calls(traces, reads.clone(), options) {
+                let mut flow = ProgramFlow::new(options);
+                flow.expect_reads(options);
+
+                let (scope, roots) = (options.scope(traces)?, reads.clone());
+                flow.add_reads(Reads {
+                    assembly: &assembly,
+                    scope,
+                    roots,
+                    waits: &waits,
+                    is_chunk: false,
+                });
+                match flow.chart_of_reads(options) {
                     Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
                         unknown_step = Some(error)
                     }
-                    flow => return flow,
+                    chart => return Ok(finished(chart?, options, Vec::new)),
                 }
             }
         }
@@ -81,22 +93,6 @@ impl CallFlow {
             if is_selection { Vec::new() } else { root_operations(traces) }
         }))
     }
-
-    /// Builds the chart of the calls of the reads at some spans.
-    fn of_read_calls(
-        traces: &TraceSet,
-        reads: Vec<usize>,
-        options: &CallFlowOptions,
-    ) -> Result<CallFlow, CallFlowError> {
-        let mut scope = options.scope(traces)?;
-        scope.select_below(traces, reads);
-
-        let mut flow = ProgramFlow::new(options);
-        flow.expect_reads(options);
-        let contexts = flow.tree.add(&Assembly::new(traces), &scope);
-        flow.add_stages(traces, &scope, &|at| contexts.get(at));
-        Ok(finished(flow.chart_of_reads(options)?, options, Vec::new))
-    }
 }
 
 /// The calling contexts of a program so far.
@@ -104,8 +100,6 @@ pub struct ProgramFlow {
     pub(super) tree: ContextTree,
     /// The contexts of the stages of Raft reads, with their number of spans, by span name.
     stages: BTreeMap<String, BTreeMap<ContextId, u64>>,
-    /// Whether it has only Raft reads.
-    pub(super) is_of_reads: bool,
     /// For a stream: its root operations, and whether any span was selected.
     operations: RootOperationSum,
     selection: Result<(), FromTraceError>,
@@ -125,7 +119,6 @@ impl ProgramFlow {
         ProgramFlow {
             tree,
             stages: BTreeMap::new(),
-            is_of_reads: false,
             operations: RootOperationSum::default(),
             selection: Err(FromTraceError::Empty),
         }
@@ -134,7 +127,7 @@ impl ProgramFlow {
     /// Adds some complete traces of a stream. Of the options that select spans, only the root applies.
     pub fn add_chunk(&mut self, assembly: &Assembly<'_>, options: &CallFlowOptions) {
         let traces = assembly.traces();
-        let mut scope = match options.scope(traces) {
+        let scope = match options.scope(traces) {
             Ok(scope) => scope,
             Err(error) => {
                 if self.selection == Err(FromTraceError::Empty) {
@@ -144,14 +137,9 @@ impl ProgramFlow {
             }
         };
 
-        if self.is_of_reads {
-            let reads = scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at]));
-            scope.select_below(traces, reads.collect());
-        }
-
         self.selection = Ok(());
         let contexts = self.tree.add_chunk(assembly, &scope);
-        if traces.spans.iter().any(is_read) {
+        if options.source.is_some() && traces.spans.iter().any(is_read) {
             self.add_stages(traces, &scope, &|at| contexts.get(at));
         }
         self.operations.add(traces);
@@ -163,9 +151,6 @@ impl ProgramFlow {
     /// Fails if no chunk had a selected span, or a name matches nothing.
     pub fn finish(mut self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
         std::mem::replace(&mut self.selection, Ok(()))?;
-        if self.is_of_reads {
-            return Ok(finished(self.chart_of_reads(options)?, options, Vec::new));
-        }
         Ok(finished(self.plain_chart(options)?, options, || self.operations.finish()))
     }
 

@@ -16,6 +16,7 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
 use super::program::{ProgramFlow, finished};
+use super::read_calls::Reads;
 use super::{CallFlow, CallFlowError, CallFlowOptions, distribution, finding};
 
 /// A further node of a finding's operation is marked from 1/N of the time of the first: an order of magnitude.
@@ -62,26 +63,18 @@ impl<'a> RequestFlow<'a> {
         self.find_named(assembly, scope, &context_of);
     }
 
-    /// Adds the Raft reads or writes at some spans. Only their map has the shares of their time.
-    pub(super) fn add_reads(
-        &mut self,
-        assembly: &Assembly<'_>,
-        mut scope: Scope<'_>,
-        reads: Vec<usize>,
-        options: &CallFlowOptions,
-    ) {
-        let traces = assembly.traces();
-        scope.select_below(traces, reads.clone());
-
+    /// Adds some Raft reads or writes, and nothing else.
+    pub(super) fn add_reads(&mut self, reads: Reads<'_>, options: &CallFlowOptions) {
+        let spans = &reads.assembly.traces().spans;
         self.program.expect_reads(options);
-        let contexts = self.program.tree.add(&Assembly::new(traces), &scope);
-        self.program.add_stages(traces, &scope, &|at| contexts.get(at));
+        let mut roots = self.program.add_reads(reads);
 
         // A finding is about one wait of its requests, or else about the whole of them.
         let Some(finding) = self.finding else { return };
         let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
-        let own = reads.into_iter().filter(|at| affected.contains(&traces.spans[*at].trace_id));
-        for root in BTreeSet::from_iter(own.filter_map(|at| contexts.get(at))) {
+        roots.retain(|(at, _)| affected.contains(&spans[*at].trace_id));
+
+        for root in BTreeSet::from_iter(roots.into_iter().map(|(_, root)| root)) {
             let wait =
                 finding.wait_state.and_then(|it| self.program.tree.wait_of(root, wait_label(it)));
             self.named.insert(wait.unwrap_or(root));

@@ -6,14 +6,18 @@ use std::ops::ControlFlow;
 use raftlens_graph::internal::Scope;
 use raftlens_tracer::analysis::figures::Breakdown;
 use raftlens_tracer::analysis::inputs::Replayed;
-use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read};
+use raftlens_tracer::analysis::spans::{assemble, is_read};
 use raftlens_tracer::analysis::{Analysis, Input};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::format::tell_nodes_apart;
 use raftlens_tracer::model::TraceSet;
 
+use super::program::finished;
+use super::read_calls::Reads;
 use super::read_map::ReadMap;
-use super::{CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, UNJUDGED, draws_reads};
+use super::{
+    CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, UNJUDGED, draws_reads, retained_waits,
+};
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
 type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
@@ -27,13 +31,11 @@ impl CallFlow {
         reopen: Reopen<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
-        let mut flow = ProgramFlow::new(options);
-        match of_reads(analysis, reopen, options)? {
-            Some(_) if options.asks_for_calls() => flow.expect_reads(options),
-            Some(map) => return Ok(CallFlow::of_map(map, options, false)),
-            None => {}
+        if let Some(flow) = of_reads(analysis, reopen, options)? {
+            return Ok(flow);
         }
 
+        let mut flow = ProgramFlow::new(options);
         replay(analysis, reopen, &mut |chunk| {
             flow.add_chunk(&Assembly::new(chunk), options);
             ControlFlow::Continue(())
@@ -42,41 +44,60 @@ impl CallFlow {
     }
 }
 
-/// Adds up the Raft reads, unless the first chunk with any shows that the chart is about other requests. The map
-/// stays empty if the options ask for calls.
+/// Draws the Raft reads, unless the first chunk with any shows that the chart is about other requests.
 fn of_reads(
     analysis: &Analysis,
     reopen: Reopen<'_>,
     options: &CallFlowOptions,
-) -> Result<Option<ReadMap<'static>>, CallFlowError> {
+) -> Result<Option<CallFlow>, CallFlowError> {
     // The chart of a log has its writes too.
     let Breakdown { reads, writes, .. } = analysis.breakdown();
     if reads.requests == 0 && writes.logged == 0 || options.source.is_some() {
         return Ok(None);
     }
 
-    let mut map = ReadMap::new(None);
+    let (mut map, mut calls) = (ReadMap::new(None), ProgramFlow::new(options));
+    calls.expect_reads(options);
+
     let mut has_reads = false;
     replay(analysis, reopen, &mut |chunk| {
         let Ok(scope) = Scope::new(chunk, &options.spans, |_| true) else {
             return ControlFlow::Continue(());
         };
-        let assembly = assemble(chunk);
-        let roots = scope.spans.iter().filter(|at| is_read(&chunk.spans[**at]));
-        let reads: Vec<Attribution> =
-            roots.filter_map(|root| analysis.waits_at(&assembly, *root)).collect();
-
-        if !has_reads && !reads.is_empty() {
-            let roots = Vec::from_iter(reads.iter().map(|read| read.root));
-            has_reads = draws_reads(&assembly, &roots, None, options);
-            if !has_reads || options.asks_for_calls() {
-                return ControlFlow::Break(());
-            }
+        let (assembly, waits) = (assemble(chunk), retained_waits(analysis));
+        let roots =
+            Vec::from_iter(scope.spans.iter().copied().filter(|at| is_read(&chunk.spans[*at])));
+        if roots.is_empty() {
+            return ControlFlow::Continue(());
         }
-        map.add(&assembly, &reads, UNJUDGED);
+
+        has_reads = has_reads || draws_reads(&assembly, &roots, None, options);
+        if !has_reads {
+            return ControlFlow::Break(());
+        }
+
+        if options.asks_for_calls() {
+            calls.add_reads(Reads {
+                assembly: &assembly,
+                scope,
+                roots,
+                waits: &waits,
+                is_chunk: true,
+            });
+        } else {
+            let reads = Vec::from_iter(roots.iter().filter_map(|root| waits(&assembly, *root)));
+            map.add(&assembly, &reads, UNJUDGED);
+        }
         ControlFlow::Continue(())
     })?;
-    Ok(has_reads.then_some(map))
+
+    if !has_reads {
+        return Ok(None);
+    }
+    if options.asks_for_calls() {
+        return Ok(Some(finished(calls.chart_of_reads(options)?, options, Vec::new)));
+    }
+    Ok(Some(CallFlow::of_map(map, options, false)))
 }
 
 fn replay(

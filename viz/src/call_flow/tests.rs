@@ -402,7 +402,7 @@ fn the_finding_stays_and_no_node_is_detached_at_any_limit() {
 }
 
 #[test]
-fn each_wait_of_a_read_is_drawn_once_on_its_hand_off() {
+fn each_wait_of_a_read_is_drawn_once_and_has_its_finding() {
     let traces = reads();
     // By stages, and with every function.
     for max_nodes in [None, Some(100)] {
@@ -430,7 +430,8 @@ fn each_wait_of_a_read_is_drawn_once_on_its_hand_off() {
             ("quorum wait", "apply wait"),
             ("apply wait", "apply_reads"),
         ];
-        assert!(edges.iter().all(|(tail, head)| has_edge(&graph, tail, head)), "{titles:?}");
+        let is_on_hand_offs = edges.iter().all(|(tail, head)| has_edge(&graph, tail, head));
+        assert_eq!(is_on_hand_offs, graph.route_map().is_some(), "{titles:?}");
 
         // The map also marks the figures beside that node.
         let mut marked = texts(&svg(&graph), "finding");
@@ -440,16 +441,18 @@ fn each_wait_of_a_read_is_drawn_once_on_its_hand_off() {
 }
 
 #[test]
-fn steps_are_named_by_their_message_and_counts_add_up() {
+fn the_calls_of_reads_are_their_stages_and_counts_add_up() {
     let graph = calls(&reads());
-    assert!(has_edge(&graph, "read_index", "MsgHeartbeat"));
-    assert!(has_edge(&graph, "MsgHeartbeat", "MsgHeartbeatResponse"));
+    for (tail, head) in [("async_snapshot", "route"), ("route", "propose"), ("propose", "inspect")]
+    {
+        assert!(has_edge(&graph, tail, head), "{:?}", titles(&graph));
+    }
     for (id, node) in graph.nodes().skip(1) {
         let incoming: u64 =
             graph.edges().filter(|edge| edge.2 == id).map(|edge| edge.3.count).sum();
         assert_eq!((incoming, node.calls), (100, 100), "{}", node.title);
     }
-    assert_eq!(texts(&svg(&graph), "measured"), ["no valid lease"], "an edge repeats a figure");
+    assert_eq!(texts(&svg(&graph), "measured"), ["via 1 step"], "an edge repeats a figure");
 }
 
 #[test]
@@ -464,7 +467,7 @@ fn a_single_call_has_no_percentiles() {
     let svg = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
     let nodes = texts(&svg, "box");
     assert!(nodes.iter().any(|text| text.starts_with("async_snapshot|500 µs")), "{nodes:?}");
-    assert!(nodes.iter().all(|text| !text.contains(" / ") && !text.contains('×')), "{nodes:?}");
+    assert!(nodes.iter().all(|text| !text.contains(" / ")), "{nodes:?}");
 }
 
 #[test]

@@ -39,7 +39,7 @@ async fn it_depends_on_no_duration() {
     }
 
     let dot = std::fs::read_to_string(GOLDEN).unwrap();
-    for mark in ["concurrent with cart", "spawned"] {
+    for mark in ["label=\"concurrent\"", "spawned"] {
         assert!(dot.contains(mark), "{mark}");
     }
 }
@@ -125,6 +125,76 @@ async fn a_file_of_an_earlier_release_still_matches() {
     let chart = TestChart::start();
     serve_routes().await;
     chart.assert_matches("tests/charts/released/routes.svg");
+}
+
+/// The file is written with the calls of `serve_routes`, and then loses its picture.
+#[cfg(feature = "pdf")]
+#[tokio::test]
+async fn a_new_png_or_pdf_is_compared_by_its_calls_whatever_its_picture() {
+    const NAME: &str = "test_chart::a_new_png_or_pdf_is_compared_by_its_calls_whatever_its_picture";
+    if let Some(path) = std::env::var_os("CHART_TO_WRITE") {
+        let chart = TestChart::start();
+        serve_routes().await;
+        return chart.assert_matches(path);
+    }
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    let folder = tempfile::tempdir().unwrap();
+    for name in ["routes.png", "routes.pdf"] {
+        let path = folder.path().join(name);
+        let mut writer = std::process::Command::new(std::env::current_exe().unwrap());
+        writer.args(["--exact", NAME]).env("RAFTLENS_UPDATE", "1").env("CHART_TO_WRITE", &path);
+        assert!(writer.output().unwrap().status.success());
+
+        let mut file = std::fs::read(&path).unwrap();
+        file[100..900].fill(0);
+        std::fs::write(&path, file).unwrap();
+
+        let chart = TestChart::start();
+        serve_routes().await;
+        chart.assert_matches(&path);
+
+        let chart = TestChart::start();
+        serve_routes().await;
+        info_span!("audit").in_scope(|| {});
+        let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(&path))).unwrap_err();
+        let message = panic.downcast_ref::<String>().unwrap();
+        assert!(message.contains("the test now calls audit"), "{message}");
+    }
+}
+
+/// Version 0.1.5 wrote those files, which are indented and have no calls to read.
+#[cfg(feature = "pdf")]
+#[tokio::test]
+async fn a_picture_of_the_indented_chart_still_matches() {
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    for path in ["tests/charts/released/previews.png", "tests/charts/released/previews.pdf"] {
+        let chart = TestChart::start();
+        serve_previews();
+        serve_routes().await;
+        chart.assert_matches(path);
+    }
+}
+
+/// Takes two branches, whose steps that version listed in turns.
+#[cfg(feature = "pdf")]
+fn serve_previews() {
+    for is_cached in [false, true, true] {
+        let _request = info_span!("preview").entered();
+        info_span!("look_up").in_scope(|| {});
+        if is_cached {
+            info_span!("read_copy").in_scope(|| {});
+        } else {
+            info_span!("fetch_page").in_scope(|| info_span!("connect").in_scope(|| {}));
+            info_span!("convert").in_scope(|| {});
+            info_span!("store_copy").in_scope(|| {});
+        }
+    }
 }
 
 /// Version 0.1.4 wrote that file too. The order of the fonts in a new PDF is random, so one match proves little.

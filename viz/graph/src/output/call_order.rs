@@ -14,7 +14,8 @@ const MAX_CALLS: usize = 9;
 /// Labels the calls of each node of a report whose callees are not placed in the order of their
 /// mean position. Returns the graph with a legend for those labels, if there are any.
 pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> Option<FlowGraph> {
-    if !graph.is_report() {
+    // Columns keep the order of all callees but shared code, whose edges meet where the numbers would stand.
+    if !graph.is_report() || graph.is_in_columns() {
         return None;
     }
     let mut calls: Vec<Vec<(u128, EdgeId, NodeId)>> = vec![Vec::new(); graph.node_count()];

@@ -72,7 +72,11 @@ impl ContextTree {
             calls.recorded.insert(call);
         }
 
-        if self.operations().iter().any(|one| StageRole::of(&one.site.name).is_some()) {
+        if self
+            .operations()
+            .iter()
+            .any(|one| one.is_wait || StageRole::of(&one.site.name).is_some())
+        {
             let operations = self.operations().iter();
             calls.steps_of_reads.extend(operations.map(|one| one.recorded_name().to_owned()));
         }

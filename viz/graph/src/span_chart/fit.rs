@@ -194,9 +194,13 @@ fn is_within(limits: &Limits, TreeChart { graph, state_count, .. }: &TreeChart) 
         return graph.node_count() - state_count <= max;
     }
 
-    let is_first = !limits.edits.is_indented && limits.edits.show.is_empty();
-    let max = if is_first { MAX_FIRST_NODES } else { DEFAULT_MAX_NODES };
-    graph.node_count() <= max && fits_page(graph, is_first)
+    let max = if is_first(limits) { MAX_FIRST_NODES } else { DEFAULT_MAX_NODES };
+    graph.node_count() <= max && fits_page(graph, is_first(limits))
+}
+
+/// Whether a chart is in columns, and no author has chosen its steps or their number.
+fn is_first(limits: &Limits) -> bool {
+    !limits.edits.is_indented && limits.edits.show.is_empty() && limits.max_nodes.is_none()
 }
 
 /// Moves the calls that fit the columns of a page to the start of the order of growth, and returns their form.
@@ -258,7 +262,7 @@ fn with_best_frames(
         for columns in growth.column_choices().iter().copied() {
             let is_fitting = |count| {
                 let form = Form { count, columns, ..dense };
-                if is_fixed { is_legible(&build(form).graph) } else { fits(form) }
+                if is_fixed { fits_page(&build(form).graph, is_first(limits)) } else { fits(form) }
             };
             if let Some(count) = largest(least, dense.count, &is_fitting) {
                 return Form { count, columns, ..dense };

@@ -3,6 +3,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, Value};
 
@@ -145,6 +146,12 @@ fn is_operation(operation: &Operation, name: &str) -> bool {
         || without_signature(&node.title).is_some_and(|title| title == name)
         || without_directory(&node.title).is_some_and(|title| title == name)
     {
+        return true;
+    }
+
+    // The span of a stage, such as `route`, is drawn by its function unless a source says which name it has.
+    let is_placed = matches!(operation.placement, Placement::Found(_));
+    if !is_placed && operation.site.name == name && StageRole::of(name).is_some() {
         return true;
     }
 

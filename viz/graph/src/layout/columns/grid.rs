@@ -22,8 +22,8 @@ const MAX_SEARCHED: usize = 600;
 const HEAD_STUB: f64 = 9.0;
 /// The width in which a single edge bends, what each further edge of a fan adds, and the most, in points.
 const MIN_CHANNEL: f64 = 20.0;
-const CHANNEL_PER_EDGE: f64 = 3.0;
-const MAX_CHANNEL: f64 = 44.0;
+const CHANNEL_PER_EDGE: f64 = 4.0;
+const MAX_CHANNEL: f64 = 52.0;
 
 /// The columns of a tree.
 pub(crate) struct Grid {

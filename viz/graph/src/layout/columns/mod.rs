@@ -26,34 +26,36 @@ use tree::Tree;
 pub(crate) const FRAME_PADDING: f64 = 8.0;
 /// The distance of a label from the left side of its node where an edge arrives from above, in points.
 pub(crate) const LABEL_INDENT: f64 = 22.0;
-/// The room that routed edges may take beside and below the tree, in points: two tracks.
-const TRACK_ROOM: f64 = 12.0;
+/// The room that further edges may take beside and below the tree, in points: a lane, or three tracks.
+const TRACK_ROOM: f64 = 18.0;
 
 /// Lays out a forest whose edges [`limit_columns`] has prepared. Returns `None` if an edge cannot be routed.
 pub(crate) fn place_columns(graph: &SizedGraph) -> Result<Option<Placed>, LayoutError> {
     validate(graph)?;
-    let Some((placed, missing)) = place_with_curves(graph) else { return Ok(None) };
-    Ok(channels::add_edges(graph, placed, &missing))
-}
-
-/// Returns the size that [`place_columns`] needs. It routes no edge around the tree, which would take most of
-/// the time.
-pub(crate) fn size_in_columns(graph: &SizedGraph) -> Result<Option<Size>, LayoutError> {
-    validate(graph)?;
-    let Some((placed, missing)) = place_with_curves(graph) else { return Ok(None) };
-
-    let room = if missing.is_empty() { 0.0 } else { TRACK_ROOM };
-    Ok(Some(Size { width: placed.size.width + room, height: placed.size.height + room }))
-}
-
-/// Returns the layout, and the edges that have no curve in it.
-fn place_with_curves(graph: &SizedGraph) -> Option<(Placed, Vec<usize>)> {
     let tree = Tree::new(graph);
-    let grid = Grid::of_tree(&tree)?;
+    let Some(grid) = Grid::of_tree(&tree) else { return Ok(None) };
 
     let mut draft = rows::place(&tree, &grid);
     let missing = curves::add(&tree, &grid, &mut draft);
-
     draft.placed.normalize();
-    Some((draft.placed, missing))
+    Ok(channels::add_edges(graph, draft.placed, &missing))
+}
+
+/// Returns the room that the further edges of a tree may need around it, in points.
+pub(crate) fn track_room(graph: &SizedGraph) -> f64 {
+    let tree = Tree::new(graph);
+    if (0..graph.arrows.len()).all(|edge| tree.is_tree_edge(edge)) { 0.0 } else { TRACK_ROOM }
+}
+
+/// Returns the size that [`place_columns`] needs at most. It draws no edge, which would take most of the time.
+pub(crate) fn size_in_columns(graph: &SizedGraph) -> Result<Option<Size>, LayoutError> {
+    validate(graph)?;
+    let tree = Tree::new(graph);
+    let Some(grid) = Grid::of_tree(&tree) else { return Ok(None) };
+
+    let mut placed = rows::place(&tree, &grid).placed;
+    placed.normalize();
+
+    let room = track_room(graph);
+    Ok(Some(Size { width: placed.size.width + room, height: placed.size.height + room }))
 }

@@ -17,9 +17,9 @@ const SIBLING_GAP: f64 = 10.0;
 const COUSIN_GAP: f64 = 14.0;
 const TREE_GAP: f64 = 26.0;
 /// The length of the edge to a callee below its caller, in points.
-const STACK_GAP: f64 = 15.0;
+const STACK_GAP: f64 = 14.0;
 /// What such a stack adds to the gaps above and below it, in points. Its nodes are then closer than siblings.
-const STACK_MARGIN: f64 = 9.0;
+const STACK_MARGIN: f64 = 11.0;
 /// The gap between a label and the node or lane below it, in points.
 const LABEL_GAP: f64 = 1.0;
 /// A caller moves this far from the middle of its callees for a straight edge to one of them, in points.

@@ -357,7 +357,8 @@ fn moor() {}
 
     let graph = run.chart(source);
     let (frames, of_node) = graph.clusters();
-    let frame = frames.iter().position(|it| it.path.last().unwrap() == "if is_late").unwrap();
+    let frame =
+        frames.iter().position(|it| it.path.last().unwrap() == "if is_late\n1 of 2").unwrap();
     assert_eq!(
         Vec::from_iter(of_node.iter().map(|it| *it == Some(frame))),
         [false, true, true, false]

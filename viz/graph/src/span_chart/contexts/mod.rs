@@ -352,8 +352,22 @@ impl ContextTree {
 
     /// Returns the wait with this title that the spans of a context record.
     pub fn wait_of(&self, id: ContextId, title: &str) -> Option<ContextId> {
-        let is_named = |one: &Operation| one.is_wait && one.node.title == title;
-        self.callees_of(id).find(|callee| is_named(self.operation(*callee)))
+        let operation = self.operations.find_wait(self.contexts[id].operation, title)?;
+        self.callees.get(&Call::new(Some(id), operation)).copied()
+    }
+
+    /// Counts a wait of `ns` nanoseconds that a log line states of a span of a context. Returns its context.
+    pub fn add_logged_wait(&mut self, id: ContextId, title: &str, ns: u64) -> ContextId {
+        let operation =
+            self.operations.of_titled_wait(self.contexts[id].operation, title.to_owned());
+        let wait = self.callee(Call::new(Some(id), operation), false);
+
+        let figures = &mut self.contexts[wait].figures;
+        figures.calls += 1;
+        figures.open_ns += u128::from(ns);
+        figures.latency.record(ns);
+        figures.self_times.record(ns);
+        wait
     }
 
     /// Returns the callees of a context.

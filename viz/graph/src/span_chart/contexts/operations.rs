@@ -152,13 +152,22 @@ impl Operations {
 
     /// Returns the wait `name` of an operation.
     pub(super) fn of_wait(&mut self, of: usize, name: &str) -> usize {
-        let title = format!("{} wait", name.replace('_', " "));
+        self.of_titled_wait(of, format!("{} wait", name.replace('_', " ")))
+    }
+
+    pub(super) fn of_titled_wait(&mut self, of: usize, title: String) -> usize {
         let identity = format!("{title} of {}", self.all[of].node.identity);
 
         let node = FlowNode { identity, title, ..FlowNode::default() };
         let wait = self.inner(of, node);
         self.all[wait].is_wait = true;
         wait
+    }
+
+    /// Returns the operation of a wait by its title, if the spans of the operation `of` have recorded that.
+    pub(super) fn find_wait(&self, of: usize, title: &str) -> Option<usize> {
+        let name = format!("{title} of {}", self.all[of].node.identity);
+        self.indices.get(&Key::Inner { of, name }).copied()
     }
 
     /// Returns the operation of all spans beyond the limits of the tree.

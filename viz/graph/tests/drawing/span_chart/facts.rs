@@ -27,8 +27,12 @@ fn overlapping_calls_look_concurrent_in_every_format_and_successive_ones_in_none
     let [overlapping, successive] =
         [10, 50].map(|start| traces(&format!("page 0 100\n  user 0 50\n  orders {start} 90")));
 
+    let graph = chart(&overlapping);
+    assert_eq!(graph.clusters().0[0].path, ["concurrent"]);
+    assert_eq!(graph.clusters().1, [None, Some(0), Some(0)]);
+
     for format in [Format::Svg, Format::Dot, Format::Mermaid] {
-        assert!(text(&overlapping, format).contains("concurrent with user"), "{format:?}");
+        assert!(text(&overlapping, format).contains("concurrent"), "{format:?}");
         assert!(!text(&successive, format).contains("concurrent"), "{format:?}");
     }
 }
@@ -117,7 +121,7 @@ fn a_repeated_chain_of_middleware_is_named_once() {
 }
 
 #[test]
-fn many_routes_stand_in_two_columns() {
+fn an_indented_chart_has_room_for_many_routes() {
     let mut tree = String::new();
     for (start, route) in (0..).step_by(200).zip("ghijklmn".chars()) {
         for start in [start, start + 100] {
@@ -128,7 +132,7 @@ fn many_routes_stand_in_two_columns() {
         }
     }
 
-    let graph = chart(&traces(&tree));
+    let graph = super::page::indented(&traces(&tree));
     assert_eq!(graph.node_count(), 32);
     check_layout(&graph, 0);
 }

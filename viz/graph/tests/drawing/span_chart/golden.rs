@@ -46,10 +46,12 @@ fn check(name: &str, tree: &str) {
     check_graph(name, &FlowGraph::call_flow(&traces(tree), &Options::default()).unwrap());
 }
 
-/// Checks a tree on a screen, which has too few rows for it, so that the order of growth shows.
+/// Checks an indented tree on a screen, which has too few rows for it, so that the order of growth shows.
 fn check_on_screen(name: &str, tree: &str) {
-    let graph =
-        super::page::edited(&traces(tree), Edits { width: Some(1_440), ..Edits::default() });
+    let graph = super::page::edited(
+        &traces(tree),
+        Edits { width: Some(1_440), is_indented: true, ..Edits::default() },
+    );
     assert!(graph.node_count() < tree.lines().count());
     check_graph(name, &graph);
 }

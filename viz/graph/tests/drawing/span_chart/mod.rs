@@ -1,5 +1,7 @@
 //! The chart of spans: golden files of small trees, what a chart says, and the properties of seeded programs.
 
+mod cases;
+mod columns;
 mod facts;
 mod golden;
 mod oracle;

@@ -17,19 +17,23 @@ pub(super) fn edited(traces: &TraceSet, edits: Edits) -> FlowGraph {
     tree.chart(&Limits { edits, ..Limits::default() }, &|_| ()).unwrap().graph
 }
 
+pub(super) fn indented(traces: &TraceSet) -> FlowGraph {
+    edited(traces, Edits { is_indented: true, ..Edits::default() })
+}
+
 fn renamed(traces: &TraceSet, old: &str, new: &str) -> FlowGraph {
     edited(traces, Edits { names: [(old.into(), new.into())].into(), ..Edits::default() })
 }
 
 /// Returns the content of each `<text>` of a chart.
-fn visible(graph: &FlowGraph) -> Vec<String> {
+pub(super) fn visible(graph: &FlowGraph) -> Vec<String> {
     let svg = draw(graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() }).unwrap();
     let texts = svg.lines().filter_map(|line| line.strip_suffix("</text>")?.rsplit('>').next());
     texts.map(str::to_owned).collect()
 }
 
 /// Puts each span into one of the services `a` to `d`, by the first letter of its name.
-fn in_services(tree: &str) -> TraceSet {
+pub(super) fn in_services(tree: &str) -> TraceSet {
     let service = |name: &str| {
         let name = Attribute { key: "service.name".into(), value: Value::Str(name.into()) };
         Resource { attributes: vec![name] }
@@ -42,7 +46,7 @@ fn in_services(tree: &str) -> TraceSet {
 }
 
 /// Returns a forest of up to 60 spans in four services.
-fn random_services(seed: u64) -> TraceSet {
+pub(super) fn random_services(seed: u64) -> TraceSet {
     let mut state = seed;
     let mut below = |limit: u64| {
         state =
@@ -61,10 +65,10 @@ fn random_services(seed: u64) -> TraceSet {
 }
 
 #[test]
-fn a_chart_fits_a_page_and_a_frame_holds_only_its_members() {
+fn an_indented_chart_fits_a_page_and_a_frame_holds_only_its_members() {
     for seed in 0..200 {
         let spans = if seed < 12 { Program::new(seed).traces() } else { random_services(seed) };
-        let graph = chart(&spans);
+        let graph = indented(&spans);
         check_layout(&graph, seed);
 
         let geometry = draw_with_geometry(&graph, &DrawOptions::default()).unwrap().1;
@@ -94,9 +98,9 @@ fn a_greater_width_gives_a_chart_for_a_screen() {
 }
 
 #[test]
-fn a_service_that_several_steps_call_has_one_frame() {
+fn in_an_indented_chart_a_service_that_several_steps_call_has_one_frame() {
     let tree = "a_main 0 90\n  a_get 0 30\n    b_read 1 20\n  a_put 40 80\n    b_write 41 70";
-    let frames = chart(&in_services(tree)).clusters().0;
+    let frames = indented(&in_services(tree)).clusters().0;
     assert_eq!(Vec::from_iter(frames.iter().map(|frame| &frame.path[0])), ["a", "b"]);
 }
 
@@ -107,8 +111,13 @@ fn a_single_function_names_its_module_and_has_no_frame() {
         set(span, "code.module.name", Value::Str(module.into()));
     }
 
-    let graph = chart(&spans);
+    let graph = indented(&spans);
     assert_eq!(graph.clusters().1, [Some(0), Some(0), None]);
+    assert!(visible(&graph).windows(2).any(|texts| texts == ["get", "cache::"]));
+
+    // In columns, that frame would part two siblings.
+    let graph = chart(&spans);
+    assert_eq!(graph.clusters().1, [None; 3]);
     assert!(visible(&graph).windows(2).any(|texts| texts == ["get", "cache::"]));
 }
 
@@ -174,7 +183,8 @@ fn a_group_with_a_recorded_call_has_no_dotted_edge() {
     let mut tree = ContextTree::default();
     tree.add(&Assembly::new(&spans), &Scope::new(&spans, &Options::default(), |_| true).unwrap());
 
-    let limits = Limits { max_nodes: Some(3), ..Limits::default() };
+    let edits = Edits { is_indented: true, ..Edits::default() };
+    let limits = Limits { max_nodes: Some(3), edits, ..Limits::default() };
     let graph = tree.chart(&limits, &|_| ()).unwrap().graph;
     assert_eq!(titles(&graph), ["main", "load", "3 more"]);
     assert!(!visible(&graph).concat().contains("no call is recorded"));

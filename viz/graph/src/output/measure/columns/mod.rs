@@ -12,7 +12,7 @@ use crate::graph::describe;
 use crate::graph::flow_graph::{Cluster, EdgeId, EdgeKind, FlowGraph};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{Line, wrap_pinned};
-use crate::layout::columns::{FRAME_PADDING, Grid, LABEL_INDENT, limit_columns};
+use crate::layout::columns::{FRAME_PADDING, Grid, LABEL_INDENT, limit_columns, track_room};
 use crate::layout::{Size, SizedCluster, SizedEdge, SizedGraph, SizedNode};
 use crate::output::svg::inner_width;
 use nodes::NodeWords;
@@ -70,7 +70,8 @@ fn choose_columns(
     words: &Words<'_>,
     sized: &mut SizedGraph,
 ) -> Option<(Grid, Vec<f64>)> {
-    let page = inner_width(graph);
+    // A further edge may run around the tree.
+    let page = inner_width(graph) - track_room(sized);
 
     // A value is not worth a column, but an edge back to shared code would read as a loop.
     let is_optional = Vec::from_iter(graph.edges().map(|(.., edge)| edge.count == 0));
@@ -128,6 +129,9 @@ fn label(graph: &FlowGraph, id: EdgeId) -> Vec<String> {
         label.retain(|line| !framed.whole.contains(line));
         label.extend_from_slice(&framed.rest);
     }
+
+    // The legend says that of every dotted edge.
+    label.retain(|line| line != "during");
 
     // The label of a queue or a field is one phrase.
     if graph.edge(id).kind == EdgeKind::Data && graph.edge(id).count == 0 && label.len() > 1 {

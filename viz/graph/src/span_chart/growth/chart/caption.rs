@@ -46,7 +46,9 @@ impl Builder<'_> {
         let entries = [
             // A diagnosis and a sample have subtitles of their own.
             (
-                self.tree.total_ns > 0 || self.tree.is_comparison || self.tree.sample.is_some(),
+                self.tree.total_ns > 0 && self.has_times()
+                    || self.tree.is_comparison
+                    || self.tree.sample.is_some(),
                 if self.steps.has_totals { "times: total" } else { "times: median" },
             ),
             (
@@ -296,6 +298,13 @@ impl Builder<'_> {
 
         // Beyond the limits of the tree, the total of an operation may lack some of its spans.
         if self.tree.total_ns == 0 || self.tree.operations().iter().any(|one| one.is_rest) {
+            return None;
+        }
+
+        // The time that no step has may all be of one wait.
+        let assigned = self.steps.steps.iter().map(|it| it.figures.own_ns + it.figures.queued_ns);
+        let is_in_doubt = self.tree.total_ns.saturating_sub(assigned.sum()) > ns;
+        if !self.has_times() || is_in_doubt && self.steps.operation(step).is_wait {
             return None;
         }
 

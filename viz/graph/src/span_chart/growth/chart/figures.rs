@@ -119,7 +119,9 @@ impl Builder<'_> {
         // Spans that all have no duration are events, or lack their ends.
         let median_ns = figures.median_ns().filter(|_| figures.latency.sum_ns() > 0)?;
         if self.steps.has_totals {
-            return Some(total_time(figures.open_ns));
+            // A call that had not ended took longer than its recording shows.
+            let bound = if figures.unfinished > 0 { "≥ " } else { "" };
+            return Some(format!("{bound}{}", total_time(figures.open_ns)));
         }
 
         // Where a few calls have most of the time, the median alone would hide it.
