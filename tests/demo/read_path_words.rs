@@ -133,7 +133,7 @@ fn the_six_charts_have_their_conditions_and_their_data() {
     assert_eq!(heads(graph("async_snapshot"), "redirect"), ["RaftCommand", "send"]);
     assert!(
         label(graph("async_snapshot"), "propose_raft_command", "execute")
-            .ends_with("unless the lease check fails")
+            .ends_with("or the lease check fails")
     );
     assert_eq!(heads(graph("router_send"), "Queue.messages"), ["propose"]);
 

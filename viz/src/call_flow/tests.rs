@@ -431,7 +431,7 @@ fn each_wait_of_a_read_is_drawn_once_and_has_its_finding() {
             ("apply wait", "apply_reads"),
         ];
         let is_on_hand_offs = edges.iter().all(|(tail, head)| has_edge(&graph, tail, head));
-        assert_eq!(is_on_hand_offs, graph.route_map().is_some(), "{titles:?}");
+        assert_eq!(is_on_hand_offs, max_nodes.is_none(), "{titles:?}");
 
         // The map also marks the figures beside that node.
         let mut marked = texts(&svg(&graph), "finding");
@@ -450,7 +450,8 @@ fn the_calls_of_reads_are_their_stages_and_counts_add_up() {
     for (id, node) in graph.nodes().skip(1) {
         let incoming: u64 =
             graph.edges().filter(|edge| edge.2 == id).map(|edge| edge.3.count).sum();
-        assert_eq!((incoming, node.calls), (100, 100), "{}", node.title);
+        let calls = if node.title == "apply wait" { 10 } else { 100 };
+        assert_eq!((incoming, node.calls), (calls, calls), "{}", node.title);
     }
     assert_eq!(texts(&svg(&graph), "measured"), ["via 1 step"], "an edge repeats a figure");
 }

@@ -102,6 +102,8 @@ pub(super) struct Steps<'a> {
     pub(super) call_of: Vec<CallId>,
     /// For each two calls in ascending order: the number of spans of their caller that make both.
     pub(super) together: HashMap<(CallId, CallId), u64>,
+    /// Whether its chart must be the very picture that the PNG and PDF files of tests of up to version 0.1.5 have.
+    pub(super) is_as_released: bool,
     /// Whether the spans are one run, whose steps have a total time, and not repeated requests.
     pub(super) has_totals: bool,
 }
@@ -130,6 +132,7 @@ impl<'a> Steps<'a> {
             calls: Vec::new(),
             call_of: vec![0; callees.len()],
             together: HashMap::default(),
+            is_as_released: tree.is_timeless && words.edits.is_indented,
             has_totals: tree.subject != Subject::Requests,
         };
         let mut codes = shared_code(tree, &callees);
@@ -149,13 +152,14 @@ impl<'a> Steps<'a> {
             context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
         });
         let placed = Vec::from_iter(placed);
-        steps.count_together(&placed);
+        if !steps.is_as_released {
+            steps.count_together(&placed);
+        }
         steps.order_calls(&placed, &|id| {
             if is_shown[id] { words.call(id).position } else { Vec::new() }
         });
 
-        // The stored PNG and PDF files of tests have the order without this.
-        if !(tree.is_timeless && words.edits.is_indented) {
+        if !steps.is_as_released {
             (0..steps.steps.len()).for_each(|step| steps.keep_branches_together(step));
         }
         steps.find_concurrent();
@@ -302,7 +306,9 @@ impl<'a> Steps<'a> {
         placed.iter().flatten().for_each(|call| context_counts[*call] += 1);
         for (id, call) in self.calls.iter_mut().enumerate() {
             call.has_unknown_siblings = together.unknown.contains(&id);
-            if call.has_unknown_siblings && context_counts[id] > 1 {
+
+            // A batch stands below one of the spans that it links to, but serves them all.
+            if call.arrivals.batches > 0 || call.has_unknown_siblings && context_counts[id] > 1 {
                 call.distinct_callers = 0;
             }
             let repeats = together.repeats.get(&id).copied().unwrap_or(0);

@@ -14,7 +14,8 @@ const TOLERANCE: f64 = 0.01;
 type Measure<'a> = &'a dyn Fn(&str) -> f64;
 
 /// The places at which a line may break, the best first. Each returns the bytes up to the first such place.
-const BREAKS: [fn(&str) -> usize; 4] = [after_name, next_break, before_capital, after_grapheme];
+const BREAKS: [fn(&str) -> usize; 5] =
+    [after_space, after_name, next_break, before_capital, after_grapheme];
 
 /// Breaks a text into lines of at most `width` points. A name breaks only if it is longer than a line.
 pub(crate) fn wrap_pinned(text: &str, size: f64, width: f64) -> Vec<Line> {
@@ -79,6 +80,11 @@ fn pieces(mut text: &str, first_break: fn(&str) -> usize) -> impl Iterator<Item 
     })
 }
 
+fn after_space(text: &str) -> usize {
+    let word = text.find(' ').unwrap_or(text.len());
+    text.len() - text[word..].trim_start_matches(' ').len()
+}
+
 /// A name goes on after `_`, and a call after `(`. A line does not begin with a space or a closing bracket.
 fn after_name(text: &str) -> usize {
     let mut end = next_break(text);
@@ -115,6 +121,7 @@ mod tests {
         assert_eq!(lines("CreateTaskQueue", 12.0), ["CreateTask", "Queue"]);
         assert_eq!(lines("0123456789abcdef", 12.0), ["0123456789ab", "cdef"]);
         assert_eq!(lines("if a, then b()", 11.0), ["if a, then", "b()"]);
+        assert_eq!(lines("build (build.py:9)", 14.0), ["build", "(build.py:9)"]);
         assert_eq!(lines("ab", 0.0), ["a", "b"]);
         assert!(lines(" ", 12.0).is_empty());
     }

@@ -28,6 +28,8 @@ const BAR_REACH: f64 = 5.5;
 
 /// The dashes of an inferred edge.
 pub(super) const DOTTED: &str = "1.5 3";
+/// Its width in a chart in columns, in points. A long curve of thinner dots is hard to follow.
+const DOTTED_WIDTH: f64 = 1.7;
 
 const LABEL_STYLE: TextStyle =
     TextStyle { class: "measured", size: EDGE_LABEL_SIZE, fill: SECONDARY_TEXT.light };
@@ -118,6 +120,7 @@ pub(super) fn write(
         };
         let width = match (is_finding || is_main, graph.has_edge_widths()) {
             (true, _) => style::BOLD_WIDTH,
+            (false, _) if is_inferred && graph.annotations.has_columns => DOTTED_WIDTH,
             (false, true) => style::effective_edge_width(edge, shares[id.index()]),
             (false, false) => style::effective_edge_width(edge, 0.0),
         };

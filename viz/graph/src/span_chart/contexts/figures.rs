@@ -156,6 +156,8 @@ pub(crate) struct Arrivals {
     pub(crate) detached: u64,
     /// The number that had nine tenths of their time after the server span of their caller.
     pub(crate) after_response: u64,
+    /// The number that a link leads to, and that have further links.
+    pub(crate) batches: u64,
     /// The number that only the times connect to their caller, and of those that stick out of it.
     pub(crate) inferred: u64,
     pub(crate) outside: u64,
@@ -182,6 +184,7 @@ impl Arrivals {
         self.outlasting += other.outlasting;
         self.detached += other.detached;
         self.after_response += other.after_response;
+        self.batches += other.batches;
         self.inferred += other.inferred;
         self.outside += other.outside;
         self.nested += other.nested;

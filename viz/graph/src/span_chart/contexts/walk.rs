@@ -467,6 +467,7 @@ impl Walk<'_, '_, '_> {
         arrivals.hand_offs += u64::from(is_hand_off);
         arrivals.spawned += u64::from(is_spawned);
         arrivals.detached += u64::from(is_detached);
+        arrivals.batches += u64::from(is_link && span.links.len() > 1);
         arrivals.inferred += u64::from(!is_recorded);
         arrivals.nested += u64::from(relation == Relation::Nested);
         arrivals.indirect += u64::from(!wrappers.is_empty());

@@ -66,9 +66,10 @@ impl ContextTree {
 
         let spans = &assembly.traces().spans;
         forest.remove(Visibility::Wrapper, |at| {
+            let is_stage = self.keeps_stages && StageRole::of(&spans[at].name).is_some();
             !is_named[operations[at] as usize]
                 && !tops.contains(&at)
-                && !(self.keeps_stages && StageRole::of(&spans[at].name).is_some())
+                && !is_stage
                 && !self.has_named_part(&spans[at])
         });
     }

@@ -222,21 +222,21 @@ impl<'a> Growth<'a> {
         self.order.iter().take_while(|call| own.contains(call)).count()
     }
 
-    /// Lets each call after the first `count` join those if the chart then still `fits`. The others move behind
+    /// Lets each call after the `first` ones join those if the chart then still `fits`. The others move behind
     /// them. Returns the number that are drawn, once `max_refusals` calls did not fit.
     pub(super) fn add_fitting(
         &mut self,
-        mut count: usize,
+        first: usize,
         max_refusals: usize,
         fits: &dyn Fn(&Growth<'_>, usize) -> bool,
     ) -> usize {
         let mut has_node = vec![false; self.steps.steps.len()];
-        self.order[..count].iter().for_each(|call| has_node[self.steps.calls[*call].step] = true);
+        self.order[..first].iter().for_each(|call| has_node[self.steps.calls[*call].step] = true);
 
-        let mut refusals = 0;
+        let (mut count, mut refusals) = (first, 0);
         let all_major = self.major;
-        self.major = all_major.min(count);
-        for next in count..self.order.len() {
+        self.major = all_major.min(first);
+        for next in first..self.order.len() {
             let call = &self.steps.calls[self.order[next]];
             let step = call.step;
             if refusals == max_refusals {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
 use raftlens_graph::{FlowGraph, Format, Options};
 use raftlens_model::assemble::Assembly;
-use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
+use raftlens_model::{Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 
@@ -340,6 +340,35 @@ fn a_remote_step_behind_client_spans_of_several_names_has_a_true_count() {
             visible(&chart(&spans))
         );
     }
+}
+
+#[test]
+fn a_batch_is_no_branch_of_the_one_request_that_it_stands_below() {
+    let requests =
+        String::from_iter((0..2_000).step_by(100).map(|at| format!("search {at} {}\n", at + 9)));
+    let mut spans = traces(&format!("{requests}flush 950 960\nflush 1950 1960"));
+    for (flush, first) in [(20, 0), (21, 10)] {
+        let link =
+            |it: &Span| Link { trace_id: it.trace_id, span_id: it.span_id, ..Link::default() };
+        spans.spans[flush].links = spans.spans[first..first + 10].iter().map(link).collect();
+    }
+
+    let texts = visible(&chart(&spans)).join("|");
+    assert!(texts.contains("|flush|2× · 10.0 ms|") && chart(&spans).edge_count() == 1, "{texts}");
+}
+
+#[test]
+fn the_edge_into_a_recursion_has_no_error_rate_of_the_inner_calls() {
+    let mut spans =
+        traces("job 0 90\n  fetch 0 80\n    fetch 10 20 failed\njob 100 190\n  fetch 100 180");
+    spans
+        .spans
+        .iter_mut()
+        .for_each(|span| set(span, "code.module.name", Value::Str("jobs".into())));
+
+    let mut rates = visible(&chart(&spans));
+    rates.retain(|text| text.ends_with("failed"));
+    assert_eq!(rates, ["33% failed"]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ mod texts;
 
 use super::{LABEL_LINE, Scene, hints, sized_edge};
 use crate::graph::describe;
-use crate::graph::flow_graph::{Cluster, EdgeId, EdgeKind, FlowGraph};
+use crate::graph::flow_graph::{Cluster, EdgeId, EdgeKind, FlowGraph, NodeId};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{Line, wrap_pinned};
 use crate::layout::columns::{FRAME_PADDING, Grid, LABEL_INDENT, limit_columns, track_room};
@@ -123,15 +123,17 @@ fn shared(widths: &[f64], needs: &[Widths], room: f64) -> Vec<f64> {
 }
 
 /// Returns the paragraphs of an edge's label, without what a frame around its head says.
-fn label(graph: &FlowGraph, id: EdgeId) -> Vec<String> {
+fn label(graph: &FlowGraph, id: EdgeId, has_siblings: bool) -> Vec<String> {
     let mut label = Vec::from_iter(graph.edge(id).words.iter().map(|it| describe::truncate(it)));
     if let Some(framed) = graph.annotations.frames.labels.get(&id) {
         label.retain(|line| !framed.whole.contains(line));
         label.extend_from_slice(&framed.rest);
     }
 
-    // The legend says that of every dotted edge.
-    label.retain(|line| line != "during");
+    // The legend says that of every dotted edge. One to an only callee may be too short to show its dots.
+    if has_siblings {
+        label.retain(|line| line != "during");
+    }
 
     // The label of a queue or a field is one phrase.
     if graph.edge(id).kind == EdgeKind::Data && graph.edge(id).count == 0 && label.len() > 1 {
@@ -142,10 +144,16 @@ fn label(graph: &FlowGraph, id: EdgeId) -> Vec<String> {
 
 impl<'a> Words<'a> {
     fn of(graph: &'a FlowGraph, clusters: &[Cluster]) -> Words<'a> {
+        let mut edge_counts = vec![0; graph.node_count()];
+        graph.edges().for_each(|(_, from, ..)| edge_counts[from.index()] += 1);
+        let label = |(id, from, ..): (EdgeId, NodeId, _, _)| {
+            label(graph, id, edge_counts[from.index()] > 1)
+        };
+
         Words {
             nodes: graph.nodes().map(|(id, _)| NodeWords::of(graph, id)).collect(),
             frames: clusters.iter().map(|cluster| FrameTitle::of(graph, cluster)).collect(),
-            labels: graph.edges().map(|(id, ..)| label(graph, id)).collect(),
+            labels: graph.edges().map(label).collect(),
         }
     }
 

@@ -49,7 +49,11 @@ impl Builder<'_> {
 
         let edge = self.graph.add_parallel_edge(tail, self.nodes[&call.step], edge);
         self.edges.insert(id, edge);
-        self.graph.add_edge_failures(edge, call.figures.failures);
+
+        // Of a recursion, nothing says whether the calls along this edge have failed, or the inner ones.
+        if figures.recursive_calls == 0 || self.steps.is_as_released {
+            self.graph.add_edge_failures(edge, call.figures.failures);
+        }
         let mut tooltip = self.full_condition(id);
         tooltip.extend(self.wrapper_names(arrivals).iter().map(|name| format!("through {name}")));
         self.graph.timings.edge_tooltips.insert(edge, tooltip);
