@@ -1,6 +1,6 @@
 //! What `raftlens-viz` needs beyond the public API. It may change in any release.
 
-pub use crate::change::diff::stages::change_between;
+pub use crate::change::diff::change_between;
 pub use crate::graph::annotations::Mark;
 pub use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
 pub use crate::graph::emphasis::ReportSummary;

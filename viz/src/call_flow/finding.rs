@@ -215,7 +215,7 @@ fn details(finding: &Finding) -> Vec<String> {
 }
 
 /// Names the node with the largest share of the time, and makes it the end of the main path.
-pub(super) fn largest_share(graph: &mut FlowGraph) -> Option<String> {
+fn largest_share(graph: &mut FlowGraph) -> Option<String> {
     let shares = graph.nodes().filter_map(|(id, _)| Some((id, graph.time_share(id)?)));
     let (id, _) = shares.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|_| graph.node_count() > 1)?;
     graph.emphasis.main_targets.insert(id);

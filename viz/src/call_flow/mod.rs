@@ -4,8 +4,7 @@
 //! A diagnosis adds shares of the time and the first finding, whose node or edge has the one accent colour and is
 //! never collapsed. `finding.rs` marks it, and `distribution.rs` collects the latencies that are plotted beside the
 //! graph. `read_calls.rs` builds the chart of the calls of reads, `program.rs` any other chart without a
-//! diagnosis, and `streamed.rs` does so for the reads of an input that
-//! exceeds the window.
+//! diagnosis, and `streamed.rs` does so for the reads of an input that exceeds the window.
 
 mod difference;
 mod distribution;

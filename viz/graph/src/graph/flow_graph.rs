@@ -347,8 +347,7 @@ impl FlowGraph {
     }
 
     /// Returns the subgraph induced by `ids`, with its nodes in that order.
-    #[doc(hidden)]
-    pub fn subgraph(&self, ids: impl Iterator<Item = NodeId>) -> FlowGraph {
+    pub(crate) fn subgraph(&self, ids: impl Iterator<Item = NodeId>) -> FlowGraph {
         let mut selected = self.empty_copy();
         let mut new_ids = vec![None; self.node_count()];
         for id in ids {

@@ -355,15 +355,38 @@ impl<'a> Steps<'a> {
         }
     }
 
-    fn find_concurrent(&mut self) {
-        let mut counts: HashMap<(CallId, CallId), u64> = HashMap::default();
-        for ((one, other), count) in &self.tree.overlaps.counts {
-            *counts.entry((self.call_of[*one], self.call_of[*other])).or_default() += count;
-        }
+    /// Adds up the counts of pairs of contexts by their calls.
+    fn by_calls(
+        &self,
+        counts: &HashMap<(ContextId, ContextId), u64>,
+    ) -> HashMap<(CallId, CallId), u64> {
+        let mut sums = HashMap::default();
         for ((one, other), count) in counts {
-            if count * CONCURRENT_DIVISOR >= self.calls[one].count() {
-                self.calls[one].concurrent.push(other);
+            *sums.entry((self.call_of[*one], self.call_of[*other])).or_default() += count;
+        }
+        sums
+    }
+
+    fn find_concurrent(&mut self) {
+        let proven = self.by_calls(&self.tree.overlaps.counts);
+        let enclosed = self.by_calls(&self.tree.overlaps.enclosed);
+        let ties = self.by_calls(&self.tree.overlaps.ties);
+        let is_usual =
+            |call: CallId, count: u64| count * CONCURRENT_DIVISOR >= self.calls[call].count();
+
+        // A wrapper ends after its step. A call that often does not is no wrapper in its other overlaps either.
+        // Lying within the other is no such evidence, since two operations may call each other.
+        let mut counts = proven.clone();
+        for (&(inner, outer), count) in enclosed.iter().filter(|_| !self.is_as_released) {
+            let counterexamples = [&proven, &ties].map(|counts| counts.get(&(outer, inner)));
+            if inner != outer && is_usual(outer, counterexamples.into_iter().flatten().sum()) {
+                *counts.entry((inner, outer)).or_default() += count;
             }
+        }
+
+        counts.retain(|(one, _), count| is_usual(*one, *count));
+        for (one, other) in counts.into_keys() {
+            self.calls[one].concurrent.push(other);
         }
 
         // The peak of each of several equal siblings is not that of them all.

@@ -6,7 +6,6 @@
 //! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;
-pub(crate) mod stages;
 
 use std::collections::HashMap;
 
@@ -240,6 +239,12 @@ pub(crate) fn classify([old, new]: [&Latency; 2], alpha: f64) -> Option<ChangeKi
         true => Some(ChangeKind::Slower),
         false => Some(ChangeKind::Faster),
     }
+}
+
+/// Returns whether a step has become slower or faster, as one of several `steps` that are tested.
+pub fn change_between(before: &Latency, after: &Latency, steps: usize) -> Provenance {
+    let change = classify([before, after], FAMILY_WISE_ERROR_RATE / steps.max(1) as f64);
+    change.map(ChangeKind::provenance).unwrap_or_default()
 }
 
 type EdgeKey = (NodeId, NodeId, EdgeKind, [Option<String>; 3]);

@@ -2,7 +2,7 @@
 //!
 //! An overlap alone proves nothing: a wrapper that does not pass its context on is a sibling of the step that
 //! it runs, and encloses it. So two operations are concurrent only if their spans cross, or if their threads
-//! or their polls show it.
+//! or their polls show it. The other overlaps are counted apart, since further calls may rule a wrapper out.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -26,11 +26,17 @@ pub(super) const TICK_NS: u64 = 1_000_000;
 /// One tick of the clock of a CI system, in nanoseconds.
 const SECOND_NS: u64 = 1_000_000_000;
 
+type PairCounts = HashMap<(ContextId, ContextId), u64>;
+
 /// The overlaps so far.
 #[derive(Clone, Default)]
 pub(crate) struct Overlaps {
     /// The number of calls of the first context that were concurrent with one of the second.
-    pub(crate) counts: HashMap<(ContextId, ContextId), u64>,
+    pub(crate) counts: PairCounts,
+    /// The number of its other calls that overlapped one of the second, and ended before that.
+    pub(crate) enclosed: PairCounts,
+    /// The number of those in which both have the same start, so that their order is unknown.
+    pub(crate) ties: PairCounts,
     /// The most calls of a context that one span of its caller had open at once.
     pub(crate) peaks: HashMap<ContextId, usize>,
     /// For the current caller: the call of each context that ends last.
@@ -53,6 +59,20 @@ impl Overlaps {
         self.open.clear();
     }
 
+    /// Adds the overlaps of the root spans, and moves every context by one for a new first one.
+    pub(super) fn shift_with(&mut self, roots: &Overlaps) {
+        let shifted = |own: &PairCounts, of_roots: &PairCounts| {
+            let counts = own.iter().chain(of_roots);
+            counts.map(|((one, other), count)| ((one + 1, other + 1), *count)).collect()
+        };
+        self.counts = shifted(&self.counts, &roots.counts);
+        self.enclosed = shifted(&self.enclosed, &roots.enclosed);
+        self.ties = shifted(&self.ties, &roots.ties);
+
+        let peaks = self.peaks.iter().chain(&roots.peaks);
+        self.peaks = peaks.map(|(id, peak)| (id + 1, *peak)).collect();
+    }
+
     /// Adds a call of the current caller. Calls must come in order of their start.
     pub(super) fn add(&mut self, id: ContextId, callee: &Callee, spans: &[Span]) {
         let time_ns = callee.start_ns..spans[callee.span].end_ns.max(callee.start_ns);
@@ -60,9 +80,19 @@ impl Overlaps {
         self.open.retain(|open| open.time_ns.end > call.time_ns.start);
 
         for open in &mut self.open {
-            if !are_concurrent(open, &call, spans) {
+            if !overlap(&open.time_ns, &call.time_ns) {
                 continue;
             }
+            if !are_concurrent(open, &call, spans) {
+                if let Some(pair) = inner_and_outer(open, &call) {
+                    *self.enclosed.entry(pair).or_default() += 1;
+                    if open.time_ns.start == call.time_ns.start {
+                        *self.ties.entry(pair).or_default() += 1;
+                    }
+                }
+                continue;
+            }
+
             call.partners.push(open.context);
             if !open.partners.contains(&id) {
                 open.partners.push(id);
@@ -101,15 +131,28 @@ impl OpenCall {
     }
 }
 
+/// Whether a call shares more time with a later one than the clock or a late end explains.
+fn overlap(first: &Range<u64>, second: &Range<u64>) -> bool {
+    let shared_ns = first.end.min(second.end).saturating_sub(second.start);
+    let shorter_ns = (first.end - first.start).min(second.end - second.start);
+    shared_ns > clock_error_ns(first, second).max(shorter_ns / OVERLAP_DIVISOR)
+}
+
+/// Returns the contexts of two calls in the order of their ends, if the clock tells those apart.
+fn inner_and_outer(one: &OpenCall, other: &OpenCall) -> Option<(ContextId, ContextId)> {
+    if one.time_ns.end.abs_diff(other.time_ns.end) <= clock_error_ns(&one.time_ns, &other.time_ns) {
+        return None;
+    }
+
+    let (inner, outer) =
+        if one.time_ns.end < other.time_ns.end { (one, other) } else { (other, one) };
+    Some((inner.context, outer.context))
+}
+
+/// Whether neither of two overlapping calls can be a wrapper of the other.
 fn are_concurrent(earlier: &OpenCall, later: &OpenCall, spans: &[Span]) -> bool {
     let (first, second) = (&earlier.time_ns, &later.time_ns);
     let error_ns = clock_error_ns(first, second);
-
-    let shared_ns = first.end.min(second.end).saturating_sub(second.start);
-    let shorter_ns = (first.end - first.start).min(second.end - second.start);
-    if shared_ns <= error_ns.max(shorter_ns / OVERLAP_DIVISOR) {
-        return false;
-    }
 
     // The calls of a fan-out do not wrap each other.
     if earlier.context == later.context {

@@ -27,11 +27,7 @@ impl ContextTree {
         }
         self.callees.clear();
         self.order.shift();
-        let counts = self.overlaps.counts.iter().chain(&times.overlaps.counts);
-        self.overlaps.counts =
-            counts.map(|((one, other), count)| ((one + 1, other + 1), *count)).collect();
-        let peaks = self.overlaps.peaks.iter().chain(&times.overlaps.peaks);
-        self.overlaps.peaks = peaks.map(|(id, peak)| (id + 1, *peak)).collect();
+        self.overlaps.shift_with(&times.overlaps);
 
         let mut run = Context {
             operation: self.operations.run(),

@@ -430,7 +430,7 @@ impl<'a> Growth<'a> {
     }
 }
 
-/// Returns the roots that have less time than a stage of the longest, and no step of the program: they have only
+/// Returns the roots that have less time than a stage of the longest step, and no step of the program: they have only
 /// client spans, or stand without callees beside requests.
 fn minor_roots(steps: &Steps<'_>) -> Vec<ContextId> {
     let tree = steps.tree;
@@ -440,7 +440,11 @@ fn minor_roots(steps: &Steps<'_>) -> Vec<ContextId> {
 
     let time_ns = |id: &ContextId| steps.calls[steps.call_of[*id]].time_ns;
     let mut roots = Vec::from_iter((0..tree.node_count()).filter(|id| tree.is_root(*id)));
-    let longest_ns = roots.iter().map(time_ns).max().unwrap_or(0);
+
+    // A producer is short, and the work that it hands off may have the time.
+    let steps_to_compare =
+        (0..tree.node_count()).filter(|id| tree.is_root(*id) || !steps.is_as_released);
+    let longest_ns = steps_to_compare.map(|id| time_ns(&id)).max().unwrap_or(0);
 
     let has_requests = roots.iter().any(|id| tree.operation(*id).is_request);
     let is_step = (0..tree.node_count()).map(|id| !tree.operation(id).is_client);

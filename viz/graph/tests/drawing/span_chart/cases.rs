@@ -348,8 +348,14 @@ fn a_batch_is_no_branch_of_the_one_request_that_it_stands_below() {
         String::from_iter((0..2_000).step_by(100).map(|at| format!("search {at} {}\n", at + 9)));
     let mut spans = traces(&format!("{requests}flush 950 960\nflush 1950 1960"));
     for (flush, first) in [(20, 0), (21, 10)] {
-        let link =
-            |it: &Span| Link { trace_id: it.trace_id, span_id: it.span_id, ..Link::default() };
+        let link = |it: &Span| Link {
+            trace_id: it.trace_id,
+            span_id: it.span_id,
+            trace_state: "".into(),
+            attributes: Vec::new(),
+            dropped_attributes: 0,
+            flags: 0,
+        };
         spans.spans[flush].links = spans.spans[first..first + 10].iter().map(link).collect();
     }
 
@@ -386,4 +392,48 @@ fn the_median_of_a_recursion_says_that_it_is_of_the_outermost_calls() {
 
     assert!(visible(&chart(&spans)).contains(&"40× · outermost 80.0 ms".to_owned()));
     assert!(text(&spans, Format::Dot).contains("40× · outermost median 80.0 ms"));
+}
+
+/// Returns the callees in each frame of concurrent calls.
+fn concurrent_callees(tree: &str) -> Vec<Vec<String>> {
+    let graph = chart(&traces(tree));
+    let frames = cases(&graph).into_iter().filter(|it| it.name == "concurrent");
+    frames.map(|it| it.callees.into_iter().map(str::to_owned).collect()).collect()
+}
+
+#[test]
+fn calls_that_start_in_one_tick_are_concurrent_if_either_may_end_last() {
+    let requests = |swaps_every: u64| {
+        String::from_iter((1..=20).map(|number| {
+            let at = number * 100;
+            let (east, west) = if number % swaps_every == 0 { (40, 20) } else { (20, 40) };
+            format!("get {at} {}\n  east {at} {}\n  west {at} {}\n", at + 50, at + east, at + west)
+        }))
+    };
+    assert_eq!(concurrent_callees(&requests(2)).concat().len(), 2);
+
+    // A wrapper with a timeout ends before its step now and then.
+    assert_eq!(concurrent_callees(&requests(10)), [[""; 0]; 0]);
+
+    let mutual = "run 0 200\n  east 0 50\n  west 10 30\n  west 100 150\n  east 110 130";
+    assert_eq!(concurrent_callees(mutual), [[""; 0]; 0]);
+}
+
+#[test]
+fn a_producer_that_its_last_job_outlasts_is_concurrent_with_the_jobs() {
+    let jobs = String::from_iter((10..90).step_by(10).map(|at| format!("  job {at} {}\n", at + 9)));
+    let run = |end: u64| format!("backup 0 200\n  walk 0 100\n{jobs}  job 90 {end}");
+
+    assert_eq!(concurrent_callees(&run(120)), [["walk", "job"]]);
+    assert_eq!(concurrent_callees(&run(99)), [[""; 0]; 0]);
+}
+
+#[test]
+fn a_frame_of_concurrent_calls_does_not_hold_the_work_that_they_hand_off() {
+    let graph = chart(&traces(
+        "build 0 900\n  compile 0 50\n    parse 5 20\n    link 40 900\n  fetch 10 70",
+    ));
+
+    let framed = graph.clusters().1.into_iter().zip(titles(&graph)).filter(|it| it.0.is_some());
+    assert_eq!(Vec::from_iter(framed.map(|it| it.1)), ["compile", "parse", "fetch"]);
 }

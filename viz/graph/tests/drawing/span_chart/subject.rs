@@ -45,6 +45,20 @@ fn a_server_span_a_job_and_a_long_query_are_not_minor() {
 }
 
 #[test]
+fn a_root_is_minor_beside_the_work_that_a_short_producer_hands_off() {
+    let jobs = (0..12_000).step_by(1_000).map(|at| {
+        format!(
+            "send {at} {}\n  process {at} {}\nPING {} {}\n",
+            at + 2,
+            at + 500,
+            at + 600,
+            at + 601
+        )
+    });
+    assert_eq!(titles(&chart(&server(0, &String::from_iter(jobs)))), ["send", "process"]);
+}
+
+#[test]
 fn the_steps_of_a_tool_are_one_run() {
     let spans = traces("configure 0 5\nlint 10 12\nlint 20 400\nlint 400 403");
     assert_eq!(titles(&chart(&spans)), ["whole run", "configure", "lint"]);

@@ -15,7 +15,7 @@ const EXCEPTION_DIVISOR: u64 = 10;
 /// The names of the frames that no source or author names.
 pub(super) const FIRST_BRANCH: &str = "either";
 const LATER_BRANCH: &str = "or";
-const CONCURRENT: &str = "concurrent";
+pub(super) const CONCURRENT: &str = "concurrent";
 const AFTER_RESPONSE: &str = "after the response";
 
 /// A callee, or a frame around some.

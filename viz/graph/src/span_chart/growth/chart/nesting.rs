@@ -2,12 +2,12 @@
 //!
 //! Every frame holds successive siblings with the nodes below them. That of an owner holds only its own steps,
 //! so it ends at the depth of the first other one, and is left out if that would part siblings. That of a
-//! case ends before shared code which is also called from outside it. What a frame leaves out stands to the
-//! right of it.
+//! case ends before shared code which is also called from outside it, and that of concurrent calls before work
+//! that they do not wait for. What a frame leaves out stands to the right of it.
 
 use std::ops::Range;
 
-use super::cases::{Case, Element, FIRST_BRANCH};
+use super::cases::{CONCURRENT, Case, Element, FIRST_BRANCH};
 use super::{Builder, is_named};
 use crate::graph::cluster::Cluster;
 use crate::graph::flow_graph::NodeId;
@@ -22,6 +22,8 @@ struct Nesting {
     /// By node: the index after the last node below it, and the range of the nodes that call it.
     ends: Vec<usize>,
     tails: Vec<Range<usize>>,
+    /// By node: whether its caller does not wait for it.
+    is_detached: Vec<bool>,
     frames: Vec<Frame>,
     of_node: Vec<Option<usize>>,
     /// The steps by which an author has named a frame.
@@ -36,6 +38,7 @@ struct Frame {
     /// The nodes that it may hold, and the depth from which it holds none.
     nodes: Range<usize>,
     end_depth: usize,
+    is_concurrent: bool,
 }
 
 impl Nesting {
@@ -50,7 +53,10 @@ impl Nesting {
         let tails = &self.tails[node];
         let refusing = self.around(frame).filter(|frame| {
             let has_all_callers = frame.nodes.start <= tails.start && tails.end <= frame.nodes.end;
-            self.depths[node] >= frame.end_depth || frame.owner.is_none() && !has_all_callers
+            let may_run_later = frame.is_concurrent && self.is_detached[node];
+            self.depths[node] >= frame.end_depth
+                || may_run_later
+                || frame.owner.is_none() && !has_all_callers
         });
         refusing.last().map_or(frame, |outermost| outermost.parent)
     }
@@ -120,12 +126,19 @@ impl Builder<'_> {
             *range = range.start.min(tail)..range.end.max(tail + 1);
         }
 
+        let mut is_detached = vec![false; count];
+        for (node, call) in &self.only_calls {
+            let arrivals = &self.steps.calls[*call].arrivals;
+            is_detached[node.index()] = arrivals.are_most(arrivals.detached);
+        }
+
         let of_node = vec![None; count];
         Nesting {
             callers,
             depths,
             ends,
             tails,
+            is_detached,
             frames: Vec::new(),
             of_node,
             used_names: Vec::new(),
@@ -154,6 +167,7 @@ impl Builder<'_> {
                             owner: None,
                             nodes,
                             end_depth: usize::MAX,
+                            is_concurrent: case.name == CONCURRENT,
                         };
                         let inner = nesting.add(inner);
                         self.add_owners(nesting, &case.elements, inner);
@@ -217,7 +231,14 @@ impl Builder<'_> {
         }
 
         let title = owner.join(" / ");
-        Some(Frame { parent: outer, title, owner: Some(owner.to_vec()), nodes, end_depth })
+        Some(Frame {
+            parent: outer,
+            title,
+            owner: Some(owner.to_vec()),
+            nodes,
+            end_depth,
+            is_concurrent: false,
+        })
     }
 
     /// Returns the name of a case, and on a second line its count. An author's name goes before its condition.
