@@ -99,9 +99,8 @@ pub(crate) struct CallTree {
 }
 
 impl CallTree {
-    /// Margin of the picture, indentation of a child, and padding of a frame, in points.
+    /// Margin of the picture and padding of a frame, in points.
     pub(crate) const MARGIN: f64 = 10.0;
-    pub(crate) const INDENT: f64 = 26.0;
     pub(crate) const FRAME_PADDING: f64 = 6.0;
 
     /// Returns the width without the margins, in points.

@@ -17,6 +17,9 @@ use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::{CLUSTER_SIZE, TREE_TEXT_SIZE};
 use crate::graph::text::{Line, wrap, wrap_between_names};
 
+/// Indentation of a child, in points.
+const INDENT: f64 = 26.0;
+
 /// Most and least width of a condition, in points of the widest font.
 const MAX_TEXT_WIDTH: f64 = 560.0;
 const MIN_TEXT_WIDTH: f64 = 160.0;
@@ -132,7 +135,7 @@ impl<'m> Renderer<'_, 'm> {
         // Of a chain of only children, the layout indents just the first.
         let calls = &self.tree.calls;
         let is_chain = matches!(siblings, [only] if calls[*only].frames.is_empty());
-        let indent = if is_chain { CallTree::INDENT / 2.0 } else { CallTree::INDENT };
+        let indent = if is_chain { INDENT / 2.0 } else { INDENT };
 
         let mut places = Vec::new();
         for (index, comment) in siblings.iter().zip(self.call_comments(siblings)).rev() {
