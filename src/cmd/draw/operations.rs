@@ -67,14 +67,15 @@ pub(super) fn report(args: &DrawArgs, flow: Result<CallFlow, CallFlowError>) -> 
     }
 
     match (&flow.drawn, flow.graph.annotations.omitted_steps) {
-        (Drawn::Reads, _) => note!(
-            "drew the stages and waits of the reads; --max-nodes 100 draws their functions and Raft's messages"
-        ),
+        (Drawn::Reads, _) => {
+            note!("drew the stages and waits of the reads; --max-nodes 100 draws their functions")
+        }
         _ if !args.show.is_empty() => {}
         (_, None) => note_collapsed(&flow.graph, flow.full_node_count),
         (_, Some(0)) => {}
         (drawn, Some(count)) => note!(
-            "left out {}{}; to choose the steps for --show, see `raftlens draw {} --outline`",
+            "left out {}{}{}; to choose the steps for --show, see `raftlens draw {} --outline`",
+            if flow.graph.annotations.lacks_steps { "at least " } else { "" },
             figures::count(count, "step"),
             omitted_roots(drawn),
             to_paste(args.inputs())

@@ -3,8 +3,8 @@
 //! Raft reads are drawn as their map (`read_map/`), and any other request by its calling contexts (`requests.rs`).
 //! A diagnosis adds shares of the time and the first finding, whose node or edge has the one accent colour and is
 //! never collapsed. `finding.rs` marks it, and `distribution.rs` collects the latencies that are plotted beside the
-//! graph. `program.rs` builds the chart without a diagnosis, and `streamed.rs` does so for the reads of an input that
-//! exceeds the window.
+//! graph. `read_calls.rs` builds the chart of the calls of reads, `program.rs` any other chart without a
+//! diagnosis, and `streamed.rs` does so for the reads of an input that exceeds the window.
 
 mod difference;
 mod distribution;
@@ -13,8 +13,6 @@ mod program;
 pub(crate) mod read_budget;
 mod read_calls;
 mod read_map;
-mod read_stages;
-mod read_walk;
 mod reads;
 mod requests;
 mod sample;
@@ -33,7 +31,8 @@ use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
-use reads::ReadFlow;
+use read_calls::Reads;
+use read_map::ReadMap;
 use requests::RequestFlow;
 use thiserror::Error;
 
@@ -118,7 +117,7 @@ impl From<StepError> for CallFlowError {
 pub enum Drawn {
     /// All of them.
     All,
-    /// The stages and waits of the Raft reads.
+    /// The map of the Raft reads.
     Reads,
     /// The requests of the first `drawn` of these root operations.
     Operations {
@@ -153,7 +152,7 @@ pub enum Drawn {
 /// Fails if the analysis has no request to draw, or did not retain its spans.
 pub fn call_flow(analysis: &Analysis) -> Result<String, CallFlowError> {
     let flow = CallFlow::from_analysis(analysis, &CallFlowOptions::default())?;
-    let options = crate::DrawOptions { heat: crate::Heat::Share, ..Default::default() };
+    let options = crate::DrawOptions { heat: flow.graph.default_heat(), ..Default::default() };
     crate::draw(&flow.graph, &options).map_err(|error| CallFlowError::Layout(error.to_string()))
 }
 
@@ -253,11 +252,19 @@ impl CallFlow {
             });
         }
 
-        if let Some(flow) = ReadFlow::of(&assembly, &reads, waits, is_normal, finding, options) {
-            return flow.finish(options, true);
+        if let Some(map) = ReadMap::of(&assembly, &reads, waits, is_normal, finding, options) {
+            return Ok(CallFlow::of_map(map, options, true));
         }
 
         let mut flow = RequestFlow::new(finding, options);
+        if options.source.is_none()
+            && options.asks_for_calls()
+            && draws_reads(&assembly, &reads, finding, options)
+        {
+            let reads = Reads { assembly: &assembly, scope, roots: reads, waits, is_chunk: false };
+            flow.add_reads(reads, options);
+            return flow.finish(options, Vec::new);
+        }
         flow.add(&assembly, &scope);
         flow.finish(options, || if is_selection { Vec::new() } else { root_operations(traces) })
     }
@@ -298,13 +305,13 @@ fn slows_only_writes(
 /// their own.
 fn draws_reads(
     assembly: &Assembly<'_>,
-    reads: &[Attribution],
+    reads: &[usize],
     finding: Option<&Finding>,
     options: &CallFlowOptions,
 ) -> bool {
     let spans = &assembly.traces().spans;
-    let is_request = |read: &&Attribution| {
-        let caller = assembly.parent(read.root).map(|parent| &spans[parent]);
+    let is_request = |read: &&usize| {
+        let caller = assembly.parent(**read).map(|parent| &spans[parent]);
         options.spans.root.is_some()
             || caller.is_none_or(raftlens_tracer::analysis::spans::is_store_span)
     };
@@ -312,14 +319,15 @@ fn draws_reads(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),
         Finding::is_on_store,
     );
-    !reads.is_empty() && is_about_reads && options.source.is_none()
+    !reads.is_empty() && is_about_reads
 }
 
 impl CallFlowOptions {
     /// Whether they name, limit or restyle steps. The map of reads has fixed ones.
     fn asks_for_calls(&self) -> bool {
         let has_limit = self.max_nodes.is_some() || self.max_depth.is_some();
-        self.draws_calls || has_limit || !self.expand.is_empty() || self.edits != Edits::default()
+        let has_edits = !self.expand.is_empty() || self.edits != Edits::default();
+        self.draws_calls || has_limit || has_edits || self.source.is_some()
     }
 
     /// Selects the spans to draw.

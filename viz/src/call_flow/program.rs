@@ -13,16 +13,17 @@ use raftlens_graph::{FromTraceError, RootOperation, root_operations};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::analysis::spans::{assemble, is_read};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::model::conventions::FUNCTION;
+use raftlens_tracer::model::read_stages::StageRole;
+use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::operation_names::is_name_of;
 
-use super::read_stages::is_stage;
-use super::reads::ReadFlow;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, retained_waits};
+use super::read_calls::Reads;
+use super::read_map::ReadMap;
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, retained_waits};
 
 impl CallFlow {
-    /// Builds the chart of `traces`. Raft reads are drawn by their stages if there is an `analysis` of them.
+    /// Builds the chart of `traces`. Raft reads get their map if there is an `analysis` of them.
     #[doc(hidden)]
     pub fn of_program(
         traces: &TraceSet,
@@ -46,26 +47,35 @@ impl CallFlow {
         }
 
         let mut reads = scope.spans.clone();
-        let mut unknown_stage = None;
-        reads.retain(|at| {
-            (analysis.is_some() || options.source.is_some()) && is_read(&traces.spans[*at])
-        });
-        if let Some(analysis) = analysis.filter(|_| !reads.is_empty())
-            && let Some(flow) = ReadFlow::of(
-                &assemble(traces),
-                &reads,
-                &retained_waits(analysis),
-                super::UNJUDGED,
-                None,
-                options,
-            )
-        {
-            // A name that is no stage or wait of the reads may be that of any other span.
-            match flow.finish(options, false) {
-                Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
-                    unknown_stage = Some(error)
+        reads.retain(|at| is_read(&traces.spans[*at]));
+        let mut unknown_step = None;
+        if let Some(analysis) = analysis.filter(|_| !reads.is_empty() && options.source.is_none()) {
+            let (assembly, waits) = (assemble(traces), retained_waits(analysis));
+            if let Some(map) =
+                ReadMap::of(&assembly, &reads, &waits, super::UNJUDGED, None, options)
+            {
+                return Ok(CallFlow::of_map(map, options, false));
+            }
+
+            // A name that is no step of the reads may be that of any other span.
+            if options.asks_for_calls() && draws_reads(&assembly, &reads, None, options) {
+                let mut flow = ProgramFlow::new(options);
+                flow.expect_reads(options);
+
+                let (scope, roots) = (options.scope(traces)?, reads.clone());
+                flow.add_reads(Reads {
+                    assembly: &assembly,
+                    scope,
+                    roots,
+                    waits: &waits,
+                    is_chunk: false,
+                });
+                match flow.chart_of_reads(options) {
+                    Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
+                        unknown_step = Some(error)
+                    }
+                    chart => return Ok(finished(chart?, options, Vec::new)),
                 }
-                flow => return flow,
             }
         }
 
@@ -78,7 +88,7 @@ impl CallFlow {
         }
 
         let is_selection = scope.is_selection();
-        let chart = flow.plain_chart(options).map_err(|error| unknown_stage.unwrap_or(error))?;
+        let chart = flow.plain_chart(options).map_err(|error| unknown_step.unwrap_or(error))?;
         Ok(finished(chart, options, || {
             if is_selection { Vec::new() } else { root_operations(traces) }
         }))
@@ -210,7 +220,10 @@ impl ProgramFlow {
         }
     }
 
-    fn plain_chart(&self, options: &CallFlowOptions) -> Result<TreeChart, CallFlowError> {
+    pub(super) fn plain_chart(
+        &self,
+        options: &CallFlowOptions,
+    ) -> Result<TreeChart, CallFlowError> {
         if self.tree.node_count() == 0 {
             return Err(CallFlowError::AllHidden);
         }
@@ -224,6 +237,11 @@ impl ProgramFlow {
         };
         Ok(self.tree.chart(&self.limits(options, Vec::new()), &describe)?)
     }
+}
+
+/// Whether a span is a read or one of its stages.
+fn is_stage(span: &Span) -> bool {
+    is_read(span) || StageRole::of(&span.name).is_some()
 }
 
 /// Says what a chart draws. `operations` returns all root operations, and is called only if some are not drawn.

@@ -1,157 +1,114 @@
-//! The chart of the calls of Raft reads: their stages, largest waits and messages and, given room, their functions.
+//! The chart of the calls of Raft reads, for options that the map does not have. It is a chart of spans like
+//! any other, which has only the reads and, unless it has room for more, only their stages.
 
-use std::collections::BTreeMap;
-
-use raftlens_graph::FlowGraph;
-use raftlens_graph::internal::{ReportSummary, units};
-use raftlens_tracer::analysis::inputs::TraceIds;
-use raftlens_tracer::analysis::spans::Attribution;
-use raftlens_tracer::analysis::{Finding, WaitState};
+use raftlens_graph::internal::{ContextId, Scope, StepError, TreeChart};
+use raftlens_tracer::analysis::WaitState;
+use raftlens_tracer::analysis::spans::{Attribution, wait_label};
 use raftlens_tracer::assemble::Assembly;
 
-use super::read_stages::Builder;
-use super::requests::in_time_order;
-use super::sample::{SAMPLE, is_of_tail_sample};
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, finding};
+use super::{CallFlowError, CallFlowOptions, ProgramFlow, Waits};
 
-/// The time of reads in each wait state, in nanoseconds.
-pub(super) type StateTimes = BTreeMap<WaitState, u128>;
+/// The most nodes that the stages of reads have with their waits and branches. A higher limit asks for functions.
+const MAX_STAGE_NODES: usize = 30;
+/// The name under which version 0.1.5 collapsed the functions without room. A recipe may expand it.
+const FORMER_GROUP: &str = "other nodes";
 
-pub(super) fn state_times<'a>(reads: impl Iterator<Item = &'a Attribution>) -> StateTimes {
-    let mut totals_ns = StateTimes::new();
-    for share in reads.flat_map(|read| &read.shares) {
-        *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
-    }
-    totals_ns
+/// Some Raft reads or writes, with the spans around them.
+pub(super) struct Reads<'a> {
+    /// It has the repairs of the analysis.
+    pub(super) assembly: &'a Assembly<'a>,
+    pub(super) scope: Scope<'a>,
+    /// The indices of their root spans.
+    pub(super) roots: Vec<usize>,
+    pub(super) waits: Waits<'a>,
+    /// Whether they are a chunk of a stream.
+    pub(super) is_chunk: bool,
 }
 
-/// Builds the graph of Raft reads from chunks of complete traces.
-pub(super) struct ReadCalls<'a> {
-    finding: Option<&'a Finding>,
-    marked: Option<WaitState>,
-    builder: Builder,
-    /// The same reads with every function, if the options may ask for those.
-    detailed: Option<Builder>,
-    count: u64,
-    has_logged: bool,
-    is_tail_sample: bool,
-}
+impl ProgramFlow {
+    /// Prepares for spans that are all of Raft reads.
+    pub(super) fn expect_reads(&mut self, options: &CallFlowOptions) {
+        let asks_for_functions = options.max_nodes.is_some_and(|max| max > MAX_STAGE_NODES)
+            || options.max_depth.is_some()
+            || !options.expand.is_empty();
 
-impl<'a> ReadCalls<'a> {
-    /// Prepares for reads with these total times. `known` has at least those that `finding` affects.
-    pub(super) fn new(
-        totals_ns: &StateTimes,
-        known: &[Attribution],
-        finding: Option<&'a Finding>,
-        options: &CallFlowOptions,
-    ) -> Self {
-        let affected: TraceIds =
-            finding.iter().flat_map(|finding| &finding.requests).copied().collect();
-        let own =
-            known.iter().filter(|read| affected.is_empty() || affected.contains(&read.trace_id));
-        let marked =
-            finding.and_then(|finding| marked_state(&state_times(own), finding.wait_state));
-
-        let may_need_functions = options.max_nodes.is_some() || names_functions(options);
-        let detailed = may_need_functions.then(|| Builder::new(totals_ns, marked).with_functions());
-        let builder = Builder::new(totals_ns, marked);
-        ReadCalls {
-            finding,
-            marked,
-            builder,
-            detailed,
-            count: 0,
-            has_logged: false,
-            is_tail_sample: false,
+        if !asks_for_functions && options.edits.show.is_empty() {
+            self.tree.keep_stages(&options.edits);
         }
     }
 
-    pub(super) fn add(&mut self, assembly: &Assembly<'_>, reads: &[Attribution]) {
-        for read in reads {
-            for builder in std::iter::once(&mut self.builder).chain(&mut self.detailed) {
-                builder.add_read(assembly, read);
+    /// Adds some reads with the shares of their waits. Returns the root span and the context of each.
+    pub(super) fn add_reads(&mut self, mut reads: Reads<'_>) -> Vec<(usize, ContextId)> {
+        let traces = reads.assembly.traces();
+        reads.scope.select_below(traces, reads.roots.clone());
+
+        let recorded = Assembly::new(traces);
+        let contexts = match reads.is_chunk {
+            true => self.tree.add_chunk(&recorded, &reads.scope),
+            false => self.tree.add(&recorded, &reads.scope),
+        };
+        self.add_stages(traces, &reads.scope, &|at| contexts.get(at));
+
+        let roots = reads.roots.iter().filter_map(|at| Some((*at, contexts.get(*at)?)));
+        let roots = Vec::from_iter(roots);
+        for (at, root) in roots.iter().copied() {
+            if let Some(read) = (reads.waits)(reads.assembly, at) {
+                self.add_shares(root, &read);
             }
-            self.count += 1;
-            self.has_logged |= read.facts.logged.is_some();
-            self.is_tail_sample |= is_of_tail_sample(assembly, read.root);
+        }
+        roots
+    }
+
+    /// Adds the time of a read as the report divides it. Only a recorded wait has a node for its part.
+    fn add_shares(&mut self, root: ContextId, read: &Attribution) {
+        let has_leader_lease = read.facts.mode.as_deref() == Some("replica_lease");
+        for (state, ns) in read.by_state() {
+            let is_lease_wait = state == WaitState::Quorum && has_leader_lease;
+            let title = if is_lease_wait { "leader lease wait" } else { wait_label(state) };
+
+            // A logged request has no spans, and its waits are all that it says.
+            let wait = match read.facts.logged {
+                Some(_) if ns > 0 => {
+                    Some(self.tree.add_logged_wait(root, read.facts.wait_label(state), ns))
+                }
+                _ => self.tree.wait_of(root, title),
+            };
+            self.tree.add_path_time(wait, ns, false);
         }
     }
 
-    /// Returns the stages or, for a higher node limit, also the functions around them.
-    pub(super) fn finish(
-        mut self,
+    /// Grows a chart of reads. A name that only the chart of version 0.1.5 had gives a warning.
+    pub(super) fn chart_of_reads(
+        &self,
         options: &CallFlowOptions,
-        is_diagnosis: bool,
-    ) -> Result<CallFlow, CallFlowError> {
-        let builder = std::mem::take(&mut self.builder);
-        let mut stages = self.graph(builder);
-        self.describe(&mut stages, options, is_diagnosis);
-        let has_room = options.max_nodes.is_some_and(|max| max > stages.node_count());
+    ) -> Result<TreeChart, CallFlowError> {
+        let mut options = options.clone();
+        let mut warnings = Vec::new();
+        options.expand.retain(|name| name != FORMER_GROUP);
 
-        let Some(builder) = self.detailed.take().filter(|_| has_room || names_functions(options))
-        else {
-            return Ok(CallFlow {
-                full_node_count: stages.node_count(),
-                graph: options.edits.apply(stages)?,
-                drawn: Drawn::Reads,
-            });
-        };
-        let mut graph = self.graph(builder);
-        self.describe(&mut graph, options, is_diagnosis);
-
-        let full_node_count = graph.node_count();
-        let graph = options.collapse(&options.edits.apply(graph)?)?;
-        Ok(CallFlow { graph, drawn: Drawn::All, full_node_count })
-    }
-
-    fn graph(&self, builder: Builder) -> FlowGraph {
-        let (mut graph, state_nodes) = builder.finish();
-        if let Some(finding) = self.finding.filter(|_| graph.node_count() > 0) {
-            // Without a wait state, the finding is about the whole read.
-            let id =
-                self.marked.and_then(|state| state_nodes.get(&state)).copied().unwrap_or_default();
-            finding::mark_store_node(&mut graph, id, finding);
+        loop {
+            match self.plain_chart(&options) {
+                Err(CallFlowError::Step(StepError::Unknown { name, .. }))
+                    if is_only_on_map(&name) && options.edits.remove_step(&name) =>
+                {
+                    warnings.push(format!(
+                        "{name:?} is no recorded step, so it is not drawn; the map of the reads has every wait"
+                    ));
+                }
+                Err(error) => return Err(error),
+                Ok(mut chart) => {
+                    chart.graph.annotations.warnings.extend(warnings);
+                    return Ok(chart);
+                }
+            }
         }
-        in_time_order(&graph)
-    }
-
-    /// Sets the title and the subtitle.
-    fn describe(&self, graph: &mut FlowGraph, options: &CallFlowOptions, is_diagnosis: bool) {
-        graph.annotations.screen_width = options.edits.width;
-        if self.is_tail_sample {
-            graph.annotations.legend.push(format!("This is a sample. {SAMPLE}"));
-        }
-        if is_diagnosis {
-            return finding::describe(graph, self.finding, options, None);
-        }
-
-        let name = graph.nodes().next().map_or("", |(_, node)| &node.title);
-        let noun = if self.has_logged { "logged request" } else { "read" };
-        let mut title = match self.count {
-            1 => format!("{name}: 1 {noun}"),
-            count => format!("{name}: {} {noun}s", units::count(count)),
-        };
-        if let Some(trace) = options.spans.trace_id {
-            title += &format!(", trace {trace}");
-        }
-        graph.title = options.title.clone().unwrap_or(title);
-
-        // The bold path leads to the most time, as in any chart.
-        finding::largest_share(graph);
-        let subtitle = "Each step has its number of calls, and their p50 / p99 latency".to_owned();
-        let subtitle =
-            if self.count > 1 && !options.edits.omits_times { subtitle } else { String::new() };
-        graph.annotations.report = Some(Box::new(ReportSummary { subtitle, distribution: None }));
     }
 }
 
-fn names_functions(options: &CallFlowOptions) -> bool {
-    options.max_depth.is_some() || !options.expand.is_empty()
-}
-
-/// Returns the wait state to mark: the one that the finding names or, if these reads never entered
-/// it, the one in which they spent the most time.
-fn marked_state(totals_ns: &StateTimes, named: Option<WaitState>) -> Option<WaitState> {
-    let largest = || totals_ns.iter().max_by_key(|(_, ns)| **ns).map(|(state, _)| *state);
-    named.filter(|state| totals_ns.contains_key(state)).or_else(largest)
+/// Whether a name is that of the response, of a Raft message, or of a wait that only an analysis finds.
+fn is_only_on_map(name: &str) -> bool {
+    name == "response"
+        || name.ends_with(" of a read")
+        || name.rsplit(' ').next().is_some_and(|word| word.starts_with("Msg"))
+        || WaitState::ALL.iter().any(|state| wait_label(*state) == name)
 }

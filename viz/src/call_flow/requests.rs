@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use raftlens_graph::internal::{
     ContextId, Distribution, PlotKind, Scope, TreeChart, graph_of_scope,
 };
-use raftlens_graph::{FlowGraph, NodeId, Options, RootOperation};
+use raftlens_graph::{FlowGraph, Options, RootOperation};
 use raftlens_tracer::analysis::spans::{
-    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path,
+    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path, wait_label,
 };
 use raftlens_tracer::analysis::{Finding, Part};
 use raftlens_tracer::assemble::Assembly;
@@ -16,6 +16,7 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
 use super::program::{ProgramFlow, finished};
+use super::read_calls::Reads;
 use super::{CallFlow, CallFlowError, CallFlowOptions, distribution, finding};
 
 /// A further node of a finding's operation is marked from 1/N of the time of the first: an order of magnitude.
@@ -37,10 +38,9 @@ pub(super) struct RequestFlow<'a> {
 }
 
 impl<'a> RequestFlow<'a> {
-    /// A finding on a Raft store is about a wait of whole reads, which this chart does not have.
     pub(super) fn new(finding: Option<&'a Finding>, options: &CallFlowOptions) -> Self {
         RequestFlow {
-            finding: finding.filter(|finding| !finding.is_on_store()),
+            finding,
             program: ProgramFlow::new(options),
             is_part: options.spans.root.is_some(),
             named: BTreeSet::new(),
@@ -61,6 +61,24 @@ impl<'a> RequestFlow<'a> {
             self.program.add_stages(traces, scope, &context_of);
         }
         self.find_named(assembly, scope, &context_of);
+    }
+
+    /// Adds some Raft reads or writes, and nothing else.
+    pub(super) fn add_reads(&mut self, reads: Reads<'_>, options: &CallFlowOptions) {
+        let spans = &reads.assembly.traces().spans;
+        self.program.expect_reads(options);
+        let mut roots = self.program.add_reads(reads);
+
+        // A finding is about one wait of its requests, or else about the whole of them.
+        let Some(finding) = self.finding else { return };
+        let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
+        roots.retain(|(at, _)| affected.contains(&spans[*at].trace_id));
+
+        for root in BTreeSet::from_iter(roots.into_iter().map(|(_, root)| root)) {
+            let wait =
+                finding.wait_state.and_then(|it| self.program.tree.wait_of(root, wait_label(it)));
+            self.named.insert(wait.unwrap_or(root));
+        }
     }
 
     /// Adds the critical path of each request.
@@ -93,7 +111,8 @@ impl<'a> RequestFlow<'a> {
         scope: &Scope<'_>,
         context_of: ContextOf<'_>,
     ) {
-        let Some(finding) = self.finding else { return };
+        // A finding on a Raft store is about a wait of whole reads, which a chart of other requests does not have.
+        let Some(finding) = self.finding.filter(|finding| !finding.is_on_store()) else { return };
         self.culprit = finding::culprit(finding, assembly, scope).and_then(context_of);
 
         let found = finding::named_spans(finding, assembly, scope);
@@ -121,7 +140,11 @@ impl<'a> RequestFlow<'a> {
                 let nodes = marked.iter().map(|id| chart.nodes[id]).collect();
                 let culprit = self.culprit.and_then(|id| chart.nodes.get(&id).copied());
                 chart.graph.emphasis.clear_main_path();
-                finding::mark(&mut chart.graph, finding, nodes, culprit);
+                if finding.is_on_store() {
+                    finding::mark_store_node(&mut chart.graph, chart.nodes[&marked[0]], finding);
+                } else {
+                    finding::mark(&mut chart.graph, finding, nodes, culprit);
+                }
             }
 
             // Any plot takes the same room, so the samples are not copied for each size that is tried.
@@ -230,26 +253,4 @@ fn request_roots(
         roots.retain(|at| is_read(&spans[*at]) || !is_store_span(&spans[*at]));
     }
     roots
-}
-
-/// Returns the graph with its nodes in depth-first order, and the callees of each in the order
-/// of their calls. The layout keeps siblings in that order.
-pub(super) fn in_time_order(graph: &FlowGraph) -> FlowGraph {
-    let mut callees: Vec<Vec<(u128, NodeId)>> = vec![Vec::new(); graph.node_count()];
-    let mut is_called = vec![false; graph.node_count()];
-    for (id, from, to, edge) in graph.edges().filter(|(_, from, to, _)| from != to) {
-        callees[from.index()].push((graph.mean_call_position(id).unwrap_or(0), to));
-        is_called[to.index()] |= edge.via.as_deref() != Some("callback");
-    }
-    callees.iter_mut().for_each(|callees| callees.order());
-    let mut open: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
-    open.order_by_key(|id| Reverse((is_called[id.index()], *id)));
-    let (mut order, mut is_seen) = (Vec::new(), vec![false; graph.node_count()]);
-    while let Some(id) = open.pop() {
-        if !std::mem::replace(&mut is_seen[id.index()], true) {
-            order.push(id);
-            open.extend(callees[id.index()].iter().rev().map(|(_, to)| *to));
-        }
-    }
-    graph.subgraph(order.into_iter())
 }

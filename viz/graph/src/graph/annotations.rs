@@ -23,14 +23,20 @@ pub struct Annotations {
     /// Whether the nodes are calling contexts in pre-order. The first edge into each is from its caller, and
     /// shared code has more.
     pub(crate) is_context_tree: bool,
+    /// For a tree of contexts: whether it is set in columns, and not indented.
+    pub(crate) has_columns: bool,
     /// For a chart of spans: the width that it is read at, in points, if that is not a page's.
     pub screen_width: Option<u32>,
     /// For a chart of spans: whether only its tooltips have times, and it has no shading or bold path.
     pub(crate) omits_times: bool,
+    /// For a chart of spans: whether only its tooltips have counts and error rates.
+    pub(crate) omits_counts: bool,
     /// Set if the graph is drawn as a route map.
     pub route_map: Option<Box<RouteMap>>,
     /// For a tree of contexts: the number of its steps that have no node.
     pub omitted_steps: Option<usize>,
+    /// Whether that tree has reached a limit, so that the program has further steps.
+    pub lacks_steps: bool,
     /// For a tree of contexts: its frames.
     pub(crate) frames: Frames,
     /// For a tree of contexts: what `check` compares.
@@ -53,7 +59,7 @@ pub struct Annotations {
     /// Additional entries of the legend.
     pub legend: Vec<String>,
     /// Problems in the input that did not prevent drawing it.
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// The subtitle and plot of a chart that carries a report.
     pub report: Option<Box<ReportSummary>>,
     /// The total duration of the drawn requests, in nanoseconds; zero if it is not known.
@@ -74,7 +80,10 @@ pub(crate) struct DrawnCalls {
     /// What the source says about each drawn call and its callee.
     #[cfg_attr(feature = "source", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]
     pub(crate) words: BTreeSet<(NamedCall, String)>,
-    /// The same, as a picture of version 0.1.3 may have it.
+    /// In a chart of Raft reads: the names of all their steps. Up to version 0.1.5, such a picture had no calls.
+    #[cfg_attr(feature = "source", serde(skip))]
+    pub(crate) steps_of_reads: BTreeSet<String>,
+    /// The words, as a picture of version 0.1.3 may have it.
     #[cfg_attr(feature = "source", serde(skip))]
     pub(crate) earlier_words: BTreeSet<(NamedCall, String)>,
 }
@@ -90,9 +99,8 @@ pub(crate) struct CallTree {
 }
 
 impl CallTree {
-    /// Margin of the picture, indentation of a child, and padding of a frame, in points.
+    /// Margin of the picture and padding of a frame, in points.
     pub(crate) const MARGIN: f64 = 10.0;
-    pub(crate) const INDENT: f64 = 26.0;
     pub(crate) const FRAME_PADDING: f64 = 6.0;
 
     /// Returns the width without the margins, in points.

@@ -5,14 +5,14 @@ use std::collections::{HashMap, HashSet};
 use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
+use crate::layout::columns::{place_columns, size_in_columns};
 use crate::layout::{
     Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit, place_tree,
     tree_size,
 };
 use crate::output::column::place_in_column;
-use crate::output::measure::measure;
+use crate::output::measure::{columns, measure};
 use crate::output::svg;
-use crate::output::tighten::tighten;
 
 /// Minimum legible font size, in points.
 const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
@@ -42,12 +42,24 @@ pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
 
 /// Whether all text of a report's chart is legible on its page or screen.
 pub fn is_legible(graph: &FlowGraph) -> bool {
+    fits_page(graph, false)
+}
+
+/// The same. With `is_first`, a chart must also have no more columns than its page is meant for.
+pub(crate) fn fits_page(graph: &FlowGraph, is_first: bool) -> bool {
     if graph.frames().is_none() {
         return fitted_font_size(graph).is_ok_and(|size| size >= min_font_size(graph));
     }
 
     let graph = &*graph.labelled();
-    let Ok(size) = tree_size(&measure(graph).sized, svg::inner_width(graph)) else { return false };
+    let sized = measure(graph).sized;
+    let size = match graph.is_in_columns() {
+        true if is_first && columns::has_too_many(graph, &sized) => return false,
+        true => size_in_columns(&sized),
+        false => tree_size(&sized, svg::inner_width(graph)).map(Some),
+    };
+    let Ok(Some(size)) = size else { return false };
+
     let whole = svg::size(graph, &Placed { size, ..Placed::default() });
     TITLE_SIZE * whole.scale_to_fit(svg::screen(graph)) >= min_font_size(graph)
 }
@@ -72,11 +84,14 @@ pub(super) fn place_on_screen(
     }
 
     // If the tree has no room for an edge, the layered engine routes it.
-    if sized.hints.aspect.is_none()
-        && graph.frames().is_some()
-        && let Some(placed) = place_tree(sized, svg::inner_width(graph))?
-    {
-        return Ok(placed);
+    if sized.hints.aspect.is_none() && graph.frames().is_some() {
+        let placed = match graph.is_in_columns() {
+            true => place_columns(sized)?,
+            false => place_tree(sized, svg::inner_width(graph))?,
+        };
+        if let Some(placed) = placed {
+            return Ok(placed);
+        }
     }
     if !graph.is_report()
         || sized.hints.aspect.is_some()
@@ -88,9 +103,6 @@ pub(super) fn place_on_screen(
     let mut best = Embedded.place(sized)?;
     let mut vertical = sized.clone();
     vertical.hints.direction = Direction::TopDown;
-    if svg::is_for_page(graph) && scale(&best) < 1.0 {
-        tighten(graph, &mut vertical)?;
-    }
 
     // A call to another cluster may stay in its caller's rank, which shortens a chain of services.
     let mut stepped = sized.clone();

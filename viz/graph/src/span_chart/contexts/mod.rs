@@ -5,6 +5,7 @@
 //! took. In the tree, every path from a root happened, and the figures of a node do not depend on which
 //! others are drawn. As in that paper, a recursive call returns to the context of its ancestor.
 
+mod after_response;
 mod data;
 mod drops;
 mod figures;
@@ -24,13 +25,14 @@ mod whole_run;
 mod wrappers;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use foldhash::{HashMap, HashSet};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::open_spans::Unrecorded;
 use raftlens_model::view::recorded::Dropped;
 
-use super::names;
+use super::names::{self, ExactNames};
 use crate::graph::flow_graph::Omitted;
 use crate::graph::span_source::SpanSource;
 use crate::graph::units;
@@ -109,6 +111,8 @@ pub(crate) struct Recursion {
 pub struct ContextTree {
     pub(crate) contexts: Vec<Context>,
     operations: Operations,
+    /// The operations whose own names look like patterns, by those names. It is built when a user's name is one.
+    pub(super) exact_names: OnceLock<ExactNames>,
     /// The context that each call leads to.
     callees: HashMap<Call, ContextId>,
     /// The names of the queues.
@@ -119,7 +123,9 @@ pub struct ContextTree {
     hide: Vec<String>,
     /// If not empty, the names of the only steps besides the roots that get a context.
     shown: Vec<String>,
-    /// With those: the caller and the callee of every call, as operations, before any is folded.
+    /// Whether the stages of Raft reads get a context too, and no other span.
+    keeps_stages: bool,
+    /// With either: the caller and the callee of every call, as operations, before any is folded.
     pub(super) unfolded_calls: HashSet<(Option<u32>, u32)>,
     pub(super) source: Option<SpanSource>,
     /// The number of root spans.
@@ -262,14 +268,14 @@ impl ContextTree {
 
     /// Returns, for each operation, whether it is hidden.
     pub(super) fn hidden_operations(&self) -> Vec<bool> {
-        let is_hidden = |one| self.hide.iter().any(|name| names::is_part(one, name));
-        self.operations.all.iter().map(is_hidden).collect()
+        let is_hidden = |one| self.hide.iter().any(|name| names::is_part(self, one, name));
+        (0..self.operations.all.len()).map(is_hidden).collect()
     }
 
     /// Returns the names to hide that match no span.
     pub(super) fn unused_hide(&self) -> impl Iterator<Item = &String> {
-        let all = &self.operations.all;
-        self.hide.iter().filter(|name| !all.iter().any(|one| names::is_part(one, name)))
+        let count = self.operations.all.len();
+        self.hide.iter().filter(move |name| !(0..count).any(|one| names::is_part(self, one, name)))
     }
 
     /// Adds nanoseconds of a critical path, which lie in the spans of a context or else before them.
@@ -292,10 +298,8 @@ impl ContextTree {
         name: &str,
     ) -> Vec<usize> {
         let contexts = self.add_chunk(assembly, scope);
-        let is_named = Vec::from_iter((0..self.node_count()).map(|id| {
-            names::is_operation(self.operation(id), name)
-                || name.contains(" > ") && names::is_context(&self, id, name)
-        }));
+        let is_named =
+            Vec::from_iter((0..self.node_count()).map(|id| names::is_step(&self, id, name)));
         let mut spans = scope.spans.clone();
         spans.retain(|at| contexts.get(*at).is_some_and(|id| is_named[id]));
         spans
@@ -344,6 +348,26 @@ impl ContextTree {
     /// Returns the time in which any span of a context is open, in nanoseconds, over all requests.
     pub fn total_time_ns(&self, id: ContextId) -> u128 {
         self.contexts[id].figures.open_ns
+    }
+
+    /// Returns the wait with this title that the spans of a context record.
+    pub fn wait_of(&self, id: ContextId, title: &str) -> Option<ContextId> {
+        let operation = self.operations.find_wait(self.contexts[id].operation, title)?;
+        self.callees.get(&Call::new(Some(id), operation)).copied()
+    }
+
+    /// Counts a wait of `ns` nanoseconds that a log line states of a span of a context. Returns its context.
+    pub fn add_logged_wait(&mut self, id: ContextId, title: &str, ns: u64) -> ContextId {
+        let operation =
+            self.operations.of_titled_wait(self.contexts[id].operation, title.to_owned());
+        let wait = self.callee(Call::new(Some(id), operation), false);
+
+        let figures = &mut self.contexts[wait].figures;
+        figures.calls += 1;
+        figures.open_ns += u128::from(ns);
+        figures.latency.record(ns);
+        figures.self_times.record(ns);
+        wait
     }
 
     /// Returns the callees of a context.

@@ -467,6 +467,7 @@ impl Walk<'_, '_, '_> {
         arrivals.hand_offs += u64::from(is_hand_off);
         arrivals.spawned += u64::from(is_spawned);
         arrivals.detached += u64::from(is_detached);
+        arrivals.batches += u64::from(is_link && span.links.len() > 1);
         arrivals.inferred += u64::from(!is_recorded);
         arrivals.nested += u64::from(relation == Relation::Nested);
         arrivals.indirect += u64::from(!wrappers.is_empty());
@@ -484,6 +485,9 @@ impl Walk<'_, '_, '_> {
         if span.kind == SpanKind::Client && !self.forest.is_remote(caller_span, span) {
             arrivals.outlasting +=
                 u64::from(span.end_ns > caller_span.end_ns.saturating_add(TICK_NS));
+        }
+        if is_hand_off && is_recorded {
+            arrivals.after_response += u64::from(self.forest.is_after_response(callee));
         }
         if is_hand_off && !is_detached && relation == Relation::Parent {
             arrivals.answered += u64::from(self.forest.is_answer(caller_span, span));

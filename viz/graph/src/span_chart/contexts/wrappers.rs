@@ -6,6 +6,7 @@
 use foldhash::HashSet;
 use raftlens_model::Span;
 use raftlens_model::conventions::{QUEUE, TITLE};
+use raftlens_model::read_stages::StageRole;
 
 use super::ContextTree;
 use super::forest::{Callee, Forest, Visibility};
@@ -17,7 +18,19 @@ impl ContextTree {
     /// Lets it keep only the roots and the named steps, if `edits` has steps to show. That must be set before
     /// any span is added.
     pub fn set_shown(&mut self, edits: &Edits) {
-        for name in edits.named_steps().filter(|_| !edits.show.is_empty()) {
+        if !edits.show.is_empty() {
+            self.add_shown(edits);
+        }
+    }
+
+    /// Lets it keep only the stages of Raft reads, and the steps that `edits` names. That too must be set first.
+    pub fn keep_stages(&mut self, edits: &Edits) {
+        self.keeps_stages = true;
+        self.add_shown(edits);
+    }
+
+    fn add_shown(&mut self, edits: &Edits) {
+        for name in edits.named_steps() {
             // `a > b` names both steps, unless it is the name of one.
             self.shown.push(name.clone());
             self.shown.extend(name.split(" > ").filter(|part| part != name).map(str::to_owned));
@@ -25,7 +38,7 @@ impl ContextTree {
     }
 
     pub(crate) fn has_wrappers(&self) -> bool {
-        !self.shown.is_empty()
+        !self.shown.is_empty() || self.keeps_stages
     }
 
     /// Removes the spans that are neither among `tops` nor named. `operations` has that of each span.
@@ -39,8 +52,8 @@ impl ContextTree {
             return;
         }
 
-        let is_named = |one| self.shown.iter().any(|name| names::is_part(one, name));
-        let is_named = Vec::from_iter(self.operations().iter().map(is_named));
+        let is_named = |one| self.shown.iter().any(|name| names::is_part(self, one, name));
+        let is_named = Vec::from_iter((0..self.operations().len()).map(is_named));
         let tops = HashSet::from_iter(tops.iter().map(|top| top.span));
 
         // A slice directly within its namesake may be the same span, which is entered again.
@@ -53,8 +66,10 @@ impl ContextTree {
 
         let spans = &assembly.traces().spans;
         forest.remove(Visibility::Wrapper, |at| {
+            let is_stage = self.keeps_stages && StageRole::of(&spans[at].name).is_some();
             !is_named[operations[at] as usize]
                 && !tops.contains(&at)
+                && !is_stage
                 && !self.has_named_part(&spans[at])
         });
     }
