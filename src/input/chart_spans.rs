@@ -1,16 +1,16 @@
-//! Prepares spans for a chart. Only Raft reads are analyzed, because their waits lie between spans.
+//! Prepares spans for a chart. Only Raft reads and writes are analyzed, because their waits lie between spans.
 
 use std::ops::ControlFlow;
 
 use anyhow::Result;
 use raftlens_tracer::analysis::inputs::PassEnd;
-use raftlens_tracer::analysis::spans::is_read;
+use raftlens_tracer::analysis::spans::{is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::assemble::{Assembly, remove_superseded};
 use raftlens_tracer::format::remove_duplicates;
 use raftlens_tracer::format::tell_nodes_apart;
 use raftlens_tracer::model::adoption::adopt;
-use raftlens_tracer::model::{TraceSet, profile};
+use raftlens_tracer::model::{Span, TraceSet, profile};
 use raftlens_viz::{CallFlowOptions, ProgramFlow};
 
 use crate::input::large_input;
@@ -26,13 +26,13 @@ const DISTANCE_DIVISORS: [usize; 2] = [16, 2];
 /// The spans of a chart.
 pub(crate) struct ChartSpans {
     pub(crate) traces: TraceSet,
-    /// Their analysis, if they have Raft reads.
+    /// Their analysis, if they have Raft reads or writes.
     pub(crate) analysis: Option<Analysis>,
 }
 
 impl ChartSpans {
     pub(crate) fn new(mut traces: TraceSet, options: &Options) -> ChartSpans {
-        if traces.spans.iter().any(is_read) {
+        if traces.spans.iter().any(is_store_request) {
             return ChartSpans::of_analysis(Analysis::from_traces(traces, options));
         }
         tell_nodes_apart(&mut traces);
@@ -46,10 +46,14 @@ impl ChartSpans {
     }
 }
 
+fn is_store_request(span: &Span) -> bool {
+    is_read(span) || is_write(span)
+}
+
 /// What one pass over an input gives.
 pub(crate) enum Streamed {
     Chart(Box<ProgramFlow>),
-    /// The input has Raft reads.
+    /// The input has Raft reads or writes.
     NeedsAnalysis,
     /// It is small, or cannot be drawn in parts.
     NeedsAllSpans,
@@ -110,7 +114,7 @@ struct Pass {
 
 impl Pass {
     fn add(&mut self, mut chunk: TraceSet, chart: &CallFlowOptions) -> ControlFlow<()> {
-        if chart.source.is_none() && chunk.spans.iter().any(is_read) {
+        if chart.source.is_none() && chunk.spans.iter().any(is_store_request) {
             self.obstacle = Some(Obstacle::Reads);
             return ControlFlow::Break(());
         }

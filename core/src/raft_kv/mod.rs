@@ -261,6 +261,7 @@ impl<E: Engine> RaftKv<E> {
         ctx.header.read_quorum |= !ctx.header.replica_read;
         let mut slot = ResponseSlot::Empty;
         let read = self.submit(&ctx, ReadCommand::ReadIndex, None, Attempt::Only, &mut slot);
+        read.span.record("read.index_only", true);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
         }
@@ -295,7 +296,7 @@ impl<E: Engine> RaftKv<E> {
                 later: "read.mode", "reject.reason", "wait.reader_snapshot_ns", "wait.mailbox_ns",
                 "wait.quorum_ns", "wait.apply_ns", "wait.snapshot_ns", "wait.engine_ns", "engine.thread",
                 "engine.block_reads", "engine.block_read_ns", "engine.tombstones", "engine.keys",
-                "otel.status_code", "error.type", "error"
+                "read.index_only", "otel.status_code", "error.type", "error"
             )
         };
         // The span is entered only once for a local read, which takes a few microseconds in total.

@@ -68,7 +68,9 @@ pub(super) fn report(args: &DrawArgs, flow: Result<CallFlow, CallFlowError>) -> 
 
     match (&flow.drawn, flow.graph.annotations.omitted_steps) {
         (Drawn::Reads, _) => {
-            note!("drew the stages and waits of the reads; --max-nodes 100 draws their functions")
+            note!(
+                "drew the stages and waits of the requests; --max-nodes 100 draws their functions"
+            )
         }
         _ if !args.show.is_empty() => {}
         (_, None) => note_collapsed(&flow.graph, flow.full_node_count),

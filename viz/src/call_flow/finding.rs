@@ -151,11 +151,12 @@ pub(super) fn mark(
 /// Gives a node the accent, and the cause of a finding on a Raft store and its places as its note.
 pub(super) fn mark_store_node(graph: &mut FlowGraph, id: NodeId, finding: &Finding) {
     graph.node_mut(id).add_note(finding.label.to_owned());
-    for place in finding.at_fault.iter().take(MAX_PLACES) {
+    let places = finding.place_names();
+    for place in places.iter().take(MAX_PLACES) {
         graph.node_mut(id).add_note(format!("at {place}"));
     }
-    if finding.at_fault.len() > MAX_PLACES {
-        graph.node_mut(id).add_note(format!("and {} more", finding.at_fault.len() - MAX_PLACES));
+    if places.len() > MAX_PLACES {
+        graph.node_mut(id).add_note(format!("and {} more", places.len() - MAX_PLACES));
     }
 
     graph.emphasis.finding_nodes.insert(id);

@@ -232,8 +232,10 @@ impl CallFlow {
                 && (!is_selection || finding::is_about(finding, &assembly, &scope))
         };
         let finding = findings.iter().find(is_shown);
-        let has_only_writes =
-            finding.is_some_and(|it| slows_only_writes(it, traces, &scope, is_normal));
+        let has_only_writes = match finding {
+            Some(finding) => slows_only_writes(finding, traces, &scope, is_normal),
+            None => store_requests(traces, &scope, false).is_empty(),
+        };
         let reads = store_requests(traces, &scope, has_only_writes);
 
         // Named nodes are operations, whoever calls them.

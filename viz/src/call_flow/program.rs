@@ -20,7 +20,9 @@ use raftlens_tracer::operation_names::is_name_of;
 
 use super::read_calls::Reads;
 use super::read_map::ReadMap;
-use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, retained_waits};
+use super::{
+    CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, retained_waits, store_requests,
+};
 
 impl CallFlow {
     /// Builds the chart of `traces`. Raft reads get their map if there is an `analysis` of them.
@@ -46,8 +48,12 @@ impl CallFlow {
             });
         }
 
-        let mut reads = scope.spans.clone();
-        reads.retain(|at| is_read(&traces.spans[*at]));
+        // A store without reads has the map of its writes.
+        let mut reads = store_requests(traces, &scope, false);
+        if reads.is_empty() && !options.asks_for_calls() {
+            reads = store_requests(traces, &scope, true);
+        }
+
         let mut unknown_step = None;
         if let Some(analysis) = analysis.filter(|_| !reads.is_empty() && options.source.is_none()) {
             let (assembly, waits) = (assemble(traces), retained_waits(analysis));

@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use raftlens_graph::internal::Scope;
 use raftlens_tracer::analysis::figures::Breakdown;
 use raftlens_tracer::analysis::inputs::Replayed;
-use raftlens_tracer::analysis::spans::{assemble, is_read};
+use raftlens_tracer::analysis::spans::assemble;
 use raftlens_tracer::analysis::{Analysis, Input};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::format::tell_nodes_apart;
@@ -17,6 +17,7 @@ use super::read_calls::Reads;
 use super::read_map::ReadMap;
 use super::{
     CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, UNJUDGED, draws_reads, retained_waits,
+    store_requests,
 };
 
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
@@ -50,9 +51,11 @@ fn of_reads(
     reopen: Reopen<'_>,
     options: &CallFlowOptions,
 ) -> Result<Option<CallFlow>, CallFlowError> {
-    // The chart of a log has its writes too.
+    // The chart of a log has its writes too, and a store without reads has the map of its writes.
     let Breakdown { reads, writes, .. } = analysis.breakdown();
-    if reads.requests == 0 && writes.logged == 0 || options.source.is_some() {
+    let are_writes = reads.requests == 0 && writes.logged == 0;
+    if are_writes && (writes.requests == 0 || options.asks_for_calls()) || options.source.is_some()
+    {
         return Ok(None);
     }
 
@@ -65,8 +68,7 @@ fn of_reads(
             return ControlFlow::Continue(());
         };
         let (assembly, waits) = (assemble(chunk), retained_waits(analysis));
-        let roots =
-            Vec::from_iter(scope.spans.iter().copied().filter(|at| is_read(&chunk.spans[*at])));
+        let roots = store_requests(chunk, &scope, are_writes);
         if roots.is_empty() {
             return ControlFlow::Continue(());
         }

@@ -266,6 +266,7 @@ impl<'a> Lanes<'a> {
             MarkKind::Fsync if length_ns(mark) >= SLOW_FSYNC_NS => (top + full - 16.0, 16.0),
             MarkKind::Fsync => (top + full - 3.0, 3.0),
             MarkKind::Stall => (top - 3.0, 2.0),
+            MarkKind::Silence => (top + full - 8.0, 6.0),
             MarkKind::Failure => (top, 6.0),
             MarkKind::Wait => (top + 3.0, full - 7.0),
             MarkKind::Event | MarkKind::Election => (top + full - 12.0, 12.0),
@@ -405,7 +406,7 @@ pub(super) fn draw_marks(
 
     let Paint(name, color) = match kind {
         _ if is_cause => FINDING,
-        MarkKind::Failure => FAILED,
+        MarkKind::Failure | MarkKind::Silence => FAILED,
         MarkKind::Stall | MarkKind::Election => INK,
         MarkKind::Event => QUIET,
         _ => FAINT,

@@ -62,10 +62,11 @@ fn name_of(incident: &Incident, kind: MarkKind) -> String {
         MarkKind::Series => "all calls of one request, and their wait",
         MarkKind::Failure if incident.signal.is_some() => "failed requests",
         MarkKind::Failure => "failed call",
-        MarkKind::Wait => "wait caused by this node",
+        MarkKind::Silence => "no response to its peers",
+        MarkKind::Wait => "period of the fault",
         MarkKind::Fsync => "fsync (high: ≥ 10 ms)",
         MarkKind::Stall => "Raft loop late",
-        MarkKind::Event => "log line",
+        MarkKind::Event => "event",
         MarkKind::Election => "election",
     };
     name.to_owned()
@@ -83,6 +84,7 @@ pub(super) fn draw_key(out: &mut Svg, key: &Key, square: Rect) {
                 MarkKind::Bar | MarkKind::Series | MarkKind::Wait => (square.x, square.height),
                 MarkKind::Fsync | MarkKind::Stall => (square.x, 3.0),
                 MarkKind::Failure => (centre.x, 6.0),
+                MarkKind::Silence => (square.x, 6.0),
                 MarkKind::Event | MarkKind::Election => (centre.x, 12.0),
             };
             draw_marks(out, *style, vec![Rect { x, y: centre.y - height / 2.0, height, ..square }]);

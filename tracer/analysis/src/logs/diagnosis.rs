@@ -237,6 +237,7 @@ impl Diagnosis {
             blocker: None,
             chain: None,
             awaited: Vec::new(),
+            silent_voters: Vec::new(),
         }
     }
 }

@@ -58,6 +58,11 @@ pub(super) fn add_table(
     }
 }
 
+/// Whether a finding will have a row in its table.
+pub(super) fn has_row(finding: &Finding) -> bool {
+    finding.row.is_some() && is_cause(finding)
+}
+
 fn is_cause(finding: &Finding) -> bool {
     finding.is_current() && finding.tag().is_some() && finding.share_of != ShareOf::AllTime
 }

@@ -23,10 +23,12 @@ use crate::requests::explanation::Explanation;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
 use crate::results::cause::CauseId;
+use crate::results::cause_table::LargestStep;
 use crate::results::cause_table::{CauseRow, CauseTable, Section};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding};
 use crate::results::gap::{Gap, GapKind};
+use crate::results::parts::joined_rows;
 use crate::results::report::{Report, Scope};
 use crate::stats::bursts::period_ns;
 
@@ -106,7 +108,13 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Logged
     // The budgets of a store with traces have its logged requests too.
     if reads.request_count() + writes.request_count() > reads.logged + writes.logged {
         let total = total_of(report, &[Population::Reads, Population::Writes]);
-        let largest = store::findings::largest_unexplained(reads, writes);
+        let has_findings = report.findings.iter().any(|it| it.is_on_store() && causes::has_row(it));
+
+        // Without a finding, the text lists the rows of the budgets, and so the largest is one of those.
+        let largest = match has_findings {
+            true => store::findings::largest_unexplained(reads, writes),
+            false => largest_row(report, total.lost_ns),
+        };
         causes::add_table(report, table(Section::Store, total, largest), &Finding::is_on_store);
     } else if let Some(logged) = logged {
         let total = logged.total;
@@ -119,6 +127,15 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Logged
     let largest = paths.reasons().largest_unexplained.clone();
     let is_on_requests = |finding: &Finding| Section::of(finding) == Section::Requests;
     causes::add_table(report, table(Section::Requests, total, largest), &is_on_requests);
+}
+
+/// Returns the wait in which the reads and writes lost most of `lost_ns` nanoseconds.
+fn largest_row(report: &Report, lost_ns: u64) -> Option<LargestStep> {
+    let budgets = [Population::Reads, Population::Writes].map(|it| report.budget(it));
+    let rows = joined_rows(&Vec::from_iter(budgets.into_iter().flatten()));
+
+    let row = rows.into_iter().filter(|row| row.excess_ns > 0).max_by_key(|row| row.excess_ns)?;
+    Some(LargestStep { has_most: row.excess_ns > lost_ns / 2, name: row.name })
 }
 
 /// Returns the index of the finding on a logged request.

@@ -48,6 +48,8 @@ pub struct Explanation {
     pub(crate) chain: Option<Box<Chain>>,
     /// The voters that kept its quorum waiting too, besides the places at fault.
     pub(crate) awaited: Vec<i64>,
+    /// The voters that its leader missed, if it never got its quorum.
+    pub(crate) silent_voters: Vec<i64>,
 }
 
 /// What a headline names besides the places at fault.

@@ -114,6 +114,18 @@ pub fn time_range(from_ns: u64, to_ns: u64) -> String {
     }
 }
 
+/// The same with milliseconds, if whole seconds would be off by a tenth: `19:52:59.700-19:52:59.904 UTC`.
+pub(crate) fn precise_time_range(from_ns: u64, to_ns: u64) -> String {
+    if to_ns.saturating_sub(from_ns) >= 10 * NS_PER_S || date(from_ns) != date(to_ns) {
+        return time_range(from_ns, to_ns);
+    }
+
+    match (time_of_day_ms(from_ns), time_of_day_ms(to_ns)) {
+        (from, to) if from == to => format!("{from} UTC"),
+        (from, to) => format!("{from}-{to} UTC"),
+    }
+}
+
 /// A time range that always has its date: `2026-08-09 02:14:00-02:15:46 UTC`.
 pub fn dated_time_range(from_ns: u64, to_ns: u64) -> String {
     match date(from_ns) {

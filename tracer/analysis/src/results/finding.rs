@@ -1,5 +1,6 @@
 //! A finding: which requests lost how much time, where, and in what way.
 
+mod account;
 mod component;
 mod selection;
 
@@ -34,8 +35,8 @@ type Label = &'static str;
 ///
 /// | question | start with | detail |
 /// |---|---|---|
-/// | what | [`headline`](Self::headline) | `kind`, `label`, `cause`, `wait_state`, `pattern` |
-/// | where | [`at_fault`](Self::at_fault) | `component`, `parts`, `predicate`, `also`, `callers` |
+/// | what | [`headline`](Self::headline) | `kind`, `label`, `cause`, `wait_state`, `exit`, `pattern` |
+/// | where | [`at_fault`](Self::at_fault) | `awaited`, `component`, `parts`, `predicate`, `also`, `callers` |
 /// | when | [`windows_ns`](Self::windows_ns) | `period_ns`, `window` |
 /// | how much | [`excess_ns`](Self::excess_ns) | `share`, `affected`, `counts`, `error_rates`, `estimate` |
 /// | how sure | [`confidence`](Self::confidence) | `basis`, `novelty`, `is_inconclusive` |
@@ -60,15 +61,24 @@ pub struct Finding {
     /// unless a Raft store recorded the fault.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chain: Vec<String>,
-    /// The wait state in which the affected reads or writes lost the most time.
+    /// The wait state in which the affected reads or writes lost the most time; `None` if all were refused at once.
     #[serde(with = "by_name")]
     pub wait_state: Option<WaitState>,
+    /// That of the reads alone, if the writes lost more time in another.
+    #[serde(with = "by_name", skip_serializing_if = "Option::is_none")]
+    pub read_wait_state: Option<WaitState>,
+    /// The error with which a store refused them within 1 ms, if it did so with at least half of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exit: Option<String>,
     /// The way in which the time is lost.
     pub pattern: Option<Pattern>,
 
     // Where.
     /// The places at fault, the most suspect first; empty if the input does not show any.
     pub at_fault: Vec<Place>,
+    /// The other voters that a slow or failed quorum waited for, for another or an unknown reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub awaited: Vec<Place>,
     /// Where most of the time goes, or where the failures start.
     pub component: Component,
     /// The components that regressed, the one with the most excess time first.
@@ -161,7 +171,7 @@ pub struct Finding {
     /// All wait states and places in which they lost much time.
     #[serde(skip)]
     pub(crate) waits: Vec<(WaitState, String)>,
-    /// The main verdict on each place at fault, in one line.
+    /// The main verdict on each store at fault, in one line.
     #[serde(skip)]
     pub(crate) verdicts: Vec<(Place, String)>,
     /// The incident in metrics that it is, or that it explains.
@@ -196,6 +206,9 @@ impl Finding {
             cause: None,
             chain: Vec::new(),
             wait_state: None,
+            read_wait_state: None,
+            exit: None,
+            awaited: Vec::new(),
             at_fault: Vec::new(),
             place: None,
             windows_ns: Vec::new(),
@@ -574,7 +587,7 @@ impl Finding {
     pub(crate) fn redact(&mut self, redaction: Redaction) {
         let redact = |text: &mut String| *text = redaction.text(text).into_owned();
         self.at_fault.iter_mut().for_each(|place| place.redact(redaction));
-        self.callers.iter_mut().for_each(redact);
+        self.callers.iter_mut().chain(&mut self.exit).for_each(redact);
         let Finding { headline, component, evidence, table, parts, predicate, also, .. } = self;
         let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
         let operations = parts.iter_mut().map(|part| &mut part.operation);

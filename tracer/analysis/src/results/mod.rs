@@ -18,6 +18,7 @@ pub(crate) mod finding;
 pub(crate) mod finding_json;
 pub(crate) mod gap;
 pub(crate) mod label;
+pub(crate) mod links;
 pub(crate) mod log_facts;
 pub(crate) mod logs;
 pub(crate) mod measured;

@@ -49,6 +49,8 @@ pub struct MapRow {
     pub track: Track,
     /// Whether its title is bold.
     pub is_stage: bool,
+    /// What it stands for, in one sentence for its tooltip.
+    pub meaning: &'static str,
     /// The count within the node; empty if its title has that.
     pub count: String,
     /// Further lines within the node.

@@ -52,28 +52,22 @@ impl ReadMap<'_> {
             (None, None) => self.plain_title(graph, options),
         };
 
-        // Without a request, only this line says how large the fault was.
-        if let Some(finding) = self.finding.filter(|finding| finding.affected == 0) {
-            sentences.extend(finding.evidence.first().cloned().map(sentence));
-        }
         sentences.extend(self.counts(options.title.is_some()));
-        sentences.extend(
-            self.finding.and_then(Finding::chain_line).map(|chain| sentence(chain.to_owned())),
-        );
-        sentences
-            .extend(self.finding.map(|finding| format!("Confidence: {}.", finding.confidence)));
+        sentences.extend(self.finding.map(period_and_confidence));
         sentences
             .extend(largest_share(graph).filter(|_| self.finding.is_none() && !self.is_difference));
-        sentences.extend(self.size());
-        sentences.extend(input.map(|input| format!("Input: {input}.")));
-        if self.is_tail_sample {
-            graph.title += " (a sample)";
-            sentences.push(SAMPLE.to_owned());
-        }
-
         let subtitle = sentences.join(" ");
         graph.annotations.report = Some(Box::new(ReportSummary { subtitle, distribution: None }));
-        graph.annotations.legend = self.legend();
+
+        // All else that a reader may ask stands below the map.
+        let mut footer = self.finding.map(|finding| self.details(finding)).unwrap_or_default();
+        if self.is_tail_sample {
+            graph.title += " (a sample)";
+            footer.push(SAMPLE.to_owned());
+        }
+        footer.extend(self.legend());
+        footer.extend(input.map(|input| format!("Input: {input}.")));
+        graph.annotations.legend = footer;
     }
 
     fn plain_title(&self, graph: &FlowGraph, options: &CallFlowOptions) -> String {
@@ -114,54 +108,51 @@ impl ReadMap<'_> {
             View::Difference => {
                 vec![format!("Before: {}. After: {}.", summary(reference), summary(subject))]
             }
-            View::Finding => self.counts_of_finding(),
+            View::Finding => vec![self.counts_of_finding()],
         }
     }
 
-    fn counts_of_finding(&self) -> Vec<String> {
+    fn counts_of_finding(&self) -> String {
         let (others, own) = (&self.reference, &self.subject);
         let (all, slow) = (others.count() + own.count(), own.count() - own.failed());
-
+        let part = format!("{} of {}", units::count(own.count()), counted(all, self.noun));
         let harm = match (slow, own.failed()) {
-            (1, 0) => "was slow, and none failed".to_owned(),
-            (_, 0) => "were slow, and none failed".to_owned(),
-            (0, _) => "failed".to_owned(),
-            (_, failed) => {
-                format!("were harmed: {} slow and {}", units::count(slow), failures(failed))
-            }
+            (_, 0) => format!("This fault slowed {part}"),
+            (0, _) => format!("This fault made {part} fail"),
+            (_, failed) => format!("This fault affected {part}, of which {}", failures(failed)),
         };
-        // The others may be slow or fail too, so the count names its scope.
-        let share = format!("{} of {}", units::count(own.count()), counted(all, self.noun));
-        let count = format!("In this finding, {share} {harm}.");
 
-        let subject = if own.count() == 1 { "It" } else { "They" };
-        let times = match others.count() {
-            0 => format!("{subject} took {} on average.", own.mean()),
+        let subject = if own.count() == 1 { "it" } else { "they" };
+        match others.count() {
+            // The time of a refusal says nothing.
+            _ if self.explained_wait().is_none() => format!("{harm}."),
+            0 => format!("{harm}; {subject} took {} on average.", own.mean()),
             _ => format!(
-                "{subject} took {} on average, and the others {}.",
+                "{harm}; {subject} took {} on average, and the others {}.",
                 own.mean(),
                 others.mean()
             ),
-        };
-
-        match others.failed() {
-            0 => vec![count, times],
-            failed => vec![count, times, format!("Of the others, {}.", failures(failed))],
         }
     }
 
-    /// Gives the size of the finding as the report does, and counts its requests that the map lacks: that has one kind
-    /// of request, and of a large input only a sample.
-    fn size(&self) -> Option<String> {
-        let finding = self.finding.filter(|_| self.view() == View::Finding)?;
-        let size = finding.size().unwrap_or_else(|| counted(finding.affected, "request"));
+    /// Returns the chain and the remarks of a finding, and counts those of its requests that are not drawn: the map
+    /// has one kind of request, and of a large input only a sample.
+    fn details(&self, finding: &Finding) -> Vec<String> {
+        // Without a request, only the first line of the evidence says how large the fault was.
+        let extent = finding.evidence.first().filter(|_| finding.affected == 0).cloned();
+        let chain = finding.chain_line().map(str::to_owned);
+        let mut details =
+            Vec::from_iter(extent.into_iter().chain(chain).chain(finding.remarks()).map(sentence));
 
-        Some(match finding.affected.saturating_sub(self.subject.count()) {
-            0 => format!("The finding has {size}."),
-            undrawn => {
-                format!("The finding has {size}; the map lacks {} of them.", units::count(undrawn))
-            }
-        })
+        let undrawn = finding.affected.saturating_sub(self.subject.count());
+        if self.view() == View::Finding && undrawn > 0 {
+            let all = counted(finding.affected, "request");
+            details.push(format!(
+                "The finding has {all}, of which {} are drawn.",
+                units::count(self.subject.count())
+            ));
+        }
+        details
     }
 
     fn legend(&self) -> Vec<String> {
@@ -187,6 +178,13 @@ impl ReadMap<'_> {
             _ => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
         });
         legend
+    }
+}
+
+fn period_and_confidence(finding: &Finding) -> String {
+    match finding.describe_period() {
+        Some(period) => format!("Its period is {period}, and its cause is {}.", finding.confidence),
+        None => format!("Its cause is {}.", finding.confidence),
     }
 }
 

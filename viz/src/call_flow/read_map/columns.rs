@@ -117,9 +117,10 @@ impl ReadMap<'_> {
         };
 
         let means_ns = [&self.reference, &self.subject].map(|tally| tally.means_ns(rows));
-        let with_bars = columns.iter().zip(&means_ns).filter(|(column, _)| column.has_bars);
+
+        // A wait that is shorter than a normal one must not get a long bar.
         let longest_ns =
-            with_bars.flat_map(|(_, means_ns)| &means_ns[1..]).flatten().max().copied();
+            means_ns.iter().flat_map(|means_ns| &means_ns[1..]).flatten().max().copied();
 
         let mut result = Vec::new();
         for (at, (mut column, means_ns)) in columns.into_iter().zip(&means_ns).enumerate() {
@@ -152,40 +153,50 @@ impl ReadMap<'_> {
         }
     }
 
-    /// Marks the wait that a finding held up.
+    /// Marks the wait and the exit that a finding explains.
     pub(super) fn mark_finding(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
         let Some(finding) = self.finding else { return };
-        let Some(row) = self.blamed_row(rows, finding) else { return };
-        let Some(index) = rows.iter().position(|own| *own == row) else { return };
-        graph.emphasis.finding_nodes.insert(NodeId::new(index));
+        let (wait, exit) = (self.explained_row(), self.explained_exit(finding));
 
-        let notes = &mut map.rows[index].notes;
-        notes.push(fault(finding));
+        for (index, row) in
+            rows.iter().enumerate().filter(|(_, row)| [wait, exit].contains(&Some(**row)))
+        {
+            graph.emphasis.finding_nodes.insert(NodeId::new(index));
+            let notes = &mut map.rows[index].notes;
+            if wait.or(exit) == Some(*row) {
+                notes.push(fault(finding));
+            }
 
-        // The later of two runs has other reads too.
-        let visits = self.subject.visits(row).filter(|_| self.view() == View::Finding);
-        notes.extend(visits.and_then(|visits| self.waits_in(row, visits)));
+            // The later of two runs has other reads too.
+            let Some(visits) = self.subject.visits(*row).filter(|_| self.view() == View::Finding)
+            else {
+                continue;
+            };
+            if wait == Some(*row) {
+                notes.extend(self.waits_in(*row, visits));
+            } else {
+                notes.push(format!("{} failed here", counted(visits.times.count(), self.noun)));
+            }
+        }
     }
 
-    /// Returns the row with the wait state that a finding names or, if its reads never entered that, with most of their
-    /// time.
-    fn blamed_row(&self, rows: &[Row], finding: &Finding) -> Option<Row> {
+    /// Returns the row in which the finding's reads spent most of the wait that it explains.
+    fn explained_row(&self) -> Option<Row> {
         if self.view() == View::All {
-            return finding.wait_state.map(|state| Row::Stop(Stop::Wait(state)));
+            return self.explained_wait().map(|state| Row::Stop(Stop::Wait(state)));
         }
 
-        let blamed = self.blamed_ns.iter().filter(|(_, ns)| **ns > 0).max_by_key(|(_, ns)| **ns);
-        if let Some(((index, is_exit), _)) = blamed {
-            return Some(if *is_exit { Row::Exit(*index) } else { Row::Stop(Stop::at(*index)) });
-        }
+        let blamed = self.blamed_ns.iter().filter(|(_, ns)| **ns > 0);
+        let ((index, is_exit), _) = blamed.max_by_key(|(_, ns)| **ns)?;
+        Some(if *is_exit { Row::Exit(*index) } else { Row::Stop(Stop::at(*index)) })
+    }
 
-        let times = rows.iter().zip(self.subject.times_ns(rows)).skip(1);
-        let times = times.filter_map(|(row, ns)| Some((*row, ns.filter(|ns| *ns > 0)?)));
-        let longest = times.max_by_key(|(_, ns)| *ns).map(|(row, _)| row);
-
-        // Reads that were refused at once have only their exit.
-        let exit = self.subject.exits.iter().max_by_key(|(_, exit)| exit.visits.times.count());
-        longest.or(exit.map(|(index, _)| Row::Exit(*index)))
+    /// Returns the exit at which most of the finding's reads got the error that it explains.
+    fn explained_exit(&self, finding: &Finding) -> Option<Row> {
+        let error = finding.exit.as_deref()?;
+        let counts =
+            self.subject.exits.iter().map(|(index, exit)| (exit.errors.count(error), *index));
+        counts.filter(|(count, _)| *count > 0).max().map(|(_, index)| Row::Exit(index))
     }
 
     /// Says how many reads of the subject waited in a row and for how long, which their mean does not show.
@@ -206,11 +217,10 @@ impl ReadMap<'_> {
 
 /// Names the cause of a finding, and its places.
 fn fault(finding: &Finding) -> String {
-    let mut places = Vec::from_iter(
-        finding.at_fault.iter().take(MAX_PLACES).map(|place| with_arrows(&place.to_string())),
-    );
-    if finding.at_fault.len() > MAX_PLACES {
-        places.push(format!("and {} more", finding.at_fault.len() - MAX_PLACES));
+    let names = finding.place_names();
+    let mut places = Vec::from_iter(names.iter().take(MAX_PLACES).map(|name| with_arrows(name)));
+    if names.len() > MAX_PLACES {
+        places.push(format!("and {} more", names.len() - MAX_PLACES));
     }
 
     match places.is_empty() {

@@ -135,6 +135,7 @@ impl ReadMap<'_> {
                 stop.track()
             },
             is_stage: matches!(stop, Stop::Request | Stop::Stage(_)) && !is_minor,
+            meaning: stop.meaning(),
             count: self.count_text(stop),
             details: Vec::new(),
             cells: Vec::new(),
@@ -224,6 +225,7 @@ impl ReadMap<'_> {
             MapRow {
                 track: Track::Exit,
                 is_stage: false,
+                meaning: super::glossary::EXIT,
                 count: String::new(),
                 details: lines,
                 cells,
@@ -295,12 +297,9 @@ impl ReadMap<'_> {
 
                 let fork = way.iter().rposition(|row| branch.can_begin_at(*row));
                 for (at, ends) in way.windows(2).enumerate() {
-                    // A detour or an exit would repeat the name of the branch beside it.
-                    let is_detour = matches!(
-                        ends[1],
-                        Row::Exit(_) | Row::Stop(Stop::Wait(WaitState::NoAnswer))
-                    );
-                    let name = branch.name().filter(|_| fork == Some(at) && !is_detour);
+                    // An exit is no branch.
+                    let is_exit = matches!(ends[1], Row::Exit(_));
+                    let name = branch.name().filter(|_| fork == Some(at) && !is_exit);
                     let Some(ends) = position(ends[0]).zip(position(ends[1])) else { continue };
 
                     let traffic = edges.entry(ends).or_default();

@@ -1,11 +1,12 @@
 //! The map of the read path: the stages on one line, the waits between them, and their times in columns beside it.
 //!
 //! A read takes one of a few known ways, so each stop has a fixed place (`stops.rs`). `way.rs` finds the way of a read,
-//! and `tally.rs` adds those up. `line.rs` makes the nodes and edges, `columns.rs` the figures, and `caption.rs` the
-//! sentences. All formats are drawn from that one graph.
+//! and `tally.rs` adds those up. `line.rs` makes the nodes and edges, `columns.rs` the figures, `caption.rs` the
+//! sentences, and `glossary.rs` the tooltips. All formats are drawn from that one graph.
 
 mod caption;
 mod columns;
+mod glossary;
 mod line;
 mod stops;
 mod tally;
@@ -19,6 +20,7 @@ use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::analysis::spans::Attribution;
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::WaitState;
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::read_stages::STAGES;
 use raftlens_tracer::model::{Span, TraceSet};
@@ -124,7 +126,7 @@ impl<'a> ReadMap<'a> {
         }
 
         self.subject.add(&way, read);
-        if let Some(state) = self.finding.and_then(|finding| finding.wait_state) {
+        if let Some(state) = self.explained_wait() {
             let last = way.shown.iter().next_back().unwrap_or(Stop::Request);
             for (stop, share) in
                 way.places(read).into_iter().filter(|(_, share)| share.state == state)
@@ -175,6 +177,12 @@ impl<'a> ReadMap<'a> {
                 self.wait_titles.entry(stop.index()).or_insert(read.facts.wait_label(state));
             }
         }
+    }
+
+    /// Returns the wait that the finding explains in the drawn kind of request.
+    fn explained_wait(&self) -> Option<WaitState> {
+        let finding = self.finding?;
+        finding.read_wait_state.filter(|_| self.noun == "read").or(finding.wait_state)
     }
 
     fn view(&self) -> View {

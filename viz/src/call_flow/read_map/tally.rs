@@ -48,6 +48,10 @@ impl TextCounts {
         other.0.iter().for_each(|(text, count)| self.add(text, *count));
     }
 
+    pub(super) fn count(&self, text: &str) -> u64 {
+        self.0.get(text).copied().unwrap_or(0)
+    }
+
     pub(super) fn total(&self) -> u64 {
         self.0.values().sum()
     }

@@ -19,6 +19,11 @@ use super::stops::Stops;
 /// The waits of a follower for its leader, in order.
 const ROUND_TRIP: [WaitState; 3] = [AskLeader, HopMailbox, LeaderAnswer];
 
+/// The `error.type` of a request whose store was down.
+const STORE_DOWN: &str = "stopped";
+/// The attribute of a request for a read index, after which the store reads nothing.
+const INDEX_ONLY: &str = "read.index_only";
+
 /// What is recorded of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Recording {
@@ -99,7 +104,7 @@ impl<'a> Way<'a> {
         }
         way.add_stages(read);
         way.add_times(read);
-        way.add_outcome(read);
+        way.add_outcome(read, root);
         way.add_stops_between(read);
         way.branch = way.find_branch(read);
         way
@@ -150,7 +155,11 @@ impl<'a> Way<'a> {
 
     fn add_stages(&mut self, read: &Attribution) {
         self.shown.add(Request);
-        if self.recording == Recording::Stages {
+
+        // A store that is down takes no step.
+        let has_met_no_store =
+            self.stages.is_empty() && self.outcome == Outcome::Failed(STORE_DOWN);
+        if self.recording == Recording::Stages && !has_met_no_store {
             self.shown.add(Wait(LocalReader));
         }
 
@@ -240,7 +249,7 @@ impl<'a> Way<'a> {
     }
 
     /// Adds the stops that the mode of a served read names.
-    fn add_outcome(&mut self, read: &Attribution) {
+    fn add_outcome(&mut self, read: &Attribution, root: &Span) {
         if self.outcome == Outcome::Served {
             self.shown.add(Response);
         }
@@ -249,7 +258,7 @@ impl<'a> Way<'a> {
         }
 
         // A confirmed read can still fail in `apply_reads`, before it gets to the engine.
-        if self.outcome == Outcome::Served {
+        if self.outcome == Outcome::Served && root.attribute(INDEX_ONLY).is_none() {
             self.shown.add(Engine);
         }
         match mode(read) {
@@ -299,11 +308,36 @@ impl<'a> Way<'a> {
             between.extend(ROUND_TRIP.map(Wait));
         }
 
+        if self.recording == Recording::Stages {
+            between.extend(self.stages_of_lost_spans(read, has_round));
+        }
+
         self.passed = shown;
         between
             .into_iter()
             .filter(|stop| shown.goes_beyond(*stop))
             .for_each(|stop| self.passed.add(stop));
+    }
+
+    /// Returns the stages without which a read cannot get to its later stops. A crash may have lost their spans.
+    fn stages_of_lost_spans(&self, read: &Attribution, has_round: bool) -> Vec<Stop> {
+        let has_asked = has_round
+            || [NoAnswer, AskLeader, HopMailbox].iter().any(|it| self.shown.has(Wait(*it)));
+        let is_peer_lease = mode(read) == "read_local";
+        let mut stops = Vec::new();
+
+        if has_asked || is_peer_lease || self.shown.has(Wait(Mailbox)) {
+            stops.push(Stop::ROUTE);
+        }
+        if has_asked || is_peer_lease {
+            let last = if has_asked { StageRole::ReadIndex } else { StageRole::ReadLocal };
+            stops.extend([Wait(Mailbox), Wait(PollBatch)]);
+            stops.extend([StageRole::Propose, StageRole::Inspect, last].map(Stage));
+        }
+        if has_round && self.outcome == Outcome::Served {
+            stops.extend([Wait(ApplyLag), Stage(StageRole::ApplyReads)]);
+        }
+        stops
     }
 
     fn find_branch(&self, read: &Attribution) -> Branch {

@@ -104,6 +104,11 @@ pub(crate) fn is_timeout(error_type: Option<&str>, message: &str) -> bool {
         .map_or_else(|| message.contains(DEADLINE_EXCEEDED.1), |kind| kind == DEADLINE_EXCEEDED.0)
 }
 
+/// Whether an `error.type` says that a client and its store disagree on a region. Either may be out of date.
+pub(crate) fn is_region_mismatch(error_type: &str) -> bool {
+    ["region_not_found", "epoch_not_match", "key_not_in_region"].contains(&error_type)
+}
+
 /// Whether an `error.type` ends the wait of a pending read. Any other rejects a read when it arrives.
 pub(crate) fn ends_a_wait(error_type: &str) -> bool {
     [DEADLINE_EXCEEDED.0, STORE_DOWN, "leader_changed", "cancelled"].contains(&error_type)

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::store_facts::{FactKind, FactReason};
 use raftlens_model::view::{Key, SpanSet, SpanView};
@@ -12,15 +13,16 @@ use raftlens_model::{ArcStr, TraceId};
 
 use super::Timelines;
 use super::leaders::Term;
-use super::states::State;
+use super::states::{PeerRole, State};
 use crate::account::raft::attribution::Attribution;
+use crate::account::raft::quorum::Quorum;
 use crate::prepare::processes::Processes;
 use crate::prepare::roles::Role;
 use crate::results::cause::CauseId;
 use crate::results::place::Place;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
-use crate::stats::periods::{Period, hull, overlap, widened};
+use crate::stats::periods::{Period, hull, length, overlap, widened};
 
 /// Maximum number of members, and of links; each takes up to about 200 kB.
 const MAX_PLACES: usize = 500;
@@ -46,8 +48,11 @@ pub(crate) enum Track {
     Fsync,
     Apply,
     Stall,
-    /// From a heartbeat or an append to its ack, on the leader's clock.
+    /// From a heartbeat or an append to its ack, or from a follower's ReadIndex to its response without the
+    /// time of the quorum.
     RoundTrip,
+    /// A peer missed the messages of the member, which showed no other sign of life.
+    Silence,
     /// The member became the leader.
     Elected,
     /// Other log lines of this kind.
@@ -68,6 +73,8 @@ pub(crate) struct PlaceHistory {
     pub(crate) terms: Vec<Period>,
     /// Whether the store recorded its elections itself.
     pub(crate) has_elections: bool,
+    /// Whether it is known to have had no vote.
+    pub(crate) is_learner: bool,
     /// The product that wrote its log, such as `etcd`; empty for traces.
     pub(crate) product: ArcStr,
     /// A summary of its metrics.
@@ -145,11 +152,53 @@ impl History {
         }
     }
 
-    /// Adds the heartbeat or append round of a request, unless it shares that of another.
-    pub(crate) fn add_round(&mut self, request: &Attribution) {
+    /// Adds the round trips of a request: that to its leader, and its round unless it shares that of another.
+    pub(crate) fn add_round(&mut self, request: &Attribution, quorum: Option<&Quorum>) {
+        let legs =
+            [WaitState::AskLeader, WaitState::LeaderAnswer].map(|it| request.longest_interval(it));
+        if let ([Some(question), Some(response)], Some(follower), Some(leader)) =
+            (legs, request.facts.store, request.facts.leader)
+            && request.facts.is_answered()
+        {
+            self.add_round_trip(
+                leader,
+                follower,
+                &(question.start..question.end.saturating_add(length(&response))),
+            );
+        }
+
         let Some((leader, start_ns)) = request.own_round() else { return };
         for ack in request.first_acks(start_ns) {
             self.add_round_trip(leader, ack.store, &(start_ns..ack.at_ns));
+            if quorum.is_some_and(|quorum| quorum.is_learner(ack.store)) {
+                self.add_learner(ack.store);
+            }
+        }
+    }
+
+    fn add_learner(&mut self, store: i64) {
+        if let Some(member) = self.place(&Place::Store(store)) {
+            member.is_learner = true;
+        }
+    }
+
+    /// Adds a silence to the store that was missed.
+    fn add_silence(&mut self, silence: &State, timelines: &Timelines) {
+        let Some(silent) = silence.peer else { return };
+        if silence.is_of_learner {
+            self.add_learner(silent);
+        }
+
+        let is_due = match silence.role {
+            PeerRole::Leader => true,
+            PeerRole::Follower => timelines.states.step_down_before(silence).is_none(),
+            // A voter that has a leader ignores a candidate.
+            PeerRole::Candidate => false,
+        };
+
+        // The silence of a store that ran meanwhile is a matter of its links.
+        if is_due && !timelines.liveness.was_up(silent, &silence.overdue()) {
+            self.add(&Place::Store(silent), Track::Silence, &silence.period);
         }
     }
 
@@ -229,6 +278,10 @@ impl History {
             for state in timelines.states.all(kind).filter(|state| !timelines.is_refuted(state)) {
                 self.add_state(state);
             }
+        }
+
+        for silence in timelines.states.all(FactKind::Silence) {
+            self.add_silence(silence, timelines);
         }
 
         for Term { leader, period, is_recorded } in timelines.terms() {

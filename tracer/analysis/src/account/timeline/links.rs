@@ -185,6 +185,15 @@ impl Links {
         self.links.keys().copied()
     }
 
+    /// Iterates over the periods in which any message was overdue, from [`MIN_SLOW_NS`] on.
+    pub(super) fn overdue_messages(&self) -> impl Iterator<Item = (LinkId, Period)> {
+        let delays = self
+            .links
+            .iter()
+            .flat_map(|(id, link)| link.messages.iter().map(|it| (*id, link.delay(it))));
+        delays.filter(|(_, delay)| length(delay) >= MIN_SLOW_NS)
+    }
+
     /// Returns the normal round-trip time between a leader and a follower, in nanoseconds.
     pub(crate) fn normal_rtt_ns(&self, leader: i64, follower: i64) -> Option<u64> {
         let outbound = self.get((leader, follower))?;

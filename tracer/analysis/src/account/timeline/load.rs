@@ -17,6 +17,8 @@ const DRAIN_BUCKETS: u64 = 12;
 pub(crate) struct Load {
     counts: BTreeMap<u64, u64>,
     median: u64,
+    /// The number of all requests.
+    pub(crate) total: u64,
 }
 
 /// A rise in load, in traced requests per second.
@@ -27,6 +29,7 @@ pub(crate) struct Rise {
 
 impl Load {
     pub(super) fn add(&mut self, at_ns: u64) {
+        self.total += 1;
         *self.counts.entry(at_ns / BUCKET_NS).or_default() += 1;
         if self.counts.len() > MAX_BUCKETS {
             self.counts.pop_first();

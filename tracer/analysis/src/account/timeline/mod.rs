@@ -12,6 +12,7 @@
 //! | who was up | `liveness.rs` |
 //! | fsyncs, applies, stalls and handled messages | `store.rs`; inferred ones in `blockers.rs` |
 //! | transit times, and their normal value | `links.rs`; why they were slow in `holdups.rs` |
+//! | which direction of a link was at fault, and when | `link_table.rs` |
 //! | what could have been seen | `coverage.rs` |
 //! | the request rate | `load.rs` |
 //! | a thinned copy of the whole input, for pictures | `history.rs` |
@@ -25,6 +26,7 @@ pub(crate) mod engine_work;
 pub(crate) mod history;
 pub(crate) mod holdups;
 pub(crate) mod leaders;
+pub(crate) mod link_table;
 pub(crate) mod links;
 mod liveness;
 pub(crate) mod load;
@@ -42,6 +44,7 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
 use self::leaders::{Sighting, Sightings};
+use self::link_table::LinkTable;
 use self::links::Links;
 use self::liveness::Liveness;
 use self::load::Load;
@@ -68,6 +71,7 @@ pub(crate) struct Timelines {
     stores: BTreeMap<i64, Timeline>,
     pub(crate) states: States,
     pub(crate) links: Links,
+    pub(crate) link_table: LinkTable,
     pub(crate) load: Load,
     /// The stores that messages came from, whether or not they have spans.
     senders: BTreeSet<i64>,
@@ -138,6 +142,7 @@ impl Timelines {
 
         self.liveness.settle();
         self.states.settle();
+        self.link_table.settle();
         self.states.add_shared_stalls(&Vec::from_iter(self.stores.keys().copied()));
         self.states.add_restarts(&mut self.liveness);
         self.liveness.settle();
@@ -198,7 +203,8 @@ impl Timelines {
         }
         let (kind, at_ns) = (MessageKind::from_span(step), step.start_ns());
         self.liveness.add_message(sender, at_ns, kind == Some(MessageKind::ReadIndex));
-        self.states.add_step(assembly, at, (sender, store));
+        self.states.add_sender(step, sender);
+        self.link_table.add_step(assembly, at, (sender, store));
         if matches!(kind, Some(MessageKind::Heartbeat | MessageKind::Append)) {
             let sighting = Sighting { at_ns, store: sender, has_served: false };
             self.sightings.add(step.number(Key::Region), sighting);
@@ -238,6 +244,7 @@ impl Timelines {
         self.links.settle(&self.stores);
         self.sightings.settle();
         self.states.infer_elections(&self.sightings);
+        self.judge_links();
     }
 
     /// Returns the timeline of a store that has recorded a span.

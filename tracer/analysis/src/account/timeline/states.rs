@@ -1,14 +1,13 @@
 //! The states of all stores, indexed by store and time.
 //!
 //! Most are recorded. Elections and restarts that a store does not record are inferred, and marked so.
-//! Requests add two measurements: how long a message was in transit, and how long the engine took.
+//! Requests add one measurement: how long the engine took.
 
 use std::collections::BTreeMap;
 
-use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::store_facts::{FactKind, FactReason, ThreadTimes};
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::view::{Key, SpanView};
 use raftlens_model::{ArcStr, TraceId};
 
 use super::engine_work::{EngineCall, EngineWork};
@@ -17,11 +16,10 @@ use super::liveness::Liveness;
 use super::store::{LONG_NS, OUTAGE_NS};
 use super::{MAX_ENTRIES, MAX_KEYS, MAX_STORES, keep_latest};
 use crate::account::raft::route::LinkId;
-use crate::account::raft::stages::sender;
-use crate::prepare::roles::{MessageKind, Role};
+use crate::prepare::roles::Role;
 use crate::stats::periods::{Period, length, overlap};
 
-/// Maximum number of states of one series, or of messages on one link, that are compared with a wait.
+/// Maximum number of states of one series that are compared with a wait.
 const MAX_COMPARED: usize = 256;
 
 /// One state of a store. Times are in nanoseconds since the Unix epoch.
@@ -135,6 +133,14 @@ impl State {
         run_queue_ns.is_some_and(|ns| ns > length(&self.period) / 2)
     }
 
+    /// Returns the part of a silence in which a message was overdue: from about one tick before it was
+    /// noticed, until just before the message that ended it was sent.
+    pub(crate) fn overdue(&self) -> Period {
+        let onset = self.period.start..self.noticed_ns;
+        let margin_ns = length(&onset) / 10;
+        onset.end - 3 * margin_ns..self.period.end - margin_ns
+    }
+
     fn series(&self) -> Series {
         let (region, peer) = match self.kind {
             FactKind::Silence | FactKind::Snapshot => (self.region, self.peer),
@@ -176,20 +182,10 @@ struct Series {
     peer: Option<i64>,
 }
 
-/// The transit times on one link.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Transits {
-    /// The shortest one in nanoseconds, which is the distance and any clock offset.
-    min_ns: u64,
-    /// The arrival and the departure of each message that took [`LONG_NS`] or more.
-    long: Vec<(u64, u64)>,
-}
-
 /// The states of all stores.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct States {
     series: BTreeMap<Series, Vec<State>>,
-    transits: BTreeMap<LinkId, Transits>,
     engine_work: BTreeMap<i64, EngineWork>,
     /// The start and the trace of each apply wait that began before the entry was in the log.
     unreplicated: Vec<(u64, TraceId)>,
@@ -234,30 +230,12 @@ impl States {
         }
     }
 
-    /// Adds a handled message, and its transit time if both of its ends were measured.
-    pub(super) fn add_step<S: SpanSet>(
-        &mut self,
-        assembly: &Assembly<'_, S>,
-        at: usize,
-        link: LinkId,
-    ) {
-        let Some(step) = assembly.traces().view(at) else { return };
+    /// Adds the sender of a handled message.
+    pub(super) fn add_sender<'a>(&mut self, step: impl SpanView<'a>, sender: i64) {
         if self.first_heard_ns.len() < MAX_KEYS {
-            let peer = (step.number(Key::Region), link.0);
+            let peer = (step.number(Key::Region), sender);
             let first_ns = self.first_heard_ns.entry(peer).or_insert(u64::MAX);
             *first_ns = step.start_ns().min(*first_ns);
-        }
-
-        let Some(transit) = transit(assembly, at) else { return };
-        if self.transits.len() >= MAX_KEYS && !self.transits.contains_key(&link) {
-            return;
-        }
-
-        let transits =
-            self.transits.entry(link).or_insert(Transits { min_ns: u64::MAX, long: Vec::new() });
-        transits.min_ns = transits.min_ns.min(length(&transit));
-        if length(&transit) >= LONG_NS {
-            transits.long.push((transit.end, transit.start));
         }
     }
 
@@ -277,11 +255,6 @@ impl States {
 
         // A call takes the memory of three timestamps.
         self.engine_work.values_mut().for_each(|work| work.settle(limit / 3));
-
-        let limit = MAX_ENTRIES / 4 / self.transits.len().max(1);
-        for transits in self.transits.values_mut() {
-            keep_latest(&mut transits.long, limit);
-        }
     }
 
     /// Adds the restarts of stores that do not record their start, and notes all restarts in `liveness`.
@@ -443,42 +416,30 @@ impl States {
         (ns > length(period) / 2).then_some((store, call))
     }
 
-    /// Returns the transit of the late message on a link that overlaps most of a period, and least else.
-    pub(crate) fn late_message(&self, link: LinkId, period: &Period) -> Option<Period> {
-        let Transits { min_ns, long } = self.transits.get(&link)?;
-        let later = &long[long.partition_point(|(arrived_ns, _)| *arrived_ns < period.start)..];
-        let transits =
-            later.iter().take(MAX_COMPARED).map(|(arrived_ns, sent_ns)| *sent_ns..*arrived_ns);
+    /// Iterates over the silences of all Raft groups that a store recorded or caused, and that touch a period.
+    pub(crate) fn silences_of(&self, store: i64, period: &Period) -> impl Iterator<Item = &State> {
+        let first = Series { kind: FactKind::Silence, region: None, store: i64::MIN, peer: None };
+        let all = self.series.range(first..).take(MAX_COMPARED);
 
-        // If no message was faster, it may be distance. But none is so long that a peer misses it.
-        transits
-            .filter(|transit| length(transit) - min_ns >= LONG_NS || self.is_missed(link, transit))
-            .filter(|transit| overlap(transit, period) > 0)
-            .max_by_key(|transit| (overlap(transit, period), std::cmp::Reverse(length(transit))))
+        all.take_while(|(series, _)| series.kind == FactKind::Silence)
+            .filter(move |(series, _)| series.store == store || series.peer == Some(store))
+            .flat_map(|(_, states)| touching(states, period))
     }
 
     /// Whether the receiver of a message recorded a silence of its sender meanwhile.
-    fn is_missed(&self, (sender, receiver): LinkId, transit: &Period) -> bool {
-        let first = Series { kind: FactKind::Silence, region: None, store: i64::MIN, peer: None };
-        self.series.range(first..).take(MAX_COMPARED).any(|(series, states)| {
-            (series.kind, series.store, series.peer) == (FactKind::Silence, receiver, Some(sender))
-                && touching(states, transit).any(|it| length(transit) >= length(&it.period) / 2)
+    pub(super) fn is_missed(&self, (sender, receiver): LinkId, transit: &Period) -> bool {
+        self.silences_of(receiver, transit).any(|silence| {
+            (silence.store, silence.peer) == (receiver, Some(sender))
+                && length(transit) >= length(&silence.period) / 2
         })
     }
-}
 
-/// Returns the time from the departure of a message to its arrival.
-fn transit<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> Option<Period> {
-    let step = assembly.traces().view(at)?;
-    let (kept_ns, queued_ns) =
-        (step.nanoseconds(Key::MessageKept)?, step.nanoseconds(Key::Mailbox)?);
-
-    // A repeated ReadIndex request follows the span that sent the first one.
-    if MessageKind::from_span(step)? == MessageKind::ReadIndex {
-        return None;
+    /// Returns the election in which a silent leader had stepped down before its follower missed it.
+    pub(crate) fn step_down_before(&self, silence: &State) -> Option<&State> {
+        let [election, _] =
+            self.elections_around(silence.peer?, silence.region, silence.noticed_ns);
+        election.filter(|it| it.leader != silence.peer || it.period.end > silence.noticed_ns)
     }
-    let cause = assembly.traces().view(sender(assembly, at)?)?;
-    Some(cause.start_ns().saturating_add(kept_ns)..step.start_ns().saturating_sub(queued_ns))
 }
 
 /// Iterates backwards over the states of one series that touch a period.

@@ -1,8 +1,11 @@
 //! The result of a rule: a cause, the place at fault, and the sentence that says so.
 
+use std::collections::BTreeSet;
+
 use super::evidence::on_store;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::KnownError;
+use crate::account::raft::route::LinkId;
 use crate::account::timeline::Timelines;
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::requests::chain::Chain;
@@ -10,7 +13,9 @@ use crate::requests::explanation::{Subject, confidence};
 use crate::requests::holdup::Holdup;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
+use crate::results::links::LinkSet;
 use crate::results::place::Place;
+use crate::stats::periods::Period;
 
 /// What one rule concludes. Requests are grouped by its typed fields; the sentence is only printed.
 #[derive(Clone)]
@@ -31,6 +36,8 @@ pub(crate) struct Blame {
     pub(super) chain: Option<Box<Chain>>,
     /// The voters that kept a quorum waiting too, for another or an unknown reason.
     pub(super) awaited: Vec<i64>,
+    /// The link and the delay of the message that showed a slow network. The table of links has the others.
+    pub(super) late_message: Option<(LinkId, Period)>,
     /// Whether it stands for time without spans, whose normal value is unknown.
     pub(super) is_remainder: bool,
 }
@@ -50,6 +57,7 @@ impl Blame {
             blocker: None,
             chain: None,
             awaited: Vec::new(),
+            late_message: None,
             is_remainder: false,
         }
     }
@@ -65,6 +73,44 @@ impl Blame {
             help: Some(holdup.advice()),
             ..Blame::new(cause, holdup.headline(stores))
         }
+    }
+
+    /// A fault of the network on some links, whose words follow `what`.
+    pub(super) fn of_links(what: &str, links: BTreeSet<LinkId>) -> Blame {
+        let mut blame = Blame::new(CauseId::QuorumNetwork, what);
+        blame.set_links(links);
+        blame.sentence = format!("{what} {}", LinkSet::new(&blame.places()).describe());
+        blame
+    }
+
+    /// A slow round trip, which shows no direction.
+    pub(super) fn of_round_trip(what: &str, (one, other): LinkId) -> Blame {
+        Blame::of_links(what, BTreeSet::from([(one, other), (other, one)]))
+    }
+
+    pub(super) fn of_late_message(what: &str, link: LinkId, delay: &Period) -> Blame {
+        let blame = Blame::of_links(what, BTreeSet::from([link]));
+        Blame { late_message: Some((link, delay.clone())), ..blame }
+    }
+
+    /// Replaces the links at fault, also in the sentence.
+    pub(super) fn move_to_links(&mut self, links: BTreeSet<LinkId>) {
+        let before = LinkSet::new(&self.places()).describe();
+        self.set_links(links);
+        self.sentence =
+            self.sentence.replacen(&before, &LinkSet::new(&self.places()).describe(), 1);
+    }
+
+    fn set_links(&mut self, links: BTreeSet<LinkId>) {
+        let mut places =
+            links.into_iter().map(|(from, to)| Place::link(Place::Store(from), Place::Store(to)));
+        self.at_fault = places.next();
+        self.also_at_fault = places.collect();
+    }
+
+    /// Returns all places at fault.
+    pub(super) fn places(&self) -> Vec<Place> {
+        self.at_fault.iter().chain(&self.also_at_fault).cloned().collect()
     }
 
     /// The cause that an error of a request on `store` names.
@@ -126,10 +172,10 @@ impl Blame {
         ends.any(|end| *end == Place::Store(store))
     }
 
-    /// Also blames the store of `other`, if that has the same cause.
+    /// Also blames the store of `other`, if that has the same kind of fault.
     pub(super) fn share_with(&mut self, other: &Blame) {
         if let Some(place @ Place::Store(_)) = &other.at_fault
-            && other.cause == self.cause
+            && other.cause.fault_kind() == self.cause.fault_kind()
             && other.at_fault != self.at_fault
         {
             self.also_at_fault.push(place.clone());

@@ -6,7 +6,7 @@ use raftlens_model::{ArcStr, WaitState};
 
 use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
-use crate::account::raft::errors::{is_cancellation, is_timeout, known_error};
+use crate::account::raft::errors::{is_cancellation, is_region_mismatch, is_timeout, known_error};
 use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::explanation::Subject;
@@ -18,6 +18,9 @@ pub(crate) const CANCELLED: &str = "cancelled by the client";
 
 /// The verdict on an error that names no cause.
 const REJECTED: &str = "the request was rejected";
+
+const REGION_MISMATCH_HELP: &str = "refresh the client's region cache and retry; that store may also be behind in a split or merge";
+const UNKNOWN_ERROR_HELP: &str = "look the error up in that store's log; the spans do not show whether the request or the store was at fault";
 
 /// Whether a cancelled request was slow by then, so that its wait is what needs an explanation.
 pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
@@ -58,6 +61,7 @@ pub(super) fn failure_cause(
         // Many errors have this cause, and each keeps its own sentence.
         CauseId::Refused => Blame {
             subject: facts.error_type.clone().map(Subject::Error),
+            help: error_type.is_some_and(is_region_mismatch).then_some(REGION_MISMATCH_HELP),
             ..Blame::of_error(error, facts.store)
         },
         _ => Blame::of_error(error, facts.store),
@@ -67,10 +71,15 @@ pub(super) fn failure_cause(
 /// Prints an `error.type` that the table lacks as it is.
 fn unknown_error(code: Option<&ArcStr>) -> Blame {
     // OpenTelemetry's `_OTHER` stands for any error.
-    match code.filter(|code| **code != "_OTHER" && !is_cancellation(code)) {
+    let blame = match code.filter(|code| **code != "_OTHER" && !is_cancellation(code)) {
         Some(code) => Blame::new(CauseId::Refused, format!("{REJECTED} with `{code}`"))
             .about(Subject::Error(code.clone())),
         None => Blame::new(CauseId::Refused, REJECTED),
+    };
+    if code.is_some_and(|code| is_cancellation(code)) {
+        blame
+    } else {
+        blame.advising(UNKNOWN_ERROR_HELP)
     }
 }
 
@@ -122,7 +131,7 @@ pub(super) fn leader_error(
     let elections = timelines.states.in_group(FactKind::Election, facts.region, &(0..at_ns));
     let blame = if elections.iter().any(|election| election.peer == Some(store)) {
         let sentence = format!(
-            "requests still sent to store {store}, a former leader; its leader is store {leader}"
+            "requests still sent to store {store}, a former leader, and not to store {leader}"
         );
         Blame::new(CauseId::StaleLeader, sentence)
     } else {

@@ -5,6 +5,7 @@ mod charges;
 pub(crate) mod engine;
 pub(crate) mod evidence;
 pub(crate) mod failures;
+mod links;
 mod network;
 pub(crate) mod quorum;
 pub(crate) mod surroundings;

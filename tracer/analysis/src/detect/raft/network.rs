@@ -1,6 +1,8 @@
 //! Decides whether the network delayed a message. No span measures a link, so that is a cause by
 //! exclusion: both ends must have been observed, and idle.
 
+use std::collections::BTreeSet;
+
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 
@@ -122,10 +124,7 @@ pub(super) fn or_starvation(mut blame: Blame) -> Blame {
 /// Blames a link, and names the mechanism if its timeline shows one.
 fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
     let link = wait.timelines.links.get((from, to));
-    let on_link = |what: &str| {
-        Blame::new(CauseId::QuorumNetwork, format!("{what} store {from} -> store {to}"))
-            .on_link((from, to))
-    };
+    let on_link = |what: &str| Blame::of_links(what, BTreeSet::from([(from, to)]));
 
     if let Some(bytes @ 1..) = link.map(|link| link.large_bytes(overdue)) {
         return on_link("large messages block the link")
@@ -135,7 +134,7 @@ fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
     }
     match link.and_then(|link| link.mechanism) {
         Some(Mechanism::PacketLoss(count)) => {
-            return on_link("packet loss")
+            return Blame::of_late_message("packet loss", (from, to), overdue)
                 .citing(format!(
                     "{count} times, a message took one TCP retransmission timeout (200 ms)"
                 ))
@@ -167,12 +166,14 @@ fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
             "no message on that link was much faster than {}, so it may be distance",
             write_duration(usual_ns)
         );
-        return on_link("network delay").citing(line).at_most(Confidence::Possible);
+        return Blame::of_round_trip("network delay", (from, to))
+            .citing(line)
+            .at_most(Confidence::Possible);
     }
-    if is_hop && is_alone {
+    if is_hop && is_alone && !wait.timelines.link_table.is_delayed((to, from), overdue) {
         return late_read_index(wait);
     }
-    on_link("network delay")
+    Blame::of_late_message("network delay", (from, to), overdue)
 }
 
 /// Describes a follower's ReadIndex request or response that was lost or late.
@@ -190,10 +191,8 @@ pub(super) fn late_read_index(wait: &Wait<'_>) -> Blame {
             format!("ReadIndex response from {leader} to {follower} was late")
         }
         _ if facts.mode.is_none() => format!("ReadIndex from {follower} got no response"),
-        _ if has_arrived => format!(
-            "ReadIndex response from {leader} to {follower} lost; a later one confirmed the read"
-        ),
-        _ => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
+        _ if has_arrived => format!("ReadIndex response from {leader} to {follower} lost"),
+        _ => format!("ReadIndex from {follower} lost"),
     };
 
     let link = facts.store.zip(leader_id);

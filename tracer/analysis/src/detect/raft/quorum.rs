@@ -4,7 +4,10 @@
 //! completes it in its normal time, and the difference is charged to the near one. If the completing
 //! voter was late itself, so were all that had not acked yet, and those with the same cause share it.
 
+use std::collections::BTreeSet;
+
 use raftlens_model::WaitState;
+use raftlens_model::view::store_facts::FactKind;
 
 use super::blame::Blame;
 use super::charges::{Charge, Charges};
@@ -15,6 +18,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Ack;
 use crate::account::raft::route::Transit;
 use crate::account::timeline::Timelines;
+use crate::account::timeline::states::PeerRole;
 use crate::account::timeline::store::ActivityKind;
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
@@ -66,6 +70,30 @@ pub(super) fn name_missing_voters(request: &Attribution, timelines: &Timelines, 
     ));
     let unnamed: Vec<i64> = missing.into_iter().filter(|voter| !blame.names(*voter)).collect();
     blame.awaited.extend(unnamed);
+}
+
+/// Returns the voters that a leader recorded as silent while a request waited in vain for their acks.
+pub(super) fn silent_voters(request: &Attribution, timelines: &Timelines) -> Vec<i64> {
+    let facts = &request.facts;
+    let (Some(wait), Some(leader)) =
+        (request.longest_interval(WaitState::Quorum), timelines.leader_of(request))
+    else {
+        return Vec::new();
+    };
+    if facts.is_answered() || timelines.quorum_of(request).is_some() {
+        return Vec::new();
+    }
+
+    let mut voters = BTreeSet::new();
+    for silence in timelines.states.in_group(FactKind::Silence, facts.region, &wait) {
+        if silence.store == leader && silence.role == PeerRole::Leader && !silence.is_of_learner {
+            voters.extend(silence.peer);
+        }
+    }
+    voters.retain(|voter| {
+        !facts.acks.iter().any(|ack| ack.store == *voter && wait.contains(&ack.at_ns))
+    });
+    voters.into_iter().collect()
 }
 
 /// Explains a quorum wait that the read should not have needed.

@@ -126,8 +126,7 @@ impl Wait<'_> {
             return None;
         }
 
-        let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
-        let blame = Blame::new(CauseId::QuorumNetwork, sentence).on_link((leader, voter));
+        let blame = Blame::of_round_trip("slow heartbeat RTT", (leader, voter));
         Some(match self.timelines.stalls_observed(voter, &rpc) {
             Observed::Complete => blame,
             _ => network::or_starvation(blame),
@@ -222,7 +221,7 @@ impl Wait<'_> {
             }
             (true, _) => {
                 let sentence = format!(
-                    "slow write{}; no recorded span accounts for the time",
+                    "no recorded span accounts for the slow write{}",
                     on_store(facts.store)
                 );
                 return Blame::new(CauseId::Unknown, sentence).naming(facts.store);

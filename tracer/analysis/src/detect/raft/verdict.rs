@@ -12,8 +12,9 @@ use raftlens_model::view::SpanSet;
 
 use super::blame::Blame;
 use super::charges::{Charge, Charges};
+use super::links::blame_slow_links;
 use super::network::late_read_index;
-use super::quorum::{name_missing_voters, needless_quorum};
+use super::quorum::{name_missing_voters, needless_quorum, silent_voters};
 use super::threads::mailbox_cause;
 use super::waits::{Reference, Wait, follow, is_followed};
 use super::walk::walk_back;
@@ -180,6 +181,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         blame = fault;
     }
 
+    blame_slow_links(read, &context.around.spans.timelines, &mut blame);
     if state == Some(WaitState::Quorum) {
         name_missing_voters(read, &context.around.spans.timelines, &mut blame);
     }
@@ -207,6 +209,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         blocker: blame.blocker,
         chain: blame.chain,
         awaited: blame.awaited,
+        silent_voters: silent_voters(read, &context.around.spans.timelines),
     }
 }
 
@@ -320,12 +323,9 @@ fn still_waiting(facts: &Facts, open_span: &str) -> Blame {
         Some((stage, store)) => (&**stage, store.or(facts.store)),
         None => (open_span, facts.store),
     };
-    Blame::new(
-        CauseId::StillWaits,
-        format!("still waiting; last seen in `{stage}`{}", on_store(store)),
-    )
-    .on(store)
-    .about(Subject::Span(stage.into()))
+    Blame::new(CauseId::StillWaits, format!("still waiting after `{stage}`{}", on_store(store)))
+        .on(store)
+        .about(Subject::Span(stage.into()))
 }
 
 fn unknown() -> Blame {

@@ -8,7 +8,7 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use crate::account::raft::attribution::Attribution;
-use crate::account::timeline::store::LONG_NS;
+use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::detect::store::chains::Chains;
 use crate::detect::store::tail::{Slowdown, TailTest};
 use crate::detect::store::wait_totals::WaitSite;
@@ -49,6 +49,8 @@ pub(crate) struct CauseTotals {
     pub(crate) excess_ns: u64,
     /// The part of that time of those that failed.
     pub(super) failed_excess_ns: u64,
+    /// The number of those that were refused without a long wait, by their error.
+    refusals: BTreeMap<String, u64>,
     /// Their highest latency, in nanoseconds.
     pub(crate) max_ns: u64,
     pub(crate) traces: Vec<TraceId>,
@@ -115,6 +117,9 @@ impl CauseTotals {
             self.failed_excess_ns = self.failed_excess_ns.saturating_add(excess_ns);
         }
         self.max_ns = self.max_ns.max(read.duration_ns);
+        if let Some(error) = read.facts.error_name().filter(|_| read.duration_ns < MIN_SLOW_NS) {
+            self.add_refusals(error, 1);
+        }
         for voter in &explanation.awaited {
             if self.awaited.len() < MAX_KINDS || self.awaited.contains_key(voter) {
                 *self.awaited.entry(*voter).or_default() += 1;
@@ -143,6 +148,12 @@ impl CauseTotals {
         add_to(&mut self.confidences, explanation.confidence, excess_ns);
         self.bursts.add(read.start_ns..read.end_ns());
         self.add_to_place(read, explanation, excess_ns);
+    }
+
+    fn add_refusals(&mut self, error: &str, requests: u64) {
+        if self.refusals.len() < MAX_KINDS || self.refusals.contains_key(error) {
+            add_to(&mut self.refusals, error.to_owned(), requests);
+        }
     }
 
     pub(super) fn add_caller(&mut self, caller: &ArcStr, requests: u64) {
@@ -225,6 +236,7 @@ impl CauseTotals {
         for (voter, count) in &other.awaited {
             *self.awaited.entry(*voter).or_default() += count;
         }
+        other.refusals.iter().for_each(|(error, requests)| self.add_refusals(error, *requests));
         self.chains.merge(&other.chains);
         self.traces.extend(&other.traces);
         for (place, has_failed) in &other.recorded {
@@ -318,6 +330,20 @@ impl CauseTotals {
     pub(crate) fn is_mostly_one_wait(&self) -> bool {
         let total_ns: u128 = self.waits.values().map(|ns| u128::from(*ns)).sum();
         self.waits.values().any(|ns| u128::from(*ns) > total_ns / 2)
+    }
+
+    /// Returns the most frequent error of the requests that were refused at once, if they are at least half of all.
+    pub(super) fn exit(&self) -> Option<String> {
+        let (error, _) = self.refusals.iter().max_by_key(|(_, requests)| **requests)?;
+        (self.refusals.values().sum::<u64>() * 2 >= self.count).then(|| error.clone())
+    }
+
+    /// Returns the wait that the cause made long. A request that was refused at once has only normal ones.
+    pub(super) fn explained_wait(&self) -> Option<WaitState> {
+        if self.refusals.values().sum::<u64>() == self.count {
+            return None;
+        }
+        self.main_waits().first().map(|(state, _)| *state)
     }
 
     /// Returns the wait states and places in which the cause costs time, the longest first.

@@ -208,7 +208,7 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
     let places = totals.places();
     let main = places.first()?;
     let callers = callers(&totals);
-    let headline = headline::headline(&totals, &callers);
+    let headline = headline::headline(&totals);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     finding.estimate = estimate.filter(|_| is_whole_cause);
@@ -228,7 +228,6 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
         }
     }
     if let Some((state, place)) = finding.waits.first() {
-        finding.wait_state = Some(*state);
         finding.place = (!place.is_empty()).then(|| place.clone());
         finding.component = Component {
             service: place.clone(),
@@ -236,6 +235,17 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
             ..Component::default()
         };
     }
+
+    finding.wait_state = totals.explained_wait();
+    let reads = parts.iter().find(|part| !part.all.are_writes);
+    finding.read_wait_state = reads
+        .and_then(|it| it.totals.explained_wait())
+        .filter(|it| Some(*it) != finding.wait_state);
+    finding.exit = totals.exit();
+
+    let is_at_fault = |voter: &Place| finding.at_fault.iter().any(|it| it.ends().contains(voter));
+    let awaited = totals.awaited.keys().copied().map(Place::Store).filter(|it| !is_at_fault(it));
+    finding.awaited = awaited.collect();
 
     finding.novelty = novelty(key, &parts);
     finding.excess_ns = totals.excess_ns;
@@ -279,6 +289,7 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
             format!("{}: {}", count(place.count, "request"), place.explanation.headline)
         }));
     }
+    finding.evidence.extend(finding.remarks());
     finding.help = vec![main.explanation.help.to_owned()];
     finding.examples = places.iter().take(MAX_LISTED).map(|place| place.example).collect();
     finding.requests = totals.traces;

@@ -1,27 +1,33 @@
 //! Adds a judged read or write to the history of the stores.
 
 use crate::account::raft::attribution::Attribution;
+use crate::account::raft::quorum::Quorum;
 use crate::account::timeline::history::{History, Judged, Track};
 use crate::requests::explanation::Explanation;
 use crate::results::cause::CauseId;
 use crate::results::place::Place;
+use crate::stats::periods::Period;
 
 /// Adds a request and, if it has a verdict, its wait to each place at fault.
-pub(super) fn add(history: &mut History, request: &Attribution, verdict: Option<&Explanation>) {
+pub(super) fn add(
+    history: &mut History,
+    request: &Attribution,
+    quorum: Option<&Quorum>,
+    verdict: Option<&Explanation>,
+) {
     let (facts, period) = (&request.facts, request.start_ns..request.end_ns());
     let judged = verdict.map(|verdict| Judged::new(verdict.label, facts.logged.is_some()));
     history.add_request(judged, &period, request.trace_id, facts.error_name());
-    history.add_round(request);
+    history.add_round(request, quorum);
 
     let Some((verdict, judged)) = verdict.zip(judged) else { return };
     let wait =
         verdict.wait_state.and_then(|state| request.longest_interval(state)).unwrap_or(period);
 
-    // A partition rejects most requests at once, so their waits would not show how long it lasted.
-    let partition = verdict.chain.as_ref().filter(|_| verdict.id == CauseId::Partition);
-    let wait = partition.map_or(wait, |chain| chain.fault.period.clone());
     for place in &verdict.at_fault {
-        history.add(place, Track::Blamed(judged), &wait);
+        if let Some(period) = period_of_fault(verdict, place, &wait) {
+            history.add(place, Track::Blamed(judged), &period);
+        }
     }
 
     // Without a place at fault, the wait is shown where it happened.
@@ -31,4 +37,28 @@ pub(super) fn add(history: &mut History, request: &Attribution, verdict: Option<
     {
         history.add(&place, Track::Blamed(judged), &wait);
     }
+}
+
+/// Returns the period in which a place is known to have been at fault for a `wait`.
+fn period_of_fault(verdict: &Explanation, place: &Place, wait: &Period) -> Option<Period> {
+    // An outage rejects most requests at once, so their waits would not show how long it lasted.
+    let is_down = verdict.id.fault_kind() == CauseId::StoreUnreachable;
+    let Some(chain) =
+        verdict.chain.as_ref().filter(|_| is_down || verdict.id == CauseId::Partition)
+    else {
+        return Some(wait.clone());
+    };
+
+    // Another store that was down meanwhile has a period of its own, which its silence shows.
+    let outage = &chain.fault.period;
+    if is_down && *place != Place::Store(chain.fault.store) {
+        return None;
+    }
+
+    // A store that was never seen again is known to be down for as long as requests met that.
+    Some(match outage.end {
+        u64::MAX => outage.start..wait.end,
+        _ if outage.is_empty() => wait.clone(),
+        _ => outage.clone(),
+    })
 }

@@ -41,6 +41,7 @@ use crate::prepare::wanted::{SLOWEST_PER_GROUP, TraceIds, Wanted};
 use crate::requests::explanation::Explanation;
 use crate::requests::request::{Class, InStore, Request};
 use crate::results::budget::Population;
+use crate::results::confidence::Confidence;
 use crate::stats::bursts::BURST_GAP_NS;
 use crate::stats::lower_median;
 use crate::tuning::TUNING;
@@ -338,11 +339,21 @@ impl ReadJudge {
         let selection = context.around.spans.selection(read);
         let norm = self.norm(read, context);
         let is_slow = self.is_slow(&pending, selection, norm);
-        let class = self.class(&pending, is_slow, selection);
+        let mut class = self.class(&pending, is_slow, selection);
 
         let is_explained =
             class >= Class::Slow || class == Class::Unclassified && self.totals.keeps_requests;
-        let explanation = is_explained.then(|| self.explain(&pending, selection, context));
+        let mut explanation = is_explained.then(|| self.explain(&pending, selection, context));
+
+        // In a whole recording, a request that is merely of a rare kind needs a measured cause.
+        let is_among_many =
+            context.around.spans.timelines.load.total >= TUNING.min_median_requests as u64;
+        if class == Class::Unclassified
+            && is_among_many
+            && explanation.as_ref().is_some_and(|it| !is_measured(it))
+        {
+            (class, explanation) = (Class::Normal, None);
+        }
         context.around.spans.forget(read);
         context.around.logs.forget(read.trace_id);
 
@@ -373,7 +384,12 @@ impl ReadJudge {
         }
 
         if let Some(history) = &mut context.around.spans.history {
-            super::history::add(history, read, verdict);
+            super::history::add(
+                history,
+                read,
+                context.around.spans.timelines.quorum_of(read),
+                verdict,
+            );
         }
 
         // A run of one cause counts only among all reads, which no export, dump or log has.
@@ -603,6 +619,11 @@ impl ReadJudge {
             limit.reads = latencies.all.count();
         }
     }
+}
+
+/// Whether a verdict rests on a long wait that a store has measured, and is no conclusion by exclusion.
+fn is_measured(explanation: &Explanation) -> bool {
+    explanation.confidence == Confidence::Confirmed && explanation.wait_ns >= LONG_NS
 }
 
 /// Whether a read is in the input regardless of its latency and outcome.

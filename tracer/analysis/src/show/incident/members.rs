@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
@@ -14,6 +15,7 @@ use crate::account::timeline::store::LONG_NS;
 use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
 use crate::results::cause::CauseId;
 use crate::results::evidence::Evidence;
+use crate::results::links::{LinkSet, place_names};
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peak;
 use crate::stats::periods::{self, Period, hull, intersection, length, touching, widened};
@@ -279,11 +281,31 @@ impl Drawing<'_> {
     /// Says what is wrong with one of the places of the finding.
     fn fault(&self, place: Option<&Place>) -> String {
         let Some(finding) = self.finding else { return String::new() };
+
+        // The lane of one of several links between stores has its own directions.
+        let has_several = self.faulty.len() > 1 && !LinkSet::new(&finding.at_fault).is_empty();
+        if let Some(link @ Place::Link(_)) = place.filter(|_| has_several) {
+            let mut directions = finding.at_fault.clone();
+            directions.retain(|it| it.undirected() == *link);
+
+            let links = format!(" {}", LinkSet::new(&finding.at_fault).describe());
+            let name = match finding.headline.split_once(&links) {
+                Some((name, _)) => name,
+                None => finding.cause_id().map_or("", CauseId::traced_name),
+            };
+            return format!("{name} {}", place_names(&directions).join(", "));
+        }
+
         let verdict = finding.verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);
         match (verdict, finding.cause_id()) {
             (Some((_, verdict)), _) => verdict.clone(),
             // Only the headline has the reason of a stall.
             (None, Some(CauseId::RuntimeStall)) => finding.headline.clone(),
+            (None, Some(CauseId::MemberDown))
+                if !finding.basis.is_logged() && self.faulty.len() > 1 =>
+            {
+                "stopped responding".to_owned()
+            }
             (None, Some(cause)) if self.faulty.len() > 1 => cause.traced_name().to_owned(),
             _ => finding.headline.clone(),
         }
@@ -302,6 +324,7 @@ impl Drawing<'_> {
             match (track, first) {
                 _ if *track == self.measure => lane.lengths = peaks.lengths.clone(),
                 (Track::Event(name), Some(first)) => lane.marks[first].label = (*name).to_owned(),
+                (Track::Silence, Some(first)) => lane.marks[first].label = "no response".to_owned(),
                 (Track::Elected, Some(first)) => lane.marks[first].label = "new leader".to_owned(),
                 _ => {}
             }
@@ -316,7 +339,21 @@ impl Drawing<'_> {
             lane.marks.retain(|mark| mark.kind != MarkKind::Wait);
         }
 
-        if let Some(observed) = &member.observed {
+        // The round trips that did complete say nothing about a link that lost its messages.
+        let has_slow_bar =
+            lane.marks.iter().any(|mark| mark.is_cause && mark.kind == MarkKind::Bar);
+        if lane.is_at_fault() && place.ends().len() == 2 && !has_slow_bar {
+            lane.lengths = Sketch::default();
+        }
+
+        // A silence adds nothing where its reason is drawn.
+        if lane.marks.iter().any(|mark| mark.is_cause && mark.kind != MarkKind::Silence) {
+            lane.marks.retain(|mark| mark.kind != MarkKind::Silence);
+        }
+
+        // A silence says more of a store than its lack of spans.
+        let is_silent = lane.marks.iter().any(|mark| mark.kind == MarkKind::Silence);
+        if let Some(observed) = member.observed.as_ref().filter(|_| !is_silent) {
             let mut observed: Vec<Period> =
                 observed.iter().chain(&member.served).cloned().collect();
             periods::merge(&mut observed);
@@ -350,6 +387,15 @@ impl Drawing<'_> {
         match track {
             Track::Fsync => Some(Mark::new(period, MarkKind::Fsync)),
             Track::Stall if peak.length_ns >= LONG_NS => Some(Mark::new(period, MarkKind::Stall)),
+            Track::Silence => {
+                let is_down = |it: &Finding| {
+                    it.cause_id().map(CauseId::fault_kind) == Some(CauseId::StoreUnreachable)
+                };
+                Some(Mark {
+                    is_cause: finding.is_some_and(is_down),
+                    ..Mark::new(period, MarkKind::Silence)
+                })
+            }
             Track::Event(_) => Some(Mark::new(period.end..period.end, MarkKind::Event)),
             // The spans of requests show who leads, but not since when.
             Track::Elected => Some(Mark {
@@ -378,6 +424,7 @@ impl Drawing<'_> {
         let regions = terms.filter(|term| term.contains(&end)).count();
         let led_at = |ns: u64| member.terms.iter().filter(|term| term.contains(&ns)).count();
         match (led_at(start.max(first_ns)), led_at(end)) {
+            (0, 0) if member.is_learner => "learner".to_owned(),
             (0, 0) => "follower".to_owned(),
             (_, 0) => "old leader".to_owned(),
             (0, _) => "new leader".to_owned(),

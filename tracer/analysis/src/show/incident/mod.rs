@@ -145,6 +145,14 @@ impl Incident {
             None => "No significant cause of slow requests".to_owned(),
         };
 
+        // The figures of a fault in traces are in the tables, and the period of the picture is on its axis.
+        if let Some(finding) = finding.filter(|it| it.is_on_store() && !it.basis.is_logged()) {
+            self.subtitle = vec![subtitle::of_fault(finding)];
+            self.notes
+                .splice(..0, finding.remarks().iter().map(|remark| capitalized(remark) + "."));
+            return;
+        }
+
         if let Some(finding) = finding {
             self.subtitle = summary(finding);
         }

@@ -186,7 +186,9 @@ impl Mark {
 /// The shape of a [`Mark`], in the order of drawing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MarkKind {
-    /// The wait of a request that blames the lane.
+    /// The peers of the member missed its messages.
+    Silence,
+    /// The wait of a request that blames the lane, or the outage that it met.
     Wait,
     /// An fsync, where the bars measure something else.
     Fsync,
@@ -198,7 +200,7 @@ pub enum MarkKind {
     Stall,
     /// The end of a failed call.
     Failure,
-    /// A log line.
+    /// A log line, or the restart of a traced store.
     Event,
     /// The member became the leader.
     Election,

@@ -1,8 +1,9 @@
-//! The parts of a timeline's subtitle that say which requests failed, and whether it shows a sample.
+//! The parts of a timeline's subtitle that say what a fault did, which requests failed, and whether it shows a sample.
 
 use super::model::Requests;
 use crate::analysis::Analysis;
-use crate::results::figures::count;
+use crate::results::figures::{count, date};
+use crate::results::finding::Finding;
 use crate::results::report::Scope;
 use crate::show::sequence::Emphasis;
 
@@ -10,6 +11,26 @@ use crate::show::sequence::Emphasis;
 const MAX_NAMED_ERRORS: usize = 4;
 /// Maximum length of the name of an error, in characters: about half a line.
 const MAX_ERROR_CHARS: usize = 80;
+
+/// Returns two sentences on the size, the period and the confidence of a finding on a traced store.
+pub(super) fn of_fault(finding: &Finding) -> String {
+    let harm = match finding.affected {
+        0 => "No traced request met this fault".to_owned(),
+        requests => format!("This fault affected {}", count(requests, "request")),
+    };
+    let episodes = match finding.windows_ns.len() {
+        ..=1 => String::new(),
+        episodes => format!(" in {episodes} episodes"),
+    };
+
+    let day = finding.extent_ns().map(|extent| date(extent.start));
+    let when =
+        day.zip(finding.describe_period()).map(|(day, period)| match period.starts_with(&day) {
+            true => format!(", {period}"),
+            false => format!(" on {day}, {period}"),
+        });
+    format!("{harm}{episodes}{}. The cause is {}.", when.unwrap_or_default(), finding.confidence)
+}
 
 /// Says that the requests of the timeline are a sample, if they are.
 pub(super) fn sample(analysis: &Analysis, is_of_cluster: bool) -> Option<String> {

@@ -245,6 +245,8 @@ fn draw_details(
                 read.shares.iter().all(|it| it.state != share.state || it.to_ns <= share.to_ns);
             if is_last {
                 round::draw(builder, under, (read, request.quorum()), within, blocker);
+                let silent = explanation(request).map_or(&[][..], |it| &it.silent_voters);
+                round::draw_silent_voters(builder, under, silent, within);
             }
         }
         WaitState::Mailbox | WaitState::HopMailbox => {

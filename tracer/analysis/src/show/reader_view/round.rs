@@ -37,7 +37,11 @@ pub(super) fn draw(
     };
 
     // A viewer counts the duration of a bar as time that the read spent on its store, so these have none.
-    let marker = (from, from.saturating_add(US));
+    // That of an ack after the wait stands at its end, just before the bar that has the critical path ends.
+    let marker = |at_ns: u64| {
+        let start_ns = at_ns.min(to.saturating_sub(3 * US)).max(from);
+        (start_ns, start_ns.saturating_add(US))
+    };
     for ack in acks.iter().filter(|ack| Some(ack.store) != ending) {
         let is_late = quorum.is_some_and(|quorum| quorum.missing().any(|voter| voter == ack.store))
             || ack.at_ns > to.saturating_add(2 * US);
@@ -48,14 +52,18 @@ pub(super) fn draw(
             _ if is_late => "later ack",
             _ => "earlier ack",
         };
-        let mut bar = Bar::new(name, Some(ack.store), marker);
+        let mut bar = Bar::new(name, Some(ack.store), marker(ack.at_ns));
         let after = write_duration(ack.at_ns - from);
         bar.attributes.push(text("came", format!("{after} after the start of the wait")));
         draw_kept(builder, under, bar);
     }
     for voter in quorum.into_iter().flat_map(Quorum::missing) {
         if Some(voter) != leader && acks.iter().all(|ack| ack.store != voter) {
-            draw_kept(builder, under, Bar::new("no ack before the quorum", Some(voter), marker));
+            draw_kept(
+                builder,
+                under,
+                Bar::new("no ack before the quorum", Some(voter), marker(to)),
+            );
         }
     }
 
@@ -75,6 +83,18 @@ pub(super) fn draw(
     let message = if read.facts.is_write() { "append" } else { "heartbeat" };
     let trip = RoundTrip { builder, under: voter, now: from, until };
     draw_round_trip(trip, (message, ack), leader, blocker);
+}
+
+/// Draws a row for each voter that had not acked when a request gave up its wait.
+pub(super) fn draw_silent_voters(
+    builder: &mut TraceBuilder<'_, '_>,
+    under: SpanId,
+    voters: &[i64],
+    within: (u64, u64),
+) {
+    for voter in voters {
+        draw_kept(builder, under, Bar::new("no ack", Some(*voter), within));
+    }
 }
 
 /// Draws a bar that a viewer gets however short it is.

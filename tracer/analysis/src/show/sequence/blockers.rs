@@ -41,7 +41,9 @@ pub(super) fn draw(
         _ if whole_chain.is_some() => {
             whole_chain.into_iter().for_each(|it| chain::draw(stores, it))
         }
-        (Cause::QuorumNetwork | Cause::ReadIndexLate, _) => mark_messages(stores, named, work),
+        (Cause::QuorumNetwork | Cause::ReadIndexLate, _) => {
+            mark_messages(stores, &explanation.at_fault, work)
+        }
         (Cause::DiskSync, Some(_)) => {
             faulty().for_each(|store| draw_spans(stores, (Role::Persist, store), work))
         }
@@ -273,13 +275,19 @@ fn ack_waits(ack: &Ack, round_ns: Option<u64>) -> impl Iterator<Item = (&Mailbox
     waits.into_iter().filter_map(|(wait, end_ns)| wait.as_ref().zip(end_ns))
 }
 
-/// Marks the slow or lost messages between the named stores.
-fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
-    let ends: Vec<usize> = named.iter().filter_map(|id| stores.lifeline_of(*id)).collect();
+/// Marks the slow or lost messages on the links at fault.
+fn mark_messages(stores: &mut Stores<'_>, at_fault: &[Place], work: &NodeWork) {
+    let ids = |place: &Place| place.ends().first()?.store_id().zip(place.ends().get(1)?.store_id());
+    let links = Vec::from_iter(at_fault.iter().filter_map(ids));
+    let arrows = links
+        .iter()
+        .filter_map(|(from, to)| stores.lifeline_of(*from).zip(stores.lifeline_of(*to)));
+    let arrows = Vec::from_iter(arrows);
+
     let window = stores.sequence.time_ns.clone();
     let is_cause = |message: &Message| {
         let is_slow = overlap(&message.time_ns, &window) >= length(&window) / 5;
-        ends.iter().all(|end| [message.from, message.to].contains(end))
+        (links.is_empty() || arrows.contains(&(message.from, message.to)))
             && (is_slow || message.kind == MessageKind::Lost)
     };
     // A message that the read did not wait for is marked only if no other is slow.
@@ -291,7 +299,7 @@ fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
     {
         message.emphasis = Emphasis::Finding;
     }
-    let (&[first, second], None) = (named, highest) else { return };
+    let (Some(&(first, second)), None) = (links.first(), highest) else { return };
     let Some(wait) = quorum_wait(stores) else { return };
     // The round that confirmed the read is in another trace.
     let is_leader = |id| stores.lifeline_of(id) == stores.leader;

@@ -3,7 +3,7 @@
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 
-use super::model::{ActivationKind, Emphasis, Label, Sequence};
+use super::model::{ActivationKind, Label, Sequence};
 use super::stages::Callers;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork, blockers, messages};
@@ -96,13 +96,6 @@ fn add_titles(sequence: &mut Sequence, analysis: &Analysis, request: &Request, r
     let headline = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
     let times = (sequence.finding_ns().min(read.duration_ns), read.duration_ns);
     sequence.title = verdict_title(&capitalized(headline), what, times, request);
-
-    // The time in the title is that of all marked messages.
-    let marked =
-        || sequence.messages.iter().filter(|message| message.emphasis == Emphasis::Finding);
-    if marked().any(|out| marked().any(|back| (back.from, back.to) == (out.to, out.from))) {
-        sequence.title = sequence.title.replace(" -> ", " <-> ");
-    }
 
     let p50_ns = request.p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
     sequence.subtitle.extend(strength(analysis, request));

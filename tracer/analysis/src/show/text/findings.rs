@@ -2,7 +2,7 @@
 
 use super::{ReportWriter, Statement, causes};
 use crate::analysis::breakdown::CauseSearch;
-use crate::results::figures::{count, duration, time_range};
+use crate::results::figures::{count, duration};
 use crate::results::finding::{Basis, Finding, FindingTable, Novelty};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
@@ -90,6 +90,12 @@ fn block(writer: &mut ReportWriter<'_>, finding: &Finding, has_table: bool) {
             document.item(line);
         }
     }
+    if !writer.is_verbose() {
+        for remark in finding.remarks().into_iter().filter(|it| finding.evidence.get(1) != Some(it))
+        {
+            writer.state(Statement::RaftEvidence).item(remark);
+        }
+    }
     if let Some((document, latencies)) = writer.verbose().zip(finding.table.as_ref()) {
         document.blank().table(table(latencies)).blank();
     }
@@ -104,7 +110,7 @@ fn block(writer: &mut ReportWriter<'_>, finding: &Finding, has_table: bool) {
 
 /// Describes when a finding occurred, as in `14:13:24-14:13:46 UTC, every 7.00 s`.
 fn when(finding: &Finding) -> Option<String> {
-    let time = time_range(finding.windows_ns.first()?.start, finding.windows_ns.last()?.end);
+    let time = finding.describe_period()?;
     let every = finding.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();
     Some(time + &every)
 }

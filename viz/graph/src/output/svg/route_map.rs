@@ -280,7 +280,8 @@ impl Writer<'_> {
 
         // The whole node is the link. The tooltip must be the first child.
         link.iter().for_each(|link| self.out.open("a", &[("href", link)]));
-        let tooltip = [vec![node.title.clone()], self.map.lines(id)].concat();
+        let meaning = self.map.rows[index].meaning.to_owned();
+        let tooltip = [vec![node.title.clone(), meaning], self.map.lines(id)].concat();
         self.out.element("title", &[], &describe::node_tooltip_with(node, tooltip).join("\n"));
 
         let rect = self.layout.placed.boxes[index];

@@ -1,5 +1,7 @@
 //! The ends of a walk: the faults, with their headlines and advice.
 
+use std::collections::BTreeSet;
+
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::store_facts::FactKind;
@@ -15,7 +17,8 @@ use crate::detect::raft::waits::Wait;
 use crate::requests::chain::{Chain, ChainLink};
 use crate::results::cause::CauseId;
 use crate::results::confidence::Confidence;
-use crate::results::place::{Place, list_stores};
+use crate::results::links::LinkSet;
+use crate::results::place::list_stores;
 use crate::stats::periods::{Period, length, overlap};
 
 /// A state explains a wait if it covers 1/N of it. A round trip has three parts: two messages, and the
@@ -80,10 +83,8 @@ impl Fault {
         let successor =
             election.leader.map_or("another".to_owned(), |store| format!("store {store}"));
         let blame = if has_vanished {
-            let sentence = format!(
-                "the leader, store {lost}, vanished; {successor} was first seen to lead {gap} later"
-            );
-            Blame::new(CauseId::LeaderChange, sentence)
+            Blame::new(CauseId::LeaderChange, format!("the leader, store {lost}, vanished"))
+                .citing(format!("{successor} was first seen to lead {gap} later"))
                 .at_most(Confidence::Likely)
                 .advising(GONE_HELP)
         } else {
@@ -130,33 +131,34 @@ impl Fault {
     }
 
     /// Messages between running stores that did not arrive in time.
-    pub(super) fn lost_messages(store: i64, others: &[i64], period: &Period) -> Fault {
+    pub(super) fn lost_messages(
+        store: i64,
+        others: &[i64],
+        links: BTreeSet<LinkId>,
+        period: &Period,
+    ) -> Fault {
         let between = format!("between store {store} and {}", list_stores(others));
-        let mut blame =
-            Blame::new(CauseId::QuorumNetwork, format!("network loss or delay {between}"));
-
-        let mut links =
-            others.iter().map(|other| Place::link(Place::Store(store), Place::Store(*other)));
-        blame.at_fault = links.next();
-        blame.also_at_fault = links.collect();
-
         let text =
             format!("{} without a heartbeat round trip {between}", write_duration(length(period)));
-        Fault::new(blame, NO_ROUND_TRIP, text, store, period)
+        Fault::new(
+            Blame::of_links("network loss or delay", links),
+            NO_ROUND_TRIP,
+            text,
+            store,
+            period,
+        )
     }
 
     /// The same, for so long that a store lost its leader or its quorum.
-    pub(super) fn partition(store: i64, others: &[i64], period: &Period) -> Fault {
-        let mut fault = Fault::lost_messages(store, others, period);
-        (fault.blame.cause, fault.chain.fault.cause) = (CauseId::Partition, CauseId::Partition);
-        fault.blame.sentence =
-            format!("network partition: store {store} was cut off from {}", list_stores(others));
-        fault
+    pub(super) fn into_partition(mut self) -> Fault {
+        (self.blame.cause, self.chain.fault.cause) = (CauseId::Partition, CauseId::Partition);
+        self.blame.sentence =
+            LinkSet::new(&self.blame.places()).describe_partition(Some(self.chain.fault.store));
+        self
     }
 
     fn late_message((from, to): LinkId, transit: &Period) -> Fault {
-        let sentence = format!("network delay store {from} -> store {to}");
-        let blame = Blame::new(CauseId::QuorumNetwork, sentence).on_link((from, to));
+        let blame = Blame::of_late_message("network delay", (from, to), transit);
         let text = format!(
             "{} in transit from store {from} to store {to}",
             write_duration(length(transit))
@@ -175,15 +177,9 @@ impl Fault {
     /// A slow heartbeat round between two stores, neither of which recorded a busy thread.
     pub(super) fn slow_round_trip(round: &State, voter: i64) -> Fault {
         let between = format!("between store {} and store {voter}", round.store);
-        let blame = Blame::new(CauseId::QuorumNetwork, format!("network delay {between}"));
+        let blame = Blame::of_round_trip("network delay", (round.store, voter));
         let text = format!("heartbeat RTT of {} {between}", write_duration(length(&round.period)));
-        Fault::new(
-            blame.on_link((round.store, voter)),
-            "heartbeat round",
-            text,
-            round.store,
-            &round.period,
-        )
+        Fault::new(blame, "heartbeat round", text, round.store, &round.period)
     }
 
     /// Whether it only says that messages were lost or late, for too short a time to be a partition.
@@ -254,7 +250,8 @@ impl Walk<'_> {
     /// Returns the link between two stores on which a message was late during a wait.
     pub(super) fn slow_link(&self, one: i64, other: i64, wait: &Period) -> Option<Fault> {
         let links = [(one, other), (other, one)].into_iter();
-        let late = links.filter_map(|link| Some((link, self.states.late_message(link, wait)?)));
+        let late = links
+            .filter_map(|link| Some((link, self.timelines.link_table.late_message(link, wait)?)));
         let (link, transit) = late.max_by_key(|(_, transit)| overlap(transit, wait))?;
 
         // The message may not have left yet.

@@ -18,6 +18,7 @@ mod faults;
 mod long_states;
 pub(crate) mod outages;
 mod process;
+mod refusals;
 mod silences;
 mod stops;
 
@@ -192,6 +193,7 @@ impl<'a> Walk<'a> {
         match cause {
             CauseId::MemberDown => Some(self.with_successor(self.down(store, failed_ns))),
             CauseId::MailboxFull => self.blocked(store, &moment),
+            CauseId::Refused | CauseId::EpochChange => self.of_stale_store(store, failed_ns),
             CauseId::SplitOrMerge => self.slow_apply(store, &moment),
             CauseId::ApplyLagReplica | CauseId::SnapshotInstall => {
                 self.of_apply_wait(store, &moment)
@@ -203,7 +205,10 @@ impl<'a> Walk<'a> {
     /// Explains why a store did not apply an entry: it could not, or it did not have it.
     fn of_apply_wait(&self, store: i64, wait: &Period) -> Option<Fault> {
         let snapshots = self.states.in_group(FactKind::Snapshot, self.region, wait);
-        let snapshot = snapshots.into_iter().find(|snapshot| snapshot.peer == Some(store));
+        let snapshot = snapshots.into_iter().find(|snapshot| {
+            // A short snapshot ends many a long wait for lost appends.
+            snapshot.peer == Some(store) && overlap(&snapshot.period, wait) * 2 >= length(wait)
+        });
 
         self.slow_apply(store, wait)
             .or_else(|| self.blocked(store, wait))

@@ -95,7 +95,7 @@ impl<'a> Walk<'a> {
             {
                 return None;
             }
-            None => overdue(silence).start..u64::MAX,
+            None => silence.overdue().start..u64::MAX,
         };
         let is_gone = unseen.start < unseen.end && !self.timelines.liveness.was_up(silent, &unseen);
         is_gone.then(|| Fault::unreachable(silent, silence))
@@ -160,17 +160,12 @@ impl<'a> Walk<'a> {
         if silence.role != PeerRole::Follower {
             return None;
         }
-        let [election, _] =
-            self.states.elections_around(silence.peer?, self.region, silence.noticed_ns);
-        self.of_election(
-            election
-                .filter(|it| it.leader != silence.peer || it.period.end > silence.noticed_ns)?,
-        )
+        self.of_election(self.states.step_down_before(silence)?)
     }
 
     /// Whether the silent store missed the other one at the same time.
     fn is_mutual(&self, silence: &State) -> bool {
-        let mut others = self.silences(&overdue(silence)).into_iter();
+        let mut others = self.silences(&silence.overdue()).into_iter();
         others.any(|other| (Some(other.store), other.peer) == (silence.peer, Some(silence.store)))
     }
 
@@ -181,7 +176,7 @@ impl<'a> Walk<'a> {
         }
 
         // A voter that responds in the end, without a restart, only has to have run at some time before.
-        let mut period = overdue(silence);
+        let mut period = silence.overdue();
         if silence.is_answered {
             period.start = silence.period.start;
         }
@@ -233,10 +228,9 @@ impl<'a> Walk<'a> {
             is_on_these_links
                 && matches!(election.reason, FactReason::Timeout | FactReason::LostQuorum)
         });
-        match has_timed_out {
-            true => Fault::partition(store, &others, &period),
-            false => Fault::lost_messages(store, &others, &period),
-        }
+        let links = self.timelines.link_table.cut(store, &others, &period);
+        let fault = Fault::lost_messages(store, &others, links, &period);
+        if has_timed_out { fault.into_partition() } else { fault }
     }
 
     /// Adds the other voters that were down when a store asked them for their votes.
@@ -265,14 +259,6 @@ impl<'a> Walk<'a> {
         }
         fault
     }
-}
-
-/// Returns the part of a silence in which a message was overdue: from about one tick before it was
-/// noticed, until just before the message that ended it was sent.
-fn overdue(silence: &State) -> Period {
-    let onset = silence.period.start..silence.noticed_ns;
-    let margin_ns = length(&onset) / 10;
-    onset.end - 3 * margin_ns..silence.period.end - margin_ns
 }
 
 /// Returns the stores that have a silence with `store`, in either direction.

@@ -1,0 +1,30 @@
+//! Gives a verdict on a slow network its links, from the table of directed links.
+
+use std::collections::BTreeSet;
+
+use raftlens_model::WaitState;
+
+use super::blame::Blame;
+use crate::account::raft::attribution::Attribution;
+use crate::account::timeline::Timelines;
+
+/// Blames each direction that was as slow as the late message of a verdict, on the links that the request needed.
+pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, blame: &mut Blame) {
+    let Some(((from, to), delay)) = blame.late_message.take() else { return };
+    let table = &timelines.link_table;
+    let mut needed = BTreeSet::from([(from, to), (to, from)]);
+
+    // Any voter could have completed a quorum sooner.
+    let waits = [WaitState::Quorum, WaitState::Agreement].map(|state| request.in_state_ns(state));
+    let has_slow_quorum = waits.iter().any(|ns| *ns > request.duration_ns / 4);
+    if let Some(leader) = timelines.leader_of(request).filter(|_| has_slow_quorum) {
+        let quorum = timelines.quorum_of(request);
+        let is_learner = |store: i64| quorum.is_some_and(|quorum| quorum.is_learner(store));
+        needed.extend(
+            table.links_of(leader).filter(|link| !is_learner(link.0) && !is_learner(link.1)),
+        );
+    }
+
+    needed.retain(|link| *link == (from, to) || table.is_delayed(*link, &delay));
+    blame.move_to_links(needed);
+}
