@@ -1,8 +1,9 @@
 //! One fault is one finding, with its own requests, voters and waits.
 
+use raftlens_tracer::analysis::{Analysis, Options, Place, Retain};
 use raftlens_tracer::model::WaitState;
 
-use crate::run::Run;
+use crate::run::{Run, record};
 use crate::scenario::Scenario;
 use crate::stories::{first, script};
 
@@ -18,11 +19,7 @@ fn the_recorded_ack_completes_the_quorum_of_five_voters() {
     let slow = &run.requests[0];
     let acks = run.completing_acks.iter().filter(|(op, _)| slow.contains(op));
     assert_eq!(Vec::from_iter(acks.map(|(_, store)| &**store)), ["store-3"; 10]);
-    assert!(
-        run.findings[0].headline.ends_with("also waited for stores 4 and 5"),
-        "{}",
-        run.headlines()
-    );
+    assert_eq!(run.findings[0].awaited, [Place::Store(4), Place::Store(5)]);
 }
 
 #[test]
@@ -195,4 +192,44 @@ fn an_election_before_a_crash_is_not_in_its_chain() {
     let crash = run.findings.iter().find(|finding| finding.label == "member_down").unwrap();
 
     assert_eq!(crash.chain_line(), Some("store 1 went down, then 1 failed write"));
+}
+
+#[test]
+fn reads_that_are_refused_at_once_have_an_exit_and_no_wait() {
+    let finding = first("", "transfer n2; run 200ms; repeat 10ms for 400ms read n1 k");
+    assert_eq!((finding.exit.as_deref(), finding.wait_state), (Some("not_leader"), None));
+}
+
+#[test]
+fn a_failed_quorum_wait_has_a_row_for_each_silent_voter() {
+    let commands = "crash n3; crash n4; crash n5; repeat 10ms for 50ms read n1 k quorum; run 1s";
+    let run = Run::new(&script("voters=5", commands));
+
+    let stores = Vec::from_iter(run.silent_voters.iter().map(|(_, store)| &**store));
+    assert_eq!(stores, ["store-3", "store-4", "store-5"].repeat(5));
+}
+
+#[test]
+fn the_timeline_has_the_whole_outage_the_silent_voters_and_the_learners() {
+    let commands = "crash n3; run 100ms; crash n4; repeat 10ms for 600ms read n4 k replica; restart n4; run 1s";
+    let run = Run::new(&script("learners=1", commands));
+    let lane = |name: &str| run.timeline.lanes.iter().find(|lane| lane.name == name).unwrap();
+
+    let causes = lane("store 4").marks.iter().filter(|mark| mark.is_cause);
+    assert!(causes.map(|mark| mark.time_ns.end - mark.time_ns.start).max() >= Some(600_000_000));
+    assert!(lane("store 3").marks.iter().any(|mark| mark.label == "no response"));
+    assert_eq!((&*lane("store 4").role, &*lane("store 2").role), ("learner", "follower"));
+}
+
+#[test]
+fn a_healthy_request_of_a_rare_kind_gets_no_verdict() {
+    let (_, traces) = record(
+        "world\nslow * 1ms\nelect n1\nrepeat 20ms for 60ms write n1 k\nrepeat 10ms for 300ms read n1 k",
+    );
+    let mut options = Options::default();
+    options.retain = Retain::Requests;
+
+    let analysis = Analysis::from_traces(traces, &options);
+    assert_eq!(analysis.requests().len(), 33);
+    assert!(analysis.requests().iter().all(|request| request.explanation().is_none()));
 }

@@ -219,9 +219,9 @@ fn false_quorums(scenario: &Scenario, run: &Run) -> Vec<String> {
     }
 
     for (finding, operations) in run.findings.iter().zip(&run.requests) {
-        let awaited = finding.headline.split_once("also waited for").map_or("", |(_, list)| list);
-        let awaited: Vec<u64> =
-            awaited.split([' ', ',']).filter_map(|word| word.parse().ok()).collect();
+        let voters = (1..=scenario.voters + 2)
+            .filter(|id| finding.awaited.contains(&Place::Store(*id as i64)));
+        let awaited = Vec::from_iter(voters);
         if awaited.iter().any(|store| *store > scenario.voters) {
             wrong.push(format!("a learner is awaited: {}", describe(finding)));
         }

@@ -8,15 +8,19 @@
 //! | monotone | a fault that is named is still named at four times its size |
 //! | counted | each read that was issued is in the report once, and so is each failure |
 //!
-//! `maps.rs` draws the same scripts, and `report.rs` recounts their printed reports.
+//! `maps.rs` draws the same scripts, and `report.rs` recounts their printed reports. `accounts.rs` reads each
+//! finding back from every output, and compares its links with the script.
 //!
 //! `RAFTLENS_ORACLE_SEEDS=5000..6000` runs other seeds. With one seed, its script is printed.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that prints its score")]
 
+mod accounts;
 mod errors;
 mod faults;
 mod figures;
 mod holdups;
+mod link_faults;
+mod links;
 mod map_svg;
 mod maps;
 mod properties;

@@ -143,6 +143,8 @@ pub(crate) struct Run {
     pub(crate) requests: Vec<Vec<OpId>>,
     /// The store of each row in Jaeger that says that an ack completed a quorum, by its read.
     pub(crate) completing_acks: Vec<(OpId, String)>,
+    /// The same for the rows of the voters that a failed read waited for.
+    pub(crate) silent_voters: Vec<(OpId, String)>,
     /// The timeline of the first finding.
     pub(crate) timeline: Incident,
 }
@@ -172,14 +174,16 @@ impl Run {
         }
 
         let view = ReaderView::new(&traces, &analysis).traces;
-        let mut completing_acks = Vec::new();
-        for row in view.spans.iter().filter(|span| span.name.contains("completed the quorum")) {
-            let store = view.resources[row.resource as usize].service_name().unwrap();
-            completing_acks.extend(operations.get(&row.trace_id).map(|op| (*op, store.to_owned())));
-        }
+        let [completing_acks, silent_voters] = ["ack completed the quorum", "no ack"].map(|name| {
+            let rows = view.spans.iter().filter(|span| span.name == name);
+            Vec::from_iter(rows.filter_map(|row| {
+                let store = view.resources[row.resource as usize].service_name().unwrap();
+                Some((*operations.get(&row.trace_id)?, store.to_owned()))
+            }))
+        });
 
         let timeline = Incident::new(&analysis, None, Some(0));
-        Run { truth, reported, findings, requests, completing_acks, timeline }
+        Run { truth, reported, findings, requests, completing_acks, silent_voters, timeline }
     }
 
     /// Whether it has a harmed read that is healthy in the same script without one fault.

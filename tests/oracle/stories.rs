@@ -140,7 +140,7 @@ fn a_missing_kind_of_fact_never_leads_to_another_fault() {
 fn a_voter_that_was_already_silent_is_named() {
     let finding =
         first("", "crash n3; run 200ms; isolate n2; repeat 10ms for 400ms read n1 k quorum");
-    assert!(finding.headline.ends_with("the quorum also waited for store 3"), "{finding:?}");
+    assert_eq!(finding.remarks(), ["the quorum also waited for store 3"]);
 }
 
 #[test]

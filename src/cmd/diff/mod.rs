@@ -19,7 +19,7 @@ use raftlens_tracer::document::figures::{self, duration};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::{ReportWriter, findings};
+use raftlens_tracer::text::findings;
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
@@ -238,9 +238,7 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
                 document.item(chain);
             }
         }
-        (None, Some(_)) => {
-            findings::blocks(&mut ReportWriter::new(&mut document), &found, found.len(), false)
-        }
+        (None, Some(_)) => findings::blocks(&mut document, &found, found.len(), false),
         (None, None) => {
             document.paragraph("There is no new cause of slow or failed requests.");
         }
@@ -254,7 +252,7 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
         document.help(help);
     }
     let search = &after.breakdown().requests.search;
-    findings::remarks(&mut ReportWriter::new(&mut document), search, PARTS_MAX);
+    findings::remarks(&mut document, search, PARTS_MAX);
 
     if is_verbose {
         render_changes(&mut document, difference);

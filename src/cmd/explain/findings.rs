@@ -6,7 +6,7 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Document;
 use raftlens_tracer::document::figures::count;
 use raftlens_tracer::model::client_names::STATEMENT_KEYS;
-use raftlens_tracer::text::{ReportWriter, Statement, findings};
+use raftlens_tracer::text::{findings, is_brief_evidence};
 
 use super::rows;
 
@@ -15,35 +15,35 @@ use super::rows;
 const MAX_PROBLEMS: usize = 3;
 
 /// Adds the failed calls of a request, and then its logged errors and warnings.
-pub(super) fn render_problems(report: &mut Document, problems: &[(Problem, usize)]) {
-    let limit = if report.is_verbose() { usize::MAX } else { MAX_PROBLEMS };
+pub(super) fn render_problems(document: &mut Document, problems: &[(Problem, usize)]) {
+    let limit = if document.is_verbose() { usize::MAX } else { MAX_PROBLEMS };
     let is_failure = |(problem, _): &(Problem, usize)| problem.kind == ProblemKind::Failure;
 
     // Each has its own limit, so that many failures hide no warning.
     let (failures, logged) = problems.split_at(problems.partition_point(is_failure));
     for (group, noun) in [(failures, "more failure"), (logged, "more logged message")] {
         for (problem, times) in group.iter().take(limit) {
-            render_problem(report, problem, *times);
+            render_problem(document, problem, *times);
         }
         if let more @ 1.. = group.len().saturating_sub(limit) {
-            report.note(format!("{}; --verbose lists all", count(more, noun)));
+            document.note(format!("{}; --verbose lists all", count(more, noun)));
         }
     }
 }
 
-fn render_problem(report: &mut Document, problem: &Problem, times: usize) {
+fn render_problem(document: &mut Document, problem: &Problem, times: usize) {
     let operation = &problem.operation;
     let times = if times > 1 { format!(" {times} times") } else { String::new() };
     let message = problem.message.as_ref().map(|text| format!(": {text}")).unwrap_or_default();
 
     match problem.kind {
         ProblemKind::Failure => {
-            report.finding("error", format!("{operation} failed{times}{message}"))
+            document.finding("error", format!("{operation} failed{times}{message}"))
         }
         ProblemKind::Error => {
-            report.warning(format!("{operation} logged an error{times}{message}"))
+            document.warning(format!("{operation} logged an error{times}{message}"))
         }
-        ProblemKind::Warning => report.warning(format!("{operation} logged{times}{message}")),
+        ProblemKind::Warning => document.warning(format!("{operation} logged{times}{message}")),
     };
 }
 
@@ -51,20 +51,20 @@ fn render_problem(report: &mut Document, problem: &Problem, times: usize) {
 ///
 /// `has_verdict` is set if a read within the request explains it, and so has the headline.
 pub(super) fn render(
-    report: &mut ReportWriter<'_>,
+    document: &mut Document,
     assembly: &Assembly<'_>,
     reasons: &RequestReasons<'_>,
     has_verdict: bool,
 ) -> Vec<String> {
-    let is_verbose = report.is_verbose();
-    report.state(Statement::Rows).blank().table(rows::table(&reasons.time.rows, is_verbose));
+    let is_verbose = document.is_verbose();
+    document.blank().table(rows::table(&reasons.time.rows, is_verbose));
 
     let mut advice = Vec::new();
     for (rank, reason) in reasons.own.iter().enumerate() {
         let is_pattern = matches!(reason.kind, ReasonKind::Pattern(_));
         let is_row_wanted = if rank == 0 { !has_verdict } else { is_verbose };
         if is_pattern || is_row_wanted {
-            own(report, assembly, reason, &mut advice);
+            own(document, assembly, reason, &mut advice);
         }
     }
     advice
@@ -72,19 +72,19 @@ pub(super) fn render(
 
 /// Adds a reason with its statement and its evidence, and collects its advice.
 fn own(
-    report: &mut ReportWriter<'_>,
+    document: &mut Document,
     assembly: &Assembly<'_>,
     reason: &TimeReason,
     advice: &mut Vec<String>,
 ) {
-    report.state(Statement::Finding).finding(reason.label(), &reason.sentence);
+    document.finding(reason.label(), &reason.sentence);
     let span = assembly.traces().spans.get(reason.span);
     if let Some(statement) = STATEMENT_KEYS.iter().find_map(|key| span?.text(key)) {
         let words = Vec::from_iter(statement.split_whitespace());
-        report.state(Statement::RecordedValue).code(words.join(" "));
+        document.code(words.join(" "));
     }
     for line in &reason.evidence {
-        if let Some(document) = report.evidence(line) {
+        if document.is_verbose() || is_brief_evidence(line) {
             document.detail(line);
         }
     }
@@ -92,16 +92,16 @@ fn own(
 }
 
 /// Adds the first finding, which rests on events or metrics alone.
-pub(super) fn without_request(report: &mut ReportWriter<'_>, analysis: &Analysis) {
+pub(super) fn without_request(document: &mut Document, analysis: &Analysis) {
     let Some(finding) = analysis.report().first_finding() else { return };
-    report.state(Statement::NothingFound).summary(["no slow request was logged".to_owned()]);
-    findings::headline(report.state(Statement::Finding), finding);
+    document.summary(["no slow request was logged".to_owned()]);
+    findings::headline(document, finding);
     for line in &finding.cited {
-        report.state(Statement::CitedLine).item(line.to_string());
+        document.item(line.to_string());
     }
 
-    report.blank();
+    document.blank();
     for help in &finding.help {
-        report.state(Statement::Finding).help(help);
+        document.help(help);
     }
 }

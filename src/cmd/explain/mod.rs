@@ -26,7 +26,7 @@ use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::{ReportWriter, Statement, caveats};
+use raftlens_tracer::text::caveats;
 use request::Requests;
 use serde_json::{Value, json};
 
@@ -254,18 +254,17 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
 
     let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
     document.explain = Some(explain_command(inputs, args.analysis.to_paste(&[])));
-    let report = &mut ReportWriter::new(&mut document);
     let mut has_cause = trace.is_none();
     match trace {
         Some(trace) => {
             for id in records(&analysis, &assembly, trace.id) {
                 let record = Trace::new(&analysis, &assembly, id)?;
-                record.render(report, &options.repairs);
+                record.render(&mut document, &options.repairs);
                 has_cause |= record.is_about_read;
             }
-            report.state(Statement::Command).link(trace.id);
+            document.link(trace.id);
         }
-        None => findings::without_request(report, &analysis),
+        None => findings::without_request(&mut document, &analysis),
     }
 
     // A verdict names the other gaps itself, where they matter.
@@ -273,14 +272,14 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
     gaps.retain(|gap| {
         matches!(gap.kind, GapKind::NotFetched | GapKind::Damaged | GapKind::Dropped)
     });
-    caveats::gaps(report.state(Statement::MissingInput), &gaps);
-    caveats::clock_skew(report.state(Statement::ClockSkew), &analysis.breakdown().input.clocks);
+    caveats::gaps(&mut document, &gaps);
+    caveats::clock_skew(&mut document, &analysis.breakdown().input.clocks);
 
     // The catalog adds nothing to a row such as `self time`.
     if has_cause {
-        report.state(Statement::Command).point_to_catalog();
+        document.point_to_catalog();
     }
-    choice.render_others(report);
+    choice.render_others(&mut document);
     output::document(&document);
     Ok(ExitCode::SUCCESS)
 }
@@ -330,13 +329,13 @@ impl<'a> Trace<'a> {
     }
 
     /// Adds the main request first, as the diagram shows it.
-    fn render(&self, report: &mut ReportWriter<'_>, repairs: &RepairLog) {
+    fn render(&self, document: &mut Document, repairs: &RepairLog) {
         if !self.is_about_read {
-            self.requests.render(report, repairs, false);
+            self.requests.render(document, repairs, false);
         }
-        read::render_all(report, self.analysis, self.assembly, &self.reads);
+        read::render_all(document, self.analysis, self.assembly, &self.reads);
         if self.is_about_read {
-            self.requests.render(report.blank(), repairs, true);
+            self.requests.render(document.blank(), repairs, true);
         }
     }
 }

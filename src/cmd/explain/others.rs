@@ -8,11 +8,11 @@ use raftlens_tracer::analysis::inputs::TraceSummary;
 use raftlens_tracer::analysis::spans::{ChosenTrace, WhyChosen};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::Document;
 use raftlens_tracer::document::Table;
 use raftlens_tracer::document::figures::{duration, short_id};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::model::read_stages::StageRole;
-use raftlens_tracer::text::{ReportWriter, Statement};
 use serde_json::{Value, json};
 
 /// Maximum number of other traces listed.
@@ -63,13 +63,13 @@ impl Choice {
     }
 
     /// Says that the trace is the slowest. With `--verbose`, gives any reason and lists the slowest others.
-    pub(super) fn render_others(&self, report: &mut ReportWriter<'_>) {
+    pub(super) fn render_others(&self, document: &mut Document) {
         let Some(description) = self.describe() else { return };
-        let Some(document) = report.verbose() else {
+        let Some(document) = document.if_verbose() else {
             // The other reasons refer to a finding, which this report does not show.
             if self.why == Some(WhyChosen::Slowest) {
                 let note = format!("this is {description}; --verbose lists others");
-                report.state(Statement::LongestRequest).note(note);
+                document.note(note);
             }
             return;
         };

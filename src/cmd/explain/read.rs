@@ -16,7 +16,6 @@ use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::ArcStr;
 use raftlens_tracer::reader_view::{ReaderView, wait_label};
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::{ReportWriter, Statement};
 use raftlens_tracer::{waits, write_duration};
 use serde_json::{Value, json};
 
@@ -28,7 +27,7 @@ const MAX_SHOWN: usize = 3;
 
 /// Adds the reads and writes of one trace, the worst first. Many are summarized by their cause.
 pub(super) fn render_all(
-    report: &mut ReportWriter<'_>,
+    document: &mut Document,
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     reads: &[&Request],
@@ -47,12 +46,12 @@ pub(super) fn render_all(
     let mut reads = reads.to_vec();
     reads.order_by_key(|read| Reverse((read.class, read.duration_ns)));
     if reads.len() <= MAX_SHOWN {
-        return reads.iter().for_each(|read| render(report, analysis, assembly, &view, read));
+        return reads.iter().for_each(|read| render(document, analysis, assembly, &view, read));
     }
 
     let groups = group(&reads);
     for members in groups.iter().take(MAX_SHOWN) {
-        render(report, analysis, assembly, &view, members[0]);
+        render(document, analysis, assembly, &view, members[0]);
     }
 
     let mut table =
@@ -67,8 +66,7 @@ pub(super) fn render_all(
             cause,
         ]);
     }
-    report
-        .state(Statement::RaftRequests)
+    document
         .heading(format!("all {} Raft requests of the trace (--json lists each):", reads.len()))
         .table(table);
 }
@@ -95,38 +93,38 @@ fn noun(read: &Request) -> &'static str {
 
 /// Adds one read. `view` has its waits as spans, as Jaeger and the page show them.
 fn render(
-    report: &mut ReportWriter<'_>,
+    document: &mut Document,
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     view: &Assembly<'_>,
     request: &Request,
 ) {
     let Some(read) = &request.waits_in(assembly) else { return };
-    summary(report.state(Statement::Request), analysis, assembly, request, read);
+    summary(document, analysis, assembly, request, read);
 
     // The verdict has the error of a failed read, and its refused attempts.
     let mut logged = problems(assembly, read.root);
     logged.retain(|(problem, _)| problem.kind != ProblemKind::Failure);
-    findings::render_problems(report.state(Statement::Problem), &logged);
-    verdict(report, analysis, request);
+    findings::render_problems(document, &logged);
+    verdict(document, analysis, request);
 
     if !request.is_logged() {
-        report.state(Statement::Waits).blank().table(super::waits::table(read));
+        document.blank().table(super::waits::table(read));
     }
 
     // The spans of a logged request are its waits already.
-    if request.is_logged() || report.is_verbose() {
+    if request.is_logged() || document.is_verbose() {
         let (spans, root) = match view.find(request.trace_id, request.span_id) {
             Some(root) if !request.is_logged() => (view, root),
             _ => (assembly, read.root),
         };
         let (path, end_ns) = (critical_path(spans, root), spans.traces().spans[root].end_ns);
-        let tree = tree::table(spans, &path, end_ns, report.is_verbose(), false);
-        report.state(Statement::Tree).blank().table(tree);
+        let tree = tree::table(spans, &path, end_ns, document.is_verbose(), false);
+        document.blank().table(tree);
     }
 
     let is_traced_read = !request.is_logged() && request.population == Population::Reads;
-    if let Some(document) = report.verbose().filter(|_| is_traced_read) {
+    if let Some(document) = document.if_verbose().filter(|_| is_traced_read) {
         let mut table = Table::new([("", Left), ("", Left)]);
         for (key, value) in answers(read) {
             table.row([label(key), &value]);
@@ -135,24 +133,23 @@ fn render(
         request::render_path(document, assembly, &critical_path(assembly, read.root));
     }
 
-    report.blank();
+    document.blank();
 
     // The ordinary latency tail has no cause to give advice on.
     if let Some(explanation) = request.explanation().filter(|_| !request.is_tail()) {
-        report.state(Statement::Finding).help(explanation.help);
+        document.help(explanation.help);
     }
 }
 
 /// Adds the cause with its evidence. It has a label only if `raftlens slow` has that cause.
-fn verdict(report: &mut ReportWriter<'_>, analysis: &Analysis, request: &Request) {
+fn verdict(document: &mut Document, analysis: &Analysis, request: &Request) {
     let Some(Explanation { headline, confidence, evidence, wait_state, .. }) =
         request.explanation()
     else {
-        report.state(Statement::NothingFound).blank().paragraph(NOT_SLOW);
+        document.blank().paragraph(NOT_SLOW);
         return;
     };
 
-    let document = report.state(Statement::Finding);
     match analysis.cause_tag(request) {
         Some(tag) if *confidence == Confidence::Confirmed => document.finding(tag, headline),
         Some(tag) => document.finding(tag, format!("{headline} ({confidence})")),
@@ -167,14 +164,13 @@ fn verdict(report: &mut ReportWriter<'_>, analysis: &Analysis, request: &Request
         wait_state.filter(|_| !request.is_logged()).map(|state| format!("{}: ", wait_label(state)));
     let is_in_table =
         |line: &&String| longest.as_ref().is_some_and(|start| line.starts_with(start));
-    let kind = if request.is_logged() { Statement::CitedLine } else { Statement::RaftEvidence };
     for line in evidence.iter().filter(|line| !is_in_table(line)) {
-        report.state(kind).item(line);
+        document.item(line);
     }
 }
 
 fn summary(
-    report: &mut Document,
+    document: &mut Document,
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     request: &Request,
@@ -196,7 +192,7 @@ fn summary(
         _ => time_range(read.start_ns, read.start_ns),
     };
     let id = format!("trace {}", short_id(read.trace_id));
-    report.summary([id, what, write_duration(read.duration_ns), time, median]);
+    document.summary([id, what, write_duration(read.duration_ns), time, median]);
 }
 
 /// Returns one read as JSON, with the steps of its read path and its time by wait state.

@@ -14,7 +14,7 @@ use raftlens_tracer::document::figures::{count, duration, short_id, time_range};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::Span;
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::{ReportWriter, Statement, caveats};
+use raftlens_tracer::text::caveats;
 use raftlens_tracer::view::SpanView as _;
 use serde_json::{Value, json};
 
@@ -64,27 +64,22 @@ impl<'a> Requests<'a> {
     }
 
     /// Adds the longest request, and a line for each other one. `has_verdict` is set if a read explains them.
-    pub(super) fn render(
-        &self,
-        report: &mut ReportWriter<'_>,
-        repairs: &RepairLog,
-        has_verdict: bool,
-    ) {
+    pub(super) fn render(&self, document: &mut Document, repairs: &RepairLog, has_verdict: bool) {
         let Some(longest) = self.all.first() else { return };
-        self.render_sum(report.state(Statement::OtherRoots));
-        let advice = self.render_request(report, repairs, has_verdict, longest);
+        self.render_sum(document);
+        let advice = self.render_request(document, repairs, has_verdict, longest);
 
         if self.all.len() > 1 {
-            self.render_others(report.state(Statement::OtherRoots));
+            self.render_others(document);
         }
         for help in advice {
-            report.state(Statement::Finding).help(help);
+            document.help(help);
         }
     }
 
     /// Adds the rows of all requests together, if the longest has less than half of their time. That is
     /// what remains of a trace whose root span is missing.
-    fn render_sum(&self, report: &mut Document) {
+    fn render_sum(&self, document: &mut Document) {
         let tables = || self.all.iter().map(|request| &request.time);
         let total_ns = tables().map(|time| time.path.duration_ns()).fold(0, u64::saturating_add);
         if self.all[0].time.path.duration_ns() >= total_ns / 2 {
@@ -92,13 +87,13 @@ impl<'a> Requests<'a> {
         }
 
         let (roots, total) = (self.all.len(), duration(total_ns));
-        report.heading(format!("the trace has {roots} root spans, which add up to {total}:"));
-        report.table(rows::table(&sum_of_rows(tables()), report.is_verbose()));
-        report.blank().paragraph("The rest of this report is about the longest of them.");
+        document.heading(format!("the trace has {roots} root spans, which add up to {total}:"));
+        document.table(rows::table(&sum_of_rows(tables()), document.is_verbose()));
+        document.blank().paragraph("The rest of this report is about the longest of them.");
     }
 
     /// Lists the other root spans with their largest rows. Strays share one line.
-    fn render_others(&self, report: &mut Document) {
+    fn render_others(&self, document: &mut Document) {
         let spans = &self.assembly.traces().spans;
         let paths = || self.all.iter().map(|request| &request.time.path);
         let start_ns = paths().map(|path| spans[path.root].start_ns).min().unwrap_or(0);
@@ -131,7 +126,7 @@ impl<'a> Requests<'a> {
             ]);
         }
         if !listed.is_empty() {
-            report.heading("other root spans of this trace:").table(table).blank();
+            document.heading("other root spans of this trace:").table(table).blank();
         }
 
         let (time, roots) = (duration(end_ns.saturating_sub(start_ns)), self.all.len());
@@ -140,11 +135,11 @@ impl<'a> Requests<'a> {
             let longest = duration(next.time.path.duration_ns());
             line += &format!("; not shown: {} of up to {longest}", rest.len());
         }
-        report.note(line);
+        document.note(line);
     }
 
     /// Says so first if a trace spent most of its time between its requests, and names the longest gap.
-    fn render_idle_time(&self, report: &mut Document) {
+    fn render_idle_time(&self, document: &mut Document) {
         if self.all.len() < 2 {
             return;
         }
@@ -169,7 +164,7 @@ impl<'a> Requests<'a> {
 
         let [idle, total, gap] = [idle_ns, total_ns, gap_ns].map(duration);
         let [before, after] = [before, after].map(|span| tree::label(self.assembly, span));
-        report.note(format!(
+        document.note(format!(
             "no span is open for {idle} of this {total} trace, between its requests; \
              the longest gap is {gap}, from {before} to {after}"
         ));
@@ -178,7 +173,7 @@ impl<'a> Requests<'a> {
     /// Adds one request with its rows, findings and span tree, and returns the advice.
     fn render_request(
         &self,
-        report: &mut ReportWriter<'_>,
+        document: &mut Document,
         repairs: &RepairLog,
         has_verdict: bool,
         reasons: &RequestReasons<'_>,
@@ -192,7 +187,7 @@ impl<'a> Requests<'a> {
             .and_then(|request| request.p50_ns)
             .map(|ns| format!("the median of this operation is {}", duration(ns)));
         let failed = if span.has_failed() { "failed after " } else { "" };
-        report.state(Statement::Request).summary([
+        document.summary([
             format!("trace {}", short_id(span.trace_id)),
             operation,
             format!("{failed}{}", duration(path.duration_ns())),
@@ -202,22 +197,22 @@ impl<'a> Requests<'a> {
 
         // What the spans state comes before anything that is computed from them.
         let problems = problems(self.assembly, path.root);
-        super::findings::render_problems(report.state(Statement::Problem), &problems);
-        self.render_idle_time(report.state(Statement::OtherRoots));
+        super::findings::render_problems(document, &problems);
+        self.render_idle_time(document);
 
         // A repair of the times changes the figures below it.
-        repairs.render(report.state(Statement::Repair));
-        caveats::defects(report.state(Statement::Defect), &self.analysis.defects_in(span.trace_id));
-        let advice = super::findings::render(report, self.assembly, reasons, has_verdict);
+        repairs.render(document);
+        caveats::defects(document, &self.analysis.defects_in(span.trace_id));
+        let advice = super::findings::render(document, self.assembly, reasons, has_verdict);
 
         let end_ns = span.start_ns.saturating_add(path.duration_ns()).saturating_add(outlasted_ns);
-        let tree = tree::table(self.assembly, path, end_ns, report.is_verbose(), true);
-        report.state(Statement::Tree).blank().table(tree);
-        if let Some(document) = report.verbose() {
+        let tree = tree::table(self.assembly, path, end_ns, document.is_verbose(), true);
+        document.blank().table(tree);
+        if let Some(document) = document.if_verbose() {
             render_path(document, self.assembly, path);
         }
 
-        let document = report.state(Statement::AfterResponse).blank();
+        let document = document.blank();
         if path.duration_ns() > span.duration_ns() {
             let own = duration(span.duration_ns());
             document.note(format!(
@@ -259,7 +254,7 @@ impl<'a> Requests<'a> {
 }
 
 /// Adds the longest steps of a critical path, in order of time.
-pub(super) fn render_path(report: &mut Document, assembly: &Assembly<'_>, path: &CriticalPath) {
+pub(super) fn render_path(document: &mut Document, assembly: &Assembly<'_>, path: &CriticalPath) {
     let spans = &assembly.traces().spans;
     let name =
         |at: usize| spans.get(at).map(|span| tree::label(assembly, span)).unwrap_or_default();
@@ -281,7 +276,7 @@ pub(super) fn render_path(report: &mut Document, assembly: &Assembly<'_>, path: 
         ]);
     }
     let steps = count(path.steps.len(), "step");
-    report.heading(format!("critical path, {} of {steps}:", shown.len())).table(table);
+    document.heading(format!("critical path, {} of {steps}:", shown.len())).table(table);
 }
 
 /// The steps of a critical path as JSON. Each has the index of its row among `rows`, if there is one.

@@ -9,7 +9,6 @@ mod log_steps;
 mod one_build;
 mod read_stages;
 mod stages;
-mod statements;
 
 use std::fs;
 use std::path::{Path, PathBuf};

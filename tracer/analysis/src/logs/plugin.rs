@@ -31,8 +31,9 @@ use crate::results::cause::CauseId;
 use crate::results::finding::Finding;
 use crate::results::logs::Diagnosis;
 use crate::results::stores::HASHICORP;
+use crate::show::document::Document;
 use crate::show::sequence::Sequence;
-use crate::show::text::{ReportWriter, Text};
+use crate::show::text::Text;
 
 impl LogDetector for Logs {
     type Details = Details;
@@ -150,8 +151,8 @@ impl LogDetector for Logs {
         self.warnings()
     }
 
-    fn write_section(text: &Text<'_>, writer: &mut ReportWriter<'_>, found: &[&Finding]) {
-        text.fitted_logs(writer, found);
+    fn write_section(text: &Text<'_>, document: &mut Document, found: &[&Finding]) {
+        text.fitted_logs(document, found);
     }
 
     fn agreement_label(analysis: &Analysis) -> String {

@@ -24,8 +24,9 @@ use crate::results::cause_table::CauseRow;
 use crate::results::finding::Finding;
 use crate::results::logs::{Diagnosis, LogReport};
 use crate::results::wait_labels::wait_label;
+use crate::show::document::Document;
 use crate::show::sequence::Sequence;
-use crate::show::text::{ReportWriter, Text};
+use crate::show::text::Text;
 
 /// The findings in logs and metrics, strongest first, and their details in the same order.
 pub(crate) struct LoggedFindings {
@@ -161,7 +162,7 @@ pub(crate) trait LogDetector: Default {
     // Words.
 
     /// Adds its section, which has these findings, to the text report.
-    fn write_section(text: &Text<'_>, writer: &mut ReportWriter<'_>, found: &[&Finding]) {}
+    fn write_section(text: &Text<'_>, document: &mut Document, found: &[&Finding]) {}
 
     /// Returns the name of [`WaitState::Agreement`] in an input.
     fn agreement_label(analysis: &Analysis) -> String {

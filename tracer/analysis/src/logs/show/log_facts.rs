@@ -16,23 +16,22 @@ use crate::results::figures::{count, date, duration, whole_percent};
 use crate::results::parts::{MOST_PARTS, parts};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
-use crate::show::text::{ReportWriter, Statement};
 
 /// The number of unrecognized warnings that are shown without `--verbose`.
 const WARNINGS_MAX: usize = 3;
 
 /// Adds the tables of the slow operations and of their errors; with `--verbose`, also their bursts.
-pub(super) fn add(writer: &mut ReportWriter<'_>, facts: &LogFacts, limits: Limits) {
+pub(super) fn add(document: &mut Document, facts: &LogFacts, limits: Limits) {
     let dated = facts.operations.iter().filter(|row| is_dated(&row.period_ns));
     let times = dated.flat_map(|row| [row.period_ns.start, row.period_ns.end]);
     let has_dates = times.map(date).collect::<BTreeSet<_>>().len() > 1;
 
-    add_operations(writer.state(Statement::SlowOperations), facts, limits, has_dates);
-    add_errors(writer.state(Statement::LoggedErrors), facts, limits);
-    if let Some(document) = writer.verbose().filter(|_| facts.bursts.len() > 1) {
+    add_operations(document, facts, limits, has_dates);
+    add_errors(document, facts, limits);
+    if let Some(document) = document.if_verbose().filter(|_| facts.bursts.len() > 1) {
         add_bursts(document, facts, has_dates);
     }
-    writer.blank();
+    document.blank();
 }
 
 /// Returns what the counted requests have in common.

@@ -5,13 +5,13 @@ use super::text;
 use crate::results::cause_table::Section;
 use crate::results::finding::Finding;
 use crate::show::document::Document;
-use crate::show::text::{ReportWriter, SCREEN_LINES, Text};
+use crate::show::text::{SCREEN_LINES, Text};
 
 impl Text<'_> {
     /// Adds the section, with as much detail as fits.
-    pub(in crate::logs) fn fitted_logs(&self, writer: &mut ReportWriter<'_>, found: &[&Finding]) {
-        let limits = self.limits(writer.document(), found);
-        self.logs(writer, found, limits);
+    pub(in crate::logs) fn fitted_logs(&self, document: &mut Document, found: &[&Finding]) {
+        let limits = self.limits(document, found);
+        self.logs(document, found, limits);
     }
 
     /// Returns the widest limits with which the section on logs fits one screen.
@@ -22,16 +22,15 @@ impl Text<'_> {
 
         let fits = |limits: &Limits| {
             let mut draft = document.draft();
-            let mut writer = ReportWriter::new(&mut draft);
-            self.logs(&mut writer, found, *limits);
-            self.closing_notes(writer.blank());
+            self.logs(&mut draft, found, *limits);
+            self.closing_notes(draft.blank());
             draft.line_count() <= SCREEN_LINES
         };
         Limits::tightening().find(fits).or(Limits::tightening().last()).unwrap_or(Limits::DEFAULT)
     }
 
     /// Adds the section on logs and metrics.
-    fn logs(&self, writer: &mut ReportWriter<'_>, found: &[&Finding], limits: Limits) {
+    fn logs(&self, document: &mut Document, found: &[&Finding], limits: Limits) {
         let Some(logged) = self.analysis.logs() else { return };
 
         // Beside the findings in traces, logs that explain nothing are worth only a note.
@@ -40,12 +39,12 @@ impl Text<'_> {
             && logged.failed == 0
             && found.iter().all(|finding| finding.is_guideline());
         let is_outranked = first.is_some_and(|finding| Section::of(finding) != Section::Logs);
-        if is_quiet && is_outranked && !writer.is_verbose() {
-            return text::notes(writer, logged, found);
+        if is_quiet && is_outranked && !document.is_verbose() {
+            return text::notes(document, logged, found);
         }
 
-        text::render(writer, self, logged, found, limits);
+        text::render(document, self, logged, found, limits);
         let budgets = self.store_budgets(Section::Logs);
-        self.store_details(writer, &budgets, self.has_totals);
+        self.store_details(document, &budgets, self.has_totals);
     }
 }

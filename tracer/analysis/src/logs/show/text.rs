@@ -26,9 +26,7 @@ use crate::results::wait_labels::{STORAGE_CALL, wait_label};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 use crate::show::incident::IncidentList;
-use crate::show::text::{
-    ReportWriter, Statement, Text, causes, changes, details, findings, read_budget,
-};
+use crate::show::text::{Text, causes, changes, details, findings, read_budget};
 
 /// A digest gets percentiles from this many calls on.
 const PERCENTILE_CALLS: u64 = 5;
@@ -40,7 +38,7 @@ type Detailed<'a> = (&'a Finding, &'a LogFinding);
 
 /// Adds what was read, one table, and the first of the report's `findings`.
 pub(super) fn render(
-    writer: &mut ReportWriter<'_>,
+    document: &mut Document,
     text: &Text<'_>,
     found: &LogReport,
     findings: &[&Finding],
@@ -58,30 +56,30 @@ pub(super) fn render(
     let lists = IncidentList::all(text.analysis);
     let start_ns = |finding: &Finding| Some(finding.measured.as_ref()?.period_ns.as_ref()?.start);
     let first_ns = findings.first().and_then(|(finding, _)| start_ns(finding));
-    if !writer.is_verbose() {
+    if !document.is_verbose() {
         findings.retain(|(finding, _)| start_ns(finding).is_none_or(|ns| Some(ns) == first_ns));
     }
 
     // The overview.
-    add_summaries(writer, found, &lists);
-    let has_table = add_table(writer, text, found, limits);
+    add_summaries(document, found, &lists);
+    let has_table = add_table(document, text, found, limits);
     if let Some((first, _)) = findings.first() {
-        read_budget::add(writer.state(Statement::ReadStages), first.read_budgets());
+        read_budget::add(document, first.read_budgets());
     }
     let requests = found.durations.iter().filter(|(kind, _)| **kind != RecordKind::Event);
     let total_ns: u128 = requests.map(|(_, times)| times.sum_ns()).sum();
     if text.is_by_digest && found.digests.is_empty() {
-        writer.on_request().note("--group-by digest needs TiDB statements; the input has none");
+        document.note("--group-by digest needs TiDB statements; the input has none");
     } else if text.is_by_digest {
-        let table = digest_table(&found.digests, top, total_ns, true, max_chars(writer));
-        writer.on_request().blank().table(table);
+        let table = digest_table(&found.digests, top, total_ns, true, max_chars(document));
+        document.blank().table(table);
     } else if group_by != GroupBy::Cause {
         // The groups of reads have all statements, also those that write.
         let has_statements = found.durations.contains_key(&RecordKind::Statement);
         let first = if has_statements { "request" } else { "read" };
         for (noun, store) in [(first, &breakdown.reads), ("write", &breakdown.writes)] {
             let table = details::group_table(&store.groups, noun, text.analysis.options());
-            writer.on_request().blank().table(table);
+            document.blank().table(table);
         }
     }
 
@@ -91,7 +89,7 @@ pub(super) fn render(
     let second = if limits.has_second_finding { first_cause } else { None };
     let (mut told, mut others) = (Vec::new(), Vec::new());
     for (at, (finding, details)) in findings.iter().copied().enumerate() {
-        if at < top && (at == 0 || second == Some(at) || writer.is_verbose()) {
+        if at < top && (at == 0 || second == Some(at) || document.is_verbose()) {
             told.push((finding, details));
         } else {
             others.push(finding);
@@ -104,37 +102,36 @@ pub(super) fn render(
     let slowest = if is_slowest_told { None } else { found.slowest.as_ref() };
 
     if !has_cause {
-        add_facts(writer, found, slowest, limits);
+        add_facts(document, found, slowest, limits);
     }
     for finding in told {
-        add_finding(writer, finding, found, (!text.is_by_digest).then_some(total_ns), limits);
+        add_finding(document, finding, found, (!text.is_by_digest).then_some(total_ns), limits);
     }
     if has_cause {
-        add_facts(writer, found, slowest, limits);
+        add_facts(document, found, slowest, limits);
     }
-    if let Some(document) = writer.verbose() {
+    if let Some(document) = document.if_verbose() {
         for row in found.facts.operations.iter().filter(|row| !row.steps.is_empty()) {
             log_facts::add_steps(document.blank(), &found.facts, row);
         }
     }
     let listed = top.saturating_sub(1).min(limits.causes).min(limits.other_findings);
-    findings::list(writer.state(Statement::OtherFindings), &others, listed, has_table);
-    changes::point_to_another(writer.state(Statement::Command), &lists);
+    findings::list(document, &others, listed, has_table);
+    changes::point_to_another(document, &lists);
     if findings.is_empty() {
         let rows = top.min(limits.context);
-        add_occurrences(writer.state(Statement::Events), &nodes.occurrences, rows);
+        add_occurrences(document, &nodes.occurrences, rows);
     }
-    log_facts::add_warnings(writer.state(Statement::UnrecognizedWarnings), &found.warnings, limits);
+    log_facts::add_warnings(document, &found.warnings, limits);
 
     // What the input had.
-    if let Some(document) = writer.verbose() {
+    if let Some(document) = document.if_verbose() {
         sources::add_table(document, &breakdown.input.sources);
     }
-    writer.blank();
+    document.blank();
 
     // Time series have their summary.
-    if found.clusters.is_empty() || writer.is_verbose() {
-        let document = writer.state(Statement::MetricFigures);
+    if found.clusters.is_empty() || document.is_verbose() {
         for line in nodes.measurements.iter().take(limits.context) {
             document.paragraph(format!("metrics of {line}"));
         }
@@ -145,10 +142,10 @@ pub(super) fn render(
 
     let notes: Vec<&String> = nodes.clock_notes.iter().chain(&found.limits).collect();
     for line in notes.iter().take(limits.context) {
-        writer.state(Statement::MissingInput).note(*line);
+        document.note(*line);
     }
     if let more @ 1.. = notes.len().saturating_sub(limits.context) {
-        writer.state(Statement::Omitted).note(format!("{}: --verbose", count(more, "more note")));
+        document.note(format!("{}: --verbose", count(more, "more note")));
     }
 }
 
@@ -162,12 +159,7 @@ fn details_of<'a>(finding: &Finding, found: &'a LogReport) -> Option<&'a LogFind
 }
 
 /// Adds the table by cause or, if no request has a cause, the steps of the largest kind. Returns which.
-fn add_table(
-    writer: &mut ReportWriter<'_>,
-    text: &Text<'_>,
-    found: &LogReport,
-    limits: Limits,
-) -> bool {
+fn add_table(document: &mut Document, text: &Text<'_>, found: &LogReport, limits: Limits) -> bool {
     let (report, options) = (text.analysis.report(), text.analysis.options());
     let Some(table) = report.cause_table(Section::Logs) else { return false };
     if text.is_by_digest || options.group_by != GroupBy::Cause {
@@ -179,9 +171,9 @@ fn add_table(
         if let Some(largest) = found.facts.operations.first()
             && largest.steps.len() > 1
             && limits.has_budgets
-            && !writer.is_verbose()
+            && !document.is_verbose()
         {
-            log_facts::add_steps(writer.state(Statement::TimeBudget), &found.facts, largest);
+            log_facts::add_steps(document, &found.facts, largest);
         }
         return false;
     }
@@ -199,9 +191,9 @@ fn add_table(
     if programs(found) > 1 {
         rule += " A request that two programs log counts twice.";
     }
-    writer.state(Statement::SlowRule).paragraph(rule);
+    document.paragraph(rule);
     let rows = causes::table(table, &report.findings, Vec::new(), limit);
-    writer.state(Statement::TableByCause).blank().table(rows);
+    document.blank().table(rows);
     true
 }
 
@@ -220,10 +212,10 @@ pub(in crate::logs) fn agreement_label(found: Option<&LogReport>) -> String {
 }
 
 /// Adds notes on logs and metrics that explain no request. `guidelines` are their findings.
-pub(super) fn notes(writer: &mut ReportWriter<'_>, found: &LogReport, guidelines: &[&Finding]) {
+pub(super) fn notes(document: &mut Document, found: &LogReport, guidelines: &[&Finding]) {
     for finding in guidelines {
         let line = finding.cited.first().map(|line| format!(" ({line})")).unwrap_or_default();
-        writer.state(Statement::MetricFigures).note(format!(
+        document.note(format!(
             "a metric exceeds its guideline, but explains no slow request: {}{line}",
             finding.headline
         ));
@@ -233,7 +225,7 @@ pub(super) fn notes(writer: &mut ReportWriter<'_>, found: &LogReport, guidelines
         0 => String::new(),
         kinds => format!(", and {}", count(kinds, "unrecognized warning")),
     };
-    writer.state(Statement::NothingFound).note(format!(
+    document.note(format!(
         "{}: no slow requests or incidents{unknown}; --verbose has details",
         sources::counts(found)
     ));
@@ -251,7 +243,7 @@ fn noun(kind: RecordKind) -> &'static str {
 }
 
 /// Adds a line and the incidents for each cluster with time series, and a line for the logs and dumps.
-fn add_summaries(writer: &mut ReportWriter<'_>, found: &LogReport, lists: &[IncidentList<'_>]) {
+fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentList<'_>]) {
     let has_logs = !found.nodes.is_empty() || found.clusters.is_empty();
     for list in lists {
         let mut fields = list.summary();
@@ -260,13 +252,13 @@ fn add_summaries(writer: &mut ReportWriter<'_>, found: &LogReport, lists: &[Inci
             let rest = if list.blind_ns().is_empty() { "" } else { " in the other samples" };
             fields.push(format!("{}{rest}", no_findings(has_failed)));
         }
-        changes::add_list(writer.state(Statement::Incidents).summary(fields), list);
+        changes::add_list(document.summary(fields), list);
     }
 
     if has_logs {
-        writer.state(Statement::LogCounts).summary(summary(found));
+        document.summary(summary(found));
     } else {
-        writer.blank();
+        document.blank();
     }
 }
 
@@ -381,39 +373,37 @@ fn digest_table(
 
 /// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
 fn add_finding(
-    writer: &mut ReportWriter<'_>,
+    document: &mut Document,
     (finding, details): Detailed<'_>,
     found: &LogReport,
     total_ns: Option<u128>,
     limits: Limits,
 ) {
     let diagnosis = &details.diagnosis;
-    findings::headline(writer.state(Statement::Finding), finding);
-    writer.blank();
+    findings::headline(document, finding);
+    document.blank();
     if !finding.changes.is_empty() {
-        changes::add_table(writer.state(Statement::Changes), &finding.changes);
-        writer.blank();
+        changes::add_table(document, &finding.changes);
+        document.blank();
     }
 
     let rows = limits.digests;
     let has_statements = details.digests.iter().any(|digest| !digest.statement.is_empty());
     if let Some(total_ns) = total_ns.filter(|_| has_statements) {
-        let table = digest_table(&details.digests, rows, total_ns, false, max_chars(writer));
-        writer.state(Statement::Digests).table(table);
+        let table = digest_table(&details.digests, rows, total_ns, false, max_chars(document));
+        document.table(table);
         if let more @ 1.. = details.digests.len().saturating_sub(rows) {
-            writer
-                .state(Statement::Omitted)
-                .detail(format!("{}: --verbose", count(more, "more digest")));
+            document.detail(format!("{}: --verbose", count(more, "more digest")));
         }
     }
-    writer.blank();
+    document.blank();
     let example = example_of((finding, details));
     let is_dated = example.is_none_or(has_date);
     if let Some(example) = example
-        && let Some(text) = request_text(example, max_chars(writer))
+        && let Some(text) = request_text(example, max_chars(document))
     {
         let label = if is_slowest(example, found) { "slowest" } else { "slowest of these" };
-        writer.state(Statement::LongestRequest).detail(format!("{label}: {text}"));
+        document.detail(format!("{label}: {text}"));
     }
 
     // The table of changes has what an incident cites.
@@ -423,14 +413,14 @@ fn add_finding(
     };
     let lines = diagnosis.evidence.iter().filter(|cited| !is_in_table(cited));
     let lines: Vec<Evidence> = lines.take(limits.evidence.saturating_add(1)).cloned().collect();
-    writer.state(Statement::CitedLine).table(evidence_table(&lines, is_dated));
+    document.table(evidence_table(&lines, is_dated));
     if let Some(example) = example {
-        writer.state(Statement::Command).example("more", example.trace_id);
+        document.example("more", example.trace_id);
     }
-    writer.blank();
-    add_notes(writer, (finding, details), limits);
+    document.blank();
+    add_notes(document, (finding, details), limits);
     for text in &finding.help {
-        writer.state(Statement::Finding).help(text);
+        document.help(text);
     }
 }
 
@@ -450,36 +440,34 @@ fn has_date(request: &Example) -> bool {
 
 /// Adds the tables and the events that need no cause, and the `slowest` request if no finding shows it.
 fn add_facts(
-    writer: &mut ReportWriter<'_>,
+    document: &mut Document,
     found: &LogReport,
     slowest: Option<&SlowestRequest>,
     limits: Limits,
 ) {
-    log_facts::add(writer, &found.facts, limits);
+    log_facts::add(document, &found.facts, limits);
     for note in &found.notes {
-        writer.state(Statement::Events).note(note);
+        document.note(note);
     }
-    writer.blank();
+    document.blank();
 
     let Some(SlowestRequest { example, line }) = slowest else { return };
 
-    let text = request_text(example, max_chars(writer));
+    let text = request_text(example, max_chars(document));
     let text = text.as_deref().unwrap_or(&example.operation);
-    writer.state(Statement::LongestRequest).detail(format!("slowest: {text}"));
-    writer
-        .state(Statement::CitedLine)
-        .table(evidence_table(slice::from_ref(line), has_date(example)));
-    writer.state(Statement::Command).example("more", example.trace_id).blank();
+    document.detail(format!("slowest: {text}"));
+    document.table(evidence_table(slice::from_ref(line), has_date(example)));
+    document.example("more", example.trace_id).blank();
 }
 
 /// Adds the notes of a finding; with `--verbose`, also its tests.
-fn add_notes(writer: &mut ReportWriter<'_>, (finding, details): Detailed<'_>, limits: Limits) {
+fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: Limits) {
     let diagnosis = &details.diagnosis;
     for text in diagnosis.notes.iter().take(limits.evidence) {
-        writer.state(Statement::LoggedDetail).note(text);
+        document.note(text);
     }
 
-    if let Some(document) = writer.verbose() {
+    if let Some(document) = document.if_verbose() {
         let measured = finding.measured.iter().flat_map(|incident| incident.tests());
         let confidence = format!("the cause is {}", finding.confidence);
         for line in
@@ -525,8 +513,8 @@ fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
 }
 
 /// Returns the maximum length of a request or statement in a report, in characters.
-fn max_chars(writer: &ReportWriter<'_>) -> usize {
-    if writer.is_verbose() { usize::MAX } else { TEXT_CHARS_MAX }
+fn max_chars(document: &Document) -> usize {
+    if document.is_verbose() { usize::MAX } else { TEXT_CHARS_MAX }
 }
 
 fn shortened(text: &str, max_chars: usize) -> String {

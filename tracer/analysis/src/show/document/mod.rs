@@ -115,6 +115,12 @@ impl Document {
         self.options.is_verbose
     }
 
+    /// Returns the document, to add what only `--verbose` shows.
+    #[doc(hidden)]
+    pub fn if_verbose(&mut self) -> Option<&mut Self> {
+        self.is_verbose().then_some(self)
+    }
+
     fn push(&mut self, block: Block) -> &mut Self {
         self.blocks.push(block);
         self

@@ -1,6 +1,6 @@
 //! Renders findings on traces: a block for the first, and a line for each that no table has.
 
-use super::{ReportWriter, Statement, causes};
+use super::{causes, is_brief_evidence};
 use crate::analysis::breakdown::CauseSearch;
 use crate::results::figures::{count, duration};
 use crate::results::finding::{Basis, Finding, FindingTable, Novelty};
@@ -12,7 +12,7 @@ const BRIEF_LINES: usize = 3;
 
 /// Adds the first current finding, or with `--verbose` the first `top`, and lists the others.
 /// `has_table` is set if the table by cause is above, and so has those with a row.
-pub fn blocks(writer: &mut ReportWriter<'_>, all: &[&Finding], top: usize, has_table: bool) {
+pub fn blocks(document: &mut Document, all: &[&Finding], top: usize, has_table: bool) {
     // The findings on one trace are its largest steps, and the second often names the culprit.
     let is_one_trace = all.first().is_some_and(|first| first.basis == Basis::OneTrace);
     let current = all
@@ -20,11 +20,11 @@ pub fn blocks(writer: &mut ReportWriter<'_>, all: &[&Finding], top: usize, has_t
         .take(1 + usize::from(is_one_trace))
         .filter(|finding| finding.is_current())
         .count();
-    let told = if writer.is_verbose() { all.len() } else { current }.min(top);
+    let told = if document.is_verbose() { all.len() } else { current }.min(top);
     for finding in &all[..told] {
-        block(writer, finding, has_table);
+        block(document, finding, has_table);
     }
-    list(writer.state(Statement::OtherFindings), &all[told..], top - told, has_table);
+    list(document, &all[told..], top - told, has_table);
 }
 
 /// Lists at most `limit` findings, other than those in the table by cause.
@@ -63,8 +63,8 @@ pub fn headline(document: &mut Document, finding: &Finding) {
     };
 }
 
-fn block(writer: &mut ReportWriter<'_>, finding: &Finding, has_table: bool) {
-    headline(writer.state(Statement::Finding), finding);
+fn block(document: &mut Document, finding: &Finding, has_table: bool) {
+    headline(document, finding);
 
     // The evidence on a store starts with its counts, and goes on with the facts of one example.
     let mut evidence = finding.evidence.iter();
@@ -74,37 +74,33 @@ fn block(writer: &mut ReportWriter<'_>, finding: &Finding, has_table: bool) {
     };
     parts.splice(..0, size(finding, has_table).filter(|_| finding.cause.is_none()));
     if !parts.is_empty() {
-        writer.state(Statement::FindingSize).detail(parts.join("; "));
+        document.detail(parts.join("; "));
     }
-    if let Some(document) = writer.verbose() {
+    if let Some(document) = document.if_verbose() {
         document.detail(details(finding).join("; "));
     }
 
     for (rank, line) in evidence.enumerate() {
-        let document = match finding.cause {
-            Some(_) if rank == 0 => Some(writer.state(Statement::RaftEvidence)),
-            Some(_) => writer.verbose(),
-            None => writer.evidence(line),
-        };
-        if let Some(document) = document {
+        let is_brief = if finding.cause.is_some() { rank == 0 } else { is_brief_evidence(line) };
+        if is_brief || document.is_verbose() {
             document.item(line);
         }
     }
-    if !writer.is_verbose() {
+    if !document.is_verbose() {
         for remark in finding.remarks().into_iter().filter(|it| finding.evidence.get(1) != Some(it))
         {
-            writer.state(Statement::RaftEvidence).item(remark);
+            document.item(remark);
         }
     }
-    if let Some((document, latencies)) = writer.verbose().zip(finding.table.as_ref()) {
+    if let Some((document, latencies)) = document.if_verbose().zip(finding.table.as_ref()) {
         document.blank().table(table(latencies)).blank();
     }
 
     if let Some(id) = finding.examples.first() {
-        writer.state(Statement::Command).example("example", *id);
+        document.example("example", *id);
     }
     for help in &finding.help {
-        writer.state(Statement::Finding).help(help);
+        document.help(help);
     }
 }
 
@@ -141,7 +137,7 @@ fn table(latencies: &FindingTable) -> Table {
 }
 
 /// Adds what the search for causes saw besides its findings, and what those are based on.
-pub fn remarks(writer: &mut ReportWriter<'_>, found: &CauseSearch, top: usize) {
+pub fn remarks(document: &mut Document, found: &CauseSearch, top: usize) {
     if !found.new_errors.is_empty() {
         let mut table = Table::new([("requests", Right), ("error", Left)]);
         for error in found.new_errors.iter().take(top) {
@@ -150,10 +146,10 @@ pub fn remarks(writer: &mut ReportWriter<'_>, found: &CauseSearch, top: usize) {
                 format!("{}: {}", error.operation, error.message),
             ]);
         }
-        writer.state(Statement::NewErrors).heading("errors that the baseline lacks:").table(table);
+        document.heading("errors that the baseline lacks:").table(table);
     }
 
-    let document = writer.state(Statement::Sample).blank();
+    let document = document.blank();
     if let Some(traces) = found.sampled_traces {
         document
             .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));

@@ -1,5 +1,6 @@
 //! The text of `raftlens slow`: one table, the first finding, and details on request.
 
+mod brief_evidence;
 mod budget;
 pub(crate) mod causes;
 pub mod caveats;
@@ -9,7 +10,6 @@ pub mod findings;
 mod operations;
 pub(crate) mod read_budget;
 mod stated;
-mod statements;
 mod traced;
 
 use std::fmt;
@@ -26,7 +26,7 @@ use crate::results::figures::count;
 use crate::results::finding::{Basis, Finding};
 use crate::results::tables::GroupBy;
 use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
-pub use statements::{ReportWriter, Statement};
+pub use brief_evidence::is_brief_evidence;
 
 /// The most lines of a default report on logs: a terminal that is as high as a laptop's screen.
 pub(crate) const SCREEN_LINES: usize = 50;
@@ -64,17 +64,16 @@ impl Text<'_> {
         });
 
         document.store = self.first_store();
-        let mut writer = ReportWriter::new(document);
         for section in sections {
             let found = self.findings_of(section);
             match section {
-                Section::Store => self.store(&mut writer, &found),
-                Section::Requests => self.requests(&mut writer, &found),
-                Section::Logs => LogRules::write_section(self, &mut writer, &found),
+                Section::Store => self.store(document, &found),
+                Section::Requests => self.requests(document, &found),
+                Section::Logs => LogRules::write_section(self, document, &found),
             }
-            writer.blank();
+            document.blank();
         }
-        self.closing_notes(&mut writer);
+        self.closing_notes(document);
 
         // Even the tightest limits leave the length of a name or a headline to the input.
         let has_only_logs = self.analysis.logs().is_some()
@@ -112,23 +111,23 @@ impl Text<'_> {
             && self.figures(budget).logged as u64 == budget.requests
     }
 
-    pub(crate) fn closing_notes(&self, writer: &mut ReportWriter<'_>) {
+    pub(crate) fn closing_notes(&self, document: &mut Document) {
         let (report, clocks) = (self.analysis.report(), &self.analysis.breakdown().input.clocks);
-        self.repairs(writer);
-        caveats::gaps(writer.state(Statement::MissingInput), &report.gaps);
-        caveats::clock_skew(writer.state(Statement::ClockSkew), clocks);
-        caveats::scope(writer.state(Statement::Sample), report.scope);
+        self.repairs(document);
+        caveats::gaps(document, &report.gaps);
+        caveats::clock_skew(document, clocks);
+        caveats::scope(document, report.scope);
 
         // The catalog adds nothing to a row such as `self time`.
         let first = report.first_finding();
         if first.is_some_and(|first| first.basis != Basis::OneTrace || first.pattern.is_some()) {
-            writer.state(Statement::Command).point_to_catalog();
+            document.point_to_catalog();
         }
     }
 
-    fn repairs(&self, writer: &mut ReportWriter<'_>) {
+    fn repairs(&self, document: &mut Document) {
         for note in caveats::repair_notes(self.analysis.repairs().clone()) {
-            writer.state(Statement::Repair).note(note);
+            document.note(note);
         }
     }
 
@@ -149,25 +148,24 @@ impl Text<'_> {
 
     pub(crate) fn store_details(
         &self,
-        writer: &mut ReportWriter<'_>,
+        document: &mut Document,
         budgets: &[&Budget],
         has_totals: bool,
     ) {
         for budget in budgets {
             let (store, noun) = (self.figures(budget), budget::noun(budget.population));
             // The section on logs divides the time of the requests that it counts.
-            if let Some(document) = writer.verbose().filter(|_| !self.is_logged(budget)) {
+            if let Some(document) = document.if_verbose().filter(|_| !self.is_logged(budget)) {
                 budget::in_full(document, budget, self.analysis.options().top);
             }
             if has_totals {
                 let agreement = LogRules::agreement_label(self.analysis);
-                details::wait_states(writer.on_request(), store, budget.population, &agreement);
+                details::wait_states(document, store, budget.population, &agreement);
             }
-            details::what_if(writer.on_request(), &store.what_if, noun);
+            details::what_if(document, &store.what_if, noun);
             if store.ungrouped > 0 {
                 let (omitted, groups) = (count(store.ungrouped, noun), store.groups.len());
-                writer
-                    .state(Statement::Omitted)
+                document
                     .blank()
                     .warning(format!("{omitted} omitted: there are more than {groups} groups"));
             }

@@ -1,6 +1,5 @@
 //! Renders what the spans state themselves: the calls that failed, and the warnings of slow requests.
 
-use super::{ReportWriter, Statement};
 use crate::analysis::breakdown::CauseSearch;
 use crate::results::figures::count;
 use crate::results::finding::Finding;
@@ -13,12 +12,12 @@ const BRIEF_ROWS: usize = 3;
 
 /// Adds both tables, with at most `top` rows each. A failure that the first of `findings` states is not repeated.
 pub(super) fn tables(
-    writer: &mut ReportWriter<'_>,
+    document: &mut Document,
     found: &CauseSearch,
     findings: &[&Finding],
     top: usize,
 ) {
-    let limit = if writer.is_verbose() { top } else { top.min(BRIEF_ROWS) };
+    let limit = if document.is_verbose() { top } else { top.min(BRIEF_ROWS) };
 
     let lead = findings.first().filter(|it| it.is_current() && it.error_rates.is_some());
     let is_repeated = |it: &&FailedCalls| {
@@ -30,12 +29,12 @@ pub(super) fn tables(
     let failures = found.failures.iter().filter(|it| !is_repeated(it));
     let failures = failures.map(|it| ([it.failed, it.calls], &it.operation, &it.message));
     let titles = ["failed", "of calls", "where a failure began"];
-    add(writer.state(Statement::FailedCalls), titles, failures.collect(), limit);
+    add(document, titles, failures.collect(), limit);
 
     let warnings =
         found.warnings.iter().map(|it| ([it.slow, it.others], &it.operation, &it.message));
     let titles = ["slow", "others", "requests that logged this warning"];
-    add(writer.state(Statement::LoggedWarnings), titles, warnings.collect(), limit);
+    add(document, titles, warnings.collect(), limit);
 }
 
 /// Two counts, an operation and a message.

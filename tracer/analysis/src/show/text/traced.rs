@@ -1,50 +1,49 @@
 //! The sections on traces: a line of counts, one table, and the first finding.
 
-use super::{
-    ReportWriter, Statement, Text, budget, causes, caveats, details, findings, operations, stated,
-};
+use super::{Text, budget, causes, caveats, details, findings, operations, stated};
 use crate::analysis::{Basis, Budget, CauseTable, Finding, Population, Section, ShareOf};
 use crate::results::figures::{count, duration};
 use crate::results::label::FindingLabel;
 use crate::results::parts::joined_rows;
 use crate::results::tables::GroupBy;
+use crate::show::document::Document;
 
 impl Text<'_> {
     /// Adds the section on the traces of a Raft store.
-    pub(super) fn store(&self, writer: &mut ReportWriter<'_>, found: &[&Finding]) {
+    pub(super) fn store(&self, document: &mut Document, found: &[&Finding]) {
         let (budgets, options) = (self.store_budgets(Section::Store), self.analysis.options());
         if budgets.is_empty() {
             return;
         }
-        let has_table = self.opening(writer, Section::Store, &budgets, found);
-        findings::blocks(writer, found, options.top, has_table);
+        let has_table = self.opening(document, Section::Store, &budgets, found);
+        findings::blocks(document, found, options.top, has_table);
 
         for budget in &budgets {
             let (groups, noun) = (&self.figures(budget).groups, budget::noun(budget.population));
-            if !groups.is_empty() && (writer.is_verbose() || options.group_by != GroupBy::Cause) {
+            if !groups.is_empty() && (document.is_verbose() || options.group_by != GroupBy::Cause) {
                 let table = details::group_table(groups, noun, options);
-                writer.on_request().heading(format!("slow and failed {noun}s:")).table(table);
+                document.heading(format!("slow and failed {noun}s:")).table(table);
             }
         }
-        if let Some(document) = writer.verbose() {
+        if let Some(document) = document.if_verbose() {
             let correlations = &self.analysis.breakdown().reads.correlations;
             details::correlated_attributes(document, correlations, options.top);
         }
-        self.store_details(writer, &budgets, self.has_totals || writer.is_verbose());
+        self.store_details(document, &budgets, self.has_totals || document.is_verbose());
     }
 
     /// Adds the section on other requests. An input with nothing in it gets this one.
-    pub(super) fn requests(&self, writer: &mut ReportWriter<'_>, found: &[&Finding]) {
+    pub(super) fn requests(&self, document: &mut Document, found: &[&Finding]) {
         let (report, options) = (self.analysis.report(), self.analysis.options());
         let requests = &self.analysis.breakdown().requests;
         let search = &requests.search;
 
         if let Some((name, ns)) = requests.store_background_ns.first()
             && requests.received > 0
-            && self.is_one_screen(writer.document())
+            && self.is_one_screen(document)
         {
             let (spans, longest) = (count(requests.received, "other root span"), duration(*ns));
-            writer.state(Statement::Omitted).note(format!(
+            document.note(format!(
                 "the stores have {spans}, the longest {name} ({longest}); see --verbose"
             ));
             return;
@@ -60,21 +59,19 @@ impl Text<'_> {
 
         // A table would count the time of the store's requests again, in their callers.
         let has_table = if search.explained_by_reads > 0 && found.is_empty() {
-            budget::summary(writer.state(Statement::Counts), &[budget]);
-            writer
-                .state(Statement::WaitedForStore)
-                .paragraph("The slow ones waited for the Raft store above.");
+            budget::summary(document, &[budget]);
+            document.paragraph("The slow ones waited for the Raft store above.");
             false
         } else {
-            self.opening(writer, Section::Requests, &[budget], found)
+            self.opening(document, Section::Requests, &[budget], found)
         };
 
         // Repairs change the figures, so they follow the table at once.
-        self.repairs(writer);
-        caveats::defects(writer.state(Statement::Defect), &search.defects);
-        operations::first_requests(writer.state(Statement::FirstRequests), budget);
-        stated::tables(writer, search, found, options.top);
-        findings::blocks(writer, found, options.top, has_table);
+        self.repairs(document);
+        caveats::defects(document, &search.defects);
+        operations::first_requests(document, budget);
+        stated::tables(document, search, found, options.top);
+        findings::blocks(document, found, options.top, has_table);
 
         // A finding on one trace or on the traffic mix leaves open which operation is slow.
         let is_cause = |finding: &&Finding| {
@@ -83,37 +80,35 @@ impl Text<'_> {
                 && finding.label != FindingLabel::TrafficMix.as_str()
         };
         let has_cause = search.explained_by_reads > 0 || found.iter().any(is_cause);
-        if let Some(document) = writer.verbose() {
+        if let Some(document) = document.if_verbose() {
             operations::table(document, budget, options.top);
         } else if !has_cause || !has_table && budget.operations.len() > 1 {
             let rows = options.top.min(operations::BRIEF_ROWS);
-            operations::table(writer.state(Statement::Operations), budget, rows);
+            operations::table(document, budget, rows);
         }
         if !has_cause || operations::has_notable_longest(budget) {
-            operations::longest(writer.state(Statement::LongestRequest), budget);
+            operations::longest(document, budget);
         }
-        findings::remarks(writer, search, options.top);
+        findings::remarks(document, search, options.top);
 
-        if let Some(document) = writer.verbose() {
+        if let Some(document) = document.if_verbose() {
             budget::in_full(document, budget, options.top);
         }
         // Other inputs have them in the table of operations.
         if budget.p50_ns.is_none() {
-            details::thresholds(writer.state(Statement::Operations), search);
+            details::thresholds(document, search);
         }
-        if writer.is_verbose() || self.has_totals {
-            details::critical_path(writer.on_request(), requests, options.top);
+        if document.is_verbose() || self.has_totals {
+            details::critical_path(document, requests, options.top);
         }
-        details::renamed(writer.state(Statement::Repair), &requests.renamed);
+        details::renamed(document, &requests.renamed);
         let mut outcomes = requests.what_if.clone();
         outcomes.retain(|outcome| outcome.with > 0 || outcome.what_if.cause().is_none());
-        details::what_if(writer.on_request(), &outcomes, "request");
+        details::what_if(document, &outcomes, "request");
 
-        writer.blank();
+        document.blank();
         if budget.requests == 0 && options.period().is_some() {
-            writer
-                .state(Statement::MissingInput)
-                .help("no request is in the range of --since and --until, which are in UTC");
+            document.help("no request is in the range of --since and --until, which are in UTC");
         }
     }
 
@@ -121,7 +116,7 @@ impl Text<'_> {
     /// the time of all requests if nothing was lost, or if normal requests have the first finding too.
     fn opening(
         &self,
-        writer: &mut ReportWriter<'_>,
+        document: &mut Document,
         section: Section,
         budgets: &[&Budget],
         found: &[&Finding],
@@ -134,16 +129,13 @@ impl Text<'_> {
             }
             None => !first.has_baseline,
         });
-        budget::summary(writer.state(Statement::Counts), budgets);
+        budget::summary(document, budgets);
 
         let Some(table) = by_cause else {
             let has_slow = budgets.iter().any(|budget| budget.slow > 0);
             if has_slow {
-                writer
-                    .state(Statement::SlowRule)
-                    .paragraph(self.analysis.slow_rule(section, first));
+                document.paragraph(self.analysis.slow_rule(section, first));
             }
-            let document = writer.state(Statement::NothingFound);
             match lead {
                 None if first.has_baseline => {
                     document.paragraph("Nothing is new against the baseline.")
@@ -156,16 +148,16 @@ impl Text<'_> {
 
             // An average over several operations is the time of no request.
             if first.operations.len() <= 1 {
-                writer.state(Statement::TimeBudget).blank().table(budget::average(first));
+                document.blank().table(budget::average(first));
             }
             return false;
         };
 
         let top = self.analysis.options().top;
-        let limit = if writer.is_verbose() { top } else { top.min(causes::BRIEF_ROWS) };
+        let limit = if document.is_verbose() { top } else { top.min(causes::BRIEF_ROWS) };
         let rows = causes::table(table, &report.findings, joined_rows(budgets), limit);
-        writer.state(Statement::SlowRule).paragraph(self.denominator(table, first));
-        writer.state(Statement::TableByCause).blank().table(rows);
+        document.paragraph(self.denominator(table, first));
+        document.blank().table(rows);
         true
     }
 
