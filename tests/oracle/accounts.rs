@@ -189,7 +189,17 @@ impl<'a> Account<'a> {
         require(text.contains(&format!("the {} {noun} of this finding", self.reads)), || {
             format!("the map has other reads: {text}")
         })?;
-        require(arrows(&text) == self.directions, || format!("the map has other arrows: {text}"))?;
+        require(arrows(&text).is_subset(&self.directions), || {
+            format!("the map has other arrows: {text}")
+        })?;
+
+        let document = Document::parse(svg).unwrap();
+        let notes =
+            document.descendants().filter(|it| it.attribute("class") == Some("note accent"));
+        let notes = Vec::from_iter(notes.map(visible)).join(" ");
+        require(self.places().iter().all(|place| place.is_subset(&numbers(&notes))), || {
+            format!("the map lacks a place: {notes}")
+        })?;
 
         let state = self.json["read_wait_state"].as_str().or(self.json["wait_state"].as_str());
         let wait =

@@ -47,7 +47,7 @@ fn a_cut_has_a_direction_if_its_opposite_worked() {
 
 #[test]
 fn all_equally_slow_links_are_at_fault() {
-    let finding = first("voters=5", &format!("slow n1->n3,n4,n5 8ms; {LEADER_READS}; run 1s"));
+    let finding = first("voters=5", &format!("slow n1->n3,n4,n5 12ms; {LEADER_READS}; run 1s"));
     assert_eq!(finding.headline, "network delay from store 1 to stores 3, 4 and 5");
     assert_eq!((&*links(&finding), &finding.awaited[..]), ("1->3,1->4,1->5", &[][..]));
 

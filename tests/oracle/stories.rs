@@ -91,7 +91,7 @@ fn each_incident_has_its_headline() {
             "learners=1",
             "isolate n4",
             "repeat 10ms for 1200ms read n4 k replica",
-            "between store 4 and store 1",
+            "between store 1 and store 4",
         ),
         ("", "slow n2,n3->n1 60ms", "repeat 2ms for 400ms read n1 k", "network"),
     ] {

@@ -15,8 +15,6 @@ use super::CallFlowOptions;
 
 /// Maximum number of nodes with the accent; a finding on a whole service names all of its entry points.
 pub(super) const MAX_MARKED: usize = 3;
-/// Maximum number of places in a note: a Raft group of five.
-const MAX_PLACES: usize = 5;
 
 /// Whether a finding belongs in a chart. One that rests on a single trace needs a pattern, such as N+1.
 /// Otherwise it only names the largest step or gap, which every healthy run has too.
@@ -151,12 +149,8 @@ pub(super) fn mark(
 /// Gives a node the accent, and the cause of a finding on a Raft store and its places as its note.
 pub(super) fn mark_store_node(graph: &mut FlowGraph, id: NodeId, finding: &Finding) {
     graph.node_mut(id).add_note(finding.label.to_owned());
-    let places = finding.place_names();
-    for place in places.iter().take(MAX_PLACES) {
-        graph.node_mut(id).add_note(format!("at {place}"));
-    }
-    if places.len() > MAX_PLACES {
-        graph.node_mut(id).add_note(format!("and {} more", places.len() - MAX_PLACES));
+    if let Some(places) = finding.describe_places() {
+        graph.node_mut(id).add_note(places);
     }
 
     graph.emphasis.finding_nodes.insert(id);

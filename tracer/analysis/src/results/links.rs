@@ -97,25 +97,6 @@ impl LinkSet {
     }
 }
 
-/// Returns the name of each place, with both directions of a link as one: `store 1 <-> store 2`.
-pub(crate) fn place_names(places: &[Place]) -> Vec<String> {
-    let mut names = Vec::new();
-    for place in places {
-        let name = match place.undirected().ends() {
-            [one, other]
-                if places.iter().filter(|it| it.undirected() == place.undirected()).count() > 1 =>
-            {
-                format!("{one} <-> {other}")
-            }
-            _ => place.to_string(),
-        };
-        if !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    names
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -136,8 +117,5 @@ mod tests {
         ] {
             assert_eq!(LinkSet::new(&places(links)).describe(), words);
         }
-
-        let names = place_names(&places(&[(2, 1), (3, 1), (1, 2)]));
-        assert_eq!(names, ["store 1 <-> store 2", "store 3 -> store 1"]);
     }
 }

@@ -35,8 +35,9 @@ impl ReadMap<'_> {
         options: &CallFlowOptions,
         is_diagnosis: bool,
     ) {
-        let statement =
-            self.finding.map(|finding| format!("{}: {}", finding.label, finding.headline));
+        let statement = self
+            .finding
+            .map(|finding| format!("{}: {}", finding.label, finding.qualified_headline()));
         let statement = statement.map(|text| with_arrows(&text));
         let input =
             Some(options.spans.title.clone()).filter(|title| is_diagnosis && !title.is_empty());
@@ -53,7 +54,6 @@ impl ReadMap<'_> {
         };
 
         sentences.extend(self.counts(options.title.is_some()));
-        sentences.extend(self.finding.map(period_and_confidence));
         sentences
             .extend(largest_share(graph).filter(|_| self.finding.is_none() && !self.is_difference));
         let subtitle = sentences.join(" ");
@@ -98,11 +98,10 @@ impl ReadMap<'_> {
         };
 
         match self.view() {
-            View::All if self.finding.is_some() => vec![format!(
-                "This finding has none of the recorded {}s, so the map has all: {}.",
-                self.noun,
-                summary(reference)
-            )],
+            View::All if self.finding.is_some() => vec![
+                sentence(format!("{}this fault met no recorded {}", self.during(), self.noun)),
+                format!("The map has all: {}.", summary(reference)),
+            ],
             View::All if has_other_title => vec![format!("{}.", summary(reference))],
             View::All => Vec::new(),
             View::Difference => {
@@ -117,22 +116,29 @@ impl ReadMap<'_> {
         let (all, slow) = (others.count() + own.count(), own.count() - own.failed());
         let part = format!("{} of {}", units::count(own.count()), counted(all, self.noun));
         let harm = match (slow, own.failed()) {
-            (_, 0) => format!("This fault slowed {part}"),
-            (0, _) => format!("This fault made {part} fail"),
-            (_, failed) => format!("This fault affected {part}, of which {}", failures(failed)),
+            (_, 0) => format!("slowed {part}"),
+            (0, _) => format!("made {part} fail"),
+            (_, failed) => format!("affected {part}, of which {}", failures(failed)),
         };
+        let harm = sentence(format!("{}this fault {harm}", self.during()));
 
-        let subject = if own.count() == 1 { "it" } else { "they" };
+        let subject = if own.count() == 1 { "It" } else { "They" };
         match others.count() {
             // The time of a refusal says nothing.
-            _ if self.explained_wait().is_none() => format!("{harm}."),
-            0 => format!("{harm}; {subject} took {} on average.", own.mean()),
+            _ if self.explained_wait().is_none() => harm,
+            0 => format!("{harm} {subject} took {} on average.", own.mean()),
             _ => format!(
-                "{harm}; {subject} took {} on average, and the others {}.",
+                "{harm} {subject} took {} on average, and the others {}.",
                 own.mean(),
                 others.mean()
             ),
         }
+    }
+
+    /// Begins a sentence with the period of the finding, if it has one.
+    fn during(&self) -> String {
+        let period = self.finding.and_then(Finding::describe_period);
+        period.map(|period| format!("At {period}, ")).unwrap_or_default()
     }
 
     /// Returns the chain and the remarks of a finding, and counts those of its requests that are not drawn: the map
@@ -178,13 +184,6 @@ impl ReadMap<'_> {
             _ => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
         });
         legend
-    }
-}
-
-fn period_and_confidence(finding: &Finding) -> String {
-    match finding.describe_period() {
-        Some(period) => format!("Its period is {period}, and its cause is {}.", finding.confidence),
-        None => format!("Its cause is {}.", finding.confidence),
     }
 }
 

@@ -13,9 +13,6 @@ use super::stops::Stop;
 use super::tally::{Tally, Visits};
 use super::{ReadMap, Row, View};
 
-/// Maximum number of places in a note: a Raft group of five.
-const MAX_PLACES: usize = 5;
-
 fn column(title: &str, words: [&'static str; 2], has_bars: bool) -> MapColumn {
     MapColumn { title: title.to_owned(), words, has_bars, is_accent: false }
 }
@@ -217,15 +214,9 @@ impl ReadMap<'_> {
 
 /// Names the cause of a finding, and its places.
 fn fault(finding: &Finding) -> String {
-    let names = finding.place_names();
-    let mut places = Vec::from_iter(names.iter().take(MAX_PLACES).map(|name| with_arrows(name)));
-    if names.len() > MAX_PLACES {
-        places.push(format!("and {} more", names.len() - MAX_PLACES));
-    }
-
-    match places.is_empty() {
-        true => finding.label.to_owned(),
-        false => format!("{} at {}", finding.label, places.join(", ")),
+    match finding.describe_places() {
+        Some(places) => format!("{} {}", finding.label, with_arrows(&places)),
+        None => finding.label.to_owned(),
     }
 }
 

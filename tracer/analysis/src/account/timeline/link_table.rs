@@ -13,6 +13,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::store_facts::FactKind;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
+use super::links::Payload;
 use super::states::{PeerRole, State};
 use super::store::{LONG_NS, MIN_SLOW_NS};
 use super::{MAX_ENTRIES, MAX_KEYS, Timelines, keep_latest};
@@ -30,17 +31,25 @@ const MAX_COMPARED: usize = 256;
 struct Steps {
     /// The shortest measured transit in nanoseconds, which is the distance and any clock offset.
     min_ns: Option<u64>,
-    /// The arrival and the departure of each message that took [`LONG_NS`] or more.
+    /// The arrival and the departure of each message that took [`LONG_NS`], or [`MIN_SLOW_NS`] more than that.
     long: Vec<(u64, u64)>,
     /// When messages were handled, to a millisecond.
     heard_ns: Vec<u64>,
 }
 
+/// A message that its link delayed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LateMessage {
+    pub(crate) transit: Period,
+    /// The part of that after its normal time.
+    pub(crate) overdue: Period,
+}
+
 /// What one direction of a link did.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Direction {
-    /// The transits of the messages that it delayed by [`LONG_NS`] or more, by their arrival.
-    late: Vec<Period>,
+    /// The messages that it delayed by [`LONG_NS`] or more, by their arrival.
+    late: Vec<LateMessage>,
     /// The merged periods in which messages were overdue, by the binary logarithm of their delay in nanoseconds.
     delays: BTreeMap<u32, Vec<Period>>,
     /// The merged silences that it caused, and those in which it still delivered messages.
@@ -76,8 +85,9 @@ impl LinkTable {
         }
 
         let Some(transit) = transit(assembly, at) else { return };
-        steps.min_ns = Some(length(&transit).min(steps.min_ns.unwrap_or(u64::MAX)));
-        if length(&transit) >= LONG_NS {
+        let min_ns = length(&transit).min(steps.min_ns.unwrap_or(u64::MAX));
+        steps.min_ns = Some(min_ns);
+        if length(&transit) >= LONG_NS.min(min_ns.saturating_add(MIN_SLOW_NS)) {
             steps.long.push((transit.end, transit.start));
         }
     }
@@ -91,13 +101,14 @@ impl LinkTable {
         }
     }
 
-    /// Returns the transit of the late message on a link that overlaps most of a period, and least else.
-    pub(crate) fn late_message(&self, link: LinkId, period: &Period) -> Option<Period> {
+    /// Returns the late message on a link that overlaps most of a period, and least else.
+    pub(crate) fn late_message(&self, link: LinkId, period: &Period) -> Option<&LateMessage> {
         let late = &self.directions.get(&link)?.late;
-        let later = &late[late.partition_point(|transit| transit.end < period.start)..];
+        let later = &late[late.partition_point(|it| it.transit.end < period.start)..];
 
-        let during = later.iter().take(MAX_COMPARED).filter(|it| overlap(it, period) > 0);
-        during.max_by_key(|it| (overlap(it, period), std::cmp::Reverse(length(it)))).cloned()
+        let during = later.iter().take(MAX_COMPARED).filter(|it| overlap(&it.transit, period) > 0);
+        during
+            .max_by_key(|it| (overlap(&it.transit, period), std::cmp::Reverse(length(&it.transit))))
     }
 
     /// Whether a link delayed any message around one `delay` on another, by about half as much or more.
@@ -168,20 +179,30 @@ impl Timelines {
                 let overdue = sent_ns.saturating_add(steps.min_ns.unwrap_or(0))..arrived_ns;
 
                 // If no message was faster, it may be distance. But none is so long that a peer misses it.
-                let is_missed =
-                    length(&overdue) < LONG_NS && self.states.is_missed(*link, &transit);
+                let is_missed = length(&transit) >= LONG_NS
+                    && length(&overdue) < LONG_NS
+                    && self.states.is_missed(*link, &transit);
                 let overdue = if is_missed { transit.clone() } else { overdue };
-                if length(&overdue) >= LONG_NS && !self.was_stalled(link.1, &overdue) {
-                    let direction = directions.entry(*link).or_default();
-                    direction.late.push(transit);
-                    direction.add_delay(overdue);
+                if length(&overdue) < MIN_SLOW_NS || self.was_stalled(link.1, &overdue) {
+                    continue;
+                }
+
+                let direction = directions.entry(*link).or_default();
+                direction.add_delay(overdue.clone());
+                if length(&overdue) >= LONG_NS {
+                    direction.late.push(LateMessage { transit, overdue });
                 }
             }
         }
 
-        // Only the waits of requests give shorter delays, and those of stores that do not time their messages.
-        for (link, overdue) in self.links.overdue_messages() {
-            if !self.was_stalled(link.0, &overdue) && !self.was_stalled(link.1, &overdue) {
+        // The waits of requests stand in for the messages that no step has timed.
+        for (link, payload, overdue) in self.links.overdue_messages() {
+            let is_timed = payload != Payload::ReadIndex
+                && self.link_table.steps.get(&link).is_some_and(|it| it.min_ns.is_some());
+            if !is_timed
+                && !self.was_stalled(link.0, &overdue)
+                && !self.was_stalled(link.1, &overdue)
+            {
                 directions.entry(link).or_default().add_delay(overdue);
             }
         }
@@ -256,9 +277,10 @@ impl Timelines {
             return Some(false);
         }
 
-        // A follower notices a silence up to a tick after its leader, and only while it runs and is recorded.
+        // A follower notices a silence up to two ticks after its leader, which takes at least one. It records that
+        // only while it runs.
         let onset_ns = silence.noticed_ns - silence.period.start;
-        let would_notice = length(&silence.period) >= onset_ns + onset_ns / 2
+        let would_notice = length(&silence.period) / 3 >= onset_ns
             && self.liveness.was_up(follower, &silence.period);
         would_notice.then_some(true)
     }

@@ -186,12 +186,11 @@ impl Links {
     }
 
     /// Iterates over the periods in which any message was overdue, from [`MIN_SLOW_NS`] on.
-    pub(super) fn overdue_messages(&self) -> impl Iterator<Item = (LinkId, Period)> {
-        let delays = self
-            .links
-            .iter()
-            .flat_map(|(id, link)| link.messages.iter().map(|it| (*id, link.delay(it))));
-        delays.filter(|(_, delay)| length(delay) >= MIN_SLOW_NS)
+    pub(super) fn overdue_messages(&self) -> impl Iterator<Item = (LinkId, Payload, Period)> {
+        let delays = self.links.iter().flat_map(|(id, link)| {
+            link.messages.iter().map(|it| (*id, it.payload, link.delay(it)))
+        });
+        delays.filter(|(.., delay)| length(delay) >= MIN_SLOW_NS)
     }
 
     /// Returns the normal round-trip time between a leader and a follower, in nanoseconds.

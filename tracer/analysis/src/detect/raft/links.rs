@@ -25,6 +25,10 @@ pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, bla
         );
     }
 
-    needed.retain(|link| *link == (from, to) || table.is_delayed(*link, &delay));
+    // If the table has no such delay, the request shows only that its round trip was slow.
+    needed.retain(|link| table.is_delayed(*link, &delay));
+    if needed.is_empty() {
+        needed.extend([(from, to), (to, from)]);
+    }
     blame.move_to_links(needed);
 }

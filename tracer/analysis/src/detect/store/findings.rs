@@ -146,6 +146,8 @@ struct Fault<'a> {
     parts: Vec<Affected<'a>>,
     /// Whether they have only that cause, and no other fault has it.
     is_whole_cause: bool,
+    /// The links that a partition cut. Others of the same stores may only have been slow meanwhile.
+    cut_links: Vec<Place>,
 }
 
 /// The reads or the writes that met one fault.
@@ -162,7 +164,10 @@ impl<'a> Fault<'a> {
         let with_cause = all.iter().flatten().filter(|group| group.cause == cause).count();
         let is_whole_cause =
             with_cause == groups.len() && groups.iter().all(|it| it.cause == cause);
-        let mut fault = Fault { cause, parts: Vec::new(), is_whole_cause };
+        let partitions = groups.iter().filter(|group| group.cause == CauseId::Partition);
+        let cut_links = partitions.flat_map(|group| group.totals.at_fault()).collect();
+
+        let mut fault = Fault { cause, parts: Vec::new(), is_whole_cause, cut_links };
 
         for (noun, are_writes) in [("read", false), ("write", true)] {
             let own: Vec<_> =
@@ -183,7 +188,7 @@ impl<'a> Fault<'a> {
 /// Returns the finding on a fault. In its harm, a failed request counts as at least `failure_ns` nanoseconds.
 #[allow(deprecated, reason = "fills a released field")]
 fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Finding> {
-    let Fault { cause, mut parts, is_whole_cause } = fault;
+    let Fault { cause, mut parts, is_whole_cause, cut_links } = fault;
     let key = CauseKey::traced(cause);
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
@@ -208,7 +213,14 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
     let places = totals.places();
     let main = places.first()?;
     let callers = callers(&totals);
-    let headline = headline::headline(&totals);
+    let mut at_fault = totals.at_fault();
+    if [cause, main.explanation.id].contains(&CauseId::Partition)
+        && at_fault.iter().any(|it| cut_links.contains(it))
+    {
+        at_fault.retain(|place| cut_links.contains(place));
+    }
+
+    let headline = headline::headline(&places, &at_fault);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     finding.estimate = estimate.filter(|_| is_whole_cause);
@@ -216,7 +228,7 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
     if chain.is_some() {
         finding.chain = chain_labels(key.cause, &parts);
     }
-    finding.at_fault = totals.at_fault();
+    finding.at_fault = at_fault;
     finding.verdicts = headline::verdicts(&totals);
     finding.windows_ns = totals.bursts.windows_ns();
 

@@ -12,15 +12,14 @@ use crate::results::place::{Place, list_stores};
 /// Maximum length of a headline, in characters: one line of a terminal, and of a picture's title.
 const MAX_CHARS: usize = 80;
 
-/// Names the cause and its places, in the most specific words that fit.
-pub(super) fn headline(totals: &CauseTotals) -> String {
-    let at_fault = totals.at_fault();
-    let verdicts = main_verdicts(&totals.places(), &at_fault);
+/// Names the cause and its places, in the most specific words that fit. `groups` descend by excess time.
+pub(super) fn headline(groups: &[&PlaceTotals], at_fault: &[Place]) -> String {
+    let verdicts = main_verdicts(groups, at_fault);
     let Some(main) = verdicts.first() else { return String::new() };
 
-    let named = by_name(main.id, &at_fault);
+    let named = by_name(main.id, at_fault);
     let candidates =
-        [in_own_words(&verdicts, &at_fault), with_subjects(&named, &verdicts), Some(named)];
+        [in_own_words(&verdicts, at_fault), with_subjects(&named, &verdicts), Some(named)];
     let fitting = candidates.into_iter().flatten().find(|text| text.chars().count() <= MAX_CHARS);
 
     fitting.unwrap_or_else(|| {

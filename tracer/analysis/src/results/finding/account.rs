@@ -1,10 +1,11 @@
 //! The words for the period and the places of a finding on a store, which every output shares.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::Finding;
 use crate::results::figures::{count, precise_time_range, time_range};
-use crate::results::links::place_names;
+use crate::results::links::LinkSet;
 use crate::results::place::{Place, list_stores};
 
 impl Finding {
@@ -23,10 +24,26 @@ impl Finding {
         Some(write(start, end))
     }
 
-    /// Returns the names of its places at fault, with both directions of a link as one.
+    /// Says where it is, as in `at stores 2 and 3` or `between store 1 and store 3`; `None` without a place at fault.
     #[doc(hidden)]
-    pub fn place_names(&self) -> Vec<String> {
-        place_names(&self.at_fault)
+    pub fn describe_places(&self) -> Option<String> {
+        /// Maximum number of other places than stores that are named: a Raft group of five.
+        const MAX_NAMED: usize = 5;
+
+        let links = LinkSet::new(&self.at_fault);
+        if !links.is_empty() {
+            return Some(links.describe());
+        }
+        if self.at_fault.first()?.store_id().is_some() {
+            let stores = BTreeSet::from_iter(self.at_fault.iter().filter_map(Place::store_id));
+            return Some(format!("at {}", list_stores(&Vec::from_iter(stores))));
+        }
+
+        let mut names = Vec::from_iter(self.at_fault.iter().take(MAX_NAMED).map(Place::to_string));
+        if self.at_fault.len() > MAX_NAMED {
+            names.push(format!("and {} more", self.at_fault.len() - MAX_NAMED));
+        }
+        Some(format!("at {}", names.join(", ")))
     }
 
     /// Returns a clause each for its other voters and its callers, which its headline has no room for.

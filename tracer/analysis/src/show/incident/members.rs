@@ -15,7 +15,7 @@ use crate::account::timeline::store::LONG_NS;
 use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
 use crate::results::cause::CauseId;
 use crate::results::evidence::Evidence;
-use crate::results::links::{LinkSet, place_names};
+use crate::results::links::LinkSet;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peak;
 use crate::stats::periods::{self, Period, hull, intersection, length, touching, widened};
@@ -293,7 +293,7 @@ impl Drawing<'_> {
                 Some((name, _)) => name,
                 None => finding.cause_id().map_or("", CauseId::traced_name),
             };
-            return format!("{name} {}", place_names(&directions).join(", "));
+            return format!("{name} {}", LinkSet::new(&directions).describe());
         }
 
         let verdict = finding.verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);

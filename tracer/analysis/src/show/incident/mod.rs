@@ -147,6 +147,7 @@ impl Incident {
 
         // The figures of a fault in traces are in the tables, and the period of the picture is on its axis.
         if let Some(finding) = finding.filter(|it| it.is_on_store() && !it.basis.is_logged()) {
+            self.title = format!("{}: {}", finding.label, finding.qualified_headline());
             self.subtitle = vec![subtitle::of_fault(finding)];
             self.notes
                 .splice(..0, finding.remarks().iter().map(|remark| capitalized(remark) + "."));

@@ -12,24 +12,24 @@ const MAX_NAMED_ERRORS: usize = 4;
 /// Maximum length of the name of an error, in characters: about half a line.
 const MAX_ERROR_CHARS: usize = 80;
 
-/// Returns two sentences on the size, the period and the confidence of a finding on a traced store.
+/// Returns a sentence on the period and the size of a finding on a traced store.
 pub(super) fn of_fault(finding: &Finding) -> String {
-    let harm = match finding.affected {
-        0 => "No traced request met this fault".to_owned(),
-        requests => format!("This fault affected {}", count(requests, "request")),
+    let harm = match (finding.affected, finding.windows_ns.len()) {
+        (0, _) => "met no traced request".to_owned(),
+        (requests, ..=1) => format!("affected {}", count(requests, "request")),
+        (requests, episodes) => {
+            format!("affected {} in {episodes} episodes", count(requests, "request"))
+        }
     };
-    let episodes = match finding.windows_ns.len() {
-        ..=1 => String::new(),
-        episodes => format!(" in {episodes} episodes"),
+    let Some((extent, period)) = finding.extent_ns().zip(finding.describe_period()) else {
+        return format!("This fault {harm}.");
     };
 
-    let day = finding.extent_ns().map(|extent| date(extent.start));
-    let when =
-        day.zip(finding.describe_period()).map(|(day, period)| match period.starts_with(&day) {
-            true => format!(", {period}"),
-            false => format!(" on {day}, {period}"),
-        });
-    format!("{harm}{episodes}{}. The cause is {}.", when.unwrap_or_default(), finding.confidence)
+    // A period that crosses midnight has its dates already.
+    match date(extent.start) {
+        day if period.starts_with(&day) => format!("From {period}, this fault {harm}."),
+        day => format!("On {day} at {period}, this fault {harm}."),
+    }
 }
 
 /// Says that the requests of the timeline are a sample, if they are.

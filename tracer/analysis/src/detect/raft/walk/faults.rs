@@ -9,6 +9,7 @@ use raftlens_model::view::store_facts::FactKind;
 use super::Walk;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::route::LinkId;
+use crate::account::timeline::link_table::LateMessage;
 use crate::account::timeline::states::State;
 use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::detect::raft::blame::Blame;
@@ -157,8 +158,8 @@ impl Fault {
         self
     }
 
-    fn late_message((from, to): LinkId, transit: &Period) -> Fault {
-        let blame = Blame::of_late_message("network delay", (from, to), transit);
+    fn late_message((from, to): LinkId, LateMessage { transit, overdue }: &LateMessage) -> Fault {
+        let blame = Blame::of_late_message("network delay", (from, to), overdue);
         let text = format!(
             "{} in transit from store {from} to store {to}",
             write_duration(length(transit))
@@ -252,16 +253,17 @@ impl Walk<'_> {
         let links = [(one, other), (other, one)].into_iter();
         let late = links
             .filter_map(|link| Some((link, self.timelines.link_table.late_message(link, wait)?)));
-        let (link, transit) = late.max_by_key(|(_, transit)| overlap(transit, wait))?;
+        let (link, message) = late.max_by_key(|(_, it)| overlap(&it.transit, wait))?;
+        let transit = &message.transit;
 
         // The message may not have left yet.
         let sender = self.timelines.store(link.0).filter(|_| !self.timelines.is_self_accounting);
-        if sender.is_some_and(|it| it.fsync_before_arrival(&transit, self.region).is_some()) {
+        if sender.is_some_and(|it| it.fsync_before_arrival(transit, self.region).is_some()) {
             return None;
         }
 
         // A slow link delays every message alike, however little they overlap.
-        (length(&transit) > length(wait) / COVERED_DIVISOR)
-            .then(|| Fault::late_message(link, &transit))
+        (length(transit) > length(wait) / COVERED_DIVISOR)
+            .then(|| Fault::late_message(link, message))
     }
 }
