@@ -121,7 +121,7 @@ fn each_incident_of_the_gallery_has_its_injected_cause() {
         ("batching", "lease_expired"),
         ("slow_apply", "apply_lag_replica 3"),
         ("hung_disk", "disk_sync 1"),
-        ("partition", "partition 31"),
+        ("partition", "partition 1331"),
         ("transfer", "leader_change"),
         ("lossy_link", "read_index_late 31"),
         ("cold_cache", "engine_blocks 2"),

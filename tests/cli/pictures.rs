@@ -54,7 +54,7 @@ fn durations(text: &str) -> Vec<String> {
     pairs.map(|pair| pair.join(" ")).collect()
 }
 
-/// The times that the spans of an input have, with the start or end of a recorded mailbox wait.
+/// The times that the spans of an input have, with the start or end of a recorded mailbox wait or state.
 struct Recorded(HashSet<u64>);
 
 impl Recorded {
@@ -69,6 +69,8 @@ impl Recorded {
                 span.start_ns - queued_ns,
                 span.start_ns + queued_ns,
             ]);
+            let elapsed_ns = span.attribute("raft.elapsed_ns").and_then(Value::as_int);
+            times.extend(elapsed_ns.map(|ns| span.start_ns - ns as u64));
             times.extend(span.events.iter().map(|event| event.time_ns));
         }
         Recorded(times)
@@ -180,7 +182,9 @@ fn check(traces: TraceSet) -> bool {
     let marked = accented(&call_flow(&analysis).unwrap());
     assert!(marked.contains(finding.label), "{}: {marked}", finding.headline);
     for place in finding.at_fault.iter().take(5).filter(|_| finding.is_on_store()) {
-        assert!(marked.contains(&place.ends()[0].to_string()), "{place}: {marked}");
+        let id = place.ends()[0].to_string().replace("store ", "");
+        let note = marked.lines().find(|line| line.starts_with(finding.label)).unwrap_or_default();
+        assert!(note.split([' ', ',']).any(|word| word == id), "{place}: {marked}");
     }
     true
 }

@@ -183,7 +183,7 @@ fn a_normal_read_in_the_trace_of_a_slow_one_is_not_of_the_finding() {
     });
 
     let svg = picture(&traces, "slow", "--picture call-flow -o map.svg");
-    assert!(svg.contains("In this finding, 20 of 400 reads were slow"), "{svg}");
+    assert!(svg.contains("this fault slowed 20 of 400 reads"), "{svg}");
     assert!(svg.contains("20 reads waited here for 60.0 ms<"), "{svg}");
 }
 

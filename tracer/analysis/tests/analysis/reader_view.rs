@@ -128,7 +128,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
     let cause = strict.spans.iter().find(is_cause).unwrap();
     assert_eq!((&*cause.name, cause.duration_ns()), ("cause: network delay or loss", 1_000));
-    assert!(cause.text("detail").unwrap().contains("store 1 -> store 2"));
+    assert_eq!(cause.text("detail"), Some("network delay store 1 -> store 2"));
 
     // Viewers order rows by their start, and search and compare traces by name.
     let rows = strict.spans.iter().filter(|span| span.parent_span_id == Some(root.span_id));

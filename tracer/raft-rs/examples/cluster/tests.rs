@@ -57,7 +57,7 @@ fn blocked_voter() {
 fn election() {
     // The fault drops the leader's messages. Only the raft-rs adapter records that silence.
     if env!("CARGO_PKG_NAME") == "raftlens-raft-rs" {
-        assert_verdict(Fault::Election, Cause::QuorumNetwork, "store 1 was cut off");
+        assert_verdict(Fault::Election, Cause::QuorumNetwork, "partition from store 1 to");
     } else {
         assert_verdict(Fault::Election, Cause::LeaderChange, "leader");
     }

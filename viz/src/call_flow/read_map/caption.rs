@@ -137,7 +137,9 @@ impl ReadMap<'_> {
 
     /// Begins a sentence with the period of the finding, if it has one.
     fn during(&self) -> String {
-        let period = self.finding.and_then(Finding::describe_period);
+        // A log may lack its timestamps, or a part of them.
+        let traced = self.finding.filter(|finding| !finding.basis.is_logged());
+        let period = traced.and_then(Finding::describe_period);
         period.map(|period| format!("At {period}, ")).unwrap_or_default()
     }
 

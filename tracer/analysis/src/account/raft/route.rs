@@ -117,6 +117,22 @@ impl Attribution {
             .map(|(_, ack)| ack)
     }
 
+    /// Returns the time from a follower's last ReadIndex request to its response, if no quorum was part of that.
+    pub(crate) fn lease_round_trip(&self) -> Option<Period> {
+        if self.facts.mode.as_deref() != Some("replica_lease") {
+            return None;
+        }
+
+        let asked = self.shares.iter().rposition(|share| share.state == WaitState::AskLeader)?;
+        let response =
+            self.shares[asked..].iter().find(|share| share.state == WaitState::LeaderAnswer)?;
+
+        // Like a heartbeat round, it begins before its message leaves the sender.
+        let on_sender =
+            self.shares[..asked].last().filter(|share| share.state == WaitState::HopMailbox);
+        Some(on_sender.unwrap_or(&self.shares[asked]).from_ns..response.to_ns)
+    }
+
     /// Returns the message between a follower and its leader that a period in `state` stands for.
     pub(crate) fn hop(&self, state: WaitState, period: Period) -> Option<Transit> {
         let (follower, leader) = self.facts.store.zip(self.facts.leader)?;

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::store_facts::{FactKind, FactReason};
 use raftlens_model::view::{Key, SpanSet, SpanView};
@@ -22,7 +21,7 @@ use crate::results::cause::CauseId;
 use crate::results::place::Place;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
-use crate::stats::periods::{Period, hull, length, overlap, widened};
+use crate::stats::periods::{Period, hull, overlap, widened};
 
 /// Maximum number of members, and of links; each takes up to about 200 kB.
 const MAX_PLACES: usize = 500;
@@ -48,8 +47,7 @@ pub(crate) enum Track {
     Fsync,
     Apply,
     Stall,
-    /// From a heartbeat or an append to its ack, or from a follower's ReadIndex to its response without the
-    /// time of the quorum.
+    /// From a heartbeat or an append to its ack, or from a follower's ReadIndex to a response from the lease.
     RoundTrip,
     /// A peer missed the messages of the member, which showed no other sign of life.
     Silence,
@@ -154,17 +152,10 @@ impl History {
 
     /// Adds the round trips of a request: that to its leader, and its round unless it shares that of another.
     pub(crate) fn add_round(&mut self, request: &Attribution, quorum: Option<&Quorum>) {
-        let legs =
-            [WaitState::AskLeader, WaitState::LeaderAnswer].map(|it| request.longest_interval(it));
-        if let ([Some(question), Some(response)], Some(follower), Some(leader)) =
-            (legs, request.facts.store, request.facts.leader)
-            && request.facts.is_answered()
+        if let Some((leader, follower)) = request.facts.leader.zip(request.facts.store)
+            && let Some(period) = request.lease_round_trip()
         {
-            self.add_round_trip(
-                leader,
-                follower,
-                &(question.start..question.end.saturating_add(length(&response))),
-            );
+            self.add_round_trip(leader, follower, &period);
         }
 
         let Some((leader, start_ns)) = request.own_round() else { return };

@@ -216,7 +216,9 @@ impl Timelines {
 
         // A store that accounts for its threads has taken their time out of the transit already.
         if let Some(timeline) = self.store(store).filter(|_| !self.is_self_accounting) {
-            stalled_ns = stalled_ns.max(timeline.occupied_ns(delay));
+            let parts = timeline.account(delay, None, &mut vec![delay.clone()]);
+            let blocking = parts.iter().filter(|part| !timeline.is_parallel(&part.activity));
+            stalled_ns = stalled_ns.max(blocking.map(|part| part.ns).sum());
         }
         stalled_ns > length(delay) / 2
     }

@@ -27,7 +27,7 @@ pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, bla
 
     // If the table has no such delay, the request shows only that its round trip was slow.
     needed.retain(|link| table.is_delayed(*link, &delay));
-    if needed.is_empty() {
+    if !needed.contains(&(from, to)) && !needed.contains(&(to, from)) {
         needed.extend([(from, to), (to, from)]);
     }
     blame.move_to_links(needed);

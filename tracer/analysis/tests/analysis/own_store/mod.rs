@@ -122,7 +122,9 @@ fn verdicts(traces: TraceSet) -> Vec<(Cause, String)> {
     slow.map(|read| (read.verdict.cause, read.verdict.sentence)).collect()
 }
 
-const SLOW_LINK: &str = "network delay store 1 -> store 2, or CPU starvation";
+const LATE_HEARTBEAT: &str = "network delay store 1 -> store 2, or CPU starvation";
+/// The heartbeat to store 2 is late, and both messages of store 3.
+const SLOW_LINK: &str = "network delay between store 1 and stores 2 and 3, or CPU starvation";
 
 #[test]
 fn a_clean_run_has_no_verdict() {
@@ -177,7 +179,7 @@ fn a_read_that_another_round_confirmed_is_explained_by_its_own_late_heartbeat() 
     cluster.assert_verdict(Cause::QuorumSlow, "slow quorum on store 1 (the slow voter is unknown)");
     let attempt = cluster.spans.iter_mut().rfind(|span| &*span.name == "raft.read_index").unwrap();
     attempt.attributes.push(Attribute { key: "message.from_store".into(), value: Value::Int(2) });
-    cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
+    cluster.assert_verdict(Cause::QuorumNetwork, LATE_HEARTBEAT);
 }
 
 #[test]
@@ -336,7 +338,7 @@ fn a_dump_of_mostly_slow_reads_has_slow_reads() {
             let kept = Attribute { key: "raftlens.kept".into(), value: Value::Str(reason.into()) };
             cluster.spans[read.0 as usize - 1].attributes.push(kept);
         }
-        assert_eq!(cluster.verdicts(), vec![(Cause::QuorumNetwork, SLOW_LINK.to_owned()); 20]);
+        assert_eq!(cluster.verdicts(), vec![(Cause::QuorumNetwork, LATE_HEARTBEAT.to_owned()); 20]);
     }
 }
 

@@ -69,7 +69,7 @@ fn for_each_shape(check: impl Fn(Cluster, Shape, u32, bool)) {
 }
 
 #[test]
-fn the_link_of_the_voter_that_completes_the_majority_is_blamed() {
+fn the_links_of_all_voters_that_could_have_completed_the_majority_are_blamed() {
     for_each_shape(|mut cluster, shape, reader, is_linked| {
         let completing = shape.voters / 2 + 1;
         let delay_ms = |peer, kind: &str| match kind {
@@ -77,7 +77,9 @@ fn the_link_of_the_voter_that_completes_the_majority_is_blamed() {
             _ => 1,
         };
         cluster.read_in(shape, (reader, T), is_linked, delay_ms);
-        let link = format!("network delay store 1 -> store {completing}, or CPU starvation");
+
+        let voters = ["2 and 3", "3 and 4", "3, 4 and 5"][shape.voters as usize - 3];
+        let link = format!("network delay from store 1 to stores {voters}, or CPU starvation");
         assert_eq!(cluster.verdicts(), [(Cause::QuorumNetwork, link)], "{shape:?} {reader}");
     });
 }
@@ -102,13 +104,15 @@ fn a_link_alone_is_blamed_only_where_stalls_are_recorded() {
     let mut cluster = Cluster::new().with_slow_quorum();
     cluster.background("raft.stall", 2, 0..0);
     cluster.set("wait.mailbox_ns", Value::Int(0));
-    cluster.assert_verdict(Cause::QuorumNetwork, "network delay store 1 -> store 2");
+    cluster
+        .assert_verdict(Cause::QuorumNetwork, "network delay between store 1 and stores 2 and 3");
     // A node that runs between short stalls would have handled the heartbeat.
     for at in (T + 10..T + 300).step_by(10) {
         cluster.background("raft.stall", 2, at..at);
         cluster.set("wait.mailbox_ns", Value::Int(8 * MS as i64));
     }
-    cluster.assert_verdict(Cause::QuorumNetwork, "network delay store 1 -> store 2");
+    cluster
+        .assert_verdict(Cause::QuorumNetwork, "network delay between store 1 and stores 2 and 3");
 }
 
 #[test]

@@ -136,10 +136,7 @@ fn an_election_span_shows_a_leader_of_which_nothing_else_is_recorded() {
     cluster.set("message.from_store", Value::Int(1));
     cluster.set("raft.region_id", Value::Int(1));
     let headline = cluster.analysis().report().first_finding().unwrap().headline.clone();
-    assert_eq!(
-        headline,
-        "the leader, store 1, vanished; store 2 was first seen to lead 3.00 s later"
-    );
+    assert_eq!(headline, "the leader, store 1, vanished");
 }
 
 #[test]

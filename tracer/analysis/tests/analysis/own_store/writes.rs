@@ -93,7 +93,7 @@ fn routine_fsyncs_of_other_writes_do_not_hide_a_slow_link() {
     let mut cluster = Cluster::with_writes(true);
     cluster.write(T, 0, &[(2, 39, 40)], 1);
     (T..T + 40).for_each(|at| cluster.background("raft.persist", 1, at..at + 1));
-    cluster.assert_write(Cause::QuorumNetwork, SLOW_LINK);
+    cluster.assert_write(Cause::QuorumNetwork, LATE_HEARTBEAT);
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn a_bare_write_is_explained_by_the_spans_around_it() {
         cluster
     };
     let fsync = |store| format!("slow Raft log fsync on store {store}");
-    let unknown = "slow write on store 1; no recorded span accounts for the time";
+    let unknown = "no recorded span accounts for the slow write on store 1";
     with(&[("raft.persist", 1, 1..30)]).assert_write(Cause::DiskSync, &fsync(1));
     with(&[("raft.apply", 1, 5..41)]).assert_write(Cause::ApplyLagLeader, "apply lag on store 1");
     with(&[("raft.persist", 2, 1..90), ("raft.persist", 3, 1..30)])
@@ -135,6 +135,7 @@ fn a_bare_write_takes_the_slow_links_of_concurrent_reads() {
         cluster.read(T, acks, 0);
         cluster.slow_write().verdict
     };
-    assert_eq!(with(&[(2, 35, 36), (3, 50, 51)]).sentence, SLOW_LINK);
+    let links = "network delay from store 1 to stores 2 and 3, or CPU starvation";
+    assert_eq!(with(&[(2, 35, 36), (3, 50, 51)]).sentence, links);
     assert_eq!(with(&[(3, 1, 2), (2, 35, 36)]).cause, Cause::Unknown);
 }
