@@ -155,7 +155,7 @@ impl<'a> Account<'a> {
                 .into_iter()
                 .flatten()
                 .any(|it| it["store_id"] == to);
-            require(!is_one_sided && !(is_awaited && script.is_delay), || {
+            require(!(is_one_sided || is_awaited && script.is_delay), || {
                 format!("{from} -> {to} has the same fault, and is not blamed: {headline}")
             })?;
         }

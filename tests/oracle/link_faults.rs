@@ -72,6 +72,7 @@ impl LinkScript {
             }
         }
 
+        // A lossy direction may by chance lose nothing that a span shows.
         let (is_uniform, is_delay) = (!fault.starts_with("lose"), fault.starts_with("slow"));
         let faulty = faulty_directions(&fault);
         lines.push(format!(

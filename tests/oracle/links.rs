@@ -46,6 +46,29 @@ fn a_cut_has_a_direction_if_its_opposite_worked() {
 }
 
 #[test]
+fn a_link_that_loses_messages_both_ways_has_no_direction() {
+    let run = Run::new(&script(
+        "learners=1 renew-by-tick=on",
+        "lose n1<->n4 40%; repeat 10ms for 1s read n4 k replica; lose n1<->n4 0%; run 1s",
+    ));
+    assert_eq!(links(&run.findings[0]), "1->4,4->1");
+
+    let marks = Vec::from_iter(run.timeline.lanes.iter().flat_map(|lane| &lane.marks));
+    assert!(marks.iter().all(|mark| mark.label != "no response"), "both stores ran");
+}
+
+#[test]
+fn faults_of_the_two_directions_at_two_times_are_two_findings() {
+    let delay =
+        |link: &str| format!("slow {link} 20ms; {FOLLOWER_READS}; slow {link} 100us; run 1s");
+    let run = Run::new(&script(WORLD, &format!("{}; {}", delay("n1->n3"), delay("n3->n1"))));
+
+    let mut blamed = Vec::from_iter(run.findings.iter().map(links));
+    blamed.sort();
+    assert_eq!(blamed, ["1->3", "3->1"]);
+}
+
+#[test]
 fn all_equally_slow_links_are_at_fault() {
     let finding = first("voters=5", &format!("slow n1->n3,n4,n5 12ms; {LEADER_READS}; run 1s"));
     assert_eq!(finding.headline, "network delay from store 1 to stores 3, 4 and 5");

@@ -255,3 +255,58 @@ fn maps_agree_with_the_spans() {
     }
     assert!(crate::seeds().count() < 30 || findings > 10 && with_failures > 3);
 }
+
+/// Returns the map of a script with its first finding, if it has one.
+fn map_of(commands: &str) -> FlowGraph {
+    let (_, traces) =
+        record(&format!("world renew-by-tick=on; elect n1; {commands}").replace("; ", "\n"));
+    let analysis = analyze(&traces);
+    map(&analysis, &traces, &analysis.report().findings)
+}
+
+/// Returns the titles of the boxes that follow one.
+fn successors<'a>(graph: &'a FlowGraph, title: &str) -> Vec<&'a str> {
+    let edges = graph.edges().filter(|(_, from, ..)| graph.node(*from).title == title);
+    edges.map(|(_, _, to, _)| &*graph.node(to).title).collect()
+}
+
+#[test]
+fn a_dead_store_has_its_exit_marked_and_no_bypass_for_its_lost_spans() {
+    let graph = map_of(
+        "f: repeat 10ms for 600ms read n3 k replica; run 400ms; crash n3; run 300ms; restart n3; run 1s",
+    );
+
+    assert_eq!(successors(&graph, "local reader"), ["route"]);
+    assert_eq!(successors(&graph, "mailbox wait"), ["propose"]);
+    assert_eq!(successors(&graph, "async_snapshot"), ["20 failed", "local reader"]);
+
+    let marked = rows(&drawn(&graph, Format::Svg)).into_iter().filter(|row| row.is_finding);
+    assert_eq!(Vec::from_iter(marked.map(|row| row.title)), ["20 failed"]);
+}
+
+#[test]
+fn a_request_for_an_index_does_not_pass_the_engine() {
+    let graph = map_of("repeat 10ms for 100ms read n3 k index=n3");
+    assert!(graph.nodes().all(|(_, node)| node.title != "engine read"));
+    assert!(graph.nodes().any(|(_, node)| node.title == "response"));
+}
+
+#[test]
+fn the_branch_of_followers_has_the_reads_that_waited_without_a_response() {
+    let graph = map_of(
+        "f: repeat 10ms for 1s read n3 k replica; run 300ms; lose n1<->n3 40%; run 500ms; lose n1<->n3 0%; run 1s",
+    );
+
+    let named = graph.edges().filter(|(.., edge)| edge.words == ["on a follower"]);
+    assert_eq!(named.map(|(.., edge)| edge.count).sum::<u64>(), 100);
+}
+
+#[test]
+fn a_store_without_reads_has_the_map_of_its_writes() {
+    let graph = map_of("repeat 10ms for 300ms write n1 k");
+    assert_eq!(graph.title, "async_write: 30 writes");
+    assert!(
+        drawn(&graph, Format::Svg)
+            .contains("The leader waits for the acks of a majority of the voters.")
+    );
+}

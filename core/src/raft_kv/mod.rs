@@ -261,7 +261,6 @@ impl<E: Engine> RaftKv<E> {
         ctx.header.read_quorum |= !ctx.header.replica_read;
         let mut slot = ResponseSlot::Empty;
         let read = self.submit(&ctx, ReadCommand::ReadIndex, None, Attempt::Only, &mut slot);
-        read.span.record("read.index_only", true);
         if let ResponseSlot::Pending(receiver) = &mut slot {
             slot = ResponseSlot::Ready(self.wait(&ctx, &read, receiver).await);
         }
@@ -299,6 +298,10 @@ impl<E: Engine> RaftKv<E> {
                 "read.index_only", "otel.status_code", "error.type", "error"
             )
         };
+        if matches!(read, ReadCommand::ReadIndex) {
+            span.record("read.index_only", true);
+        }
+
         // The span is entered only once for a local read, which takes a few microseconds in total.
         let entered = span.enter();
         let callback = Self::box_new_cb(ctx.header.region_id);

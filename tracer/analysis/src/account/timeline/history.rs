@@ -13,6 +13,7 @@ use raftlens_model::{ArcStr, TraceId};
 use super::Timelines;
 use super::leaders::Term;
 use super::states::{PeerRole, State};
+use super::store::OUTAGE_NS;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::quorum::Quorum;
 use crate::prepare::processes::Processes;
@@ -21,7 +22,7 @@ use crate::results::cause::CauseId;
 use crate::results::place::Place;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
-use crate::stats::periods::{Period, hull, overlap, widened};
+use crate::stats::periods::{Period, hull, length, overlap, widened};
 
 /// Maximum number of members, and of links; each takes up to about 200 kB.
 const MAX_PLACES: usize = 500;
@@ -187,8 +188,10 @@ impl History {
             PeerRole::Candidate => false,
         };
 
-        // The silence of a store that ran meanwhile is a matter of its links.
-        if is_due && !timelines.liveness.was_up(silent, &silence.overdue()) {
+        // The silence of a store that ran meanwhile is a matter of its links, and so may a short one be.
+        let is_outage = length(&silence.period) >= OUTAGE_NS
+            && !timelines.liveness.was_heard(silent, &silence.overdue());
+        if is_due && is_outage {
             self.add(&Place::Store(silent), Track::Silence, &silence.period);
         }
     }

@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::store_facts::FactKind;
 use raftlens_model::view::{Key, SpanSet, SpanView};
@@ -17,6 +18,7 @@ use super::links::Payload;
 use super::states::{PeerRole, State};
 use super::store::{LONG_NS, MIN_SLOW_NS};
 use super::{MAX_ENTRIES, MAX_KEYS, Timelines, keep_latest};
+use crate::account::raft::attribution::Attribution;
 use crate::account::raft::route::LinkId;
 use crate::account::raft::stages::sender;
 use crate::prepare::roles::MessageKind;
@@ -35,6 +37,8 @@ struct Steps {
     long: Vec<(u64, u64)>,
     /// When messages were handled, to a millisecond.
     heard_ns: Vec<u64>,
+    /// When a ReadIndex request was repeated and when it had first left, if only the repetition arrived.
+    repeated: Vec<(u64, u64)>,
 }
 
 /// A message that its link delayed.
@@ -52,7 +56,7 @@ struct Direction {
     late: Vec<LateMessage>,
     /// The merged periods in which messages were overdue, by the binary logarithm of their delay in nanoseconds.
     delays: BTreeMap<u32, Vec<Period>>,
-    /// The merged silences that it caused, and those in which it still delivered messages.
+    /// The merged periods in which it lost messages, and the silences in which it still delivered some.
     lost: Vec<Period>,
     working: Vec<Period>,
 }
@@ -92,12 +96,27 @@ impl LinkTable {
         }
     }
 
+    /// Adds the lost ReadIndex request of a follower read. No silence shows a loss in that direction while
+    /// heartbeats are lost too.
+    pub(super) fn add_request(&mut self, read: &Attribution) {
+        let facts = &read.facts;
+        let Some(link) = facts.store.zip(facts.leader) else { return };
+        let Some(wait) = read.longest_interval(WaitState::NoAnswer) else { return };
+
+        if facts.questions_ns.first().is_some_and(|first_ns| *first_ns >= wait.end)
+            && let Some(steps) = self.steps.get_mut(&link)
+        {
+            steps.repeated.push((wait.end, wait.start));
+        }
+    }
+
     /// Sorts the messages, and forgets the oldest.
     pub(super) fn settle(&mut self) {
         let limit = MAX_ENTRIES / 4 / self.steps.len().max(1);
         for steps in self.steps.values_mut() {
             keep_latest(&mut steps.long, limit);
             keep_latest(&mut steps.heard_ns, limit);
+            keep_latest(&mut steps.repeated, limit);
         }
     }
 
@@ -119,6 +138,11 @@ impl LinkTable {
         direction.delays.range(least..).any(|(_, periods)| !touching(periods, &around).is_empty())
     }
 
+    /// Whether the stores record when the messages of a link leave and arrive.
+    pub(crate) fn is_timed(&self, link: LinkId) -> bool {
+        self.steps.get(&link).is_some_and(|steps| steps.min_ns.is_some())
+    }
+
     /// Iterates over the links from and to a store.
     pub(crate) fn links_of(&self, store: i64) -> impl Iterator<Item = LinkId> {
         self.directions.keys().copied().filter(move |(from, to)| *from == store || *to == store)
@@ -128,6 +152,13 @@ impl LinkTable {
     pub(crate) fn cut(&self, store: i64, others: &[i64], period: &Period) -> BTreeSet<LinkId> {
         let both = others.iter().flat_map(|other| [(store, *other), (*other, store)]);
         let both = BTreeSet::from_iter(both);
+
+        // A link that becomes slow is silent until its first late message arrives.
+        let delayed =
+            BTreeSet::from_iter(both.iter().copied().filter(|link| self.is_delayed(*link, period)));
+        if !delayed.is_empty() {
+            return delayed;
+        }
 
         // An election ends the silences of one leader, and those of its successor show the same cut.
         let around = widened(period, length(period) / 2);
@@ -162,6 +193,11 @@ impl Timelines {
     pub(super) fn judge_links(&mut self) {
         let mut directions = BTreeMap::new();
         self.add_delays(&mut directions);
+        for (link, steps) in self.link_table.steps.iter().filter(|(_, it)| !it.repeated.is_empty())
+        {
+            let waits = steps.repeated.iter().map(|(end_ns, start_ns)| *start_ns..*end_ns);
+            directions.entry(*link).or_default().lost.extend(waits);
+        }
         for silence in self.states.all(FactKind::Silence) {
             self.add_silence(silence, &mut directions);
         }
@@ -197,8 +233,7 @@ impl Timelines {
 
         // The waits of requests stand in for the messages that no step has timed.
         for (link, payload, overdue) in self.links.overdue_messages() {
-            let is_timed = payload != Payload::ReadIndex
-                && self.link_table.steps.get(&link).is_some_and(|it| it.min_ns.is_some());
+            let is_timed = payload != Payload::ReadIndex && self.link_table.is_timed(link);
             if !is_timed
                 && !self.was_stalled(link.0, &overdue)
                 && !self.was_stalled(link.1, &overdue)
@@ -244,11 +279,14 @@ impl Timelines {
             directions.entry(link).or_default().lost.push(silence.period.clone());
         }
 
+        // A silence outlasts its cut until the next heartbeat, so only its first half shows what worked.
+        let Period { start, end } = silence.period;
+        let during = silence.noticed_ns..start.midpoint(end);
+
         for link in [inbound, outbound] {
             let is_heard = self.link_table.steps.get(&link).is_some_and(|steps| {
-                let overdue = silence.overdue();
-                let next = steps.heard_ns.partition_point(|at_ns| *at_ns < overdue.start);
-                steps.heard_ns.get(next).is_some_and(|at_ns| *at_ns < overdue.end)
+                let next = steps.heard_ns.partition_point(|at_ns| *at_ns < during.start);
+                steps.heard_ns.get(next).is_some_and(|at_ns| during.contains(at_ns))
             });
             let has_heartbeats =
                 silence.role == PeerRole::Leader && (link, lost) == (outbound, Some(inbound));

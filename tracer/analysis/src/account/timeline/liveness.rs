@@ -139,6 +139,12 @@ impl Liveness {
         next_ns.is_some_and(|at_ns| at_ns <= period.end)
     }
 
+    /// Whether a store began any span within a period, or a message from it was handled.
+    pub(super) fn was_heard(&self, store: i64, period: &Period) -> bool {
+        let next_ns = self.0.get(&store).and_then(|seen| first_from(&seen.heard_ns, period.start));
+        next_ns.is_some_and(|at_ns| at_ns <= period.end)
+    }
+
     /// Whether a store responded to any request after a time.
     pub(crate) fn has_responded(&self, store: i64, since_ns: u64) -> bool {
         self.0.get(&store).is_some_and(|signs| signs.last_response_ns > since_ns)

@@ -235,6 +235,7 @@ impl Timelines {
         self.is_self_accounting |= facts.stay.is_some_and(|wait| wait.poller_ns.is_some());
         self.load.add(request.start_ns);
         self.links.add_request(request, self.is_self_accounting);
+        self.link_table.add_request(request);
         self.sightings.add_request(request);
     }
 

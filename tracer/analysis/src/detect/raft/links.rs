@@ -27,8 +27,15 @@ pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, bla
 
     // If the table has no such delay, the request shows only that its round trip was slow.
     needed.retain(|link| table.is_delayed(*link, &delay));
-    if !needed.contains(&(from, to)) && !needed.contains(&(to, from)) {
+    let is_named = needed.contains(&(from, to)) || needed.contains(&(to, from));
+    if needed.is_empty() || !is_named && !table.is_timed((from, to)) {
         needed.extend([(from, to), (to, from)]);
     }
     blame.move_to_links(needed);
+}
+
+/// Whether the steps on a link show that the message of a verdict was not late there, but left late.
+pub(super) fn is_refuted(timelines: &Timelines, blame: &Blame) -> bool {
+    let Some((link, delay)) = &blame.late_message else { return false };
+    timelines.link_table.is_timed(*link) && !timelines.link_table.is_delayed(*link, delay)
 }

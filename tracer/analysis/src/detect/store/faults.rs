@@ -18,7 +18,7 @@ use super::episodes::{CONCURRENT_NS, Episode};
 use super::read_totals::ReadTotals;
 use crate::results::cause::CauseId;
 use crate::results::place::Place;
-use crate::stats::periods::{self, Period, touching, widened};
+use crate::stats::periods::{self, Period, overlap, touching, widened};
 
 /// An episode is tiny if its requests lost under 1/N of the time that those of the largest did. The same
 /// share makes a finding a possible symptom of another.
@@ -72,13 +72,25 @@ impl<'a> Group<'a> {
         if !population.has_tail() {
             totals.tail.rule_out_tail();
         }
-        let places = totals.at_fault().iter().map(Place::undirected).collect();
+        let places = totals.at_fault();
         Group { cause, population, totals, main_place, places, periods }
     }
 
     fn shares_place(&self, other: &Group<'_>) -> bool {
         self.main_place == other.main_place
-            || self.places.iter().any(|place| other.places.contains(place))
+            || self.places.iter().any(|it| other.places.contains(it))
+    }
+
+    /// Whether both have one store, or one link in any direction.
+    fn shares_link(&self, other: &Group<'_>) -> bool {
+        let is_shared =
+            |own: &Place| other.places.iter().any(|it| it.undirected() == own.undirected());
+        self.main_place == other.main_place || self.places.iter().any(is_shared)
+    }
+
+    /// Returns the time from its first episode to its last.
+    fn extent(&self) -> Period {
+        self.periods.iter().cloned().reduce(periods::hull).unwrap_or_default()
     }
 
     /// Whether any of its episodes is within `gap_ns` nanoseconds of a period.
@@ -88,8 +100,12 @@ impl<'a> Group<'a> {
 
     fn is_same_fault(&self, other: &Group<'_>) -> bool {
         let is_within = |gap_ns| other.periods.iter().any(|it| self.is_near(it, gap_ns));
+
+        // The two directions of a link have two faults if one is over before the other begins.
         if self.cause == other.cause {
-            return self.shares_place(other) || is_within(CONCURRENT_NS);
+            let alternates =
+                self.shares_link(other) && overlap(&self.extent(), &other.extent()) > 0;
+            return self.shares_place(other) || alternates || is_within(CONCURRENT_NS);
         }
 
         // A store that is known to be down may have been silent before for another reason.
@@ -97,7 +113,7 @@ impl<'a> Group<'a> {
         kind == other.cause.fault_kind()
             && kind != CauseId::StoreUnreachable
             && self.main_place.is_some()
-            && self.shares_place(other)
+            && self.shares_link(other)
             && is_within(0)
     }
 }
@@ -149,7 +165,7 @@ impl<'a> Faults<'a> {
         let mut elsewhere = Vec::new();
         for group in group(tiny) {
             let mut known = self.faults[first..].iter().flatten();
-            if known.any(|it| it.cause == group.cause && it.shares_place(&group)) {
+            if known.any(|it| it.cause == group.cause && it.shares_link(&group)) {
                 self.noise.absorb(&group.totals);
             } else {
                 elsewhere.push(group);
@@ -192,7 +208,9 @@ fn split_tiny(episodes: Vec<Counted<'_>>) -> (Vec<Counted<'_>>, Vec<Counted<'_>>
     large.extend(tiny.extract_if(.., |it| {
         let has_place = |group: &Group<'_>| {
             group.main_place == it.main_place
-                || it.main_place.as_ref().is_some_and(|place| group.places.contains(place))
+                || it.main_place.as_ref().is_some_and(|place| {
+                    group.places.iter().any(|it| it.undirected() == place.undirected())
+                })
         };
         let period = &it.episode.period;
         groups.iter().any(|group| has_place(group) && group.is_near(period, CONCURRENT_NS))

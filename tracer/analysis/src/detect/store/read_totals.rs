@@ -246,7 +246,7 @@ impl ReadTotals {
             return;
         }
 
-        let mut key = (explanation.id, explanation.at_fault.first().map(Place::undirected));
+        let mut key = (explanation.id, explanation.at_fault.first().cloned());
         if self.episodes.len() >= MAX_KINDS && !self.episodes.contains_key(&key) {
             key.1 = None;
         }

@@ -16,6 +16,7 @@ use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
 use crate::results::cause::CauseId;
 use crate::results::evidence::Evidence;
 use crate::results::links::LinkSet;
+use crate::results::place::list_stores;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peak;
 use crate::stats::periods::{self, Period, hull, intersection, length, touching, widened};
@@ -62,6 +63,8 @@ pub(super) fn draw(analysis: &Analysis, finding: Option<&Finding>) -> Incident {
         incident.lanes = drawing.lanes();
     }
 
+    // Such a store records the time in which its apply thread was behind, and not each apply.
+    let name = if measure == Track::Apply && history.has_only_slow_work { "backlog" } else { name };
     (incident.measure, incident.limit_ns) = (name, Some(drawing.limit_ns));
     if drawing.cited().any(|line| !line.has_line()) {
         incident.notes.push(
@@ -141,6 +144,13 @@ fn places_of(history: &History, finding: &Finding) -> BTreeSet<Place> {
     let track = Track::Blamed(judged(finding));
     let waiting = history.places.iter().filter(|(_, member)| member.tracks.contains_key(&track));
     waiting.map(|(place, _)| place.clone()).collect()
+}
+
+/// Returns the headline of a finding on several stores with only one of them.
+fn headline_of_store(finding: &Finding, store: &Place) -> Option<String> {
+    let stores = BTreeSet::from_iter(finding.at_fault.iter().filter_map(Place::store_id));
+    let (before, after) = finding.headline.split_once(&list_stores(&Vec::from_iter(stores)))?;
+    Some(format!("{before}{store}{after}"))
 }
 
 /// Returns the track that measures a cause, if any does.
@@ -301,12 +311,10 @@ impl Drawing<'_> {
             (Some((_, verdict)), _) => verdict.clone(),
             // Only the headline has the reason of a stall.
             (None, Some(CauseId::RuntimeStall)) => finding.headline.clone(),
-            (None, Some(CauseId::MemberDown))
-                if !finding.basis.is_logged() && self.faulty.len() > 1 =>
-            {
-                "stopped responding".to_owned()
+            (None, Some(cause)) if self.faulty.len() > 1 => {
+                let own = place.and_then(|place| headline_of_store(finding, place));
+                own.unwrap_or_else(|| cause.traced_name().to_owned())
             }
-            (None, Some(cause)) if self.faulty.len() > 1 => cause.traced_name().to_owned(),
             _ => finding.headline.clone(),
         }
     }

@@ -67,6 +67,7 @@ impl Incident {
             incident.episodes.clear();
         }
         if let ([first, second], Some(index)) = (&analysis.report().findings[..], index)
+            && first.label != second.label
             && let Some(others) =
                 incident.requests.iter_mut().find(|series| series.emphasis == Emphasis::Critical)
         {

@@ -27,6 +27,7 @@ use raftlens_model::view::store_facts::FactKind;
 
 use self::faults::Fault;
 use super::blame::Blame;
+use super::links::is_refuted;
 use super::quorum::ending_ack;
 use super::verdict::ReadBaseline;
 use crate::account::raft::attribution::Attribution;
@@ -63,12 +64,13 @@ pub(super) fn walk_back(
     let error = if request.facts.has_stale_term() { None } else { error.map(|it| it.cause) };
 
     // The waits of an answered request have been divided among the activities already, and more exactly.
-    let is_settled = request.facts.is_answered() && symptom.confidence > Confidence::Possible;
+    let is_exact = request.facts.is_answered() && !is_refuted(walk.timelines, symptom);
+    let is_settled = is_exact && symptom.confidence > Confidence::Possible;
     let of_wait = state.and_then(|state| walk.of_wait(symptom, state));
     let of_wait = of_wait.filter(|fault| !is_settled || fault.blame.blocker == symptom.blocker);
 
     // A message of its own that did arrive shows the direction of a slow link, which a silence does not.
-    let is_measured = request.facts.is_answered() && symptom.cause == CauseId::QuorumNetwork;
+    let is_measured = is_exact && symptom.cause == CauseId::QuorumNetwork;
     let of_wait = of_wait.filter(|fault| !is_measured || !fault.is_loss_or_delay());
 
     // A fault of the process is wider than any of those, and the span that was open is no symptom of it.
