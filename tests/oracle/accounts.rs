@@ -218,6 +218,8 @@ impl<'a> Account<'a> {
                 // The last wait of a failed read is drawn at its exit.
                 Some("wait without response" | "unattributed") if row.is_exit() => true,
                 Some("engine snapshot") => ["engine read", "local reader"].contains(&&*row.title),
+                // The time of a follower's request on a leader that then answers from its lease.
+                Some("quorum wait") if row.title == "leader's lease valid" => true,
                 Some("serve read") => row.title == "apply_reads",
                 Some(wait) => row.title == wait,
                 None => false,
@@ -367,4 +369,9 @@ fn every_output_has_the_account_of_the_finding() {
         seeds.len() < 12
             || score.on_links * 4 > seeds.len() && score.exact * 4 >= score.on_links * 3
     );
+}
+
+#[test]
+fn a_lost_read_index_does_not_head_a_wider_fault() {
+    assert_eq!(check(&LinkScript::generate(163_658), &mut Score::default()), Ok(()));
 }

@@ -220,7 +220,7 @@ fn finding(fault: Fault<'_>, all_excess_ns: f64, failure_ns: u64) -> Option<Find
         at_fault.retain(|place| cut_links.contains(place));
     }
 
-    let headline = headline::headline(&places, &at_fault);
+    let headline = headline::headline(cause, &places, &at_fault);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     finding.estimate = estimate.filter(|_| is_whole_cause);

@@ -13,13 +13,16 @@ use crate::results::place::{Place, list_stores};
 const MAX_CHARS: usize = 80;
 
 /// Names the cause and its places, in the most specific words that fit. `groups` descend by excess time.
-pub(super) fn headline(groups: &[&PlaceTotals], at_fault: &[Place]) -> String {
+pub(super) fn headline(cause: CauseId, groups: &[&PlaceTotals], at_fault: &[Place]) -> String {
     let verdicts = main_verdicts(groups, at_fault);
     let Some(main) = verdicts.first() else { return String::new() };
 
-    let named = by_name(main.id, at_fault);
-    let candidates =
-        [in_own_words(&verdicts, at_fault), with_subjects(&named, &verdicts), Some(named)];
+    // The sentence on a lost ReadIndex has no room for the links of a wider fault.
+    let is_partial = main.id == CauseId::ReadIndexLate && cause != main.id;
+    let own_words = if is_partial { None } else { in_own_words(&verdicts, at_fault) };
+
+    let named = by_name(if is_partial { cause } else { main.id }, at_fault);
+    let candidates = [own_words, with_subjects(&named, &verdicts), Some(named)];
     let fitting = candidates.into_iter().flatten().find(|text| text.chars().count() <= MAX_CHARS);
 
     fitting.unwrap_or_else(|| {
