@@ -123,8 +123,8 @@ impl<E: Engine> PollContext<E> {
 
     /// Notes that this Raft thread runs. Its messages wait since `waiting_since`.
     pub(crate) fn note_running(&mut self, waiting_since: Option<Instant>) {
-        let now = self.monotonic_raw_now();
-        self.watchdog.on_running(waiting_since, self.meter.lap(now), now);
+        let (now, lap) = self.meter.lap_now(|| self.clock.0.monotonic_raw_now());
+        self.watchdog.on_running(waiting_since, lap, now);
     }
 
     /// Notes that this real thread begins a round. Its messages wait since `waiting_since`.
@@ -136,24 +136,21 @@ impl<E: Engine> PollContext<E> {
 
     /// Notes the end of that round.
     pub(crate) fn end_round(&mut self) {
-        let now = self.monotonic_raw_now();
-        let lap = self.lap(Work::Round, self.between_work_since, now);
+        let (now, lap) = self.lap(Work::Round, self.between_work_since);
         self.watchdog.end_round(lap, now);
         self.between_work_since = None;
     }
 
     /// Notes that this Raft thread begins some work, and returns the time.
     pub(crate) fn begin_work(&mut self, work: Work) -> Instant {
-        let now = self.monotonic_raw_now();
-        let lap = self.lap(Work::Round, self.between_work_since, now);
+        let (now, lap) = self.lap(Work::Round, self.between_work_since);
         self.watchdog.begin(work.into(), lap, now);
         now
     }
 
     /// Notes the end of the work that began at `since`.
     pub(crate) fn end_work(&mut self, work: Work, since: Instant) {
-        let now = self.monotonic_raw_now();
-        let lap = self.lap(work, Some(since), now);
+        let (now, lap) = self.lap(work, Some(since));
         self.watchdog.end(work.into(), since, lap, now);
         if self.between_work_since.is_some() {
             self.between_work_since = Some(now);
@@ -161,15 +158,15 @@ impl<E: Engine> PollContext<E> {
     }
 
     /// Takes a lap of the meter, and logs the `work` that this thread has done `since`.
-    fn lap(&mut self, work: Work, since: Option<Instant>, now: Instant) -> Option<ThreadTimes> {
-        let lap = self.meter.lap(now);
+    fn lap(&mut self, work: Work, since: Option<Instant>) -> (Instant, Option<ThreadTimes>) {
+        let (now, lap) = self.meter.lap_now(|| self.clock.0.monotonic_raw_now());
 
         // A wait for a CPU is no work, however short. When in the interval it came is not known.
         if let Some(since) = since {
             let run_queue = lap.and_then(|lap| lap.run_queue).unwrap_or_default();
             self.log.note(work, since + run_queue, now);
         }
-        lap
+        (now, lap)
     }
 
     /// The seed for a new peer's election timeouts.

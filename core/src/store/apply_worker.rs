@@ -104,8 +104,8 @@ impl<E: Engine> ApplyWorker<E> {
             let region = task.region_id;
             let started_at = self.clock.0.monotonic_raw_now();
             let result = apply(&self.engine, task)?;
-            let finished_at = self.clock.0.monotonic_raw_now();
-            self.watchdog.on_applied(meter.lap(finished_at), finished_at);
+            let (finished_at, lap) = meter.lap_now(|| self.clock.0.monotonic_raw_now());
+            self.watchdog.on_applied(lap, finished_at);
 
             // The result is dropped only if the store is stopping or the peer is destroyed.
             if let Some(mut result) = result {

@@ -94,8 +94,8 @@ fn probe_process() {
         let sleep = until_next_probe(now);
         let due = now + sleep;
         std::thread::sleep(sleep);
-        now = MonotonicRawClock.monotonic_raw_now();
-        let times = meter.lap(now);
+        let (woke_at, times) = meter.lap_now(|| MonotonicRawClock.monotonic_raw_now());
+        now = woke_at;
 
         let Some(stores) = running_stores() else { return };
         for watched in stores {

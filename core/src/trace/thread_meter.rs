@@ -20,6 +20,9 @@ use crate::trace::spans::stage_spans_enabled;
 /// The minimum time between two readings. One takes two system calls of about 2 µs together.
 const MIN_LAP: Duration = Duration::from_millis(1);
 
+/// The maximum number of readings for one lap. A thread that has just got a CPU keeps it for the next one.
+const MAX_READINGS: usize = 3;
+
 /// The times of one thread. `None` is a time that the system does not count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ThreadTimes {
@@ -94,6 +97,25 @@ impl ThreadMeter {
     pub(crate) fn add_fsync(&mut self, time: Duration) {
         self.added.writes.total += time;
         self.added.writes.wal += time;
+    }
+
+    /// Reads the clock, and returns the time with the lap that ends then.
+    ///
+    /// The system calls of a reading are where the kernel preempts a starved thread. A time from before that
+    /// wait would put it into one state, and its run-queue time into another. So a slow reading is repeated.
+    pub(crate) fn lap_now(
+        &mut self,
+        clock: impl Fn() -> Instant,
+    ) -> (Instant, Option<ThreadTimes>) {
+        let mut now = clock();
+        let Some(mut times) = self.lap(now) else { return (now, None) };
+
+        for _ in 1..MAX_READINGS {
+            let after = clock();
+            let Some(more) = self.lap(after) else { break };
+            (now, times) = (after, times.plus(more));
+        }
+        (now, Some(times))
     }
 
     /// Returns the times since the last reading; `None` if that is too recent, or nothing is recorded.
@@ -175,6 +197,18 @@ mod tests {
         for line in ["0 0 0\n", "", "1 x 3", "1 2"] {
             assert_eq!(parse_run_queue(line), None, "{line:?}");
         }
+    }
+
+    #[test]
+    fn a_lap_ends_after_a_wait_within_its_own_reading() {
+        let at = |us: u64| Instant::from_ns(us * 1_000);
+        let end_of_lap = |readings: &[u64]| {
+            let readings = std::cell::RefCell::new(readings.iter());
+            ThreadMeter::default().lap_now(|| at(*readings.borrow_mut().next().unwrap())).0
+        };
+
+        assert_eq!(end_of_lap(&[5_000, 5_002]), at(5_000));
+        assert_eq!(end_of_lap(&[5_000, 905_000, 905_002]), at(905_000));
     }
 
     #[test]

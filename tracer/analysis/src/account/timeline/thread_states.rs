@@ -43,7 +43,9 @@ impl ThreadState {
         if is_much(times.write_delay_ns) && times.write_delay_ns >= times.wal_ns {
             return ThreadState::WriteStall;
         }
-        if is_much(times.wal_ns) {
+
+        // The timer of the WAL also runs while the thread waits for a CPU, and that is no time on the disk.
+        if is_much(times.wal_ns.saturating_sub(run_queue_ns)) {
             return ThreadState::Wal;
         }
         if times.write_ns > asleep_ns / 2 {
@@ -70,6 +72,8 @@ mod tests {
             ((5, Some(90), 100, 100, 0, 0), ThreadState::Runnable),
             ((1, Some(1), 100, 98, 0, 0), ThreadState::Wal),
             ((1, Some(1), 100, 45, 0, 0), ThreadState::Wal),
+            ((1, Some(45), 100, 46, 0, 0), ThreadState::InEngine),
+            ((1, Some(30), 100, 99, 0, 0), ThreadState::Wal),
             ((1, Some(1), 100, 2, 95, 0), ThreadState::WriteStall),
             ((1, Some(1), 100, 2, 0, 0), ThreadState::InEngine),
             ((1, Some(1), 0, 0, 0, 0), ThreadState::Asleep),
