@@ -128,7 +128,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
     let cause = strict.spans.iter().find(is_cause).unwrap();
     assert_eq!((&*cause.name, cause.duration_ns()), ("cause: network delay or loss", 1_000));
-    assert_eq!(cause.text("detail"), Some("network delay store 1 -> store 2"));
+    assert_eq!(cause.text("detail"), Some("network delay between store 1 and stores 2 and 3"));
 
     // Viewers order rows by their start, and search and compare traces by name.
     let rows = strict.spans.iter().filter(|span| span.parent_span_id == Some(root.span_id));
@@ -139,7 +139,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     let mut roots = strict.spans.iter().filter(|span| span.parent_span_id.is_none());
     assert!(roots.all(|root| &*root.name == "async_snapshot"));
 
-    assert!(root.text("cause.detail").unwrap().contains("store 2"));
+    assert!(root.text("cause.detail").unwrap().contains("stores 2 and 3"));
     let has_duration = |name: &str| [" ns", " µs", " ms"].iter().any(|unit| name.contains(unit));
     assert!(!view.spans.iter().any(|span| has_duration(&span.name)), "viewers group by name");
     assert!(root.text("cause.evidence.1").unwrap().contains("quorum"));

@@ -330,7 +330,9 @@ fn any_subset_of_the_messages_gives_the_same_or_a_coarser_verdict() {
 
 #[test]
 fn a_dump_of_mostly_slow_reads_has_slow_reads() {
-    for baseline_samples in [0, 3] {
+    // Without a faster message, a clock offset looks like a delay in one direction.
+    let round_trip = "network delay between store 1 and store 2, or CPU starvation";
+    for (baseline_samples, sentence) in [(0, round_trip), (3, LATE_HEARTBEAT)] {
         let mut cluster = Cluster { spans: Vec::new(), trace: 0 };
         for number in 0..20 + baseline_samples {
             let (ms, reason) = if number < 20 { (300, "slow") } else { (2, "baseline") };
@@ -338,7 +340,7 @@ fn a_dump_of_mostly_slow_reads_has_slow_reads() {
             let kept = Attribute { key: "raftlens.kept".into(), value: Value::Str(reason.into()) };
             cluster.spans[read.0 as usize - 1].attributes.push(kept);
         }
-        assert_eq!(cluster.verdicts(), vec![(Cause::QuorumNetwork, LATE_HEARTBEAT.to_owned()); 20]);
+        assert_eq!(cluster.verdicts(), vec![(Cause::QuorumNetwork, sentence.to_owned()); 20]);
     }
 }
 

@@ -78,7 +78,12 @@ fn the_links_of_all_voters_that_could_have_completed_the_majority_are_blamed() {
         };
         cluster.read_in(shape, (reader, T), is_linked, delay_ms);
 
-        let voters = ["2 and 3", "3 and 4", "3, 4 and 5"][shape.voters as usize - 3];
+        let voters = match shape.voters {
+            3 => "2 and 3",
+            4 => "3 and 4",
+            5 => "3, 4 and 5",
+            _ => "4, 5, 6 and 7",
+        };
         let link = format!("network delay from store 1 to stores {voters}, or CPU starvation");
         assert_eq!(cluster.verdicts(), [(Cause::QuorumNetwork, link)], "{shape:?} {reader}");
     });
