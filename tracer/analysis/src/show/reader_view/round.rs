@@ -36,10 +36,13 @@ pub(super) fn draw(
         None => in_time.next_back().map(|ack| ack.store).filter(|_| read.facts.is_answered()),
     };
 
+    let ending_ack = acks.iter().find(|ack| Some(ack.store) == ending);
+    let until = ending_ack.map_or(to, |ack| ack.at_ns.min(to));
+
     // A viewer counts the duration of a bar as time that the read spent on its store, so these have none.
-    // That of an ack after the wait stands at its end, just before the bar that has the critical path ends.
+    // That of a later ack stands just before the end of the bar that has the critical path.
     let marker = |at_ns: u64| {
-        let start_ns = at_ns.min(to.saturating_sub(3 * US)).max(from);
+        let start_ns = at_ns.min(until.saturating_sub(3 * US)).max(from);
         (start_ns, start_ns.saturating_add(US))
     };
     for ack in acks.iter().filter(|ack| Some(ack.store) != ending) {
@@ -68,11 +71,9 @@ pub(super) fn draw(
     }
 
     let Some(store) = ending else { return };
-    let ack = acks.iter().find(|ack| ack.store == store);
     let name = if quorum.is_some() { "ack completed the quorum" } else { "last ack of the wait" };
-    let until = ack.map_or(to, |ack| ack.at_ns.min(to));
     let voter = draw_kept(builder, under, Bar::new(name, Some(store), (from, until)));
-    let Some((voter, ack)) = voter.zip(ack) else { return };
+    let Some((voter, ack)) = voter.zip(ending_ack) else { return };
 
     // A round that the read joined began earlier. The recorded heartbeat may be a later repetition,
     // which shows neither when the first one left nor when it arrived.
