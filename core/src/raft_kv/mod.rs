@@ -295,9 +295,13 @@ impl<E: Engine> RaftKv<E> {
                 later: "read.mode", "reject.reason", "wait.reader_snapshot_ns", "wait.mailbox_ns",
                 "wait.quorum_ns", "wait.apply_ns", "wait.snapshot_ns", "wait.engine_ns", "engine.thread",
                 "engine.block_reads", "engine.block_read_ns", "engine.tombstones", "engine.keys",
-                "otel.status_code", "error.type", "error"
+                "read.index_only", "otel.status_code", "error.type", "error"
             )
         };
+        if matches!(read, ReadCommand::ReadIndex) {
+            span.record("read.index_only", true);
+        }
+
         // The span is entered only once for a local read, which takes a few microseconds in total.
         let entered = span.enter();
         let callback = Self::box_new_cb(ctx.header.region_id);

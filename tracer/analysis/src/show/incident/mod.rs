@@ -67,6 +67,7 @@ impl Incident {
             incident.episodes.clear();
         }
         if let ([first, second], Some(index)) = (&analysis.report().findings[..], index)
+            && first.label != second.label
             && let Some(others) =
                 incident.requests.iter_mut().find(|series| series.emphasis == Emphasis::Critical)
         {
@@ -144,6 +145,15 @@ impl Incident {
             Some(finding) => format!("{}: {}", capitalized(finding.label), finding.headline),
             None => "No significant cause of slow requests".to_owned(),
         };
+
+        // The figures of a fault in traces are in the tables, and the period of the picture is on its axis.
+        if let Some(finding) = finding.filter(|it| it.is_on_store() && !it.basis.is_logged()) {
+            self.title = format!("{}: {}", finding.label, finding.qualified_headline());
+            self.subtitle = vec![subtitle::of_fault(finding)];
+            self.notes
+                .splice(..0, finding.remarks().iter().map(|remark| capitalized(remark) + "."));
+            return;
+        }
 
         if let Some(finding) = finding {
             self.subtitle = summary(finding);

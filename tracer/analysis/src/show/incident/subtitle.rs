@@ -1,8 +1,9 @@
-//! The parts of a timeline's subtitle that say which requests failed, and whether it shows a sample.
+//! The parts of a timeline's subtitle that say what a fault did, which requests failed, and whether it shows a sample.
 
 use super::model::Requests;
 use crate::analysis::Analysis;
-use crate::results::figures::count;
+use crate::results::figures::{count, date};
+use crate::results::finding::Finding;
 use crate::results::report::Scope;
 use crate::show::sequence::Emphasis;
 
@@ -10,6 +11,26 @@ use crate::show::sequence::Emphasis;
 const MAX_NAMED_ERRORS: usize = 4;
 /// Maximum length of the name of an error, in characters: about half a line.
 const MAX_ERROR_CHARS: usize = 80;
+
+/// Returns a sentence on the period and the size of a finding on a traced store.
+pub(super) fn of_fault(finding: &Finding) -> String {
+    let harm = match (finding.affected, finding.windows_ns.len()) {
+        (0, _) => "met no traced request".to_owned(),
+        (requests, ..=1) => format!("affected {}", count(requests, "request")),
+        (requests, episodes) => {
+            format!("affected {} in {episodes} episodes", count(requests, "request"))
+        }
+    };
+    let Some((extent, period)) = finding.extent_ns().zip(finding.describe_period()) else {
+        return format!("This fault {harm}.");
+    };
+
+    // A period that crosses midnight has its dates already.
+    match date(extent.start) {
+        day if period.starts_with(&day) => format!("From {period}, this fault {harm}."),
+        day => format!("On {day} at {period}, this fault {harm}."),
+    }
+}
 
 /// Says that the requests of the timeline are a sample, if they are.
 pub(super) fn sample(analysis: &Analysis, is_of_cluster: bool) -> Option<String> {
