@@ -38,6 +38,7 @@ mod input;
 #[doc(hidden)]
 pub mod internal;
 mod layout;
+pub(crate) mod mermaid;
 mod output;
 #[cfg(feature = "source")]
 mod source_chart;

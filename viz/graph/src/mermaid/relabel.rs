@@ -1,0 +1,83 @@
+//! Writes the statement that adds a line to the label of a node.
+
+use super::Flowchart;
+use super::label::{Markup, tag_start};
+use super::node::ShapeSyntax;
+use crate::graph::text::printable;
+
+impl Flowchart {
+    /// Returns one line of Mermaid, without a line break, to append to the chart. It declares `node`
+    /// again, with `text` as one more line of its label. It is empty if there is no such node.
+    ///
+    /// A declaration outside all subgraphs keeps the subgraph, classes and style of the node. Mermaid
+    /// does not show the label of a node that [is a subgraph](super::Node::is_subgraph).
+    pub(crate) fn relabel(&self, node: usize, text: &str) -> String {
+        let Some(node) = self.nodes.get(node) else { return String::new() };
+        let is_markdown = node.markup.as_ref().is_some_and(|markup| markup.is_markdown);
+        let written = node.markup.as_ref().map_or_else(|| escape(&node.id), quotable);
+        let label = format!("{written}<br>{}", escape(text));
+
+        let id = &node.id;
+        let mut statement = match &node.syntax {
+            ShapeSyntax::Brackets { open, close } if is_markdown => {
+                format!("{id}{open}\"`{label}`\"{close}")
+            }
+            ShapeSyntax::Brackets { open, close } => format!("{id}{open}\"{label}\"{close}"),
+            ShapeSyntax::Metadata { name } => {
+                let label = label.replace('\\', "\\\\");
+                let label_type = if is_markdown { ", labelType: markdown" } else { "" };
+                format!("{id}@{{ shape: {}, label: \"{label}\"{label_type} }}", escape(name))
+            }
+        };
+
+        // Mermaid deletes the last `;` of a line that looks like CSS, which would break an entity.
+        if statement.contains("style") || statement.contains("classDef") {
+            statement.push(';');
+        }
+        statement
+    }
+}
+
+/// Returns the author's markup in a form that is safe within quotes and before a `<br>`.
+fn quotable(markup: &Markup) -> String {
+    let mut text = markup.single_line().replace('"', "#quot;");
+    if text.starts_with('`') {
+        // After the quote, a backtick would start a Markdown string.
+        text.replace_range(..1, "#96;");
+    }
+
+    // An unclosed tag would swallow the `<br>`.
+    let (closed, rest) = text.split_at(text.rfind('>').unwrap_or(0));
+    if tag_start(rest).is_some() {
+        return format!("{closed}{}", rest.replace('<', "#lt;"));
+    }
+    text
+}
+
+/// Replaces each character that Mermaid, Markdown or HTML could interpret with a numeric entity.
+fn escape(text: &str) -> String {
+    let text = printable(text);
+    let mut out = String::with_capacity(text.len());
+    for (offset, character) in text.char_indices() {
+        let (before, after) = (&text[..offset], &text[offset + character.len_utf8()..]);
+        let is_literal = match character {
+            // Mermaid takes any line that contains `direction LR` for that statement.
+            _ if character.is_whitespace() => !before.ends_with("direction"),
+            '_' => {
+                before.ends_with(char::is_alphanumeric) && after.starts_with(char::is_alphanumeric)
+            }
+            ':' => !after.starts_with("fa-") && !after.starts_with('/'),
+            '%' => !after.starts_with('%'),
+            // Mermaid uses these two in its placeholders for entities.
+            '\u{fb02}' | '¶' => false,
+            _ => !character.is_ascii_punctuation() || ".,/()+-?'".contains(character),
+        };
+
+        if is_literal {
+            out.push(character);
+        } else {
+            out.push_str(&format!("#{};", u32::from(character)));
+        }
+    }
+    out
+}
