@@ -4,7 +4,7 @@
 //! for their parts, and `builder` resolves their IDs. No step recurses, and each takes linear time.
 //! The limits on the input are in `error`.
 
-#![allow(dead_code)]
+#![allow(dead_code, unused_imports)]
 
 mod builder;
 mod cursor;

@@ -1,16 +1,31 @@
 //! Writes the statement that adds a line to the label of a node.
 
-use super::Flowchart;
 use super::label::{Markup, tag_start};
 use super::node::ShapeSyntax;
+use super::{Flowchart, Node};
 use crate::graph::text::printable;
+
+/// The names of the shapes that Mermaid draws without their label.
+const SHAPES_WITHOUT_LABEL: &str = "sm-circ start small-circle fr-circ stop framed-circle fork join \
+    hourglass collate bolt com-link lightning-bolt f-circ junction filled-circle cross-circ summary \
+    crossed-circle";
+
+impl Node {
+    /// Whether Mermaid draws the label of this node, and so the line that [`Flowchart::relabel`] adds.
+    pub(crate) fn shows_label(&self) -> bool {
+        if self.is_subgraph {
+            return false;
+        }
+        let ShapeSyntax::Metadata { name } = &self.syntax else { return true };
+        !SHAPES_WITHOUT_LABEL.split(' ').any(|known| known == name)
+    }
+}
 
 impl Flowchart {
     /// Returns one line of Mermaid, without a line break, to append to the chart. It declares `node`
     /// again, with `text` as one more line of its label. It is empty if there is no such node.
     ///
-    /// A declaration outside all subgraphs keeps the subgraph, classes and style of the node. Mermaid
-    /// does not show the label of a node that [is a subgraph](super::Node::is_subgraph).
+    /// A declaration outside all subgraphs keeps the subgraph, classes and style of the node.
     pub(crate) fn relabel(&self, node: usize, text: &str) -> String {
         let Some(node) = self.nodes.get(node) else { return String::new() };
         let is_markdown = node.markup.as_ref().is_some_and(|markup| markup.is_markdown);

@@ -193,6 +193,15 @@ fn relabel_adds_one_line_of_text() {
 }
 
 #[test]
+fn subgraphs_and_symbols_show_no_label() {
+    let chart = chart("a --> b@{ shape: doc } --> c@{ shape: fork } --> s\nsubgraph s\nend");
+    assert_eq!(
+        Vec::from_iter(chart.nodes.iter().map(Node::shows_label)),
+        [true, true, false, false]
+    );
+}
+
+#[test]
 fn dot_has_the_same_chart() {
     let dot = parse(SAMPLE).unwrap().to_dot();
     for expected in [
