@@ -35,7 +35,7 @@ fn kind(name: &str) -> Kind {
         | "StringMap" => Kind::Map,
         "Iterator" | "Peekable" | "Enumerate" | "Range" | "RangeInclusive" | "Chars" | "Iter"
         | "IterMut" | "IntoIter" | "Drain" => Kind::Iterator,
-        "Mutex" | "RwLock" => Kind::Lock,
+        "Mutex" | "RwLock" | "ReentrantMutex" | "FairMutex" => Kind::Lock,
         "RefCell" | "Cell" | "UnsafeCell" | "OnceLock" | "OnceCell" => Kind::Cell,
         "Future" | "JoinHandle" => Kind::Future,
         _ => Kind::Other,
@@ -45,6 +45,11 @@ fn kind(name: &str) -> Kind {
 /// Whether the methods of this type are all outside of the source.
 pub(super) fn is_known(name: &str) -> bool {
     kind(name) != Kind::Other
+}
+
+/// Whether this type guards one value, which its methods give access to: a cell or a lock.
+pub(super) fn is_cell_or_lock(ty: &Ty) -> bool {
+    matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), Kind::Cell | Kind::Lock))
 }
 
 /// Whether a wrapper has this method itself, regardless of its contents.
@@ -101,6 +106,14 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
                 return method_result(&Ty::Foreign("Result".into(), parts.clone()), method, args);
             }
             (LOCK_RESULT, _) => return method_result(&receiver.argument(0), method, args),
+            // A pointer dereferences to the cell that has these methods.
+            (_, "borrow" | "borrow_mut") if super::lookup::is_wrapper(name) => {
+                return method_result(&receiver.argument(0), method, args);
+            }
+            ("OnceCell" | "OnceLock", "get_mut" | "into_inner" | "take") => {
+                return Ty::option(receiver.argument(0));
+            }
+            ("Mutex" | "RwLock", "get_mut" | "into_inner") => return lock_result(receiver),
             ("AsRef" | "AsMut" | "Borrow" | "Into", "as_ref" | "as_mut" | "borrow" | "into") => {
                 return receiver.argument(0);
             }
@@ -189,16 +202,12 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         Kind::List => list_method_type(receiver, method, args),
         Kind::Map => map_method_type(receiver, method),
         Kind::Iterator => iterator_method_type(receiver, method, args),
-        Kind::Lock => match method {
-            "lock" | "read" | "write" | "try_lock" | "try_read" | "try_write" | "lock_owned"
-            | "upgradable_read" => Some(Ty::foreign(
-                LOCK_RESULT,
-                [receiver.argument(0), Ty::foreign("PoisonError", [receiver.argument(0)])],
-            )),
-            _ => None,
-        },
+        Kind::Lock => acquires_lock(method).then(|| lock_result(receiver)),
         Kind::Cell => match method {
-            "take" | "replace" | "get_or_init" => Some(receiver.argument(0)),
+            "take" | "replace" | "replace_with" | "get_or_init" => Some(receiver.argument(0)),
+            "try_borrow" | "try_borrow_mut" | "get_or_try_init" => {
+                Some(Ty::foreign("Result", [receiver.argument(0), Ty::opaque()]))
+            }
             "get" if matches!(&**name, "Cell" | "UnsafeCell") => Some(receiver.argument(0)),
             "get" => Some(Ty::option(receiver.argument(0))),
             _ => None,
@@ -216,6 +225,17 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         }
         _ => Ty::Unknown,
     })
+}
+
+/// Whether a method of a lock returns its guard. std, parking_lot and tokio name their variants with
+/// prefixes and suffixes: `try_lock_for`, `blocking_read`, `write_owned`.
+fn acquires_lock(method: &str) -> bool {
+    method.split('_').any(|word| matches!(word, "lock" | "read" | "write"))
+}
+
+/// Returns the result of acquiring `lock`.
+fn lock_result(lock: &Ty) -> Ty {
+    Ty::foreign(LOCK_RESULT, [lock.argument(0), Ty::foreign("PoisonError", [lock.argument(0)])])
 }
 
 /// Whether a method of one of std's builders sets an option and returns the builder.
@@ -480,6 +500,10 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
     let first = || args.first().cloned().unwrap_or(Ty::Unknown);
     match (name, function) {
         ("Arc" | "Rc", "clone" | "as_ref") => first(),
+        ("RefCell", "borrow" | "borrow_mut") => method_result(&first(), function, &[]),
+        ("Mutex" | "RwLock", _) if acquires_lock(function) => {
+            method_result(&first(), function, &[])
+        }
         ("Arc" | "Rc", "downgrade") => Ty::foreign("Weak", [first().argument(0)]),
         ("Weak", "upgrade") | ("Arc" | "Rc", "get_mut" | "into_inner") => {
             Ty::option(first().argument(0))
@@ -526,6 +550,8 @@ pub(super) fn variant_payload(ty: &Ty, variant: &str) -> Option<Ty> {
         {
             ty.argument(usize::from(variant == "Err"))
         }
+        // parking_lot's `try_lock` returns an `Option`.
+        "Some" if &**name == LOCK_RESULT && !ty.argument(0).is_named("Option") => ty.argument(0),
         _ if super::lookup::is_wrapper(name) && &**name != "Cow" => {
             variant_payload(&ty.argument(0), variant)?
         }

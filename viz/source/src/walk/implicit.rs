@@ -38,6 +38,11 @@ impl Walker<'_, '_> {
     /// Records that a value of type `future` is awaited, and returns its output.
     pub(super) fn awaited(&mut self, future: &Ty, line: u32) -> Ty {
         self.recorder.outline.awaits = true;
+        // The methods of tokio's locks are typed as those of std. The locked value is not polled.
+        if future.is_named(std_types::LOCK_RESULT) {
+            return future.clone();
+        }
+
         let future =
             self.implicit_call(future, "IntoFuture", "into_future", line).unwrap_or(future.clone());
         if let Some(poll) = self.implicit_call(&future, "Future", "poll", line) {
@@ -50,8 +55,6 @@ impl Walker<'_, '_> {
             ty @ Ty::Foreign(..) if ty.is_named("JoinHandle") || ty.is_named("Receiver") => {
                 Ty::foreign("Result", [ty.argument(0), Ty::opaque()])
             }
-            // The methods of tokio's locks and channels are typed as those of std.
-            _ if future.is_named(std_types::LOCK_RESULT) => future,
             Ty::Local(..) => Ty::Unknown,
             _ => future,
         }

@@ -125,6 +125,19 @@ impl Walker<'_, '_> {
         }
     }
 
+    /// Returns the cell or lock that has `method`, if `receiver` is a type of the source that
+    /// dereferences to one.
+    fn cell_behind_deref(&self, receiver: &Ty, method: &str) -> Option<Ty> {
+        let local @ Ty::Local(..) = self.unwrap_wrappers(receiver) else { return None };
+        // A clone has the outer type.
+        if method == "clone" {
+            return None;
+        }
+
+        let target = self.unwrap_wrappers(&self.tables.assoc(&local, "Target", 0));
+        std_types::is_cell_or_lock(&target).then_some(target)
+    }
+
     fn external_method(
         &mut self,
         call: &ExprMethodCall,
@@ -133,7 +146,7 @@ impl Walker<'_, '_> {
         written: Vec<Ty>,
     ) -> Ty {
         self.mark_metric_update(name);
-        let outer = self.as_external(receiver);
+        let outer = self.cell_behind_deref(receiver, name).unwrap_or(self.as_external(receiver));
         let args = self.arguments_with(&call.args, |at| match name {
             // A static in `thread_local!` is declared with the type of its value.
             _ if is_thread_local_access(call) => {

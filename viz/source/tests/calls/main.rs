@@ -1,0 +1,47 @@
+//! Tests of how the reader classifies a call: as an edge, as unresolved, or as external.
+
+mod cells;
+
+use raftlens_source::{Features, Source, read};
+
+/// How a call was recorded.
+#[derive(Debug, PartialEq, Eq)]
+enum Outcome {
+    /// An edge that follows from the receiver's type.
+    Resolved,
+    /// An edge to the only method of that name.
+    ByName,
+    Unresolved,
+    External,
+    Missing,
+}
+
+/// Reads `code` as a crate, and returns how its function `caller` calls a function named `callee`.
+fn outcome(code: &str, callee: &str) -> Outcome {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("lib.rs");
+    std::fs::write(&file, code).unwrap();
+    let source = read(&[file], &Features::default()).unwrap();
+    assert_eq!(source.skipped, [], "{code}");
+    classify(&source, callee)
+}
+
+fn classify(source: &Source, callee: &str) -> Outcome {
+    let caller = source.functions.iter().position(|function| function.name == "caller").unwrap();
+    let is_callee = |text: &str| {
+        text.trim_end_matches("()").rsplit([':', '.']).next().is_some_and(|name| name == callee)
+    };
+
+    for call in source.calls.iter().filter(|call| call.from == caller) {
+        if is_callee(&source.functions[call.to].name) {
+            return if call.is_by_name { Outcome::ByName } else { Outcome::Resolved };
+        }
+    }
+    if source.unresolved.iter().any(|call| call.from == caller && is_callee(&call.text)) {
+        return Outcome::Unresolved;
+    }
+    if source.external.iter().any(|call| call.from == caller && call.name == callee) {
+        return Outcome::External;
+    }
+    Outcome::Missing
+}
