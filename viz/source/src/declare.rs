@@ -198,7 +198,9 @@ fn impl_def(tables: &mut Tables<'_>, index: usize) {
         Ty::Tuple(_) => ReceiverKey::Foreign("(,)".into()),
         Ty::Function(_) => ReceiverKey::Foreign("fn".into()),
         // `impl dyn Trait`: found through the trait.
-        Ty::Bound(_) | Ty::Param(_) | Ty::Unknown | Ty::Assoc(..) => ReceiverKey::Blanket,
+        Ty::Bound(_) | Ty::Param(_) | Ty::Unknown | Ty::Assoc(..) | Ty::Part(_) => {
+            ReceiverKey::Blanket
+        }
     };
     if let Some((path, _)) = &item.trait_ {
         let names = super::lower::segments(path);
@@ -334,6 +336,8 @@ fn function(tables: &mut Tables<'_>, index: usize) {
     let has_self = tables.functions[index].has_self;
     if has_self {
         tables.by_name.entry(ident_text(&signature.ident)).or_default().push(index);
+    } else if owner != Owner::Module {
+        tables.associated_by_name.entry(ident_text(&signature.ident)).or_default().push(index);
     }
     let def = &mut tables.functions[index];
     (def.generics, def.inputs, def.output) = (all, inputs, output);

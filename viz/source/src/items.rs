@@ -146,7 +146,7 @@ pub struct Unresolved {
 /// The reason that a callee could not be resolved.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum UnresolvedReason {
-    /// The receiver's type is unknown, and several functions have the name.
+    /// The receiver's type is unknown or generic, and functions of the source have the name.
     Receiver {
         /// Number of functions with that name.
         candidates: usize,
@@ -164,6 +164,9 @@ pub enum UnresolvedReason {
 impl fmt::Display for UnresolvedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            UnresolvedReason::Receiver { candidates: 1 } => {
+                f.write_str("unknown receiver type, and 1 method has that name")
+            }
             UnresolvedReason::Receiver { candidates } => {
                 write!(f, "unknown receiver type, and {candidates} methods have that name")
             }

@@ -40,6 +40,7 @@ pub mod naming;
 #[doc(hidden)]
 pub mod outline;
 mod parse;
+mod possible_callees;
 mod read;
 mod resolve;
 mod signatures;

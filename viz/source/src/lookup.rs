@@ -65,7 +65,7 @@ impl Tables<'_> {
     /// impl, apply only where the trait is in scope.
     pub(super) fn method(&self, module: usize, ty: &Ty, name: &str) -> MethodResolution {
         let found = match self.method_at(ty, name, 0) {
-            MethodResolution::External(_) if ty.is_named("?") || matches!(ty, Ty::Assoc(..)) => {
+            MethodResolution::External(_) if ty.is_unnamed() || matches!(ty, Ty::Assoc(..)) => {
                 return self.method_in_scope(module, ty, name);
             }
             found => found,
@@ -99,12 +99,12 @@ impl Tables<'_> {
         let applies = |index: usize| {
             let is_for_foreign = |at: &usize| matches!(self.impls[*at].self_ty, Ty::Foreign(..));
             self.is_in_scope(index, module)
-                && (!ty.is_named("?") || self.traits[index].impls.iter().any(is_for_foreign))
+                && (!ty.is_unnamed() || self.traits[index].impls.iter().any(is_for_foreign))
         };
         let mut named = self.by_name.get(name).filter(|_| !is_std(name)).into_iter().flatten();
         match named.find(|function| matches!(self.functions[**function].owner, Owner::Trait(index) if applies(index))) {
             Some(declared) => match self.implementations(*declared)[..] {
-                [only] if ty.is_named("?") => MethodResolution::Function(only, ty.clone()),
+                [only] if ty.is_unnamed() => MethodResolution::Function(only, ty.clone()),
                 _ => MethodResolution::Trait(*declared, ty.clone()),
             },
             None => MethodResolution::External(ty.clone()),
@@ -151,7 +151,7 @@ impl Tables<'_> {
 
     /// Whether a trait is defined in or imported into a module. It compares names, since a path may
     /// go through other crates' re-exports.
-    fn is_in_scope(&self, trait_index: usize, module: usize) -> bool {
+    pub(super) fn is_in_scope(&self, trait_index: usize, module: usize) -> bool {
         let outer = |at: &usize| self.modules[*at].parent.filter(|_| self.modules[*at].is_block);
         *self.traits_in_scope.borrow_mut().entry((trait_index, module)).or_insert_with(|| {
             std::iter::successors(Some(module), outer).any(|at| self.has_trait(trait_index, at, 0))
@@ -180,6 +180,7 @@ impl Tables<'_> {
         }
         match ty {
             Ty::Unknown => MethodResolution::Unknown,
+            Ty::Part(_) => self.method_at(&Ty::guessed(), name, depth),
             Ty::Local(index, _) => self.method_of_local(*index, ty, name, depth),
             Ty::Foreign(outer, args) => self.method_of_foreign(outer, args, ty, name, depth),
             Ty::Param(index) => {
@@ -386,6 +387,7 @@ impl Tables<'_> {
                 };
             }
             Ty::Tuple(_) | Ty::Function(_) => return Ty::Unknown,
+            Ty::Part(_) => return unresolved(),
         };
         let implementations = self.impls_of.get(&key).into_iter().flatten();
         for index in implementations {

@@ -25,6 +25,7 @@ impl Tables<'_> {
         };
         match (pattern, actual) {
             _ if depth > MAX_DEPTH => true,
+            (_, Ty::Part(_)) => self.may_match(pattern, &Ty::guessed(), depth),
             // Bounds rarely decide between the impls of one type, and often cannot be checked.
             (Ty::Local(a, left), Ty::Local(b, right)) => {
                 a == b
@@ -32,7 +33,7 @@ impl Tables<'_> {
                         matches!(left, Ty::Param(_)) || self.may_match(left, right, depth + 1)
                     })
             }
-            (Ty::Foreign(..), Ty::Foreign(name, _)) if matches!(&**name, "?" | "literal") => true,
+            (Ty::Foreign(..), _) if actual.is_unnamed() || actual.is_named("literal") => true,
             (Ty::Foreign(a, left), Ty::Foreign(b, right)) => a == b && each(left, right),
             (Ty::Tuple(left), Ty::Tuple(right)) => left.len() == right.len() && each(left, right),
             (Ty::Bound(left), Ty::Bound(right)) => left.first().is_none_or(|bound| {
@@ -64,7 +65,7 @@ impl Tables<'_> {
             Ty::Param(index) => &self.params[*index].bounds[..],
             Ty::Bound(bounds) => bounds,
             Ty::Local(..) | Ty::Tuple(_) => &[],
-            Ty::Foreign(name, _) if &**name != "?" => &[],
+            Ty::Foreign(..) if !ty.is_unnamed() => &[],
             _ => return true,
         };
         let index = match bound {

@@ -291,7 +291,7 @@ pub fn is_encoding(function: &str) -> bool {
         || function.split('_').skip(1).any(is_number_type)
 }
 
-fn is_number_type(name: &str) -> bool {
+pub(super) fn is_number_type(name: &str) -> bool {
     matches!(name.strip_prefix(['u', 'i', 'f']), Some("8" | "16" | "32" | "64" | "128"))
 }
 

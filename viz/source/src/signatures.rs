@@ -39,7 +39,7 @@ impl Tables<'_> {
 
         match ty {
             Ty::Local(index, _) => Some(self.types[*index].name.to_string()),
-            Ty::Foreign(name, _) if &**name == "?" => None,
+            Ty::Foreign(..) if ty.is_unnamed() => None,
             Ty::Foreign(name, arguments) if arguments.is_empty() => Some(name.to_string()),
             Ty::Foreign(name, arguments) => Some(format!("{name}<{}>", list(arguments)?)),
             Ty::Tuple(parts) => Some(format!("({})", list(parts)?)),
@@ -72,7 +72,7 @@ impl Tables<'_> {
             Ty::Foreign(_, parts) | Ty::Tuple(parts) => {
                 parts.iter().any(|part| self.holds_function(part))
             }
-            Ty::Unknown | Ty::Local(..) | Ty::Assoc(..) => false,
+            Ty::Unknown | Ty::Local(..) | Ty::Assoc(..) | Ty::Part(_) => false,
         }
     }
 }

@@ -5,11 +5,16 @@
 
 use std::rc::Rc;
 
+use super::naming;
 use super::ty::Ty;
 
 /// The result of locking. It dereferences to the locked value, as the guards of parking_lot and tokio
 /// do, and has the methods of a `Result`, as that of std.
 pub(super) const LOCK_RESULT: &str = "LockResult";
+
+/// Number of parameters that are typed in a closure given to an unknown method. Set by hand: closures
+/// rarely have more.
+const MAX_CLOSURE_INPUTS: usize = 3;
 
 /// The kind of a container type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,9 +88,10 @@ pub(super) fn item_type(ty: &Ty) -> Ty {
             Kind::List | Kind::Iterator | Kind::Option | Kind::Result => ty.argument(0),
             _ if super::lookup::is_wrapper(name) => item_type(&ty.argument(0)),
             _ if matches!(&**name, "Receiver" | "IterMut" | "Iter") => ty.argument(0),
-            _ if ty.is_opaque() => Ty::opaque(),
+            _ if ty.is_opaque() => ty.external_part(),
             _ => Ty::Unknown,
         },
+        Ty::Part(_) => ty.clone(),
         _ => Ty::Unknown,
     }
 }
@@ -100,6 +106,10 @@ fn closure_output(args: &[Ty], at: usize) -> Ty {
 
 /// Returns the return type of an external type's method, as far as it is known.
 pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
+    if let Ty::Part(_) = receiver {
+        return other_method_type("?", receiver, method, args)
+            .unwrap_or_else(|| opaque_method_result(receiver, method, args));
+    }
     if let Ty::Foreign(name, parts) = receiver {
         match (&**name, method) {
             (LOCK_RESULT, _) if has_method(name, method) => {
@@ -124,7 +134,8 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
             (_, "get_ref" | "get_mut" | "into_inner")
                 if kind(name) == Kind::Other
                     && !super::lookup::is_wrapper(name)
-                    && !matches!(&**name, "?" | "OccupiedEntry") =>
+                    && !receiver.is_unnamed()
+                    && &**name != "OccupiedEntry" =>
             {
                 return match &parts[..] {
                     [inner] if args.is_empty() => inner.clone(),
@@ -219,12 +230,31 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
     };
     // An unknown wrapper may return its contents: `raft.store()`.
     known.unwrap_or_else(|| match receiver {
-        _ if receiver.is_opaque() => Ty::opaque(),
+        _ if receiver.is_opaque() => opaque_method_result(receiver, method, args),
         Ty::Foreign(name, args) if kind(name) == Kind::Other => {
             Ty::Foreign("?".into(), args.clone())
         }
         _ => Ty::Unknown,
     })
+}
+
+/// Returns the result of an unknown method of an opaque type.
+fn opaque_method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
+    if may_return_source_type(method, args) {
+        return Ty::guessed();
+    }
+    receiver.external_part()
+}
+
+/// Whether a method may return a type of the source although its receiver holds none: it converts to
+/// the type that the context asks for, or it may return what a closure returns.
+fn may_return_source_type(method: &str, args: &[Ty]) -> bool {
+    let may_supply = |arg: &Ty| match arg {
+        Ty::Function(signature) => !signature.output.is_certainly_opaque(),
+        Ty::Unknown | Ty::Local(..) | Ty::Param(_) | Ty::Bound(_) | Ty::Assoc(..) => true,
+        Ty::Foreign(..) | Ty::Tuple(_) | Ty::Part(_) => !arg.is_opaque(),
+    };
+    matches!(method, "into" | "try_into" | "parse" | "collect") || args.iter().any(may_supply)
 }
 
 /// Whether a method of a lock returns its guard. std, parking_lot and tokio name their variants with
@@ -271,7 +301,7 @@ pub fn is_builder_setter(owner: &str, method: &str) -> bool {
 }
 
 /// Whether this is an indexed container, whose `get_mut` returns an element.
-fn is_indexed(ty: &Ty) -> bool {
+pub(super) fn is_indexed(ty: &Ty) -> bool {
     matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), Kind::List | Kind::Map))
 }
 
@@ -295,10 +325,13 @@ fn other_method_type(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Op
         ("bool", "then") => Ty::option(closure_output(args, 0)),
         ("bool", "then_some") => Ty::option(args.first()?.clone()),
         (_, "chars" | "lines" | "bytes" | "split" | "split_whitespace" | "char_indices") => {
-            Ty::iterator(Ty::opaque())
+            Ty::iterator(receiver.external_part())
+        }
+        (_, "map") if receiver.is_opaque() && may_return_source_type(method, args) => {
+            Ty::iterator(Ty::guessed())
         }
         (_, "map" | "rev" | "step_by" | "filter") if receiver.is_opaque() => {
-            Ty::iterator(Ty::opaque())
+            Ty::iterator(receiver.external_part())
         }
         (name, _) if super::lookup::is_wrapper(name) => {
             method_result(&receiver.argument(0), method, args)
@@ -459,6 +492,9 @@ fn iterator_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> 
 
 /// Returns the parameter types of a closure passed as argument `at` to an external type's method.
 pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> {
+    if let Ty::Part(_) = receiver {
+        return vec![receiver.clone(); MAX_CLOSURE_INPUTS];
+    }
     let Ty::Foreign(name, args) = receiver else { return Vec::new() };
     let inner = || receiver.argument(0);
     match kind(name) {
@@ -488,7 +524,7 @@ pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> 
             (outer, _) if super::lookup::is_wrapper(outer) => {
                 closure_inputs(&receiver.argument(0), method, at)
             }
-            _ if receiver.is_opaque() => vec![Ty::opaque(), Ty::opaque(), Ty::opaque()],
+            _ if receiver.is_opaque() => vec![receiver.external_part(); MAX_CLOSURE_INPUTS],
             _ => Vec::new(),
         },
     }
@@ -534,17 +570,57 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
         _ => match kind(name) {
             Kind::Map => Ty::foreign(name, [Ty::Unknown, Ty::Unknown]),
             Kind::List | Kind::Lock | Kind::Cell => Ty::foreign(name, [Ty::Unknown]),
-            _ if args.iter().all(Ty::is_opaque) => Ty::opaque(),
+            _ if args.iter().all(Ty::is_opaque) => unknown_function_result(name, function),
             _ => Ty::Unknown,
         },
     }
+}
+
+/// Returns the result of `owner::function`, which is external and is given no value of the source.
+fn unknown_function_result(owner: &str, function: &str) -> Ty {
+    if is_not_generic(owner) {
+        return Ty::opaque();
+    }
+
+    // `Default::default()` and `Arc::default()` have the methods of whatever type the context asks for.
+    let is_transparent = naming::is_conversion_trait(owner) || super::lookup::is_wrapper(owner);
+    if matches!(function, "new" | "default" | "with_capacity") && !is_transparent {
+        return Ty::constructed();
+    }
+    Ty::guessed()
+}
+
+/// Whether this is a type or module of std whose functions never return a type of the caller's choice.
+fn is_not_generic(owner: &str) -> bool {
+    let is_atomic = owner.starts_with("Atomic") && owner != "AtomicPtr" && owner != "AtomicCell";
+    is_atomic
+        || naming::is_number_type(owner)
+        || matches!(
+            owner,
+            "String"
+                | "str"
+                | "char"
+                | "usize"
+                | "isize"
+                | "Duration"
+                | "Instant"
+                | "SystemTime"
+                | "Path"
+                | "PathBuf"
+                | "File"
+                | "TcpListener"
+                | "TcpStream"
+                | "UdpSocket"
+                | "env"
+                | "fs"
+        )
 }
 
 /// Returns the type of the field of an external enum's variant, for a value of type `ty`.
 pub(super) fn variant_payload(ty: &Ty, variant: &str) -> Option<Ty> {
     let Ty::Foreign(name, args) = ty else { return None };
     Some(match variant {
-        _ if &**name == "?" => return None,
+        _ if ty.is_unnamed() => return None,
         "Ok" | "Err"
             if &**name == LOCK_RESULT && args.len() == 2 && !args[0].is_named("Result") =>
         {

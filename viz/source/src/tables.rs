@@ -200,6 +200,8 @@ pub(super) struct Tables<'a> {
     pub(super) impls_of: HashMap<ReceiverKey, Vec<usize>>,
     /// All methods of a name, those that take `self`.
     pub(super) by_name: HashMap<Rc<str>, Vec<usize>>,
+    /// All functions of a name in impls and traits that do not take `self`.
+    pub(super) associated_by_name: HashMap<Rc<str>, Vec<usize>>,
     /// The items inside of a function's block.
     pub(super) blocks: HashMap<usize, usize>,
     /// Cache of resolved paths, with the number of remaining segments.

@@ -5,6 +5,11 @@
 use std::collections::HashMap;
 use std::rc::Rc;
 
+/// The name of [`Ty::guessed`].
+const GUESSED: &str = "?guessed";
+/// The name of [`Ty::constructed`].
+const CONSTRUCTED: &str = "?constructed";
+
 /// A type.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Ty {
@@ -12,8 +17,8 @@ pub(super) enum Ty {
     Unknown,
     /// A type of the source: its index and arguments.
     Local(usize, Rc<[Ty]>),
-    /// An external type, by its last path segment: `Vec`, `u64`. `?` means that the name is
-    /// unknown.
+    /// An external type, by its last path segment: `Vec`, `u64`. A name that starts with `?`
+    /// stands for one that is unknown.
     Foreign(Rc<str>, Rc<[Ty]>),
     /// A generic parameter, by its index in the tables.
     Param(usize),
@@ -25,6 +30,9 @@ pub(super) enum Ty {
     Function(Rc<Signature>),
     /// `E::Snapshot` while `E` is not known.
     Assoc(Rc<Ty>, Rc<str>),
+    /// A field of this external generic type, or a value obtained from one. It is external unless it is
+    /// one of the source types that the type arguments supply.
+    Part(Rc<Ty>),
 }
 
 /// The parameter and return types of a function value.
@@ -56,6 +64,18 @@ impl Ty {
         Ty::foreign("?", [])
     }
 
+    /// Returns a type that is probably external, such as the result of another crate's function.
+    /// Inference treats it as opaque, but it may be a type of the source.
+    pub(super) fn guessed() -> Ty {
+        Ty::foreign(GUESSED, [])
+    }
+
+    /// Returns the type that an external constructor such as `Slab::new()` builds. It is external, but
+    /// its later use may give it type arguments from the source.
+    pub(super) fn constructed() -> Ty {
+        Ty::foreign(CONSTRUCTED, [])
+    }
+
     pub(super) fn foreign<const N: usize>(name: &str, args: [Ty; N]) -> Ty {
         Ty::Foreign(name.into(), args.into())
     }
@@ -85,13 +105,47 @@ impl Ty {
         *self == Ty::Unknown
     }
 
-    /// Whether no source type can be obtained from it.
+    /// Whether it is an external type whose name is unknown.
+    pub(super) fn is_unnamed(&self) -> bool {
+        match self {
+            Ty::Foreign(name, _) => name.starts_with('?'),
+            Ty::Part(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Whether it is only assumed to be external: it is guessed, or comes out of an unknown type that may
+    /// hold a source type.
+    pub(super) fn is_guess(&self) -> bool {
+        self.is_named(GUESSED) || self.is_named("?") && !self.is_certainly_opaque()
+    }
+
+    /// Whether it is opaque, and no part of it is a guess.
+    pub(super) fn is_certainly_opaque(&self) -> bool {
+        match self {
+            Ty::Foreign(name, _) if matches!(&**name, GUESSED | CONSTRUCTED) => false,
+            Ty::Foreign(_, parts) | Ty::Tuple(parts) => parts.iter().all(Ty::is_certainly_opaque),
+            _ => false,
+        }
+    }
+
+    /// Returns the type of a field, item or method result of an external type, if nothing more is known.
+    pub(super) fn external_part(&self) -> Ty {
+        match self {
+            Ty::Part(_) => self.clone(),
+            _ if self.is_certainly_opaque() => Ty::opaque(),
+            _ => Ty::guessed(),
+        }
+    }
+
+    /// Whether no source type is known to be obtainable from it.
     pub(super) fn is_opaque(&self) -> bool {
         match self {
             Ty::Foreign(_, args) => args.iter().all(Ty::is_opaque),
             Ty::Tuple(parts) => parts.iter().all(Ty::is_opaque),
             Ty::Unknown | Ty::Local(..) | Ty::Param(_) | Ty::Bound(_) | Ty::Assoc(..) => false,
             Ty::Function(_) => false,
+            Ty::Part(_) => true,
         }
     }
 
@@ -115,7 +169,7 @@ impl Ty {
             Ty::Bound(bounds) => {
                 Ty::Bound(bounds.iter().map(|bound| bound.substitute(substitutions)).collect())
             }
-            Ty::Unknown | Ty::Local(..) | Ty::Foreign(..) => self.clone(),
+            Ty::Unknown | Ty::Local(..) | Ty::Foreign(..) | Ty::Part(_) => self.clone(),
         }
     }
 }

@@ -258,8 +258,9 @@ impl Walker<'_, '_> {
             }
             MethodResolution::External(_) | MethodResolution::Unknown => {
                 let args = self.arguments(args, &[]);
-                self.record_external(name, at.line);
-                self.boundary_step(self.owner_name(ty), name, at.line, false);
+                let (owner, candidates) = (self.owner_name(ty), self.possible_members(ty, name));
+                self.record_unmatched_path(owner.as_deref(), name, at.line, candidates);
+                self.boundary_step(owner, name, at.line, candidates > 0);
                 match (ty, name) {
                     (Ty::Local(..), "default" | "from" | "clone" | "from_iter") => ty.clone(),
                     (Ty::Local(..), "try_from" | "from_str") => {
@@ -385,8 +386,9 @@ impl Walker<'_, '_> {
             (_, "Err") => return Ty::foreign("Result", [Ty::Unknown, first()]),
             _ => {}
         }
-        self.record_external(name, at.line);
-        self.boundary_step(qualifier.map(str::to_owned), name, at.line, false);
+        let candidates = self.possible_implementations(qualifier, name, &first());
+        self.record_unmatched_path(qualifier, name, at.line, candidates);
+        self.boundary_step(qualifier.map(str::to_owned), name, at.line, candidates > 0);
         match (qualifier, name) {
             (_, "replace" | "take" | "identity" | "black_box" | "min" | "max") => first(),
             (_, "from_fn" | "repeat_with") => match (name, &first()) {
@@ -418,7 +420,7 @@ impl Walker<'_, '_> {
                 args.last().cloned().unwrap_or(Ty::Unknown)
             }
             (Some(qualifier), _) => std_types::constructor_result(qualifier, name, &args),
-            (None, _) if args.iter().all(Ty::is_opaque) => Ty::opaque(),
+            (None, _) if args.iter().all(Ty::is_opaque) => Ty::guessed(),
             (None, _) => Ty::Unknown,
         }
     }

@@ -305,12 +305,23 @@ impl Walker<'_, '_> {
                     Some(Ty::Local(index, _)) if self.has_field(*index, &name) => {
                         base = args[0].clone();
                     }
-                    _ => return Ty::opaque(),
+                    _ if base.is_unnamed() || base.is_opaque() => return base.external_part(),
+                    _ => return Ty::Part(Rc::new(base)),
                 },
+                // The value may be a type of the source, whose field may have any type.
+                Ty::Part(holder) if self.holds_type_with_field(holder, &name) => {
+                    return Ty::guessed();
+                }
                 other => return unknown_part(other),
             }
         }
         Ty::Unknown
+    }
+
+    fn holds_type_with_field(&self, holder: &Ty, name: &str) -> bool {
+        let has_field =
+            |held: &Ty| matches!(held, Ty::Local(index, _) if self.has_field(*index, name));
+        self.tables.held_types(holder).iter().any(has_field)
     }
 
     fn has_field(&self, index: usize, name: &str) -> bool {
@@ -332,6 +343,7 @@ impl Walker<'_, '_> {
                 Ty::Unknown => unknown_part(&base),
                 item => item,
             },
+            (Ty::Part(_), _) => base,
             _ => Ty::Unknown,
         }
     }
@@ -390,7 +402,7 @@ impl Walker<'_, '_> {
                     params.map(|param| known.get(param).cloned().unwrap_or(Ty::Unknown)).collect();
                 Ty::Local(index, args)
             }
-            None => Ty::opaque(),
+            None => Ty::constructed(),
         }
     }
 

@@ -108,8 +108,12 @@ impl Walker<'_, '_> {
             // These diverge, so a branch that ends with one has the type of the other branches.
             "panic" | "unreachable" | "unimplemented" | "todo" | "bail" => Ty::Unknown,
             _ if is_own && !naming::is_diagnostic_macro(name) => Ty::Unknown,
-            // Methods are rarely called on the result of another crate's macro.
-            _ => Ty::opaque(),
+            // The macros of std that return text, a flag or `fmt::Result`.
+            "format" | "format_args" | "concat" | "stringify" | "env" | "option_env"
+            | "include_str" | "include_bytes" | "matches" | "cfg" | "write" | "writeln" => {
+                Ty::opaque()
+            }
+            _ => Ty::guessed(),
         }
     }
 

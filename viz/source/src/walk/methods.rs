@@ -62,7 +62,7 @@ impl Walker<'_, '_> {
                 if !self.accepts_call(index, call) =>
             {
                 match receiver {
-                    Ty::Foreign(..) | Ty::Param(_) => {
+                    Ty::Foreign(..) | Ty::Param(_) | Ty::Part(_) => {
                         self.external_method(call, &receiver, &name, written)
                     }
                     _ => self.method_on_unknown_receiver(call, &name, at),
@@ -75,7 +75,7 @@ impl Walker<'_, '_> {
                 all.extend(args);
                 let index = self.select_overload(index, &owner, &name, &all);
                 // An unknown wrapper holds a value with such a method.
-                let is_by_name = matches!(&receiver, Ty::Foreign(outer, _) if &**outer == "?");
+                let is_by_name = receiver.is_unnamed();
                 self.on_type(&owner, |walker| walker.record_call(index, at, None, is_by_name));
                 self.return_type_with(index, Some(&owner), &all, &written)
             }
@@ -91,7 +91,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    fn accepts_call(&self, index: usize, call: &ExprMethodCall) -> bool {
+    pub(super) fn accepts_call(&self, index: usize, call: &ExprMethodCall) -> bool {
         let def = &self.tables.functions[index];
         // A parameter under `#[cfg]` may be absent.
         let is_conditional = |input: &syn::FnArg| matches!(input, syn::FnArg::Typed(input) if !input.attrs.is_empty());
@@ -154,8 +154,12 @@ impl Walker<'_, '_> {
             }
             _ => std_types::closure_inputs(&outer, name, at),
         });
-        self.record_external(name, line(call.method.span()));
-        self.boundary_step(self.method_owner(receiver), name, line(call.method.span()), false);
+
+        let at = line(call.method.span());
+        let candidates = self.possible_methods(call, receiver, name);
+        self.record_unmatched_method(name, at, candidates);
+        self.boundary_step(self.method_owner(receiver), name, at, candidates > 0);
+
         // Infer a list's element type from what is inserted.
         if let Expr::Path(path) = &*call.receiver
             && let Some(variable) = path.path.get_ident()
@@ -172,7 +176,11 @@ impl Walker<'_, '_> {
                 self.refine_variable(&ident_text(variable), &inferred);
             }
         }
-        let found = std_types::method_result(&outer, name, &args);
+        let mut found = std_types::method_result(&outer, name, &args);
+        // If a method of the source may have run, its result may have any type.
+        if candidates > 0 && found.is_unnamed() && found.is_opaque() {
+            found = Ty::guessed();
+        }
         match (name, written.first()) {
             ("parse", Some(ty)) => Ty::foreign("Result", [ty.clone(), Ty::Unknown]),
             ("collect" | "into" | "sum" | "product", Some(ty)) => merge_types(ty, &found),
@@ -189,7 +197,6 @@ impl Walker<'_, '_> {
     ) -> Ty {
         self.mark_metric_update(name);
         let args = self.arguments(&call.args, &[]);
-        let count = call.args.len();
         let tables = self.tables;
         let candidates: Vec<usize> = tables
             .by_name
@@ -197,7 +204,7 @@ impl Walker<'_, '_> {
             .into_iter()
             .flatten()
             .copied()
-            .filter(|index| tables.functions[*index].inputs.len() == count)
+            .filter(|index| self.accepts_call(*index, call))
             .collect();
         if candidates.is_empty() {
             self.record_external(name, at.line);

@@ -4,6 +4,7 @@ mod branches;
 mod calls;
 mod expand;
 mod expr;
+mod external;
 mod implicit;
 mod jumps;
 mod lazy_arguments;

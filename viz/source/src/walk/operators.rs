@@ -50,7 +50,8 @@ impl Walker<'_, '_> {
         let (outer, first) =
             (self.recorder.context.short_circuit, self.recorder.outline.steps.len());
         self.recorder.context.short_circuit = operator.map(|(text, _)| text).or(outer);
-        self.without_own_jumps(|walker| drop(walker.expr(&expr.right)));
+        let mut right = Ty::Unknown;
+        self.without_own_jumps(|walker| right = walker.expr(&expr.right));
         self.recorder.context.short_circuit = outer;
 
         let steps = first..self.recorder.outline.steps.len();
@@ -66,6 +67,10 @@ impl Walker<'_, '_> {
                 Ty::foreign("bool", [])
             }
             _ => match self.tables.assoc(&left, "Output", 0) {
+                // The source may implement the operator for an external type, as in `2.0 * vector`.
+                Ty::Assoc(..) if left.is_opaque() && matches!(right, Ty::Local(..)) => {
+                    Ty::guessed()
+                }
                 Ty::Assoc(..) => left,
                 output => output,
             },

@@ -145,8 +145,13 @@ impl Walker<'_, '_> {
                     self.function_value(declared, &self.receiver_substitutions(declared, &ty))
                 }
                 MethodResolution::External(_) | MethodResolution::Unknown => {
+                    let candidates = self.possible_members(&ty, &name);
+                    if candidates > 0 {
+                        let owner = self.owner_name(&ty);
+                        self.record_unmatched_path(owner.as_deref(), &name, at.line, candidates);
+                    }
                     match self.tables.assoc(&ty, &name, 0) {
-                        Ty::Assoc(..) if ty.is_opaque() => Ty::opaque(),
+                        Ty::Assoc(..) if ty.is_opaque() => ty.external_part(),
                         Ty::Assoc(..) => Ty::Unknown,
                         known => known,
                     }
@@ -201,6 +206,14 @@ impl Walker<'_, '_> {
                 let output = match (&qualifier, name.as_str()) {
                     (None, "Some") => Ty::option(Ty::Unknown),
                     (Some(qualifier), "new" | "default") => Ty::foreign(qualifier, [Ty::Unknown]),
+                    // A bare name may be a variable or a static that a macro has declared.
+                    (None, _) => return Ty::guessed(),
+                    // A type that a macro declares looks external, but its impls are known.
+                    (Some(owner), _) if self.tables.has_inherent_impl(owner) => {
+                        return Ty::guessed();
+                    }
+                    // The type arguments of a variant such as `Poll::Pending` come from its context.
+                    _ if name.contains(char::is_lowercase) => return Ty::constructed(),
                     _ => return Ty::opaque(),
                 };
                 Ty::Function(Rc::new(Signature { inputs: Vec::new(), output, is_known: true }))

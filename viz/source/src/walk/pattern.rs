@@ -208,7 +208,7 @@ fn from_end(at: usize, rest: Option<usize>, parts: usize, count: usize) -> usize
 
 /// Returns the type of a component of a value for which only `ty` is known.
 pub(super) fn unknown_part(ty: &Ty) -> Ty {
-    if !ty.is_unknown() && ty.is_opaque() { Ty::opaque() } else { Ty::Unknown }
+    if !ty.is_unknown() && ty.is_opaque() { ty.external_part() } else { Ty::Unknown }
 }
 
 /// Fills the gaps in a written type from the inferred one.

@@ -169,8 +169,11 @@ impl Walker<'_, '_> {
         let is_imported =
             || self.tables.resolve(self.module, &[name.to_owned()], Namespace::Value).is_some();
         if owner.is_some() || is_imported() {
-            self.record_external(name, line);
-            let boundary = Boundary { owner, name: name.to_owned(), ..Boundary::default() };
+            let candidates = self.possible_implementations(owner.as_deref(), name, &Ty::Unknown);
+            self.record_unmatched_path(owner.as_deref(), name, line, candidates);
+
+            let (name, is_unresolved) = (name.to_owned(), candidates > 0);
+            let boundary = Boundary { owner, name, is_unresolved, ..Boundary::default() };
             self.step(StepKind::Boundary(Box::new(boundary)), line, StepContext::default());
         }
     }
@@ -185,12 +188,13 @@ impl Walker<'_, '_> {
             })
         };
         match &self.unwrap_wrappers(ty) {
-            Ty::Foreign(name, _) => Some(name.to_string()).filter(|name| name != "?"),
+            unnamed if unnamed.is_unnamed() => None,
+            Ty::Foreign(name, _) => Some(name.to_string()),
             Ty::Local(index, _) => Some(self.tables.types[*index].name.to_string()),
             Ty::Param(index) => first_foreign(&self.tables.params[*index].bounds),
             Ty::Bound(bounds) => first_foreign(bounds),
             Ty::Assoc(_, name) => Some(name.to_string()),
-            Ty::Unknown | Ty::Tuple(_) | Ty::Function(_) => None,
+            Ty::Unknown | Ty::Tuple(_) | Ty::Function(_) | Ty::Part(_) => None,
         }
     }
 

@@ -1,6 +1,7 @@
 //! Tests of how the reader classifies a call: as an edge, as unresolved, or as external.
 
 mod cells;
+mod guesses;
 
 use raftlens_source::{Features, Source, read};
 
@@ -18,16 +19,17 @@ enum Outcome {
 
 /// Reads `code` as a crate, and returns how its function `caller` calls a function named `callee`.
 fn outcome(code: &str, callee: &str) -> Outcome {
-    let directory = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("lib.rs");
-    std::fs::write(&file, code).unwrap();
-    let source = read(&[file], &Features::default()).unwrap();
+    std::fs::write(&file, code).expect("a writable file");
+    let source = read(&[file], &Features::default()).expect("a readable source");
     assert_eq!(source.skipped, [], "{code}");
     classify(&source, callee)
 }
 
 fn classify(source: &Source, callee: &str) -> Outcome {
-    let caller = source.functions.iter().position(|function| function.name == "caller").unwrap();
+    let caller = source.functions.iter().position(|function| function.name == "caller");
+    let caller = caller.expect("a function named `caller`");
     let is_callee = |text: &str| {
         text.trim_end_matches("()").rsplit([':', '.']).next().is_some_and(|name| name == callee)
     };
