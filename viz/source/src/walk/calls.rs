@@ -2,6 +2,7 @@
 
 use syn::{Expr, ExprCall};
 
+use super::external::is_drawn_as_gap;
 use super::path::PathTarget;
 use super::pattern::merge_types;
 use super::record::CallRole;
@@ -260,7 +261,8 @@ impl Walker<'_, '_> {
                 let args = self.arguments(args, &[]);
                 let (owner, candidates) = (self.owner_name(ty), self.possible_members(ty, name));
                 self.record_unmatched_path(owner.as_deref(), name, at.line, candidates);
-                self.boundary_step(owner, name, at.line, candidates > 0);
+                let is_gap = is_drawn_as_gap(owner.as_deref(), candidates);
+                self.boundary_step(owner, name, at.line, is_gap);
                 match (ty, name) {
                     (Ty::Local(..), "default" | "from" | "clone" | "from_iter") => ty.clone(),
                     (Ty::Local(..), "try_from" | "from_str") => {
@@ -388,7 +390,8 @@ impl Walker<'_, '_> {
         }
         let candidates = self.possible_implementations(qualifier, name, &first());
         self.record_unmatched_path(qualifier, name, at.line, candidates);
-        self.boundary_step(qualifier.map(str::to_owned), name, at.line, candidates > 0);
+        let is_gap = is_drawn_as_gap(qualifier, candidates);
+        self.boundary_step(qualifier.map(str::to_owned), name, at.line, is_gap);
         match (qualifier, name) {
             (_, "replace" | "take" | "identity" | "black_box" | "min" | "max") => first(),
             (_, "from_fn" | "repeat_with") => match (name, &first()) {

@@ -4,10 +4,17 @@
 use syn::ExprMethodCall;
 
 use super::Walker;
-use crate::UnresolvedReason;
 use crate::possible_callees::Query;
 use crate::std_names::is_std;
 use crate::ty::Ty;
+use crate::{UnresolvedReason, naming};
+
+/// Whether a chart draws a call of `owner::name` as a gap, and follows it by name. Nearly every type has
+/// `Default` or `From`, so following those would connect unrelated code. Such a call is still listed
+/// among the unresolved ones.
+pub(super) fn is_drawn_as_gap(owner: Option<&str>, candidates: usize) -> bool {
+    candidates > 0 && !owner.is_some_and(naming::is_conversion_trait)
+}
 
 impl Walker<'_, '_> {
     /// Returns the number of methods of the source that `call` may run on `receiver`.

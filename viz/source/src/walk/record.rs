@@ -5,6 +5,7 @@ use std::rc::Rc;
 use syn::{Expr, ExprMethodCall, Member};
 
 use super::Walker;
+use super::external::is_drawn_as_gap;
 use super::jumps::{JumpScope, ScopeKind};
 use crate::collect::ident_text;
 use crate::naming;
@@ -172,7 +173,8 @@ impl Walker<'_, '_> {
             let candidates = self.possible_implementations(owner.as_deref(), name, &Ty::Unknown);
             self.record_unmatched_path(owner.as_deref(), name, line, candidates);
 
-            let (name, is_unresolved) = (name.to_owned(), candidates > 0);
+            let is_unresolved = is_drawn_as_gap(owner.as_deref(), candidates);
+            let name = name.to_owned();
             let boundary = Boundary { owner, name, is_unresolved, ..Boundary::default() };
             self.step(StepKind::Boundary(Box::new(boundary)), line, StepContext::default());
         }

@@ -1,7 +1,9 @@
 //! A call that may run a function of the source is never counted as external, and a call on a type that
 //! is known to be external always is.
 
-use crate::{Outcome, outcome};
+use raftlens_source::outline::StepKind;
+
+use crate::{Outcome, outcome, read_crate};
 
 /// Each method has two definitions, so that no name alone resolves a call.
 const ITEMS: &str = "
@@ -129,4 +131,26 @@ fn a_call_on_a_known_external_type_stays_external() {
 fn a_call_that_fits_no_method_of_the_source_stays_external() {
     assert_outcome(Outcome::External, "", "split", &["fn caller() { load().split() }"]);
     assert_outcome(Outcome::External, "", "merge", &["fn caller() { load().merge(1, 2) }"]);
+}
+
+#[test]
+fn a_conversion_is_listed_as_unresolved_but_is_no_gap_in_the_outline() {
+    let source = read_crate(
+        "struct Index;
+         impl Default for Index { fn default() -> Self {} }
+         impl Decode for Index { fn decode() -> Self {} }
+         fn caller() { Default::default(); Decode::decode(); }",
+    );
+    let listed: Vec<&str> = source.unresolved.iter().map(|call| call.text.as_str()).collect();
+    assert_eq!(listed, ["Default::default", "Decode::decode"]);
+
+    let mut gaps = Vec::new();
+    for step in source.outlines.functions.iter().flat_map(|outline| &outline.steps) {
+        if let StepKind::Boundary(call) = &step.kind
+            && call.is_unresolved
+        {
+            gaps.push(call.name.as_str());
+        }
+    }
+    assert_eq!(gaps, ["decode"]);
 }

@@ -19,12 +19,16 @@ enum Outcome {
 
 /// Reads `code` as a crate, and returns how its function `caller` calls a function named `callee`.
 fn outcome(code: &str, callee: &str) -> Outcome {
+    classify(&read_crate(code), callee)
+}
+
+fn read_crate(code: &str) -> Source {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("lib.rs");
     std::fs::write(&file, code).expect("a writable file");
     let source = read(&[file], &Features::default()).expect("a readable source");
     assert_eq!(source.skipped, [], "{code}");
-    classify(&source, callee)
+    source
 }
 
 fn classify(source: &Source, callee: &str) -> Outcome {
