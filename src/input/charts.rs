@@ -38,22 +38,45 @@ const RELATED: [(&str, &str); 7] = [
     ("write", include_str!("../../dot/13_write.dot")),
 ];
 
+/// Returns the text of a built-in chart; `None` if the name is that of a file.
+pub(crate) fn built_in(name: &str) -> Result<Option<&'static str>> {
+    let all = || REFERENCES.iter().chain(&RELATED);
+    if let Some((_, text)) = all().find(|(known, _)| *known == name) {
+        return Ok(Some(text));
+    }
+    if Path::new(name).exists() {
+        return Ok(None);
+    }
+
+    let known = Vec::from_iter(all().map(|(known, _)| *known)).join(", ");
+    Err(Usage(format!("--chart {name}: no such file or built-in chart; built in: {known}")).into())
+}
+
+/// Replaces each directory among some names by its DOT files.
+pub(crate) fn expand_directories(names: &[String]) -> Result<Vec<String>> {
+    let mut all = Vec::new();
+    for name in names {
+        match Path::new(name).is_dir() {
+            true => all.extend(
+                read_dir(Path::new(name))?.iter().map(|it| it.to_string_lossy().into_owned()),
+            ),
+            false => all.push(name.clone()),
+        }
+    }
+    Ok(all)
+}
+
+/// Loads built-in charts, DOT files, and directories of those.
+pub(crate) fn find_all(names: &[String]) -> Result<Vec<Chart>> {
+    expand_directories(names)?.iter().map(|name| find(name)).collect()
+}
+
 /// Loads a built-in chart by name, or a DOT file.
 pub(crate) fn find(name: &str) -> Result<Chart> {
-    let mut all = REFERENCES.iter().chain(&RELATED);
-    if let Some((_, text)) = all.find(|(known, _)| *known == name) {
+    if let Some(text) = built_in(name)? {
         return Chart::parse(text).with_context(|| format!("the built-in chart {name}"));
     }
     let path = Path::new(name);
-    if !path.exists() {
-        let known = REFERENCES.iter().chain(&RELATED).map(|(known, _)| *known);
-        let known: Vec<_> = known.collect();
-        let known = known.join(", ");
-        return Err(Usage(format!(
-            "--chart {name}: no such file or built-in chart; built in: {known}"
-        ))
-        .into());
-    }
     let bytes = std::fs::read(path).with_context(|| format!("cannot open {name}"))?;
     let options = DotOptions { file: Some(path.to_owned()), ..DotOptions::default() };
     // Syntax errors include the file name; other errors do not.

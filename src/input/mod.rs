@@ -6,7 +6,6 @@ pub(crate) mod chart_spans;
 pub(crate) mod charts;
 pub(crate) mod input_options;
 pub(crate) mod large_input;
-pub(crate) mod overlay;
 pub(crate) mod prometheus;
 pub(crate) mod selection;
 #[cfg(feature = "source")]
@@ -14,6 +13,8 @@ pub(crate) mod source;
 mod spool;
 pub(crate) mod suggest;
 pub(crate) mod trace_id;
+#[cfg(feature = "source")]
+pub(crate) mod written_charts;
 
 use std::collections::HashSet;
 use std::fs::File;

@@ -16,20 +16,8 @@ use crate::output::note;
 /// Maximum number of items of one kind listed individually.
 const MAX_LISTED: usize = 10;
 
-/// Reads the call graph of the source in `paths`, corrects it by the index at `precise` if there is
-/// one, and reports on standard error what could not be read or resolved.
-pub(crate) fn read(
-    paths: &[PathBuf],
-    precise: Option<&Path>,
-    features: &Features,
-    verbose: bool,
-) -> Result<SourceGraph> {
-    let graph = read_model(paths, precise, features)?.into_graph();
-    report(&graph, verbose, None);
-    Ok(graph)
-}
-
-/// Reads the source for a call-flow chart. The caller must [`report`] on it.
+/// Reads the source in `paths`, and corrects it by the index at `precise` if there is one. The caller must
+/// [`report`] on it.
 pub(crate) fn read_model(
     paths: &[PathBuf],
     precise: Option<&Path>,

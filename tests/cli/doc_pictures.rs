@@ -12,8 +12,8 @@ use crate::recipes::texts;
 const TESTED_ELSEWHERE: [&str; 5] =
     ["read-path/", "put.svg", "tutorial/", "incidents/", "one-line.svg"];
 /// The pictures of other programs' recordings, which the repository does not have.
-const OF_OTHER_PROGRAMS: [&str; 5] =
-    ["cargo-check", "waterfall", "hotrod-", "etcd-incident", "tikv-read-budget"];
+const OF_OTHER_PROGRAMS: [&str; 6] =
+    ["cargo-check", "waterfall", "hotrod-", "etcd-incident", "tikv-read-budget", "own-chart"];
 
 /// A picture, with the commands between it and the previous picture or heading.
 struct Picture {

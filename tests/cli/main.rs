@@ -60,3 +60,4 @@ mod suggestions;
 mod tempo;
 mod upstream_names;
 mod views;
+mod written_charts;

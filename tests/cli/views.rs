@@ -58,13 +58,14 @@ fn each_element_shows_which_views_contain_it() {
     let expected = [
         (r#"data-identity="Peer::propose""#, r#"data-seen="documented code run""#, "box function"),
         (r#"data-identity="Peer::gone""#, r#"data-seen="documented""#, "gone"),
-        ("call-Peer.propose--Peer.inspect", r#"data-seen="documented code""#, "never-taken"),
+        ("call-Peer.propose--Peer.inspect", r#"data-seen="documented code""#, "arrow call"),
         ("call-Peer.inspect--Peer.propose", r#"data-seen="run""#, "undocumented"),
     ];
     for (part, seen, class) in expected {
         let element = element(part);
         assert!(element.contains(seen) && element.contains(class), "{element}");
     }
+    assert!(!svg.contains("not executed"), "a call without a span may have run");
     assert!(svg.contains("Two of them") && svg.contains("executed, not documented"));
 }
 

@@ -8,7 +8,6 @@ mod program;
 mod basics;
 mod examples;
 mod injected_real;
-mod never_taken;
 mod read_path_words;
 mod reader_view;
 mod readme;

@@ -2,17 +2,17 @@
 
 mod raft_spans;
 mod recipes;
+pub(crate) mod written;
 
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use clap::{Args, ValueEnum};
 use raftlens_tracer::document::{Document, figures};
-use raftlens_viz::check::{CheckOptions, CheckReport, Mismatch, check, fix as fix_chart};
-use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
-use serde_json::{Value, json};
+use raftlens_viz::check::CheckOptions;
+use raftlens_viz::internal::ChartLanguage;
+use serde_json::json;
 
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
@@ -21,24 +21,20 @@ use crate::cmd::report_args::ReportArgs;
 use crate::cmd::source_charts::Loader;
 use crate::cmd::source_charts::page::{self, Page};
 use crate::cmd::source_charts::parts::PartArg;
-use crate::input;
 use crate::input::charts;
 use crate::input::input_options::InputOptions;
-use crate::input::source;
-use crate::output::input_names::source_name;
+use crate::input::written_charts::{EvidenceArgs, Inputs, NamedFile};
 use crate::output::{self, note};
-
-/// Rounds of fixes to a DOT file: names first, and then the edges that they reveal.
-const FIX_ROUNDS: usize = 2;
+use written::{Outcome, Wording};
 
 /// Arguments of `raftlens check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// Recipes, Markdown files with recipes, DOT charts, or directories. Only recipes are searched
-    /// for recursively.
+    /// Hand-written charts in DOT or Mermaid, recipes, Markdown files with either, or directories. Only recipes
+    /// are searched for recursively.
     #[arg(required_unless_present_any = ["deny_cycles", "trace"])]
     charts: Vec<PathBuf>,
-    /// The Rust source of DOT charts: a crate, a directory of crates, or a file. May be
+    /// The Rust source of hand-written charts: a crate, a directory of crates, or a file. May be
     /// repeated.
     #[arg(long,  value_name = "PATH", help_heading = help::INPUT)]
     source: Vec<PathBuf>,
@@ -48,7 +44,7 @@ pub(crate) struct CheckArgs {
     precise: Option<PathBuf>,
     #[command(flatten)]
     features: FeatureArgs,
-    /// A trace of a run; every edge that it took must be in the chart. Without charts: list the
+    /// A trace to check hand-written charts against. Without charts: list the
     /// defects of its instrumentation, and the Raft verdicts that its spans support.
     #[arg(long, value_name = "INPUT", help_heading = help::INPUT)]
     trace: Option<String>,
@@ -69,7 +65,7 @@ pub(crate) struct CheckArgs {
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,
-    /// Update the charts in place. A chart is changed only if it then passes.
+    /// Update recipes and DOT files in place. A chart is changed only if it then passes.
     #[arg(long, alias = "write")]
     fix: bool,
 }
@@ -81,64 +77,50 @@ enum FormatArg {
     Json,
 }
 
-/// A chart with its check results.
-struct Outcome {
-    path: PathBuf,
-    text: String,
-    chart: Chart,
-    checked: CheckReport,
-}
-
 pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<ExitCode> {
     let is_json = args.json || args.format == FormatArg::Json;
     let report_options = args.report.options(args.format == FormatArg::Markdown);
     if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.deny_cycles) {
         return raft_spans::run(trace, input_options, (!is_json).then_some(report_options));
     }
-    let (paths, pages) = files(args)?;
+    let (files, pages) = files(args)?;
     let mut loader = Loader::new(input_options, args.report.verbose);
     let mut recipes = Vec::new();
     for page in pages {
         recipes.extend(recipes::check(&mut loader, page, args.fix)?);
     }
 
-    let source = match args.source.is_empty() {
-        true => Default::default(),
-        false => source::read(
-            &args.source,
-            args.precise.as_deref(),
-            &args.features.selected(),
-            args.report.verbose,
-        )?,
+    let evidence_args = EvidenceArgs {
+        source: &args.source,
+        precise: args.precise.as_deref(),
+        features: &args.features,
+        traces: args.trace.as_slice(),
+        verbose: args.report.verbose,
     };
-    let run = args.trace.as_deref().map(|trace| read_trace(trace, input_options)).transpose()?;
+    let inputs = Inputs::read(&evidence_args, input_options)?;
+    let evidence = inputs.evidence();
+
+    // A wrong option is a usage error, so it comes before an error in a chart.
+    let files = files.into_iter().collect::<Result<Vec<_>>>()?;
     let options = CheckOptions { through: args.through, complete: !args.allow_undrawn };
-    let mut outcomes = Vec::new();
-    for path in paths {
-        let name = path.display().to_string();
-        let bytes = fs::read(&path).with_context(|| format!("cannot open {name}"))?;
-        let dot = DotOptions { file: Some(path.clone()), ..DotOptions::default() };
-        let chart = Chart::from_dot(&bytes, &dot).with_context(|| name.clone())?;
-        let checked = check(&chart, &source, run.as_ref(), options);
-        let text = String::from_utf8(bytes).with_context(|| name.clone())?;
-        outcomes.push(Outcome { path, text, chart, checked });
-    }
+    let outcomes = Vec::from_iter(files.into_iter().map(|it| Outcome::new(it, &evidence, options)));
 
     let mut remaining = recipes.iter().filter(|outcome| !outcome.passes()).count();
-    for outcome in outcomes.iter().filter(|outcome| !outcome.checked.faults.is_empty()) {
-        remaining += match args.fix {
-            true => write_fixed(outcome, |chart| check(chart, &source, run.as_ref(), options))?,
-            false => outcome.checked.faults.len(),
-        };
+    for outcome in outcomes.iter().filter(|outcome| !outcome.passes()) {
+        let is_fixed = args.fix && outcome.fix(&evidence, options)?;
+        remaining += usize::from(!is_fixed);
     }
-    let parts = args.deny_cycles.map(|part| source.parts(part.kind(None)));
+
+    let source = inputs.source.as_deref().map(|model| model.graph());
+    let parts = args.deny_cycles.zip(source).map(|(part, source)| source.parts(part.kind(None)));
     let cycles = parts.iter().flat_map(|parts| {
         parts.circles.iter().map(|cycle| parts.describe(cycle)).collect::<Vec<_>>()
     });
     let cycles: Vec<String> = cycles.collect();
     remaining += cycles.len();
     if is_json {
-        let mut report = as_json(&outcomes);
+        let mut report =
+            json!({ "charts": Vec::from_iter(outcomes.iter().flat_map(Outcome::to_json)) });
         if !recipes.is_empty() {
             report["recipes"] = recipes.iter().map(recipes::Outcome::to_json).collect();
         }
@@ -149,7 +131,12 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     } else {
         let mut report = Document::new(report_options);
         recipes.iter().for_each(|outcome| outcome.render(&mut report));
-        render(&mut report, &outcomes, args.fix);
+
+        let fix_hint =
+            if args.fix { " before the fix" } else { "; --fix corrects the unambiguous ones" };
+        let wording =
+            Wording { evidence: inputs.noun(), is_verbose: args.report.verbose, fix_hint };
+        outcomes.iter().for_each(|outcome| outcome.render(&mut report, &wording));
         for cycle in &cycles {
             report.line(format!("cycle: {cycle}"));
         }
@@ -162,124 +149,80 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     Ok(if remaining == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Returns the DOT files and the files with recipes that the arguments name.
-fn files(args: &CheckArgs) -> Result<(Vec<PathBuf>, Vec<Page>)> {
-    let (mut dot_files, mut pages) = (Vec::new(), Vec::new());
+/// Returns the files with hand-written charts, and those with recipes, that the arguments name.
+fn files(args: &CheckArgs) -> Result<(Vec<Result<NamedFile>>, Vec<Page>)> {
+    let has_evidence = !args.source.is_empty() || args.trace.is_some();
+    let (mut paths, mut pages) = (Vec::new(), Vec::new());
     for path in &args.charts {
         let found = page::find(path)?;
-        match (path.is_dir(), found.is_empty()) {
-            (false, true) => dot_files.push(path.clone()),
-            (true, true) => dot_files.extend(charts::read_dir(path)?),
-            (true, false) => match charts::read_dir(path) {
-                Ok(_) if args.source.is_empty() => {
-                    note!("{}: its DOT files are checked only with --source", path.display())
-                }
-                beside => dot_files.extend(beside.unwrap_or_default()),
-            },
-            (false, false) => {}
+        let is_markdown = ChartLanguage::of_path(path) == Some(ChartLanguage::Markdown);
+        if path.is_dir() {
+            paths.extend(charts_in_directory(path, has_evidence, !found.is_empty())?);
+        } else if found.is_empty() || is_markdown && has_evidence {
+            paths.push(path.clone());
         }
         pages.extend(found);
     }
 
-    let needs_source = !dot_files.is_empty() || args.deny_cycles.is_some();
-    let fault = match needs_source {
-        true if args.source.is_empty() => {
-            "--source is required to check DOT charts or cycles; to check a trace file, use --trace FILE alone"
-        }
-        false if !args.source.is_empty() || args.trace.is_some() || args.precise.is_some() => {
-            "a recipe names its own source; omit --source, --precise and --trace"
-        }
-        false if pages.iter().all(|page| page.blocks.is_empty()) => {
-            "found no recipe; it is a code block that starts with ```raftlens"
-        }
-        _ => return Ok((dot_files, pages)),
+    if args.source.is_empty() && args.deny_cycles.is_some() {
+        return Err(Usage("--source is required to check cycles".to_owned()).into());
+    }
+    if !paths.is_empty() && !has_evidence {
+        let fault = "--source or --trace is required to check a chart; to check a trace file, use --trace FILE alone";
+        return Err(Usage(fault.to_owned()).into());
+    }
+
+    let mut files = Vec::from_iter(paths.iter().map(|path| NamedFile::read(path, &[])));
+    files.retain(|read| {
+        !read.as_ref().is_ok_and(|it| it.file.charts.is_empty() && it.file.skipped.is_empty())
+    });
+    files.iter().flatten().for_each(NamedFile::report_skipped);
+
+    let has_recipes = pages.iter().any(|page| !page.blocks.is_empty());
+    let fault = if !files.is_empty() || args.deny_cycles.is_some() {
+        return Ok((files, pages));
+    } else if has_recipes && (has_evidence || args.precise.is_some()) {
+        "a recipe names its own source; omit --source, --precise and --trace"
+    } else if has_recipes {
+        return Ok((files, pages));
+    } else if has_evidence {
+        "found no chart; in Markdown, it is a code block that starts with ```mermaid or ```dot"
+    } else {
+        "found no recipe; it is a code block that starts with ```raftlens. A hand-written chart needs --source or --trace"
     };
     Err(Usage(fault.to_owned()).into())
 }
 
-/// Reads a trace as a flow graph.
-fn read_trace(trace: &str, input_options: &InputOptions) -> Result<FlowGraph> {
-    let traces = input::read(trace, input_options)?;
-    FlowGraph::from_trace(&traces, &Options::default()).with_context(|| source_name(trace))
-}
+/// Returns the DOT files in a directory. One without those gives its Mermaid and Markdown files.
+fn charts_in_directory(
+    directory: &Path,
+    has_evidence: bool,
+    has_recipes: bool,
+) -> Result<Vec<PathBuf>> {
+    let name = directory.display();
+    let mut others =
+        Vec::from_iter(std::fs::read_dir(directory)?.flatten().map(|entry| entry.path()));
+    others.retain(|path| ChartLanguage::of_path(path).is_some_and(|it| it != ChartLanguage::Dot));
+    others.sort();
 
-/// Fixes a chart, and writes it only if it then passes. Returns the number of remaining mismatches.
-fn write_fixed(outcome: &Outcome, recheck: impl Fn(&Chart) -> CheckReport) -> Result<usize> {
-    let Outcome { path, .. } = outcome;
-    let (mut text, mut chart, mut faults) =
-        (outcome.text.clone(), outcome.chart.clone(), outcome.checked.faults.clone());
-    for _ in 0..FIX_ROUNDS {
-        text = fix_chart(&text, &chart, &faults).text;
-        chart = Chart::from_dot(
-            text.as_bytes(),
-            &DotOptions { file: Some(path.clone()), ..DotOptions::default() },
-        )?;
-        faults = recheck(&chart).faults;
-    }
-
-    for mismatch in &faults {
-        note!("{}: left unchanged, because this needs a manual fix: {mismatch}", path.display());
-    }
-    if faults.is_empty() {
-        output::write_file(path, &text)?;
-    }
-    Ok(faults.len())
-}
-
-fn render(report: &mut Document, outcomes: &[Outcome], is_fixed: bool) {
-    for Outcome { path, checked, .. } in outcomes {
-        let name = path.display();
-        for mismatch in &checked.faults {
-            report.line(format!("{name}: {mismatch}"));
+    match charts::read_dir(directory) {
+        Ok(_) if has_recipes && !has_evidence => {
+            note!("{name}: its DOT files are checked only with --source or --trace");
+            Ok(Vec::new())
         }
-        let CheckReport { boxes, arrows, not_checked, faults: mismatches } = checked;
-        let mismatches = match (mismatches.len(), is_fixed) {
-            (0, _) => "no mismatches".to_owned(),
-            (count, false) => format!(
-                "{}; --fix corrects the unambiguous ones",
-                figures::count(count, "mismatch")
-            ),
-            (count, true) => format!("{} before the fix", figures::count(count, "mismatch")),
-        };
-        report.line(format!(
-            "{name}: {} and {} match the code, {} not checked (not calls); {mismatches}",
-            figures::count(*boxes, "node"),
-            figures::count(*arrows, "edge"),
-            figures::count(*not_checked, "edge")
-        ));
-    }
-}
-
-/// The results as JSON.
-fn as_json(outcomes: &[Outcome]) -> Value {
-    let mismatch = |mismatch: &Mismatch| {
-        let mut entry = json!({ "kind": mismatch.kind(), "text": mismatch.to_string() });
-        match mismatch {
-            Mismatch::NoCode { name, now, .. } => {
-                entry["box"] = json!(name);
-                entry["now"] = json!(now.as_ref().map(|(now, _)| now));
+        Ok(dot_files) => {
+            if others
+                .iter()
+                .any(|path| ChartLanguage::of_path(path) == Some(ChartLanguage::Mermaid))
+            {
+                note!(
+                    "{name}: only its DOT files are checked; name its Mermaid files to check those too"
+                );
             }
-            Mismatch::Moved { name, to, .. } => {
-                entry["box"] = json!(name);
-                entry["now"] = json!(to);
-            }
-            Mismatch::NoCall { from, to, .. }
-            | Mismatch::NotDrawn { from, to, .. }
-            | Mismatch::Taken { from, to, .. } => {
-                entry["from"] = json!(from);
-                entry["to"] = json!(to);
-            }
+            Ok(dot_files)
         }
-        entry
-    };
-    let charts = outcomes.iter().map(|Outcome { path, checked, .. }| {
-        json!({
-            "chart": path.display().to_string(),
-            "boxes": checked.boxes,
-            "arrows": checked.arrows,
-            "not_checked": checked.not_checked,
-            "faults": checked.faults.iter().map(mismatch).collect::<Vec<_>>(),
-        })
-    });
-    json!({ "charts": charts.collect::<Vec<_>>() })
+        Err(_) if has_evidence && !others.is_empty() => Ok(others),
+        Err(_) if has_recipes => Ok(Vec::new()),
+        Err(error) => Err(error),
+    }
 }

@@ -36,7 +36,7 @@ use crate::input;
 use crate::input::backend::jaeger;
 use crate::input::charts;
 use crate::input::input_options::InputOptions;
-use crate::input::overlay;
+
 use crate::output::input_names::{distinct_names, source_name, to_paste};
 use crate::output::picture::{self, AppearanceArgs, PictureArgs};
 use crate::output::{self, note};
@@ -363,7 +363,7 @@ fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
             [charts::read_authored(&args.before, &[])?, charts::read_authored(args.after(), &[])?];
         return Ok(Read { graphs, runs: None });
     }
-    let documented = overlay::read_charts(&args.chart)?;
+    let documented = charts::find_all(&args.chart)?;
     let boxes: Option<Vec<String>> =
         (!documented.is_empty()).then(|| documented.iter().flat_map(charts::node_ids).collect());
     let options = Options { root: args.root.clone(), boxes: boxes.clone(), ..Options::default() };

@@ -16,7 +16,6 @@ use raftlens_tracer::write_duration;
 use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
 use super::DrawArgs;
-use crate::input::overlay;
 use crate::output::note;
 
 /// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
@@ -41,17 +40,25 @@ pub(super) fn draw(
         charts => format!("{} charts", charts.len()),
     });
     if !branches.is_empty() {
-        let mut graph = overlay::merged_log(&title, charts, &FlowGraph::new(&title))?;
+        let mut graph = merged_log(&title, charts, &FlowGraph::new(&title))?;
         branches.iter().for_each(|branch| annotate(&mut graph, branch));
         args.picture.write(&graph, Heat::None, None)?;
         return Ok(Some(ExitCode::SUCCESS));
     }
     let logged = FlowGraph::from_trace(&timings, &Options::default())?;
-    let graph = overlay::merged_log(&title, charts, &logged)?;
+    let graph = merged_log(&title, charts, &logged)?;
     report_log_coverage(&graph, &timings);
     let heat = args.heat.map_or(Heat::Share, Heat::from);
     args.picture.write(&graph, heat, None)?;
     Ok(Some(ExitCode::SUCCESS))
+}
+
+/// Merges the calls that a log reports into the documented charts.
+fn merged_log(title: &str, charts: &[Chart], log: &FlowGraph) -> Result<FlowGraph> {
+    #[cfg(feature = "source")]
+    return Ok(raftlens_viz::merge::merge_log(title, charts, log));
+    #[cfg(not(feature = "source"))]
+    Err(crate::args::without::missing("source"))
 }
 
 /// Writes the count and latency of a branch of TiKV's read path on its node, and prints them.
@@ -62,7 +69,12 @@ fn annotate(graph: &mut FlowGraph, branch: &ReadBranch) {
     parts.extend(branch.p99_ns.map(|ns| format!("p99 <= {}", write_duration(ns))));
     let reasons = branch.reasons.as_ref().map(|reasons| format!(" ({reasons})"));
     let text = parts.join(", ") + &reasons.unwrap_or_default();
-    match overlay::annotate(graph, branch.function, &text) {
+
+    #[cfg(feature = "source")]
+    let is_drawn = raftlens_viz::merge::annotate(graph, branch.function, &text);
+    #[cfg(not(feature = "source"))]
+    let is_drawn = false;
+    match is_drawn {
         true => note!("{}: {text}", branch.name),
         false => note!("{}: {text}; {} is not on this chart", branch.name, branch.function),
     }

@@ -8,6 +8,8 @@ mod outline;
 #[cfg(feature = "source")]
 mod recipes;
 mod sequence;
+#[cfg(feature = "source")]
+mod written;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -30,7 +32,6 @@ use crate::input::chart_spans::{self, ChartSpans, Streamed};
 use crate::input::charts;
 use crate::input::input_options::InputOptions;
 use crate::input::large_input;
-use crate::input::overlay;
 use crate::input::read_all;
 use crate::input::selection;
 use crate::input::trace_id;
@@ -39,7 +40,7 @@ use crate::output::note;
 use crate::output::picture::{HeatArg, PictureArgs};
 
 #[cfg(not(feature = "source"))]
-use from_source as recipes;
+use from_source::{self as recipes, self as written};
 
 /// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
 const MAX_DOT_NODES: usize = 400;
@@ -141,13 +142,14 @@ pub(crate) struct DrawArgs {
     /// With --by, print the dependencies as JSON instead.
     #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
     json: bool,
-    /// Draw only the nodes of a chart. It is a DOT file, a directory of them, or the name of a built-in chart:
+    /// A hand-written chart: DOT, Mermaid, Markdown, a directory of DOT files, or the name of a built-in chart:
     /// async_snapshot, router_send, inspect, read_local, read_index, apply_reads, lease_life, delegates,
     /// snapshot_cache, raft_read_index, follower_read, renew_lease and write. It may be repeated. With
-    /// --source or --trace, the chart itself is drawn and compared with them.
+    /// --trace or --source, it is checked and gets the figures of the trace. With a trace as the input, a DOT chart
+    /// selects the nodes.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
-    /// Overlay the latencies of this trace on the source or charts.
+    /// Add the counts and times of this trace to the source or the charts.
     #[arg(long, value_name = "INPUT", conflicts_with_all = ["inputs", "from"], help_heading = help::IN_TRACE)]
     trace: Option<String>,
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
@@ -250,10 +252,10 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if args.sequence {
         return sequence::draw(args, input_options);
     }
-    args.picture.check(args.previous.is_some())?;
-    if !args.chart.is_empty() && (!args.source.is_empty() || args.trace.is_some()) {
-        return draw_merged(args, input_options);
+    if written::is_asked(args) {
+        return written::draw(args, input_options);
     }
+    args.picture.check(args.previous.is_some())?;
     if is_of_source {
         return from_source::draw(args, input_options);
     }
@@ -264,7 +266,7 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
         let reason = "requires --source or --chart; to draw a trace alone, pass it as the input";
         return Err(Usage(format!("--trace: {reason}")).into());
     }
-    let charts = overlay::read_charts(&args.chart)?;
+    let charts = charts::find_all(&args.chart)?;
     if charts::is_dot(args.input()) {
         args.reject_edits("a DOT file")?;
         return draw_dot(args);
@@ -483,32 +485,6 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     let boxes = (graph.node_count() <= MAX_DOT_NODES).then(Vec::new);
     let options = args.call_flow_options(Options { boxes, ..Options::default() }, None);
     write_chart(args, &collapse(graph, &options)?)
-}
-
-/// Draws charts overlaid with the source and a trace.
-fn draw_merged(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
-    let elsewhere = [
-        ("an input", !args.input().is_empty()),
-        ("--trace-id", args.trace_id.is_some()),
-        ("--service", !args.service.is_empty()),
-        ("--root", !args.root.is_empty()),
-    ];
-    if let Some((option, _)) = elsewhere.iter().find(|(_, is_given)| *is_given) {
-        let reason = "--chart selects the nodes; overlay a run with --trace";
-        return Err(Usage(format!("{option}: {reason}")).into());
-    }
-    from_source::reject_chart_options(args, "--chart")?;
-    args.reject_edits("--chart, which selects the nodes")?;
-    let inputs = overlay::Inputs {
-        charts: &args.chart,
-        source: &args.source,
-        precise: args.precise.as_deref(),
-        features: &args.features,
-        run: args.trace.as_deref(),
-        verbose: args.verbose,
-        title: args.picture.appearance.title.as_deref(),
-    };
-    write_chart(args, &overlay::merged(&inputs, input_options)?)
 }
 
 fn default_title(args: &DrawArgs) -> String {

@@ -39,12 +39,13 @@ pub(super) fn save_recipe_of_spans(
 }
 
 /// Accepts everything: most options that it would reject require `--source`.
-pub(super) fn reject_chart_options(_: &DrawArgs, _: &str) -> Result<()> {
-    Ok(())
-}
-
 /// Fails if the input is a recipe.
 pub(super) fn draw_pages(args: &DrawArgs, options: &InputOptions) -> Result<Option<ExitCode>> {
     let is_page = [".toml", ".md"].iter().any(|extension| args.input().ends_with(extension));
     is_page.then(|| draw(args, options)).transpose()
+}
+
+/// Whether the command compares a chart with a source or a trace.
+pub(super) fn is_asked(args: &DrawArgs) -> bool {
+    !args.chart.is_empty() && (!args.source.is_empty() || args.trace.is_some())
 }

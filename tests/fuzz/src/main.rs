@@ -1,6 +1,7 @@
 //! Passes libFuzzer's inputs to the target that `RAFTLENS_FUZZ` names. Each has a directory in `seeds/`.
 #![no_main]
 
+mod chart;
 mod dot;
 mod layout;
 mod source;
@@ -12,6 +13,7 @@ static TARGET: LazyLock<String> =
     LazyLock::new(|| std::env::var("RAFTLENS_FUZZ").unwrap_or_default());
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| match TARGET.as_str() {
+    chart::TARGET => chart::read(bytes),
     "place" => layout::run(bytes),
     source::TARGET => drop(source::read(bytes)),
     name if dot::TARGETS.contains(&name) => dot::read(bytes),

@@ -116,7 +116,8 @@ fn host_and_path(url: &str) -> Option<String> {
 }
 
 /// Returns the first table of an SQL statement.
-pub(crate) fn first_table(statement: &str) -> Option<&str> {
+#[doc(hidden)]
+pub fn first_table(statement: &str) -> Option<&str> {
     next_word(statement).filter(|(verb, _)| contains_ignore_case(&SQL_VERBS, verb))?;
 
     let mut rest = statement;

@@ -29,6 +29,8 @@
 //! - A value obtained from an external type that wraps a local one (`RawNode<PeerStorage>`) is
 //!   assumed to be the local type if that has the method; these calls are flagged as resolved by
 //!   name.
+//! - A call on a value whose type is only assumed to be external is unresolved if a local method has
+//!   its name.
 //! - Of the implicit calls, only those of `for` and `.await` are recorded; not operators, `?`, drops
 //!   and dereferences.
 //! - A function stored in a field or passed as a value is recorded there, not where it is called.

@@ -19,3 +19,7 @@ pub use crate::output::svg::markup::{Markup, number};
 pub use crate::span_chart::{
     ContextId, ContextTree, Edits, Limits, RunningTree, StepError, TreeChart, is_tail_sampled,
 };
+#[cfg(feature = "source")]
+pub use crate::written_chart::{
+    ChartFile, ChartLanguage, Evidence, Findings, ReadChartError, Remark, Run, WrittenChart,
+};

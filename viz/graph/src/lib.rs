@@ -38,11 +38,14 @@ mod input;
 #[doc(hidden)]
 pub mod internal;
 mod layout;
-pub(crate) mod mermaid;
+#[cfg(feature = "source")]
+mod mermaid;
 mod output;
 #[cfg(feature = "source")]
 mod source_chart;
 mod span_chart;
+#[cfg(feature = "source")]
+mod written_chart;
 
 #[cfg(feature = "source")]
 pub use change::check;

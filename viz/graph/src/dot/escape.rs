@@ -30,7 +30,7 @@ fn in_quotes(mut escaped: String) -> String {
 }
 
 /// Quotes text that is already DOT-escaped, preserving its backslashes.
-pub(super) fn raw(text: &str) -> String {
+pub(crate) fn raw(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     out.push('"');
     let mut is_escaping = false;

@@ -13,10 +13,10 @@ raftlens_model::enum_table! {
         /// No provenance is set.
         #[default]
         Unsaid = ["", ""],
-        /// Documented, but not executed by the run: dashed.
+        /// Documented, but not executed by the run: dashed. A check never sets it, since a step may have no span.
         NeverTaken = ["never-taken", "documented, not executed"],
-        /// Documented, but no longer in the code: red.
-        Gone = ["gone", "documented, not in the code"],
+        /// Documented, but contradicted by the code or by a trace: red.
+        Gone = ["gone", "documented, not in the code or the trace"],
         /// Executed, but undocumented: blue.
         Undocumented = ["undocumented", "executed, not documented"],
         /// In the code alone: neither documented nor executed. Dashed and faint.

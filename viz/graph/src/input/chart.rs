@@ -7,7 +7,7 @@
 //! is `data` if it has `class="data"` or is dashed. Any DOT file is accepted; to draw one as
 //! authored, use [`FlowGraph::from_dot`].
 
-mod convert;
+pub(crate) mod convert;
 
 use thiserror::Error;
 

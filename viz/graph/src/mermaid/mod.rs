@@ -4,8 +4,6 @@
 //! for their parts, and `builder` resolves their IDs. No step recurses, and each takes linear time.
 //! The limits on the input are in `error`.
 
-#![allow(dead_code, unused_imports)]
-
 mod builder;
 mod cursor;
 mod error;

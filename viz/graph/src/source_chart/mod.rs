@@ -9,7 +9,7 @@
 //! ```
 
 mod branches;
-mod comments;
+pub(crate) mod comments;
 mod condition_labels;
 mod dispatch;
 mod error;
@@ -253,6 +253,10 @@ impl SourceModel {
             });
             outline.blocks[0].steps.end += 1;
         }
+    }
+
+    pub(crate) fn outlines(&self) -> &Outlines {
+        &self.outlines
     }
 
     /// Replaces each trait method without a body by the implementations that its calls go to.

@@ -34,3 +34,5 @@ mod steps;
 pub use contexts::{ContextId, ContextTree, RunningTree, is_tail_sampled};
 pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};
+#[cfg(feature = "source")]
+pub(crate) use {contexts::Operation, names::find_operations, names::is_frame};

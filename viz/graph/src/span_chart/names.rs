@@ -10,6 +10,7 @@ use raftlens_model::{Span, Value};
 use super::contexts::{ContextId, ContextTree, Operation};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::span_source::Placement;
+use crate::graph::spelling::{has_same_words, is_same_route, is_same_statement, letters};
 use crate::input::from_trace::similar_names;
 
 /// Maximum length of a node's title, in characters: half a page.
@@ -119,7 +120,65 @@ pub(super) fn means(tree: &ContextTree, operation: usize, name: &str) -> bool {
     {
         return own.contains(&operation);
     }
-    is_operation(&tree.operations()[operation], name)
+
+    let all = tree.operations();
+    is_operation(&all[operation], name)
+        || is_other_spelling(&all[operation], name)
+            && !all.iter().any(|other| is_operation(other, name) || is_owner(other, name))
+}
+
+/// Returns the operations that a name in a hand-written chart means. There, a wildcard stands for itself.
+#[cfg(feature = "source")]
+pub(crate) fn find_operations(all: &[Operation], name: &str) -> Vec<usize> {
+    let is_exact = |one: &Operation| match name.contains(WILDCARDS) {
+        true => one.node.title == name || shortened(&one.node.title, 0) == name,
+        false => is_operation(one, name),
+    };
+
+    let found = Vec::from_iter((0..all.len()).filter(|index| is_exact(&all[*index])));
+    if !found.is_empty() || all.iter().any(|one| is_owner(one, name)) {
+        return found;
+    }
+    (0..all.len()).filter(|index| is_other_spelling(&all[*index], name)).collect()
+}
+
+/// Whether a name is that of an operation as people write it: in other case and separators, after its type or
+/// service, as a route, or as a statement with its table.
+fn is_other_spelling(operation: &Operation, name: &str) -> bool {
+    let Operation { node, module, service, table, .. } = operation;
+    let title = &node.title;
+    if is_same_route(name, title)
+        || table.as_ref().is_some_and(|it| is_same_statement(name, title, it))
+    {
+        return true;
+    }
+    if name.contains(WILDCARDS) {
+        return false;
+    }
+
+    // A span may have its type, its package or its RPC service in its name.
+    let method = title.rsplit(['.', '/']).next().filter(|_| !title.contains(' ')).unwrap_or(title);
+    let in_type =
+        title.rsplit_once('/').and_then(|(path, _)| path.rsplit('.').next()).unwrap_or("");
+    let module = module.rsplit([':', '.', '\\']).next().unwrap_or("");
+
+    let is_member = |owner: &str, own: &str| letters(name).eq(letters(owner).chain(letters(own)));
+    [title, &node.identity, operation.recorded_name(), method]
+        .iter()
+        .any(|own| has_same_words(name, own))
+        || letters(name).next().is_some()
+            && (is_member(module, title) || is_member(service, title) || is_member(in_type, method))
+}
+
+/// Whether the title of a frame in a hand-written chart names the service, type or module of an operation.
+#[cfg(feature = "source")]
+pub(crate) fn is_frame(operation: &Operation, title: &str) -> bool {
+    let Operation { node, module, service, .. } = operation;
+    let in_name = node.identity.rsplit([':', '.', '/']).filter(|part| !part.is_empty()).nth(1);
+
+    let mut owners = node.owner.iter().map(String::as_str).chain([service.as_str()]).chain(in_name);
+    owners.any(|owner| has_same_words(title, owner))
+        || module.split([':', '.', '\\']).any(|part| has_same_words(title, part))
 }
 
 /// Returns the operations whose own names have wildcards, by each form of those names.

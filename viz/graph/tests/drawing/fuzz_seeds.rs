@@ -1,9 +1,14 @@
-//! Runs the DOT fuzz targets on their seeds and on seeded mutations, without a fuzzer. The parser
+//! Runs the fuzz targets for charts on their seeds and on seeded mutations, without a fuzzer. The parser
 //! must not panic, report a position outside the input, or write DOT that it cannot read.
 
 #[path = "../../../../tests/fuzz/src/dot.rs"]
 #[allow(unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
 mod targets;
+
+#[cfg(feature = "source")]
+#[path = "../../../../tests/fuzz/src/chart.rs"]
+#[allow(unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
+pub(crate) mod chart;
 
 use crate::mutated;
 
@@ -49,4 +54,27 @@ fn any_dot_is_parsed_or_rejected() {
 #[test]
 fn any_macros_are_expanded_or_rejected() {
     mutated::replay(targets::TARGETS[1], &DICTIONARY, ROUNDS, targets::read);
+}
+
+#[test]
+#[cfg(feature = "source")]
+fn any_written_chart_keeps_its_text_or_is_rejected() {
+    let mermaid = [
+        "-->",
+        "-.->",
+        "---",
+        "&",
+        "(",
+        ")",
+        "@{",
+        "%%",
+        "`",
+        "end\n",
+        "subgraph ",
+        "\r\n",
+        "> ",
+        "```\n",
+    ];
+    let dictionary = [&DICTIONARY[..], &mermaid].concat();
+    mutated::replay(chart::TARGET, &dictionary, ROUNDS, chart::read);
 }

@@ -58,7 +58,7 @@ fn packages() -> Option<PathBuf> {
     if !is_present {
         eprintln!(
             "SKIPPED: NOTHING was read by Mermaid's parser: install Node, and in {} run \
-             `npm install mermaid jsdom`, or name a directory by RAFTLENS_MERMAID",
+             `npm install mermaid@11 jsdom`, or name a directory by RAFTLENS_MERMAID",
             dir.display()
         );
     }
@@ -145,4 +145,21 @@ fn mermaid_rejects_invalid_input() {
         [right.replace("\"]", "]"), right.replacen("  end\n", "", 1), "no chart".to_owned()];
     let found = read(&dir, &wrong);
     assert!(found.iter().all(|item| item["refused"].is_string()), "{found:?}");
+}
+
+#[test]
+#[cfg(feature = "source")]
+#[ignore = "needs Node and Mermaid: make test-browser"]
+fn mermaid_finds_the_same_graph_in_a_chart_with_figures() {
+    let Some(dir) = packages() else { return };
+    let mut texts = Vec::from_iter(charts().iter().map(|(_, graph)| mermaid(graph)));
+    texts.push(include_str!("../../../../tests/fuzz/seeds/chart/shapes.mmd").to_owned());
+
+    let with_figures =
+        |text: &String| crate::fuzz_seeds::chart::with_figures(text.as_bytes(), "chart.mmd");
+    let annotated = Vec::from_iter(
+        texts.iter().map(|text| String::from_utf8(with_figures(text).unwrap()).unwrap()),
+    );
+    assert!(annotated.iter().filter(|text| text.contains("1× · ")).count() > texts.len() / 2);
+    assert_eq!(read(&dir, &annotated), read(&dir, &texts));
 }

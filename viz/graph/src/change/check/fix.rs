@@ -7,6 +7,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::Mismatch;
 use crate::input::chart::{Chart, ChartNode};
+use crate::written_chart::{code_name, is_same_file, last_segment};
 
 /// A chart with fixes applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,7 +129,7 @@ fn rename_node(
         .and_then(|url| url.split('#').next())
         .filter(|url| !url.contains("://"))
         .unwrap_or("");
-    if !url.is_empty() && !super::code::is_same_file(file, url) {
+    if !url.is_empty() && !is_same_file(file, url) {
         edits.extend(replace_value(text, range, url, &rebase_path(url, file)));
     }
     Some(edits)
@@ -141,7 +142,7 @@ fn rename_mentions(
     node: &ChartNode,
     new: &str,
 ) -> Vec<(Range<usize>, String)> {
-    let old = super::code_name(node);
+    let old = code_name(node);
     let tokens = tokens(text);
     let mut edits = Vec::new();
     for (at, (range, token)) in tokens.iter().enumerate() {
@@ -157,7 +158,7 @@ fn rename_mentions(
             "" if !is_key && *value == node.name => vec![(old, new)],
             "id" if is_own => vec![(old, new)],
             "label" if is_own => {
-                vec![(old, new), (super::last_segment(old), super::last_segment(new))]
+                vec![(old, new), (last_segment(old), last_segment(new))]
             }
             "tooltip" if is_own || value.contains(" → ") => vec![(old, new)],
             _ => continue,

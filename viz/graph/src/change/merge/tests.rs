@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use super::*;
-use crate::graph::provenance::Provenance;
+use crate::graph::flow_graph::EdgeKind;
 
 const CHART: &str = r#"digraph c {
     subgraph "cluster_Peer" { label="Peer";
@@ -70,22 +70,22 @@ fn each_element_records_which_views_contain_it() {
     let documented = std::slice::from_ref(&chart);
     let views = Views { documented, source: Some(&source), run: Some(&run) };
     let graph = merge("three views", &views);
-    use Provenance::{CodeOnly, Gone, NeverTaken, Undocumented, Unsaid};
+    use Provenance::{CodeOnly, Gone, Undocumented, Unsaid};
     let expected = [
         ("Peer::bound", Unsaid),
         ("Peer::inspect", Unsaid),
         ("Peer::old_name", Gone),
         ("Peer::propose", Unsaid),
         ("Peer::read_local", Unsaid),
-        ("Policy::Local", NeverTaken),
+        ("Policy::Local", Unsaid),
         ("Raft::in_lease", Unsaid),
-        ("inspect -> Policy::Local", NeverTaken),
+        ("inspect -> Policy::Local", Unsaid),
         ("inspect -> bound", Unsaid),
         ("inspect -> in_lease", Unsaid),
         ("inspect -> read_local", Undocumented),
         ("propose -> inspect", Unsaid),
         ("propose -> old_name", Gone),
-        ("propose -> read_local", NeverTaken),
+        ("propose -> read_local", Unsaid),
         ("read_local -> inspect", CodeOnly),
     ];
     let expected: BTreeMap<String, Provenance> =

@@ -60,6 +60,8 @@ impl LayeredAttributes {
 pub(crate) struct Node {
     pub(crate) name: Rc<str>,
     pub(crate) attributes: LayeredAttributes,
+    /// The byte of the text at which it gets its label, or else is first named.
+    pub(crate) offset: usize,
 }
 
 /// One end of an edge.
@@ -69,6 +71,8 @@ pub(crate) struct EdgeEnd {
     pub(crate) node: usize,
     /// The text after the colon: a port, a compass point, or both.
     pub(crate) port: Option<Rc<str>>,
+    /// The byte of the text at which it is named.
+    pub(super) offset: usize,
 }
 
 /// An edge.
@@ -77,6 +81,8 @@ pub(crate) struct Edge {
     pub(crate) tail: EdgeEnd,
     pub(crate) head: EdgeEnd,
     pub(crate) attributes: LayeredAttributes,
+    /// The byte of the text at which its head is named.
+    pub(crate) offset: usize,
 }
 
 /// A subgraph; the first one is the graph itself.
@@ -123,6 +129,8 @@ pub(crate) struct Document {
     pub(crate) subgraphs: Vec<Subgraph>,
     /// Number of graphs after the first in the file.
     pub(crate) more_graphs: u64,
+    /// The byte of the text that has its closing brace.
+    pub(crate) end: usize,
     by_name: HashMap<Rc<str>, usize>,
     subgraph_by_name: HashMap<(usize, Rc<str>), usize>,
     // Edges that must be unique: all edges of a strict graph, and those with a `key`.
@@ -225,12 +233,12 @@ impl Document {
     }
 
     /// The node of this name, made with the defaults of `subgraph` on its first mention.
-    pub(super) fn node(&mut self, subgraph: usize, name: Rc<str>) -> usize {
+    pub(super) fn node(&mut self, subgraph: usize, name: Rc<str>, offset: usize) -> usize {
         let nodes = &mut self.nodes;
         let defaults = &self.subgraphs[subgraph].node_defaults;
         let index = *self.by_name.entry(name).or_insert_with_key(|name| {
             let attributes = LayeredAttributes { own: Vec::new(), defaults: defaults.clone() };
-            nodes.push(Node { name: name.clone(), attributes });
+            nodes.push(Node { name: name.clone(), attributes, offset });
             nodes.len() - 1
         });
         let known = &mut self.subgraphs[subgraph];
@@ -241,10 +249,13 @@ impl Document {
     }
 
     /// Sets a node's own attributes.
-    pub(super) fn set_node(&mut self, node: usize, list: &Attributes) {
-        let own = &mut self.nodes[node].attributes.own;
+    pub(super) fn set_node(&mut self, end: &EdgeEnd, list: &Attributes) {
+        let node = &mut self.nodes[end.node];
         for (key, value) in list {
-            set(own, key, value);
+            set(&mut node.attributes.own, key, value);
+            if &**key == "label" {
+                node.offset = end.offset;
+            }
         }
     }
 
@@ -298,7 +309,12 @@ impl Document {
         }
         let defaults = self.subgraphs[subgraph].edge_defaults.clone();
         let attributes = LayeredAttributes { own: list.clone(), defaults };
-        self.edges.push(Edge { tail: tail.clone(), head: head.clone(), attributes });
+        self.edges.push(Edge {
+            tail: tail.clone(),
+            head: head.clone(),
+            attributes,
+            offset: head.offset,
+        });
     }
 
     /// Returns all nodes of a subgraph and its descendants, in creation order.

@@ -101,6 +101,7 @@ impl<'a> Parser<'a> {
         let mut document = Document::new(is_strict, is_directed, name);
         self.expect(b'{', "`{`")?;
         self.statements(&mut document)?;
+        document.end = self.offset;
         self.expect(b'}', "a statement or `}`")?;
         Ok(document)
     }
@@ -171,7 +172,7 @@ impl<'a> Parser<'a> {
                 .map_err(|kind| (at, kind))?;
             return Ok(None);
         }
-        let nodes = self.nodes(document, scope, name.text)?;
+        let nodes = self.nodes(document, scope, name.text, at)?;
         Ok(Some(Statement { offset: at, ends: vec![Endpoint::Nodes(nodes)] }))
     }
 
@@ -194,8 +195,9 @@ impl<'a> Parser<'a> {
             if self.at_subgraph() {
                 return Ok(true);
             }
+            let at = self.offset;
             let name = self.id("a node name or a subgraph")?;
-            let nodes = self.nodes(document, scope, name.text)?;
+            let nodes = self.nodes(document, scope, name.text, at)?;
             statement.ends.push(Endpoint::Nodes(nodes));
         }
         Ok(false)
@@ -211,31 +213,32 @@ impl<'a> Parser<'a> {
         let Statement { offset: at, ends: groups } = statement;
         let list = self.attributes()?;
         if let [Endpoint::Nodes(nodes)] = groups.as_slice() {
-            nodes.iter().for_each(|end| document.set_node(end.node, &list));
+            nodes.iter().for_each(|end| document.set_node(end, &list));
             return Ok(());
         }
         if groups.len() == 1 {
             return Ok(());
         }
         let ends: Vec<Vec<EdgeEnd>> =
-            groups.into_iter().map(|endpoint| ends(document, endpoint)).collect();
+            groups.into_iter().map(|endpoint| ends(document, endpoint, at)).collect();
         for pair in ends.windows(2) {
             document.edges(scope, &pair[0], &pair[1], &list).map_err(|kind| (at, kind))?;
         }
         Ok(())
     }
 
-    /// One or more nodes between commas, each with its port; `name` is already read.
+    /// One or more nodes between commas, each with its port; `name` is already read, at `offset`.
     fn nodes(
         &mut self,
         document: &mut Document,
         scope: usize,
         name: Rc<str>,
+        mut offset: usize,
     ) -> Result<Vec<EdgeEnd>, OffsetError> {
         let mut ends = Vec::new();
         let mut name = name;
         loop {
-            let node = document.node(scope, name);
+            let node = document.node(scope, name, offset);
             document.check_limits().map_err(|kind| (self.offset, kind))?;
             let mut port: Option<Rc<str>> = None;
             if self.eat(b':')? {
@@ -245,10 +248,11 @@ impl<'a> Parser<'a> {
                     false => first,
                 });
             }
-            ends.push(EdgeEnd { node, port });
+            ends.push(EdgeEnd { node, port, offset });
             if !self.eat(b',')? {
                 return Ok(ends);
             }
+            offset = self.offset;
             name = self.id("a node name")?.text;
         }
     }
@@ -324,13 +328,15 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Returns the nodes at one endpoint of an edge statement.
-fn ends(document: &Document, group: Endpoint) -> Vec<EdgeEnd> {
+/// Returns the nodes at one endpoint of the edge statement at `offset`.
+fn ends(document: &Document, group: Endpoint, offset: usize) -> Vec<EdgeEnd> {
     match group {
         Endpoint::Nodes(nodes) => nodes,
-        Endpoint::Subgraph(index) => {
-            document.members(index).into_iter().map(|node| EdgeEnd { node, port: None }).collect()
-        }
+        Endpoint::Subgraph(index) => document
+            .members(index)
+            .into_iter()
+            .map(|node| EdgeEnd { node, port: None, offset })
+            .collect(),
     }
 }
 

@@ -104,3 +104,38 @@ impl Source {
         (file, line, column)
     }
 }
+
+/// The start of each line of a [`Source`] in bytes, with its line in the main file. It serves many lookups, which
+/// [`Source::location`] would answer in quadratic time.
+#[cfg(feature = "source")]
+pub(crate) struct Lines(Vec<(usize, usize)>);
+
+#[cfg(feature = "source")]
+impl Source {
+    /// Indexes its lines. Those of an included file count as the last line before them.
+    pub(crate) fn lines(&self) -> Lines {
+        let mut origins = self.origins.iter().peekable();
+        let (mut lines, mut start) = (Vec::new(), 0);
+        let (mut number, mut advances) = (0, true);
+
+        for line in self.text.split_inclusive('\n') {
+            number += usize::from(advances);
+            while let Some(origin) = origins.next_if(|origin| origin.start <= start) {
+                advances = origin.file == 0;
+                number = if advances { origin.line } else { number };
+            }
+            lines.push((start, number));
+            start += line.len();
+        }
+        Lines(lines)
+    }
+}
+
+#[cfg(feature = "source")]
+impl Lines {
+    /// Returns the line of a byte, from 1.
+    pub(crate) fn at(&self, offset: usize) -> usize {
+        let after = self.0.partition_point(|(start, _)| *start <= offset);
+        after.checked_sub(1).map_or(1, |index| self.0[index].1)
+    }
+}

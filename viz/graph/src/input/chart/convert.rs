@@ -8,11 +8,14 @@ use crate::input::from_dot::clusters::Clusters;
 use crate::input::from_dot::label::{self, Substitutions};
 use crate::input::from_dot::record;
 
+/// The sides and corners of a node, which DOT accepts as ports.
+const COMPASS_POINTS: [&str; 10] = ["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"];
+
 /// A record field with its port name.
 type Field = (Option<String>, String);
 
 /// The chart that a document describes.
-pub(super) fn chart(document: &Document) -> Result<Chart, ChartError> {
+pub(crate) fn chart(document: &Document) -> Result<Chart, ChartError> {
     let root = &document.subgraphs[0];
     let names = Substitutions { graph: &root.name, ..Substitutions::default() };
     let name = root.name.to_string();
@@ -123,6 +126,7 @@ fn field(
         // The first row is the title, which refers to the whole node.
         Some(0) => Ok(None),
         Some(at) => Ok(Some(rows[at].1.clone())),
+        None if COMPASS_POINTS.contains(&port) => Ok(None),
         None => {
             let name = chart.boxes[end.node].name.clone();
             Err(ChartError::NoSuchField { name, port: port.to_owned() })

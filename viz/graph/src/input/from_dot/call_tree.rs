@@ -20,7 +20,7 @@ const CONTENT: [&str; 10] =
     ["id", "identity", "code", "label", "xlabel", "tooltip", "URL", "sortv", "class", "legend"];
 
 /// Returns `authored`, the graph of `document`, as a call tree if it was saved from one.
-pub(super) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph {
+pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph {
     let root = &document.subgraphs[0];
     let width = root.get("tree_width").and_then(|width| width.text.parse().ok());
     let (Some(kind), Some(width)) = (root.get("tree"), width) else { return authored };

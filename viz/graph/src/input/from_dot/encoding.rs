@@ -9,7 +9,7 @@ const ATTRIBUTE: &[u8] = b"charset";
 
 /// Whether the bytes contain `charset=latin1` anywhere. Only non-UTF-8 files are checked, and those
 /// cannot be parsed to find out.
-pub(super) fn declares_latin1(bytes: &[u8]) -> bool {
+pub(crate) fn declares_latin1(bytes: &[u8]) -> bool {
     let lower = bytes.to_ascii_lowercase();
     let mut at = 0;
     while let Some(found) =
@@ -29,6 +29,6 @@ pub(super) fn declares_latin1(bytes: &[u8]) -> bool {
 }
 
 /// Each byte of Latin-1 is the character of that number.
-pub(super) fn from_latin1(bytes: &[u8]) -> String {
+pub(crate) fn from_latin1(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| char::from(*byte)).collect()
 }

@@ -4,7 +4,7 @@
 mod call_tree;
 pub(crate) mod clusters;
 mod color;
-mod encoding;
+pub(crate) mod encoding;
 mod html;
 pub(crate) mod label;
 pub(crate) mod record;
@@ -25,6 +25,7 @@ use crate::graph::flow_graph::{
     EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
 };
 use crate::layout::{Direction, EdgeHints, RankKind, Side, Splines};
+pub(crate) use call_tree::restore as restore_call_tree;
 use clusters::Clusters;
 use label::Substitutions;
 
@@ -63,7 +64,7 @@ impl FlowGraph {
     pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<FlowGraph, DotError> {
         let source = source(bytes, options)?;
         let document = parse::document(&source)?;
-        Ok(call_tree::restore(&document, graph(&document)))
+        Ok(restore_call_tree(&document, graph(&document)))
     }
 }
 
@@ -87,7 +88,7 @@ pub(crate) fn source(bytes: &[u8], options: &DotOptions) -> Result<Source, DotEr
 }
 
 /// The graph that a document describes.
-fn graph(document: &Document) -> FlowGraph {
+pub(crate) fn graph(document: &Document) -> FlowGraph {
     let root = &document.subgraphs[0];
     let get = |name: &str| root.get(name).map(|value| value.text.to_string());
     let names = Substitutions { graph: &root.name, ..Substitutions::default() };

@@ -6,6 +6,7 @@ use raftlens_source::aliases::{Alias, Target};
 use raftlens_source::outline::Outlines;
 
 use super::{Function, SourceGraph, flow};
+use crate::graph::spelling::is_joined_path;
 
 /// Maximum number of paths that one name is rewritten to; glob imports can form cycles.
 const MAX_REWRITES: usize = 256;
@@ -85,10 +86,14 @@ fn find_by_path(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usi
     if found.is_empty() {
         found.extend(
             (0..graph.functions.len())
-                .filter(|index| is_abbreviation(name, &graph.functions[*index])),
+                .filter(|index| is_other_spelling(name, &graph.functions[*index])),
         );
     }
     found.into_iter().collect()
+}
+
+fn is_other_spelling(name: &str, function: &Function) -> bool {
+    is_abbreviation(name, function) || is_joined_path(name, &function.name)
 }
 
 /// Whether `name` is the path of `function` without some of its modules.

@@ -240,7 +240,9 @@ impl Entry {
 fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     let mut entries = Vec::new();
     // Only the author knows what an authored chart's shapes and colours mean.
-    if graph.authored.is_some() && graph.edges().all(|(.., edge)| edge.count == 0) {
+    let has_counts = graph.edges().any(|(.., edge)| edge.count > 0);
+    if graph.authored.is_some() && (graph.is_merged() || !has_counts) {
+        entries.extend(overlay_entries(graph, shading));
         entries.extend(
             omitted_caption(graph.left_out).map(|caption| Entry::new(Sample::None, &caption)),
         );
@@ -359,14 +361,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     if !is_tree && !graph.collapsed_groups().is_empty() {
         entries.push(Entry::new(Sample::None, "n more: collapsed nodes, listed in the tooltip"));
     }
-    let heat = Sample::Heat(shading.heat_map.scale);
-    entries.extend(shading.heat_map.legend_text().map(|caption| Entry::new(heat, &caption)));
-    for provenance in Provenance::all_set().filter(|provenance| !graph.mutes(*provenance)) {
-        let nodes = graph.nodes().any(|(_, item)| item.provenance == provenance);
-        if nodes || graph.edges().any(|(.., item)| item.provenance == provenance) {
-            entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));
-        }
-    }
+    entries.extend(overlay_entries(graph, shading));
     if shading.not_executed.any() && !graph.is_merged() {
         entries.push(Entry::new(Sample::Faint, "faint: not executed in this run"));
     }
@@ -377,6 +372,21 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         .extend(graph.annotations.legend.iter().map(|caption| Entry::new(Sample::None, caption)));
     entries
         .extend(omitted_caption(graph.left_out).map(|caption| Entry::new(Sample::None, &caption)));
+    entries
+}
+
+/// Returns the entries for the shading, and for the marks of a check or a comparison.
+fn overlay_entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
+    let heat = Sample::Heat(shading.heat_map.scale);
+    let mut entries =
+        Vec::from_iter(shading.heat_map.legend_text().map(|caption| Entry::new(heat, &caption)));
+
+    for provenance in Provenance::all_set().filter(|provenance| !graph.mutes(*provenance)) {
+        let nodes = graph.nodes().any(|(_, item)| item.provenance == provenance);
+        if nodes || graph.edges().any(|(.., item)| item.provenance == provenance) {
+            entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));
+        }
+    }
     entries
 }
 

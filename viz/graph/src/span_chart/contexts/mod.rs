@@ -375,6 +375,15 @@ impl ContextTree {
         (id..self.contexts.len()).filter(move |callee| self.contexts[*callee].caller == Some(id))
     }
 
+    /// Returns the caller and the callee of each call, in order. A recursive call leads to an ancestor.
+    #[cfg(feature = "source")]
+    pub(crate) fn calls(&self) -> std::collections::BTreeSet<(ContextId, ContextId)> {
+        let of_contexts =
+            self.contexts.iter().enumerate().filter_map(|(id, it)| Some((it.caller?, id)));
+        let recursive = self.callees.iter().filter_map(|(call, id)| Some((call.caller?, *id)));
+        of_contexts.chain(recursive).collect()
+    }
+
     pub(crate) fn operation(&self, id: ContextId) -> &Operation {
         &self.operations.all[self.contexts[id].operation]
     }

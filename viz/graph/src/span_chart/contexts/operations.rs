@@ -7,6 +7,7 @@ use std::hash::{Hash, Hasher};
 use foldhash::HashMap;
 use raftlens_model::adoption::is_request;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::client_names::{STATEMENT_KEYS, first_table};
 use raftlens_model::conventions::{FILE, FUNCTION, LINE, OWNER, TITLE};
 use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::request_names::ROUTE;
@@ -34,6 +35,8 @@ pub(crate) struct Operation {
     pub(crate) module: String,
     /// The database system that it calls, such as `redis`.
     pub(crate) database: Option<String>,
+    /// The table in the statement of its first span.
+    pub(crate) table: Option<String>,
     /// The name of its spans, if a recipe or its route names it instead.
     pub(crate) renamed_from: Option<String>,
     pub(crate) is_client: bool,
@@ -283,6 +286,10 @@ impl<'a> Namer<'a> {
             module: module.unwrap_or("").to_owned(),
             is_client,
             database: database.map(str::to_owned),
+            table: STATEMENT_KEYS
+                .iter()
+                .find_map(|key| first_table(span.text(key)?))
+                .map(str::to_owned),
             renamed_from: key.renamed_from.map(str::to_owned),
             is_slice: profile::is_slice(span),
             may_be_poll: span.may_be_poll(),

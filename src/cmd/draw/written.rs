@@ -1,0 +1,155 @@
+//! `raftlens draw --chart` with `--trace` or `--source`: the author's chart with its figures.
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, bail};
+use raftlens_tracer::document::figures;
+use raftlens_viz::check::CheckOptions;
+use raftlens_viz::internal::ChartLanguage;
+use raftlens_viz::merge::merge_checked;
+use raftlens_viz::{FlowGraph, Heat};
+
+use super::{DrawArgs, from_source, previous};
+use crate::cmd::Usage;
+use crate::cmd::check::written::{Outcome, Wording};
+use crate::input::charts;
+use crate::input::input_options::InputOptions;
+use crate::input::written_charts::{EvidenceArgs, Inputs, NamedFile};
+use crate::output::picture::FormatArg;
+use crate::output::{self, note};
+
+/// Whether the command draws charts themselves. With a trace as its input, a DOT chart only selects its nodes.
+pub(super) fn is_asked(args: &DrawArgs) -> bool {
+    !args.chart.is_empty()
+        && (!args.source.is_empty() || args.trace.is_some() || is_beyond_dot(args))
+}
+
+/// Whether a chart is in Mermaid or Markdown.
+fn is_beyond_dot(args: &DrawArgs) -> bool {
+    let mut languages =
+        args.chart.iter().filter_map(|name| ChartLanguage::of_path(Path::new(name)));
+    languages.any(|language| language != ChartLanguage::Dot)
+}
+
+pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    reject_options(args)?;
+    let files = read_files(args)?;
+    let is_text = is_own_language(args, &files)?;
+
+    let evidence_args = EvidenceArgs {
+        source: &args.source,
+        precise: args.precise.as_deref(),
+        features: &args.features,
+        traces: if args.trace.is_some() { args.trace.as_slice() } else { args.inputs() },
+        verbose: args.verbose,
+    };
+    let inputs = Inputs::read(&evidence_args, input_options)?;
+    let evidence = inputs.evidence();
+    let outcomes = Vec::from_iter(
+        files.into_iter().map(|it| Outcome::new(it, &evidence, CheckOptions::default())),
+    );
+
+    let wording = Wording { evidence: inputs.noun(), is_verbose: args.verbose, fix_hint: "" };
+    outcomes.iter().flat_map(|outcome| outcome.lines(&wording)).for_each(|line| note!("{line}"));
+
+    if let ([Outcome { named, findings }], true) = (&outcomes[..], is_text) {
+        let path = named.path.display();
+        let text = named.file.with_figures(findings);
+        let text = text.with_context(|| {
+            format!("{path}: the chart ends in an included file; write an SVG instead")
+        })?;
+        output::write_and_report(&args.picture.output, &text)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+
+    // The author's colours stay, unless shading is asked for.
+    let graph = picture(args, outcomes);
+    let previous = args.previous.as_deref().map(|path| previous(path, &graph)).transpose()?;
+    let heat = if graph.authored.is_some() {
+        args.heat.map_or(Heat::None, Heat::from)
+    } else {
+        args.heat(&graph)
+    };
+    args.picture.write(&graph, heat, previous)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn reject_options(args: &DrawArgs) -> Result<()> {
+    let elsewhere = [
+        ("an input", !args.input().is_empty() && !is_beyond_dot(args)),
+        ("--trace-id", args.trace_id.is_some()),
+        ("--service", !args.service.is_empty()),
+        ("--root", !args.root.is_empty()),
+    ];
+    if let Some((option, _)) = elsewhere.iter().find(|(_, is_given)| *is_given) {
+        bail!(Usage(format!("{option}: --chart selects the nodes; overlay a run with --trace")));
+    }
+    from_source::reject_chart_options(args, "--chart")?;
+    args.reject_edits("--chart, which selects the nodes")
+}
+
+fn read_files(args: &DrawArgs) -> Result<Vec<NamedFile>> {
+    let mut files = Vec::new();
+    for name in charts::expand_directories(&args.chart)? {
+        let named = NamedFile::find(&name, &args.include)?;
+        named.report_skipped();
+        if named.file.charts.is_empty() {
+            bail!(Usage(format!(
+                "--chart {name}: found no flowchart; in Markdown, it is a code block of mermaid or dot"
+            )));
+        }
+        files.push(named);
+    }
+    Ok(files)
+}
+
+/// Whether the output is one file in its own language. Otherwise, it checks the options of a picture.
+fn is_own_language(args: &DrawArgs, files: &[NamedFile]) -> Result<bool> {
+    let language = match args.picture.format {
+        Some(FormatArg::Dot) => Some(ChartLanguage::Dot),
+        Some(FormatArg::Mermaid) => Some(ChartLanguage::Mermaid),
+        Some(_) => None,
+        None => ChartLanguage::of_path(Path::new(&args.picture.output)),
+    };
+
+    // These options ask for another chart than the author's.
+    let appearance = &args.picture.appearance;
+    let is_restyled =
+        appearance.title.is_some() || appearance.direction.is_some() || args.heat.is_some();
+    if matches!(files, [only] if Some(only.file.language) == language) && !is_restyled {
+        return Ok(true);
+    }
+
+    args.picture.check(args.previous.is_some())?;
+    Ok(false)
+}
+
+/// Returns one chart as its author drew it, or several as one graph.
+fn picture(args: &DrawArgs, outcomes: Vec<Outcome>) -> FlowGraph {
+    let (mut charts, mut findings) = (Vec::new(), Vec::new());
+    for outcome in outcomes {
+        let Outcome { named: NamedFile { path, file }, findings: own } = outcome;
+
+        // The IDs of a page's charts are their own, so those cannot be joined.
+        if let [first, _, ..] = &file.charts[..] {
+            let count = figures::count(file.charts.len(), "chart");
+            note!(
+                "{}: drew the first of {count}, at line {}; -o FILE.md gives all their figures",
+                path.display(),
+                first.line
+            );
+        }
+        charts.extend(file.charts.into_iter().take(1));
+        findings.extend(own.into_iter().take(1));
+    }
+
+    let mut graph = match (&charts[..], &findings[..]) {
+        ([chart], [findings]) => chart.picture(findings),
+        _ => merge_checked(&format!("{} charts", charts.len()), &charts, &findings),
+    };
+    if let Some(title) = &args.picture.appearance.title {
+        graph.title.clone_from(title);
+    }
+    graph
+}

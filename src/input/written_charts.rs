@@ -1,0 +1,110 @@
+//! Reads hand-written charts, and the source and the trace that they are checked against.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context as _, Result};
+use raftlens_tracer::logs::join;
+use raftlens_viz::from_source::{CallFlowOptions, SourceModel};
+use raftlens_viz::internal::{ChartFile, Evidence, Run};
+use raftlens_viz::{DotOptions, SpanSource};
+
+use crate::args::feature_args::FeatureArgs;
+use crate::input::input_options::InputOptions;
+use crate::input::{self, charts, source};
+use crate::output::input_names::source_names;
+use crate::output::note;
+
+/// A file with charts, and its name in a report.
+pub(crate) struct NamedFile {
+    pub(crate) path: PathBuf,
+    pub(crate) file: ChartFile,
+}
+
+/// The options that name a source and a trace.
+pub(crate) struct EvidenceArgs<'a> {
+    pub(crate) source: &'a [PathBuf],
+    /// A SCIP index that corrects the source's call graph.
+    pub(crate) precise: Option<&'a Path>,
+    pub(crate) features: &'a FeatureArgs,
+    pub(crate) traces: &'a [String],
+    /// Whether to list the parts of the source that could not be read.
+    pub(crate) verbose: bool,
+}
+
+/// What charts are checked against.
+pub(crate) struct Inputs {
+    pub(crate) source: Option<Arc<SourceModel>>,
+    run: Option<Run>,
+}
+
+impl NamedFile {
+    /// Reads a file. A DOT file may include others from the directories in `include`.
+    pub(crate) fn read(path: &Path, include: &[PathBuf]) -> Result<NamedFile> {
+        let bytes =
+            std::fs::read(path).with_context(|| format!("cannot open {}", path.display()))?;
+        NamedFile::parse(path, &bytes, include)
+    }
+
+    /// Reads the built-in chart or the file of this name.
+    pub(crate) fn find(name: &str, include: &[PathBuf]) -> Result<NamedFile> {
+        match charts::built_in(name)? {
+            Some(text) => NamedFile::parse(Path::new(name), text.as_bytes(), include),
+            None => NamedFile::read(Path::new(name), include),
+        }
+    }
+
+    /// Reads `bytes` as the file `path`.
+    pub(crate) fn parse(path: &Path, bytes: &[u8], include: &[PathBuf]) -> Result<NamedFile> {
+        let options = DotOptions { file: Some(path.to_owned()), include: include.to_vec() };
+        Ok(NamedFile { path: path.to_owned(), file: ChartFile::read(bytes, &options)? })
+    }
+
+    /// Says on standard error what was not read.
+    pub(crate) fn report_skipped(&self) {
+        for (line, what) in &self.file.skipped {
+            note!("{}:{line}: {what}", self.path.display());
+        }
+    }
+}
+
+impl Inputs {
+    pub(crate) fn read(args: &EvidenceArgs<'_>, options: &InputOptions) -> Result<Inputs> {
+        let mut inputs = Inputs { source: None, run: None };
+        if !args.source.is_empty() {
+            let model = source::read_model(args.source, args.precise, &args.features.selected())?;
+            source::report(model.graph(), args.verbose, None);
+            inputs.source = Some(Arc::new(model));
+        }
+        if args.traces.is_empty() {
+            return Ok(inputs);
+        }
+
+        let mut traces = input::read_all(args.traces, options)?;
+        join(&mut traces);
+        let placed_in =
+            inputs.source.clone().map(|it| SpanSource::new(it, &CallFlowOptions::default()));
+        let run = Run::new(&traces, placed_in).with_context(|| source_names(args.traces))?;
+
+        if let Some(limit) = &run.reached_limit {
+            note!(
+                "warning: the trace has more than {limit}, so it contradicts no edge, and counts may be too low"
+            );
+        }
+        inputs.run = Some(run);
+        Ok(inputs)
+    }
+
+    pub(crate) fn evidence(&self) -> Evidence<'_> {
+        Evidence::new(self.source.as_deref(), self.run.as_ref())
+    }
+
+    /// Returns its name in a sentence.
+    pub(crate) fn noun(&self) -> &'static str {
+        match (&self.source, &self.run) {
+            (Some(_), Some(_)) => "the code or the trace",
+            (None, Some(_)) => "the trace",
+            (_, None) => "the code",
+        }
+    }
+}

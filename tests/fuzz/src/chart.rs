@@ -1,0 +1,70 @@
+//! The invariants of the reader of hand-written charts for arbitrary bytes. Shared by the fuzz target and the
+//! `fuzz_seeds` test, which needs no fuzzer.
+
+use raftlens_graph::check::CheckOptions;
+use raftlens_graph::internal::{ChartFile, Evidence, Run};
+use raftlens_graph::{DotOptions, FlowGraph, FlowNode};
+
+/// The name of the target, and of its directory of seeds.
+pub const TARGET: &str = "chart";
+
+/// Reads `bytes` in each language, adds figures, and panics if that changes anything of the author's.
+pub fn read(bytes: &[u8]) {
+    for name in ["chart.mmd", "chart.dot", "chart.md"] {
+        let (Some(before), Some(annotated)) = (parse(bytes, name), with_figures(bytes, name))
+        else {
+            continue;
+        };
+
+        let text = String::from_utf8_lossy(&annotated);
+        let Some(after) = parse(&annotated, name) else {
+            panic!("the figures broke {name}:\n{text}")
+        };
+        assert_eq!(after.text(), before.text(), "{text}");
+        assert_eq!(
+            with_figures(&annotated, name).as_ref(),
+            Some(&annotated),
+            "a second run differs:\n{text}"
+        );
+
+        // Other programs read the figures as a part of the chart.
+        let unmarked = text.replace("raftlens figures", "figures");
+        let Some(whole) = parse(unmarked.as_bytes(), name) else {
+            panic!("invalid figures in {name}:\n{text}")
+        };
+        assert_eq!(shapes(&whole), shapes(&before), "{text}");
+    }
+}
+
+/// Returns a file with the figures of a run that has a span for each label.
+pub fn with_figures(bytes: &[u8], name: &str) -> Option<Vec<u8>> {
+    let file = parse(bytes, name)?;
+    let mut graph = FlowGraph::new("");
+    for node in file.charts.iter().flat_map(|chart| &chart.chart.boxes) {
+        for name in [&node.title, &node.id] {
+            let mut span = FlowNode { identity: name.clone(), calls: 1, ..FlowNode::default() };
+            span.latency.record(1_000);
+            if graph.find_identity(name).is_none() {
+                graph.add_node(span);
+            }
+        }
+    }
+
+    let run = Run::from(&graph);
+    let evidence = Evidence::new(None, Some(&run));
+    let findings =
+        Vec::from_iter(file.charts.iter().map(|it| it.check(&evidence, CheckOptions::default())));
+    file.with_figures(&findings)
+}
+
+fn parse(bytes: &[u8], name: &str) -> Option<ChartFile> {
+    ChartFile::read(bytes, &DotOptions { file: Some(name.into()), ..DotOptions::default() }).ok()
+}
+
+/// Returns the numbers of nodes and edges of each chart, and the frames of its nodes.
+fn shapes(file: &ChartFile) -> Vec<(usize, Vec<Vec<String>>)> {
+    let charts = file.charts.iter().map(|chart| &chart.chart);
+    charts
+        .map(|it| (it.arrows.len(), it.boxes.iter().map(|node| node.owner.clone()).collect()))
+        .collect()
+}

@@ -1,0 +1,96 @@
+//! Searches the text of a source for names that are no items: local variables, items of other crates, and
+//! expressions that a chart writes as one word, such as `mailbox_try_send` for `mailbox.try_send`.
+
+use std::collections::HashSet;
+
+use super::code::Code;
+use crate::graph::spelling::letters;
+use crate::source_chart::comments::SourceText;
+
+/// Maximum length of a name that is searched, in bytes. It bounds the prefixes that a search holds.
+const MAX_NAME: usize = 200;
+
+/// Some names, of which each may be one identifier of a text or several in a row.
+pub(super) struct Search {
+    /// Their letters, and all prefixes of those.
+    prefixes: HashSet<String>,
+    found: HashSet<String>,
+}
+
+impl Search {
+    pub(super) fn new<'n>(names: impl IntoIterator<Item = &'n str>) -> Search {
+        let mut prefixes = HashSet::new();
+        for name in names.into_iter().filter(|name| name.len() <= MAX_NAME) {
+            let mut prefix = String::new();
+            for letter in letters(name) {
+                prefix.push(letter);
+                prefixes.insert(prefix.clone());
+            }
+        }
+        Search { prefixes, found: HashSet::new() }
+    }
+
+    pub(super) fn has_found(&self, name: &str) -> bool {
+        self.found.contains(&String::from_iter(letters(name)))
+    }
+
+    /// Reads a text, without its comment lines: those outlive the names in them.
+    pub(super) fn read(&mut self, text: &str) {
+        let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        let words =
+            lines.flat_map(|line| line.split(|it: char| !it.is_alphanumeric() && it != '_'));
+
+        // The runs of identifiers that end here, and are the start of a name.
+        let mut runs: Vec<String> = Vec::new();
+        let mut word_letters = String::new();
+        for word in words {
+            word_letters.clear();
+            word_letters.extend(letters(word));
+            if word_letters.is_empty() {
+                continue;
+            }
+
+            runs.iter_mut().for_each(|run| run.push_str(&word_letters));
+            runs.retain(|run| self.prefixes.contains(run));
+            if self.prefixes.contains(&word_letters) {
+                runs.push(word_letters.clone());
+            }
+            self.found.extend(runs.iter().cloned());
+        }
+    }
+}
+
+impl Code<'_> {
+    /// Searches the whole source, and the names of its files and modules.
+    pub(super) fn search(&self, search: &mut Search) {
+        if search.prefixes.is_empty() {
+            return;
+        }
+        for (file, text) in self.outlines.iter().flat_map(|outlines| &outlines.texts) {
+            search.read(file);
+            search.read(text);
+        }
+
+        let graph = self.graph;
+        graph.functions.iter().for_each(|function| search.read(&function.module));
+        if self.outlines.is_none() {
+            self.items().for_each(|item| search.read(self.name(item)));
+            graph.external.iter().for_each(|call| search.read(&call.name));
+            graph.unresolved.iter().for_each(|call| search.read(&call.text));
+        }
+    }
+
+    /// Whether the body of one of `functions` has a name.
+    pub(super) fn is_written_in(&self, functions: &[usize], name: &str) -> bool {
+        let Some(outlines) = self.outlines else { return false };
+
+        let mut search = Search::new([name]);
+        for &function in functions {
+            let Some(text) = outlines.texts.get(&self.graph.functions[function].file) else {
+                continue;
+            };
+            search.read(&SourceText::new(text).code(outlines.functions[function].body));
+        }
+        search.has_found(name)
+    }
+}

@@ -1,0 +1,49 @@
+//! What source code and spans say about the nodes of a chart, and about the calls between them.
+
+mod calls_in_code;
+pub(super) mod code;
+mod code_text;
+pub(super) mod in_code;
+pub(super) mod in_spans;
+mod rename;
+mod run;
+
+pub use run::Run;
+
+use crate::input::from_source::SourceGraph;
+use crate::source_chart::SourceModel;
+use code::Code;
+
+/// The source and the run that charts are checked against.
+#[derive(Default)]
+pub struct Evidence<'a> {
+    pub(super) code: Option<Code<'a>>,
+    pub(super) run: Option<&'a Run>,
+}
+
+impl<'a> Evidence<'a> {
+    /// Indexes a source, if there is one.
+    pub fn new(source: Option<&'a SourceModel>, run: Option<&'a Run>) -> Evidence<'a> {
+        let code = source.map(|model| Code::new(model.graph(), Some(model.outlines())));
+        Evidence { code, run }
+    }
+
+    /// Like [`Evidence::new`], for a call graph without its text.
+    pub(crate) fn of_graph(source: Option<&'a SourceGraph>, run: Option<&'a Run>) -> Evidence<'a> {
+        Evidence { code: source.map(|graph| Code::new(graph, None)), run }
+    }
+}
+
+/// What the source or the spans say about an edge between two nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Relation {
+    /// Whether the tail calls the head.
+    pub(super) calls: bool,
+    /// Whether the edge may stand for the order of two steps. In a source, they have one caller. In some request, the
+    /// head started after the tail had ended.
+    pub(super) are_siblings: bool,
+    /// Whether the head ended before the tail started, in all requests that have both.
+    pub(super) precedes: bool,
+    /// Why the edge is wrong as a call, as the end of a sentence.
+    pub(super) objection: Option<String>,
+}

@@ -1,0 +1,144 @@
+//! Holds the calling contexts of a recorded run, in the form in which charts are compared with them.
+
+use std::collections::HashMap;
+
+use raftlens_model::TraceSet;
+use raftlens_model::assemble::Assembly;
+
+use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
+use crate::graph::latency::Latency;
+use crate::graph::span_source::SpanSource;
+use crate::input::from_trace::{FromTraceError, Options, Scope};
+use crate::span_chart::{ContextTree, Operation};
+
+/// The spans of a run, added up by calling context.
+#[derive(Debug, Default)]
+pub struct Run {
+    pub(super) operations: Vec<Operation>,
+    pub(super) contexts: Vec<Context>,
+    /// The limit beyond which spans have lost their names, if the run has reached one.
+    pub reached_limit: Option<String>,
+}
+
+/// The spans of one operation below one caller.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Context {
+    pub(super) operation: usize,
+    /// Whether it has no caller, or one in another service.
+    pub(super) is_entry: bool,
+    pub(super) is_root: bool,
+    pub(super) calls: u64,
+    pub(super) latency: Latency,
+    /// The time in which any of its spans is open, in nanoseconds.
+    pub(super) open_ns: u128,
+    pub(super) callees: Vec<Callee>,
+    pub(super) spans: Vec<Period>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Callee {
+    pub(super) context: usize,
+    pub(super) count: u64,
+    /// Whether the spans record it as a call, and not as a link, an event or a guess from the times.
+    pub(super) is_call: bool,
+}
+
+/// The time of a span, in nanoseconds since the Unix epoch, with the number of its trace.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Period {
+    pub(super) trace: usize,
+    pub(super) start_ns: u64,
+    pub(super) end_ns: u64,
+}
+
+impl Run {
+    /// Adds up all spans. With a source, a span has the name of the function that it is placed in.
+    ///
+    /// # Errors
+    /// Fails if there is no span.
+    pub fn new(traces: &TraceSet, source: Option<SpanSource>) -> Result<Run, FromTraceError> {
+        let scope = Scope::new(traces, &Options::default(), |_| true)?;
+        let mut tree = ContextTree::new(&[]);
+        tree.set_source(source);
+        let span_contexts = tree.add(&Assembly::new(traces), &scope);
+
+        let mut contexts = Vec::new();
+        for (id, context) in tree.contexts.iter().enumerate() {
+            let service = &tree.operation(id).service;
+            let caller = context.caller.filter(|caller| !tree.operation(*caller).is_run);
+            contexts.push(Context {
+                operation: context.operation,
+                is_entry: caller.is_none_or(|caller| tree.operation(caller).service != *service),
+                is_root: caller.is_none(),
+                calls: context.figures.calls,
+                latency: context.figures.latency.clone(),
+                open_ns: context.figures.open_ns,
+                ..Context::default()
+            });
+        }
+
+        for (caller, id) in tree.calls() {
+            let (callee, arrivals) = (&tree.contexts[id], &tree.contexts[id].arrivals);
+            let is_recursion = callee.caller != Some(caller);
+            let is_recorded = arrivals.count > arrivals.inferred + arrivals.nested;
+            contexts[caller].callees.push(Callee {
+                context: id,
+                count: if is_recursion { callee.figures.recursive_calls } else { arrivals.count },
+                is_call: is_recorded && !is_recursion && !callee.is_link,
+            });
+        }
+
+        let mut numbers = HashMap::new();
+        for (index, span) in traces.spans.iter().enumerate() {
+            let Some(id) = span_contexts.get(index) else { continue };
+            let next = numbers.len();
+            let trace = *numbers.entry(span.trace_id).or_insert(next);
+            let (start_ns, end_ns) =
+                (span.start_ns, span.start_ns.saturating_add(span.duration_ns()));
+            contexts[id].spans.push(Period { trace, start_ns, end_ns });
+        }
+
+        let (operations, reached_limit) = (tree.operations().to_vec(), tree.reached_limit());
+        Ok(Run { operations, contexts, reached_limit })
+    }
+
+    pub(super) fn operation(&self, context: usize) -> &Operation {
+        &self.operations[self.contexts[context].operation]
+    }
+
+    /// Whether a context is a branch, a value or a wait within a span.
+    pub(super) fn is_event(&self, context: usize) -> bool {
+        let operation = self.operation(context);
+        operation.outer.is_some() || operation.node.kind != NodeKind::Function
+    }
+}
+
+impl From<&FlowGraph> for Run {
+    /// Each node of a measured graph is one context.
+    fn from(graph: &FlowGraph) -> Run {
+        let mut run = Run::default();
+        for (id, node) in graph.nodes() {
+            let mut operation = Operation::default();
+            operation.node = node.clone();
+            run.operations.push(operation);
+
+            let (calls, latency) = (node.calls, node.latency.clone());
+            let operation = id.index();
+            run.contexts.push(Context {
+                operation,
+                is_root: true,
+                calls,
+                latency,
+                ..Context::default()
+            });
+        }
+
+        for (_, from, to, edge) in graph.edges() {
+            let is_call = edge.kind == EdgeKind::Call;
+            let callee = Callee { context: to.index(), count: edge.count, is_call };
+            run.contexts[from.index()].callees.push(callee);
+            run.contexts[to.index()].is_root = false;
+        }
+        run
+    }
+}

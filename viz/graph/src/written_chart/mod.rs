@@ -1,0 +1,32 @@
+//! A hand-written chart: `raftlens check` compares it with source code and spans, and `raftlens draw --chart`
+//! adds its figures.
+//!
+//! Each node and edge is confirmed, contradicted or unknown. Absence is not evidence: a step without a span is
+//! unknown, and so is a call that the source reader cannot resolve.
+//!
+//! | step | where |
+//! |---|---|
+//! | read DOT, Mermaid or Markdown into one model | `read/`, `model.rs` |
+//! | list the names that a node may stand for | `names.rs` |
+//! | find those names, and the calls between them | `evidence/` |
+//! | judge each node and edge | `verdicts.rs`, with `paths.rs` |
+//! | word the results | `findings.rs` |
+//! | add the figures to the author's text, or to a picture | `figures.rs`, `picture.rs` |
+
+mod evidence;
+mod figures;
+mod findings;
+mod model;
+mod names;
+mod paths;
+mod picture;
+mod read;
+mod verdicts;
+
+pub(crate) use evidence::code::is_same_file;
+pub use evidence::{Evidence, Run};
+pub use findings::{Findings, Remark};
+pub use model::WrittenChart;
+pub(crate) use names::{code_name, last_segment};
+pub(crate) use picture::mark;
+pub use read::{ChartFile, ChartLanguage, ReadChartError};

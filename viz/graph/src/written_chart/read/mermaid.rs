@@ -1,0 +1,70 @@
+//! Converts a Mermaid flowchart to the model of a hand-written chart.
+
+use super::{BlockError, Parsed};
+use crate::graph::flow_graph::{EdgeKind, FlowGraph};
+use crate::input::chart::{Chart, ChartEdge, ChartNode};
+use crate::input::from_dot::DotOptions;
+use crate::mermaid::{self, Edge, Flowchart, MermaidError, Node};
+use crate::written_chart::figures::Labels;
+use crate::written_chart::model::{Meaning, Role, WrittenChart, WrittenEdge, WrittenNode};
+
+pub(super) fn read(text: &str) -> Result<Parsed, BlockError> {
+    let flowchart = mermaid::parse(text).map_err(|MermaidError { line, column, kind }| {
+        BlockError { column, ..BlockError::new(line, kind) }
+    })?;
+    let picture = FlowGraph::from_dot(flowchart.to_dot().as_bytes(), &DotOptions::default());
+    let picture = picture.map_err(|error| BlockError::new(1, error.fault))?;
+
+    let (boxes, nodes) = flowchart.nodes.iter().map(|it| node(&flowchart, it)).unzip();
+    let (arrows, edges) = flowchart.edges.iter().map(edge).unzip();
+    let title = flowchart.title.clone().unwrap_or_default();
+    let chart = Chart { name: title.clone(), title, boxes, arrows };
+
+    Ok(Parsed {
+        chart: WrittenChart { chart, line: 1, nodes, edges, picture: Some(picture) },
+        end: Some(text.trim_end().len()),
+        skipped: flowchart
+            .skipped_lines
+            .iter()
+            .map(|line| (*line, "skipped an unknown statement"))
+            .collect(),
+        labels: Labels::Mermaid(flowchart),
+    })
+}
+
+fn node(flowchart: &Flowchart, node: &Node) -> (ChartNode, WrittenNode) {
+    let frames = std::iter::successors(node.subgraph, |at| flowchart.subgraphs[*at].parent);
+    let mut owner = Vec::from_iter(frames.map(|at| flowchart.subgraphs[at].title.clone()));
+    owner.reverse();
+
+    // An edge to a subgraph means what its title names.
+    let subgraph = flowchart.subgraphs.iter().find(|it| node.is_subgraph && it.id == node.id);
+    let title = subgraph.map(|subgraph| Vec::from_iter(subgraph.title.lines().map(str::to_owned)));
+    let label = title.or_else(|| node.label.clone()).unwrap_or_default();
+
+    let is_symbol = node.is_subgraph || node.shape.is_decision() || node.shape.is_data();
+    let role = if is_symbol { Role::Symbol } else { Role::Step };
+
+    let declared = ChartNode {
+        name: node.id.clone(),
+        id: node.id.clone(),
+        title: if label.is_empty() { node.id.clone() } else { label.join(" ") },
+        owner,
+        ..ChartNode::default()
+    };
+    (declared, WrittenNode { line: node.line, label, binding: None, role })
+}
+
+fn edge(edge: &Edge) -> (ChartEdge, WrittenEdge) {
+    let Edge { from, to, line, .. } = *edge;
+    let meaning = match edge {
+        Edge { is_invisible: true, .. } => Meaning::Invisible,
+        Edge { is_directed: false, .. } => Meaning::Undirected,
+        Edge { is_dotted: true, .. } => Meaning::Dashed,
+        _ => Meaning::Arrow,
+    };
+
+    let kind = if edge.is_dotted { EdgeKind::Data } else { EdgeKind::Call };
+    let declared = ChartEdge { from, to, kind, from_port: None, to_port: None };
+    (declared, WrittenEdge { from, to, line, meaning, has_label: edge.label.is_some() })
+}

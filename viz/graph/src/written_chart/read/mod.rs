@@ -1,0 +1,209 @@
+//! Reads the charts of a DOT, Mermaid or Markdown file, without the figures that an earlier run has added.
+
+mod bindings;
+mod dot;
+mod file_lines;
+mod markdown;
+mod mermaid;
+
+use std::path::Path;
+
+use thiserror::Error;
+
+use super::figures::{Labels, strip};
+use super::model::WrittenChart;
+use crate::input::from_dot::{DotOptions, encoding};
+use file_lines::FileLines;
+
+/// Maximum number of nodes, and of edges, of a chart. A check takes time in proportion to their product.
+const MAX_ELEMENTS: usize = 20_000;
+
+/// The language of a file with charts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChartLanguage {
+    /// One Graphviz graph.
+    Dot,
+    /// One Mermaid flowchart.
+    Mermaid,
+    /// A page with code blocks in those languages.
+    Markdown,
+}
+
+/// A file with hand-written charts.
+#[derive(Debug)]
+pub struct ChartFile {
+    /// The language of the whole file.
+    pub language: ChartLanguage,
+    /// Its charts, in order.
+    pub charts: Vec<WrittenChart>,
+    /// What was not read, each with its line.
+    pub skipped: Vec<(usize, String)>,
+    /// The author's text.
+    pub(super) text: String,
+    pub(super) is_latin1: bool,
+    /// For each chart: where its figures go, and how they are written.
+    pub(super) ends: Vec<ChartEnd>,
+}
+
+/// The end of a chart's last statement in its file.
+#[derive(Debug)]
+pub(super) struct ChartEnd {
+    /// In bytes; none if that statement is in an included file.
+    pub(super) offset: Option<usize>,
+    /// What starts a further line there: an indentation, and the marks of a quote in Markdown.
+    pub(super) prefix: String,
+    pub(super) labels: Labels,
+}
+
+/// Why a chart cannot be read.
+#[derive(Debug, Error, PartialEq, Eq)]
+#[error("{file}: line {line}, column {column}: {reason}")]
+pub struct ReadChartError {
+    pub(super) file: String,
+    /// From 1.
+    pub(super) line: usize,
+    pub(super) column: usize,
+    pub(super) reason: String,
+}
+
+/// The text of one chart, and its place in its file.
+struct Block {
+    language: ChartLanguage,
+    text: String,
+    /// The line of the file on which `text` starts, from 1.
+    first_line: usize,
+}
+
+/// A chart whose lines are those of its block.
+struct Parsed {
+    chart: WrittenChart,
+    labels: Labels,
+    /// The length of the block up to the end of its last statement, in bytes.
+    end: Option<usize>,
+    skipped: Vec<(usize, &'static str)>,
+}
+
+/// An error at a line and column of a block, or of a file that it includes.
+struct BlockError {
+    included: Option<String>,
+    line: usize,
+    column: usize,
+    reason: String,
+}
+
+impl BlockError {
+    fn new(line: usize, reason: impl ToString) -> BlockError {
+        BlockError { included: None, line, column: 1, reason: reason.to_string() }
+    }
+}
+
+impl ChartLanguage {
+    /// Returns the language that the extension of a file stands for.
+    pub fn of_path(path: &Path) -> Option<ChartLanguage> {
+        match path.extension()?.to_str()?.to_ascii_lowercase().as_str() {
+            "dot" | "gv" => Some(ChartLanguage::Dot),
+            "mmd" | "mermaid" => Some(ChartLanguage::Mermaid),
+            "md" | "markdown" | "mdx" => Some(ChartLanguage::Markdown),
+            _ => None,
+        }
+    }
+
+    /// Tells Mermaid from DOT. Both have the keyword `graph`, but only DOT has a brace directly after it and a name.
+    fn of_text(text: &str) -> ChartLanguage {
+        let is_dot = |line: &str| {
+            line.starts_with("graph") && line.split(';').next().is_some_and(|it| it.contains('{'))
+        };
+        match crate::mermaid::is_flowchart(text) && !text.lines().any(is_dot) {
+            true => ChartLanguage::Mermaid,
+            false => ChartLanguage::Dot,
+        }
+    }
+}
+
+impl ChartFile {
+    /// Reads a file. Its extension selects the language, or else its first keyword does.
+    ///
+    /// # Errors
+    /// Fails on the first chart that is not valid, with its line and column.
+    pub fn read(bytes: &[u8], options: &DotOptions) -> Result<ChartFile, ReadChartError> {
+        let name = options.file.as_ref().map_or("chart".into(), |path| path.to_string_lossy());
+        let (text, is_latin1) = decode(bytes, &name)?;
+        let stripped = strip(&text);
+
+        let language = options.file.as_deref().and_then(ChartLanguage::of_path);
+        let language = language.unwrap_or_else(|| ChartLanguage::of_text(&stripped.text));
+        let blocks = match language {
+            ChartLanguage::Markdown => markdown::blocks(&stripped.text),
+            _ => vec![Block { language, text: stripped.text.clone(), first_line: 1 }],
+        };
+
+        let (charts, skipped, ends) = (Vec::new(), Vec::new(), Vec::new());
+        let text = stripped.text.clone();
+        let mut file = ChartFile { language, charts, skipped, text, is_latin1, ends };
+        let lines = FileLines::new(&stripped);
+
+        for block in &blocks {
+            file.add(block, &lines, options).map_err(|error| lines.locate(block, error, &name))?;
+        }
+        Ok(file)
+    }
+
+    fn add(
+        &mut self,
+        block: &Block,
+        lines: &FileLines<'_>,
+        options: &DotOptions,
+    ) -> Result<(), BlockError> {
+        let line_in_file = |line: usize| lines.number(block, line);
+        let is_in_page = self.language == ChartLanguage::Markdown;
+        let is_mermaid = block.language == ChartLanguage::Mermaid;
+
+        if bindings::asks_to_skip(&block.text) {
+            self.skipped.push((line_in_file(1), "skipped, as its comment asks".to_owned()));
+            return Ok(());
+        }
+        if is_in_page && is_mermaid && !crate::mermaid::is_flowchart(&block.text) {
+            let kind = crate::mermaid::diagram_type(&block.text).unwrap_or("an empty block");
+            self.skipped.push((line_in_file(1), format!("skipped: {kind} is not a flowchart")));
+            return Ok(());
+        }
+
+        let Parsed { mut chart, labels, end, skipped } =
+            if is_mermaid { mermaid::read(&block.text)? } else { dot::read(&block.text, options)? };
+        if chart.nodes.len().max(chart.edges.len()) > MAX_ELEMENTS {
+            let reason = format!("the chart has more than {MAX_ELEMENTS} nodes or edges; split it");
+            return Err(BlockError::new(1, reason));
+        }
+        bindings::apply(&block.text, &mut chart)?;
+
+        chart.line = line_in_file(1);
+        chart.nodes.iter_mut().for_each(|node| node.line = line_in_file(node.line));
+        chart.edges.iter_mut().for_each(|edge| edge.line = line_in_file(edge.line));
+        self.skipped
+            .extend(skipped.into_iter().map(|(line, what)| (line_in_file(line), what.to_owned())));
+
+        let (offset, prefix) = end.and_then(|end| lines.end_in_file(block, end)).unzip();
+        self.ends.push(ChartEnd { offset, prefix: prefix.unwrap_or_default(), labels });
+        self.charts.push(chart);
+        Ok(())
+    }
+}
+
+/// Returns a file as text, and whether it is in Latin-1, which DOT can declare.
+fn decode(bytes: &[u8], file: &str) -> Result<(String, bool), ReadChartError> {
+    let error = match std::str::from_utf8(bytes) {
+        Ok(text) => return Ok((text.to_owned(), false)),
+        Err(_) if encoding::declares_latin1(bytes) => {
+            return Ok((encoding::from_latin1(bytes), true));
+        }
+        Err(error) => error,
+    };
+
+    let valid = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
+    Err(ReadChartError {
+        file: file.to_owned(),
+        line: valid.matches('\n').count() + 1,
+        column: valid.rsplit('\n').next().unwrap_or("").chars().count() + 1,
+        reason: "this is not UTF-8; save the file in that encoding".to_owned(),
+    })
+}
