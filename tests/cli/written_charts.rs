@@ -142,7 +142,7 @@ fn a_trace_contradicts_an_edge_from_the_wrong_caller() {
     let project = Project::new();
     let result = project.in_trace(&format!("{LOAN}  slip --> db\n  card -.-> db\n"));
 
-    let reason = "is not in the trace, where UPDATE copies runs only below POST /copies/:id";
+    let reason = "is not in the trace, where UPDATE copies runs only below POST /copies/:id; dash it if this run did not take it";
     assert_eq!(
         remarks(&result, "faults"),
         [format!("5: edge print_slip -> UPDATE copies {reason}")]
@@ -249,6 +249,36 @@ fn only_a_name_that_is_written_as_code_can_be_missing() {
 }
 
 #[test]
+fn a_label_may_start_with_its_function() {
+    let result =
+        Project::new().in_source("  a[load_tray fills it] --> b[glaze_buns makes them shine]");
+
+    assert_eq!(result["boxes"], 1);
+    assert_eq!(
+        remarks(&result, "faults"),
+        ["2: node glaze_buns makes them shine is not in the code; correct or remove it"]
+    );
+}
+
+#[test]
+fn a_question_a_file_or_a_mere_id_is_no_function() {
+    assert_eq!(
+        Project::new().in_source("  bake --> sweep[Oven::cool]")["faults"][0]["kind"],
+        "no-code"
+    );
+
+    let result = Project::new()
+        .in_source("  bake --> a{load<br>tray?} --> sweep\n  b[preheat.rs] --> sweep");
+    assert_eq!((&result["boxes"], &result["passes"]), (&json!(2), &json!(true)), "{result:#}");
+}
+
+#[test]
+fn a_page_passes_with_a_legend_beside_a_chart() {
+    let page = format!("```mermaid\ngraph LR\n  Red --- Blue\n```\n\n```mermaid\n{LOAN}```\n");
+    assert_eq!(Project::new().check("README.md", &page, &["--trace", "run.json"])["passes"], true);
+}
+
+#[test]
 fn only_a_fully_resolved_caller_contradicts_an_edge() {
     let project = Project::new();
     let faults = |edge: &str| {
@@ -259,6 +289,7 @@ fn only_a_fully_resolved_caller_contradicts_an_edge() {
         faults("load_tray --> sweep"),
         ["3: edge load_tray -> sweep has no call in the code"]
     );
+    assert_eq!(faults("load_tray --> bake"), ["3: edge load_tray -> bake has no call in the code"]);
     assert_eq!(faults("sweep --> Mixer_clean"), [""; 0]);
     assert_eq!(faults("load_tray -->|returns| bake"), [""; 0]);
 }

@@ -36,8 +36,11 @@ impl Outcome {
         Outcome { named, findings }
     }
 
+    /// Whether the file passes. A page may have a legend or a sketch beside a chart that can be checked.
     pub(super) fn passes(&self) -> bool {
-        self.findings.iter().all(Findings::passes)
+        let is_unchecked =
+            !self.findings.is_empty() && self.findings.iter().all(Findings::is_unchecked);
+        !is_unchecked && self.findings.iter().all(|findings| findings.faults.is_empty())
     }
 
     /// Fixes a DOT file, and writes it only if it then passes. Returns whether it does.
@@ -106,7 +109,10 @@ impl Outcome {
             }
 
             let name = self.name_of(chart);
-            if !wording.is_verbose && !unmatched.is_empty() {
+            if !wording.is_verbose
+                && !unmatched.is_empty()
+                && !(findings.is_unchecked() && self.findings.len() > 1)
+            {
                 let nodes = Vec::from_iter(
                     unmatched.iter().map(|it| format!("{} (line {})", it.subject, it.line)),
                 );
@@ -159,7 +165,7 @@ impl Outcome {
             json!({
                 "chart": self.named.path.display().to_string(),
                 "line": chart.line,
-                "passes": findings.passes(),
+                "passes": findings.faults.is_empty() && (self.passes() || !findings.is_unchecked()),
                 "boxes": findings.report.boxes,
                 "arrows": findings.report.arrows,
                 "not_checked": findings.report.not_checked,

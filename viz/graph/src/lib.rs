@@ -47,14 +47,10 @@ mod span_chart;
 #[cfg(feature = "source")]
 mod written_chart;
 
-#[cfg(feature = "source")]
-pub use change::check;
 pub use change::collapse::{
     CollapseOptions, CollapsedGroup, DEFAULT_MAX_NODES, ExpandError, GroupMember,
 };
 pub use change::diff;
-#[cfg(feature = "source")]
-pub use change::merge;
 pub use deprecated::*;
 pub use dot::{DotError, DotErrorKind};
 pub use graph::authored::{
@@ -86,3 +82,7 @@ pub use output::legible::fitted_font_size;
 pub use output::picture::pdf;
 #[cfg(feature = "png")]
 pub use output::picture::{Picture, PictureError, PictureFonts, PictureOptions, png};
+#[cfg(feature = "source")]
+pub use written_chart::check;
+#[cfg(feature = "source")]
+pub use written_chart::merge;

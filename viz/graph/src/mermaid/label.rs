@@ -161,6 +161,13 @@ fn html_entities(text: &str) -> String {
         let name = Cursor::new(piece).take_while(|character| character.is_ascii_alphanumeric());
         let is_entity = !name.is_empty() && piece[name.len()..].starts_with(';');
 
+        // A browser also accepts the number of a character without its semicolon.
+        let digits = piece.len() - piece.trim_start_matches(|it: char| it.is_ascii_digit()).len();
+        if out.ends_with('&') && digits > 0 && !piece[digits..].starts_with(';') {
+            out.extend(["#", &piece[..digits], ";", &piece[digits..]]);
+            continue;
+        }
+
         if !is_entity || out.ends_with('&') {
             out.push('#');
         } else if name.bytes().all(|byte| byte.is_ascii_digit()) {

@@ -136,7 +136,9 @@ pub(crate) fn find_operations(all: &[Operation], name: &str) -> Vec<usize> {
     };
 
     let found = Vec::from_iter((0..all.len()).filter(|index| is_exact(&all[*index])));
-    if !found.is_empty() || all.iter().any(|one| is_owner(one, name)) {
+    if !found.is_empty()
+        || all.iter().any(|one| is_owner(one, name) || has_same_words(name, &one.service))
+    {
         return found;
     }
     (0..all.len()).filter(|index| is_other_spelling(&all[*index], name)).collect()
@@ -152,7 +154,9 @@ fn is_other_spelling(operation: &Operation, name: &str) -> bool {
     {
         return true;
     }
-    if name.contains(WILDCARDS) {
+
+    // In a pattern or a path of callers, the separators have a meaning.
+    if name.contains(WILDCARDS) || name.contains(['>', '=', '&', '|', '!']) {
         return false;
     }
 

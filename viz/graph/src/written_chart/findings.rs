@@ -1,10 +1,11 @@
 //! The results of a check: a verdict on each node and edge, and the sentences that report them.
 
-use crate::change::check::{CheckReport, Mismatch};
 use crate::graph::latency::Latency;
+use crate::written_chart::check::{CheckReport, Mismatch};
 
 /// The results for one chart.
 #[derive(Clone, Debug, Default)]
+#[non_exhaustive]
 pub struct Findings {
     /// The contradictions and the undrawn calls, with the numbers of confirmed nodes and edges.
     pub report: CheckReport,
@@ -29,6 +30,7 @@ pub struct Findings {
 
 /// A statement about a line of a chart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Remark {
     /// From 1.
     pub line: usize,
@@ -71,11 +73,6 @@ impl Findings {
     /// Whether the chart has nodes, and nothing in it is confirmed or contradicted.
     pub fn is_unchecked(&self) -> bool {
         !self.nodes.is_empty() && self.confirmed.is_empty() && self.faults.is_empty()
-    }
-
-    /// Whether the chart passes.
-    pub fn passes(&self) -> bool {
-        self.faults.is_empty() && !self.is_unchecked()
     }
 
     /// Returns the mismatches that `--fix` may act on. An edge that only a trace contradicts may be a rare branch.

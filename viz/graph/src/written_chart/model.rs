@@ -5,6 +5,7 @@ use crate::input::chart::{Chart, ChartEdge, ChartNode};
 
 /// One chart of a file.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct WrittenChart {
     /// Its nodes and edges, as the released functions take them.
     pub chart: Chart,
@@ -33,8 +34,10 @@ pub(super) struct WrittenNode {
 pub(super) enum Role {
     #[default]
     Step,
-    /// A decision, a store or a document. Its label may look like code, and be none.
+    /// A store, a document or a frame. Its label may look like code, and be none.
     Symbol,
+    /// Likewise, and even a function of its name is no caller of the nodes behind it.
+    Decision,
     /// It is invisible, or a comment says that it is no step.
     Ignored,
 }

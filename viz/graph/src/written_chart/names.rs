@@ -12,6 +12,8 @@ const BEFORE_PATH: [&str; 11] = [
 ];
 /// Maximum number of words of one label that are looked up. A label names its step at its start.
 const MAX_WORDS: usize = 8;
+/// Minimum length of an ID that is looked up beside a label, in bytes. Shorter ones only number the nodes.
+const MIN_ID: usize = 3;
 
 /// The names of one node.
 #[derive(Debug, Default)]
@@ -65,7 +67,7 @@ impl Names {
 
         let Some(first_line) = written.label.first() else {
             names.add_label(&declared.name);
-            names.add(identity, !is_snake_case(identity));
+            names.add(identity, !has_several_words(identity));
             return names;
         };
 
@@ -81,7 +83,18 @@ impl Names {
         for word in written.label.iter().flat_map(|line| code_words(line)).take(MAX_WORDS) {
             names.add(word, true);
         }
-        names.add(identity, !is_snake_case(identity));
+
+        // A label such as `parse_header checks the magic` starts with the name of its step.
+        if names.claim.is_none() {
+            names.claim =
+                without_number(first_line).split(' ').next().and_then(path).filter(|it| it.is_code);
+        }
+
+        // An ID such as `C` or `start` says less than a label that is written as code.
+        let has_code = names.claim.as_ref().is_some_and(|claim| claim.is_code);
+        if has_several_words(identity) || !has_code && identity.len() >= MIN_ID {
+            names.add(identity, !has_several_words(identity));
+        }
         names
     }
 
@@ -136,6 +149,12 @@ pub(super) fn is_snake_case(name: &str) -> bool {
         && name.chars().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || it == '_')
 }
 
+/// Whether an ID is too specific to match by chance, as `load_config` and `LoadConfig` are.
+fn has_several_words(id: &str) -> bool {
+    let mut pairs = id.chars().zip(id.chars().skip(1));
+    is_snake_case(id) || pairs.any(|(one, next)| one.is_lowercase() && next.is_uppercase())
+}
+
 /// Returns a label without the number of its step, as in `2. parse`.
 fn without_number(label: &str) -> &str {
     let rest = label.trim_start_matches(|it: char| it.is_ascii_digit());
@@ -156,6 +175,12 @@ fn path(label: &str) -> Option<Claim> {
     let (path, arguments) = match text.split_once('(') {
         Some((path, rest)) => (path, Some(rest.split(" -> ").next()?.strip_suffix(')')?)),
         None => (text, None),
+    };
+
+    // A manifest spells the name of a crate with hyphens.
+    let path = &match path.split_once("::") {
+        Some((first, rest)) => format!("{}::{rest}", first.replace('-', "_")),
+        None => path.to_owned(),
     };
     if !is_path(path) || arguments.is_some_and(|arguments| arguments.contains(").")) {
         return None;

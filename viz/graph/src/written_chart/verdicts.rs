@@ -13,8 +13,8 @@ use super::findings::{Findings, Found, Remark};
 use super::model::{Meaning, Role, WrittenChart};
 use super::names::{Match, Names};
 use super::paths::{Paths, edges_towards};
-use crate::change::check::{CheckOptions, Mismatch};
 use crate::graph::units;
+use crate::written_chart::check::{CheckOptions, Mismatch};
 
 /// In a sequence, at least one in this many of the edges between known steps joins two siblings.
 const SEQUENCE_PART: usize = 3;
@@ -140,27 +140,29 @@ impl Judge<'_> {
         edges
     }
 
-    /// Returns the arrows that join two siblings, and the number of those that are calls, by tail.
-    fn count_arrows(&self, relations: &[Relations]) -> (usize, BTreeMap<usize, usize>) {
-        let (mut siblings, mut calls) = (0, BTreeMap::new());
-        for (edge, relations) in self.chart.edges.iter().zip(relations) {
-            if edge.meaning == Meaning::Arrow && relations.are_siblings() {
-                siblings += 1;
-            }
-            if edge.meaning.is_solid() && relations.calls() {
-                *calls.entry(edge.from).or_default() += 1;
-            }
-        }
-        (siblings, calls)
+    fn count_sibling_arrows(&self, relations: &[Relations]) -> usize {
+        let edges = self.chart.edges.iter().zip(relations);
+        edges
+            .filter(|(edge, relations)| edge.meaning == Meaning::Arrow && relations.are_siblings())
+            .count()
     }
 
     fn is_sequence(&self, relations: &[Relations]) -> bool {
-        let (siblings, calls) = self.count_arrows(relations);
+        let edges = self.chart.edges.iter().zip(relations);
+        let calls = Vec::from_iter(
+            edges.filter(|(edge, it)| edge.meaning.is_solid() && it.calls()).map(|(edge, _)| edge),
+        );
 
-        // A step with several callees shows that the author draws calls, so one other edge is a mistake.
-        let has_fan_out = calls.values().any(|count| *count > 1);
-        let least = if has_fan_out { 2 } else { 1 };
-        siblings >= least && siblings * SEQUENCE_PART >= siblings + calls.values().sum::<usize>()
+        // A step with edges to several callees shows that the author draws calls, so one other edge is a mistake.
+        let mut callers = HashSet::new();
+        let mut direct = calls.iter().filter(|edge| self.calls(edge.from, edge.to));
+        let has_fan_out = direct.any(|edge| !callers.insert(edge.from));
+
+        let siblings = self.count_sibling_arrows(relations);
+        if !has_fan_out {
+            return siblings > 0;
+        }
+        siblings > 1 && siblings * SEQUENCE_PART >= siblings + calls.len()
     }
 
     fn judge_nodes(&mut self, relations: &[Relations]) {
@@ -194,8 +196,9 @@ impl Judge<'_> {
             // A weak match counts once a call fits it. So does a name that the source only calls.
             let matched = &code.matches[node];
             let is_external = self.chart.chart.boxes[node].is_external();
-            found.is_in_code =
-                matched.is_certain() || is_on_call && (matched.steps.len() == 1 || is_external);
+            found.is_in_code = matched.is_certain()
+                || code.has_claimed_item(node)
+                || is_on_call && (matched.steps.len() == 1 || is_external);
         }
 
         if let Some(spans) =
@@ -269,7 +272,7 @@ impl Judge<'_> {
 
     fn judge_edges(&mut self, relations: &[Relations]) {
         // Several edges between siblings are a style, even where calls outnumber them.
-        let allows_order = self.findings.is_sequence || self.count_arrows(relations).0 > 1;
+        let allows_order = self.findings.is_sequence || self.count_sibling_arrows(relations) > 1;
 
         for (index, (edge, relations)) in self.chart.edges.iter().zip(relations).enumerate() {
             let [from, to] = [edge.from, edge.to].map(|node| self.chart.title(node).to_owned());
@@ -285,8 +288,15 @@ impl Judge<'_> {
             if edge.meaning == Meaning::Invisible {
                 found = Found::default();
             } else if found.is_confirmed() {
-                let meaning =
-                    if relations.calls() { "is a call" } else { "is the order of their spans" };
+                let is_leg = [edge.from, edge.to]
+                    .iter()
+                    .any(|node| !self.findings.nodes[*node].is_confirmed());
+                let meaning = match (relations.calls(), is_leg) {
+                    (true, false) => "is a call",
+                    (true, true) => "is a call, or a part of one",
+                    (false, false) => "is the order of their spans",
+                    (false, true) => "lies between two steps whose spans have this order",
+                };
                 let text = format!("edge {subject} {meaning}");
                 self.findings.confirmed.push(Remark::new(edge.line, subject, text));
                 self.findings.report.arrows += 1;
@@ -328,10 +338,10 @@ impl Judge<'_> {
             return None;
         }
 
-        // An edge back to an earlier node may be a return or a retry.
-        let is_back =
-            self.paths.reached(edge.to, |_| self.findings.is_sequence).contains(&edge.from);
-        if is_back || edge.has_label && self.calls(edge.to, edge.from) {
+        // An edge back may be a retry in a sequence, or a return if its label says so.
+        let is_retry =
+            self.findings.is_sequence && self.paths.reached(edge.to, |_| true).contains(&edge.from);
+        if is_retry || edge.has_label && self.calls(edge.to, edge.from) {
             return None;
         }
 
@@ -342,7 +352,12 @@ impl Judge<'_> {
             return relations.spans.precedes.then_some(reason);
         }
         if !relations.are_siblings() {
-            return as_call;
+            let hint = if relations.code.objection.is_none() {
+                "; dash it if this run did not take it"
+            } else {
+                ""
+            };
+            return as_call.map(|reason| reason + hint);
         }
         as_call.filter(|_| !allows_order).map(|reason| reason + "; dash it if it means their order")
     }
@@ -423,10 +438,8 @@ impl Judge<'_> {
         let Some(spans) = &self.spans else { return };
         let is_known =
             self.findings.undrawn.iter().any(|(tail, head, _)| (*tail, *head) == (from, to));
-        if is_known
-            || !self.is_first_pair(from, to)
-            || self.has_path(from, to, &|it| spans.is_certain_step(it))
-        {
+        let is_step = |node: usize| spans.is_certain_step(node) && spans.is_comparable(from, node);
+        if is_known || !self.is_first_pair(from, to) || self.has_path(from, to, &is_step) {
             return;
         }
 

@@ -56,12 +56,16 @@ impl<'a> InCode<'a> {
     fn find(&self, node: usize, name: &Name) -> Match<Item> {
         let (code, declared) = (self.code, &self.chart.chart.boxes[node]);
         let is_declared = self.names[node].is_declared;
-        if declared.is_external() {
+
+        // A question may have the words of a variant or a getter. A file is not the function of its name.
+        let is_question = self.chart.nodes[node].role == Role::Decision && !is_declared;
+        let is_code = name.text.contains(['_', ':']) && !name.text.contains(' ');
+        if declared.is_external() || is_question && !is_code || name.text.ends_with(".rs") {
             return Match::default();
         }
 
-        let (mut items, mut is_weak) = (code.find(&name.text), name.is_weak);
-        if items.is_empty() && !is_declared && !name.is_weak {
+        let (mut items, mut is_weak) = (code.find(&name.text), name.is_weak || is_question);
+        if items.is_empty() && !is_declared && !is_weak && !name.text.contains(['=', '?', '>']) {
             items = code.with_same_words(&name.text);
 
             // `Start` or `Parse` is a word of the language, and only by chance a function.
@@ -99,6 +103,13 @@ impl<'a> InCode<'a> {
         let names: HashSet<&str> = items.iter().map(|item| code.name(*item)).collect();
 
         let step = |item: &Item| {
+            // A file that is included twice has each of its functions twice.
+            let item = items
+                .iter()
+                .find(|it| {
+                    code.place(**it) == code.place(*item) && code.name(**it) == code.name(*item)
+                })
+                .unwrap_or(item);
             let declaration = code.declaration(*item).filter(|it| names.contains(it.as_str()));
             let name = declaration.unwrap_or_else(|| code.name(*item).to_owned());
             match *item {
@@ -133,6 +144,15 @@ impl<'a> InCode<'a> {
         self.is_step(node) && self.matches[node].is_certain() && !is_value
     }
 
+    /// Whether the name that a node shows as code is that of one item.
+    pub(crate) fn has_claimed_item(&self, node: usize) -> bool {
+        let (found, claim) = (&self.matches[node], self.names[node].claim.as_ref());
+        let Some(claim) = claim.filter(|claim| claim.is_code && found.steps.len() == 1) else {
+            return false;
+        };
+        self.code.find(&claim.path).contains(&found.items[0])
+    }
+
     /// Returns the name of the only function that a node stands for.
     pub(crate) fn function_name(&self, node: usize) -> Option<&'a str> {
         let found = &self.matches[node];
@@ -163,7 +183,7 @@ impl<'a> InCode<'a> {
 
         // A call tree has nodes for closures, and for calls that it could not resolve.
         let is_unnamed = claim.path.ends_with("{closure}") || claim.path.ends_with(" ?");
-        let is_symbol = self.chart.nodes[node].role == Role::Symbol && !names.is_declared;
+        let is_symbol = self.chart.nodes[node].role != Role::Step && !names.is_declared;
         let is_exempt = is_unnamed || is_symbol || declared.is_external();
         (self.matches[node].items.is_empty() && !is_exempt).then_some(claim)
     }

@@ -8,7 +8,7 @@ use super::run::{Period, Run};
 use crate::graph::latency::Latency;
 use crate::graph::spelling::has_same_words;
 use crate::span_chart::{Operation, find_operations, is_frame};
-use crate::written_chart::model::WrittenChart;
+use crate::written_chart::model::{Role, WrittenChart};
 use crate::written_chart::names::{Match, Names, best_match, last_segment, prefer};
 
 /// An undrawn step is worth a note if it has one part in this many of its caller's time.
@@ -114,6 +114,9 @@ impl<'a> InSpans<'a> {
         owner: Option<&str>,
     ) -> Match<usize> {
         let all = &self.run.operations;
+        is_weak |= self.chart.nodes[node].role == Role::Decision
+            && self.chart.nodes[node].binding.is_none();
+
         let mut found = find_operations(all, name);
         found.retain(|it| !all[*it].is_rest && !all[*it].is_run);
         if let Some(owner) = owner {
@@ -219,7 +222,7 @@ impl<'a> InSpans<'a> {
     }
 
     /// Whether two nodes are both services, or both operations.
-    fn is_comparable(&self, node: usize, other: usize) -> bool {
+    pub(crate) fn is_comparable(&self, node: usize, other: usize) -> bool {
         self.is_service[node] == self.is_service[other]
     }
 

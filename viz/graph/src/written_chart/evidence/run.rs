@@ -13,6 +13,7 @@ use crate::span_chart::{ContextTree, Operation};
 
 /// The spans of a run, added up by calling context.
 #[derive(Debug, Default)]
+#[non_exhaustive]
 pub struct Run {
     pub(super) operations: Vec<Operation>,
     pub(super) contexts: Vec<Context>,
@@ -81,10 +82,13 @@ impl Run {
             let (callee, arrivals) = (&tree.contexts[id], &tree.contexts[id].arrivals);
             let is_recursion = callee.caller != Some(caller);
             let is_recorded = arrivals.count > arrivals.inferred + arrivals.nested;
+
+            // A consumer that nobody waits for has got a message, and no call.
+            let is_message = tree.operation(id).is_request && arrivals.detached == arrivals.count;
             contexts[caller].callees.push(Callee {
                 context: id,
                 count: if is_recursion { callee.figures.recursive_calls } else { arrivals.count },
-                is_call: is_recorded && !is_recursion && !callee.is_link,
+                is_call: is_recorded && !is_recursion && !callee.is_link && !is_message,
             });
         }
 

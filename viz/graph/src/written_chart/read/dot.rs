@@ -56,9 +56,8 @@ fn written_node(node: &FlowNode, has_label: bool, line: usize) -> WrittenNode {
     let role = match authored.shape {
         _ if authored.look.is_invisible => Role::Ignored,
         Shape::Point => Role::Ignored,
-        Shape::Diamond | Shape::Hexagon | Shape::Cylinder | Shape::Note | Shape::Parallelogram => {
-            Role::Symbol
-        }
+        Shape::Diamond | Shape::Hexagon => Role::Decision,
+        Shape::Cylinder | Shape::Note | Shape::Parallelogram => Role::Symbol,
         _ => Role::Step,
     };
     let label = if has_label { first_field(&authored.cell) } else { Vec::new() };

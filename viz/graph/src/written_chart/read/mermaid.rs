@@ -42,8 +42,13 @@ fn node(flowchart: &Flowchart, node: &Node) -> (ChartNode, WrittenNode) {
     let title = subgraph.map(|subgraph| Vec::from_iter(subgraph.title.lines().map(str::to_owned)));
     let label = title.or_else(|| node.label.clone()).unwrap_or_default();
 
-    let is_symbol = node.is_subgraph || node.shape.is_decision() || node.shape.is_data();
-    let role = if is_symbol { Role::Symbol } else { Role::Step };
+    let role = if node.shape.is_decision() {
+        Role::Decision
+    } else if node.is_subgraph || node.shape.is_data() {
+        Role::Symbol
+    } else {
+        Role::Step
+    };
 
     let declared = ChartNode {
         name: node.id.clone(),

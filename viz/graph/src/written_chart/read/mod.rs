@@ -20,6 +20,7 @@ const MAX_ELEMENTS: usize = 20_000;
 
 /// The language of a file with charts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ChartLanguage {
     /// One Graphviz graph.
     Dot,
@@ -31,6 +32,7 @@ pub enum ChartLanguage {
 
 /// A file with hand-written charts.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct ChartFile {
     /// The language of the whole file.
     pub language: ChartLanguage,

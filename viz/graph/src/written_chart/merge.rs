@@ -13,11 +13,11 @@
 
 use std::collections::HashMap;
 
-use crate::change::check::CheckOptions;
 use crate::graph::flow_graph::{EdgeId, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::graph::provenance::{Presence, Provenance};
 use crate::input::chart::Chart;
 use crate::input::from_source::SourceGraph;
+use crate::written_chart::check::CheckOptions;
 use crate::written_chart::{Evidence, Findings, Run, WrittenChart, mark};
 
 /// The views to merge.
