@@ -60,8 +60,14 @@ impl NamedFile {
         Ok(NamedFile { path: path.to_owned(), file: ChartFile::read(bytes, &options)? })
     }
 
+    /// Whether it has no block of a chart, valid or not.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.file.charts.is_empty() && self.file.skipped.is_empty() && self.file.errors.is_empty()
+    }
+
     /// Says on standard error what was not read.
     pub(crate) fn report_skipped(&self) {
+        self.file.errors.iter().for_each(|error| note!("{error}"));
         for (line, what) in &self.file.skipped {
             note!("{}:{line}: {what}", self.path.display());
         }

@@ -23,6 +23,9 @@ impl Oven {
     fn clean(&self) {}
 }
 pub fn sweep() { tools::find().clean(); }
+const CHORES: &[fn()] = &[wash_up];
+fn wash_up() {}
+pub fn do_chores() { for chore in CHORES { chore(); } }
 ";
 
 /// The spans of one request: service, name, parent, start and end in milliseconds, and kind.
@@ -228,7 +231,7 @@ fn a_function_is_found_by_its_label_its_type_or_its_frame() {
 
 #[test]
 fn an_ambiguous_name_is_unknown_with_its_candidates() {
-    let result = Project::new().in_source("  preheat --> clean");
+    let result = Project::new().in_source("  Oven_preheat --> clean");
 
     assert_eq!(result["unknown_nodes"][0]["candidates"], json!(["Mixer::clean", "Oven::clean"]));
     assert_eq!(remarks(&result, "faults"), [""; 0]);
@@ -263,12 +266,13 @@ fn a_label_may_start_with_its_function() {
 #[test]
 fn a_question_a_file_or_a_mere_id_is_no_function() {
     assert_eq!(
-        Project::new().in_source("  bake --> sweep[Oven::cool]")["faults"][0]["kind"],
+        Project::new().in_source("  bake --> load_tray[Oven::cool]")["faults"][0]["kind"],
         "no-code"
     );
+    assert_eq!(Project::new().in_source("  sweep --> log")["boxes"], 1);
 
     let result = Project::new()
-        .in_source("  bake --> a{load<br>tray?} --> sweep\n  b[preheat.rs] --> sweep");
+        .in_source("  Oven_bake --> a{load<br>tray?} --> sweep\n  b[preheat.rs] --> sweep");
     assert_eq!((&result["boxes"], &result["passes"]), (&json!(2), &json!(true)), "{result:#}");
 }
 
@@ -291,6 +295,7 @@ fn only_a_fully_resolved_caller_contradicts_an_edge() {
     );
     assert_eq!(faults("load_tray --> bake"), ["3: edge load_tray -> bake has no call in the code"]);
     assert_eq!(faults("sweep --> Mixer_clean"), [""; 0]);
+    assert_eq!(faults("do_chores --> wash_up"), [""; 0]);
     assert_eq!(faults("load_tray -->|returns| bake"), [""; 0]);
 }
 
@@ -385,6 +390,20 @@ fn broken_input_gets_its_line_and_column() {
         let error = String::from_utf8(output.stderr).unwrap();
         assert!(output.status.code() == Some(1) && error.contains(message), "{error}");
     }
+}
+
+#[test]
+fn a_broken_block_fails_its_page_and_hides_no_other_chart() {
+    let project = Project::new();
+    project.write(
+        "README.md",
+        &format!("```mermaid\ngraph LR\n  a[f(x)]\n```\n\n```mermaid\n{LOAN}```\n"),
+    );
+
+    let output = project.run(&["check", "README.md", "--trace", "run.json"]);
+    assert_eq!(output.status.code(), Some(1));
+    assert!(String::from_utf8(output.stderr).unwrap().contains("README.md: line 3"));
+    assert!(String::from_utf8(output.stdout).unwrap().contains("5 nodes and 4 edges match"));
 }
 
 #[test]

@@ -173,9 +173,7 @@ fn files(args: &CheckArgs) -> Result<(Vec<Result<NamedFile>>, Vec<Page>)> {
     }
 
     let mut files = Vec::from_iter(paths.iter().map(|path| NamedFile::read(path, &[])));
-    files.retain(|read| {
-        !read.as_ref().is_ok_and(|it| it.file.charts.is_empty() && it.file.skipped.is_empty())
-    });
+    files.retain(|read| !read.as_ref().is_ok_and(NamedFile::is_empty));
     files.iter().flatten().for_each(NamedFile::report_skipped);
 
     let has_recipes = pages.iter().any(|page| !page.blocks.is_empty());

@@ -40,7 +40,9 @@ impl Outcome {
     pub(super) fn passes(&self) -> bool {
         let is_unchecked =
             !self.findings.is_empty() && self.findings.iter().all(Findings::is_unchecked);
-        !is_unchecked && self.findings.iter().all(|findings| findings.faults.is_empty())
+        !is_unchecked
+            && self.named.file.errors.is_empty()
+            && self.findings.iter().all(|findings| findings.faults.is_empty())
     }
 
     /// Fixes a DOT file, and writes it only if it then passes. Returns whether it does.
@@ -109,10 +111,10 @@ impl Outcome {
             }
 
             let name = self.name_of(chart);
-            if !wording.is_verbose
-                && !unmatched.is_empty()
-                && !(findings.is_unchecked() && self.findings.len() > 1)
-            {
+
+            // The nodes of a legend or a sketch on a page are no news.
+            let is_sketch = findings.is_unchecked() && self.findings.len() > 1;
+            if !wording.is_verbose && !is_sketch && !unmatched.is_empty() {
                 let nodes = Vec::from_iter(
                     unmatched.iter().map(|it| format!("{} (line {})", it.subject, it.line)),
                 );

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_tracer::document::figures;
 use raftlens_viz::check::CheckOptions;
 use raftlens_viz::internal::ChartLanguage;
@@ -94,6 +94,10 @@ fn read_files(args: &DrawArgs) -> Result<Vec<NamedFile>> {
     for name in charts::expand_directories(&args.chart)? {
         let named = NamedFile::find(&name, &args.include)?;
         named.report_skipped();
+        ensure!(
+            !named.file.charts.is_empty() || named.file.errors.is_empty(),
+            "{name}: no chart is valid"
+        );
         if named.file.charts.is_empty() {
             bail!(Usage(format!(
                 "--chart {name}: found no flowchart; in Markdown, it is a code block of mermaid or dot"

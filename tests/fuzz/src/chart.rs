@@ -33,6 +33,7 @@ pub fn read(bytes: &[u8]) {
             panic!("invalid figures in {name}:\n{text}")
         };
         assert_eq!(shapes(&whole), shapes(&before), "{text}");
+        assert_eq!(whole.errors.len(), before.errors.len(), "{text}");
     }
 }
 

@@ -41,6 +41,8 @@ pub mod operation_names;
 #[doc(hidden)]
 pub mod parents;
 #[doc(hidden)]
+pub mod pod_names;
+#[doc(hidden)]
 pub mod profile;
 #[doc(hidden)]
 pub mod read_stages;

@@ -16,8 +16,9 @@ pub struct Annotations {
     pub(crate) groups: Vec<Vec<String>>,
     /// Specially styled nodes, by identity.
     pub marks: HashMap<String, Mark>,
-    /// For a hand-written chart: the line of figures of each node that ran, by identity.
-    pub(crate) figures: HashMap<String, String>,
+    /// For a hand-written chart: the line of figures of each node that ran, by identity; none if its label
+    /// has that.
+    pub(crate) figures: HashMap<String, Option<String>>,
     /// Edge head labels, by the identities of tail and head.
     pub(crate) head_labels: HashMap<(String, String), String>,
     /// Set if the graph is drawn as a call tree.

@@ -43,7 +43,7 @@ pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
 /// Returns the line with the measurements of a node.
 pub(crate) fn measurements(graph: &FlowGraph, id: NodeId) -> Option<String> {
     if let Some(line) = graph.annotations.figures.get(&graph.node(id).identity) {
-        return Some(line.clone());
+        return line.clone();
     }
     match graph.timings.contexts.get(&id) {
         Some(context) => context.measurement.clone(),

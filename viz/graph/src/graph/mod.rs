@@ -19,8 +19,8 @@ pub(crate) mod provenance;
 pub(crate) mod route_map;
 pub(crate) mod source_link;
 pub(crate) mod span_source;
-#[cfg(feature = "stored-words")]
 pub(crate) mod spelling;
+#[cfg(feature = "stored-words")]
 pub(crate) mod stored_words;
 pub(crate) mod style;
 pub(crate) mod text;

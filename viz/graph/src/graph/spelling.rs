@@ -22,6 +22,13 @@ pub(crate) fn is_joined_path(name: &str, path: &str) -> bool {
     matches!(between, Some("_" | "__"))
 }
 
+/// Whether a name is that of a service, or of the Kubernetes Deployment whose pod a trace has in its place.
+#[cfg(feature = "source")]
+pub(crate) fn is_same_service(name: &str, service: &str) -> bool {
+    has_same_words(name, service)
+        || has_same_words(name, raftlens_model::pod_names::workload(service))
+}
+
 /// Whether a name is the HTTP route of an operation. It may lack the method, and name its parameters otherwise.
 pub(crate) fn is_same_route(name: &str, operation: &str) -> bool {
     let (Some((method, path)), Some((own_method, own_path))) = (route(name), route(operation))
@@ -34,7 +41,7 @@ pub(crate) fn is_same_route(name: &str, operation: &str) -> bool {
 
 /// Splits a route into its method, if it has one, and its path.
 fn route(name: &str) -> Option<(Option<&str>, &str)> {
-    let (method, path) = match name.split_once(' ') {
+    let (method, path) = match name.strip_prefix("HTTP ").unwrap_or(name).split_once(' ') {
         Some((method, path)) => (Some(http_method(method)?), path.trim()),
         None => (None, name),
     };
@@ -65,9 +72,17 @@ mod tests {
         for name in ["POST /hold/:id", "post /hold/<id>/", "/hold/{id}?fast=1"] {
             assert!(is_same_route(name, "POST /hold/{room}"), "{name}");
         }
+        assert!(is_same_route("GET /rooms", "HTTP GET /rooms"));
         for name in ["GET /hold/{room}", "POST /hold", "POST /hold/room", "see /hold/{room}"] {
             assert!(!is_same_route(name, "POST /hold/{room}"), "{name}");
         }
+    }
+
+    #[test]
+    #[cfg(feature = "source")]
+    fn a_service_may_be_recorded_by_its_pod() {
+        assert!(is_same_service("Cart service", "cartservice-579f59597d-wc2lz"));
+        assert!(!is_same_service("order", "order-history-store"));
     }
 
     #[test]

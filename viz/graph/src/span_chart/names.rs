@@ -10,6 +10,8 @@ use raftlens_model::{Span, Value};
 use super::contexts::{ContextId, ContextTree, Operation};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::span_source::Placement;
+#[cfg(feature = "source")]
+use crate::graph::spelling::is_same_service;
 use crate::graph::spelling::{has_same_words, is_same_route, is_same_statement, letters};
 use crate::input::from_trace::similar_names;
 
@@ -121,23 +123,34 @@ pub(super) fn means(tree: &ContextTree, operation: usize, name: &str) -> bool {
         return own.contains(&operation);
     }
 
-    let all = tree.operations();
-    is_operation(&all[operation], name)
-        || is_other_spelling(&all[operation], name)
-            && !all.iter().any(|other| is_operation(other, name) || is_owner(other, name))
+    let own = &tree.operations()[operation];
+    is_operation(own, name) || is_other_spelling(own, name) && has_no_other_meaning(tree, name)
+}
+
+/// Whether a name is not that of an operation, a module, a service, a queue or a state, and cannot be that of a
+/// branch. The branches of a chunk are not known yet when its steps are chosen.
+fn has_no_other_meaning(tree: &ContextTree, name: &str) -> bool {
+    let is_known = |other: &Operation| is_operation(other, name) || is_owner(other, name);
+    let is_queue = |id: ContextId| tree.queue_name(id) == Some(name);
+
+    name.contains([' ', '_', '/'])
+        && !tree.operations().iter().any(is_known)
+        && !(0..tree.node_count()).any(is_queue)
+        && tree.source.as_ref().is_none_or(|source| source.0.reader(&[]).state(name).is_none())
 }
 
 /// Returns the operations that a name in a hand-written chart means. There, a wildcard stands for itself.
 #[cfg(feature = "source")]
-pub(crate) fn find_operations(all: &[Operation], name: &str) -> Vec<usize> {
+pub(crate) fn find_operations(all: &[Operation], name: &str, is_exact_only: bool) -> Vec<usize> {
     let is_exact = |one: &Operation| match name.contains(WILDCARDS) {
         true => one.node.title == name || shortened(&one.node.title, 0) == name,
         false => is_operation(one, name),
     };
 
     let found = Vec::from_iter((0..all.len()).filter(|index| is_exact(&all[*index])));
-    if !found.is_empty()
-        || all.iter().any(|one| is_owner(one, name) || has_same_words(name, &one.service))
+    if is_exact_only
+        || !found.is_empty()
+        || all.iter().any(|one| is_owner(one, name) || is_same_service(name, &one.service))
     {
         return found;
     }
@@ -180,8 +193,9 @@ pub(crate) fn is_frame(operation: &Operation, title: &str) -> bool {
     let Operation { node, module, service, .. } = operation;
     let in_name = node.identity.rsplit([':', '.', '/']).filter(|part| !part.is_empty()).nth(1);
 
-    let mut owners = node.owner.iter().map(String::as_str).chain([service.as_str()]).chain(in_name);
+    let mut owners = node.owner.iter().map(String::as_str).chain(in_name);
     owners.any(|owner| has_same_words(title, owner))
+        || is_same_service(title, service)
         || module.split([':', '.', '\\']).any(|part| has_same_words(title, part))
 }
 

@@ -10,6 +10,7 @@
 //! | list the names that a node may stand for | `names.rs` |
 //! | find those names, and the calls between them | `evidence/` |
 //! | judge each node and edge | `verdicts.rs`, with `paths.rs` |
+//! | find the calls and steps that it omits | `undrawn.rs` |
 //! | word the results | `findings.rs` |
 //! | add the figures to the author's text, or to a picture | `figures.rs`, `picture.rs` |
 //! | offer that as the released API, fix a DOT file, and join several charts | `check/`, `merge.rs` |
@@ -24,6 +25,7 @@ mod names;
 mod paths;
 mod picture;
 mod read;
+mod undrawn;
 mod verdicts;
 
 pub(crate) use evidence::code::is_same_file;

@@ -85,7 +85,7 @@ impl Names {
         }
 
         // A label such as `parse_header checks the magic` starts with the name of its step.
-        if names.claim.is_none() {
+        if names.claim.is_none() && !first_line.contains('=') {
             names.claim =
                 without_number(first_line).split(' ').next().and_then(path).filter(|it| it.is_code);
         }
@@ -93,7 +93,7 @@ impl Names {
         // An ID such as `C` or `start` says less than a label that is written as code.
         let has_code = names.claim.as_ref().is_some_and(|claim| claim.is_code);
         if has_several_words(identity) || !has_code && identity.len() >= MIN_ID {
-            names.add(identity, !has_several_words(identity));
+            names.add(identity, has_code || !has_several_words(identity));
         }
         names
     }
@@ -177,10 +177,11 @@ fn path(label: &str) -> Option<Claim> {
         None => (text, None),
     };
 
-    // A manifest spells the name of a crate with hyphens.
+    // People write a module as its file, and a crate as its manifest does.
+    let path = path.replace(".rs::", "::");
     let path = &match path.split_once("::") {
         Some((first, rest)) => format!("{}::{rest}", first.replace('-', "_")),
-        None => path.to_owned(),
+        None => path,
     };
     if !is_path(path) || arguments.is_some_and(|arguments| arguments.contains(").")) {
         return None;

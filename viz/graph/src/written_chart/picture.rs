@@ -7,6 +7,8 @@ use super::findings::{Findings, Found};
 use super::model::WrittenChart;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::graph::provenance::{Presence, Provenance};
+use crate::input::from_dot::html;
+use crate::input::from_dot::label::Substitutions;
 
 impl WrittenChart {
     /// Returns the chart as its author drew it, with the figures in its nodes. A contradiction is red, and an
@@ -25,8 +27,11 @@ impl WrittenChart {
             let Some(node) = *node else { continue };
             if found.calls > 0 {
                 let line = figures::line(found.calls, &found.latency);
-                add_to_dot_label(graph.node_mut(node), &line);
-                graph.annotations.figures.insert(declared.id.clone(), line);
+                let is_in_label = add_to_label(graph.node_mut(node), &line);
+                graph
+                    .annotations
+                    .figures
+                    .insert(declared.id.clone(), (!is_in_label).then_some(line));
             }
             graph.node_mut(node).identity.clone_from(&declared.id);
         }
@@ -34,18 +39,25 @@ impl WrittenChart {
     }
 }
 
-/// Adds a line to the label that the DOT writer copies from the author's attributes.
-fn add_to_dot_label(node: &mut FlowNode, line: &str) {
+/// Adds a line to the label that the DOT writer copies from the author's attributes. Returns whether the SVG
+/// writer draws it from there too, as it must within an HTML table.
+fn add_to_label(node: &mut FlowNode, line: &str) -> bool {
     let mut label = DotLabel::new(node).with_line(line);
+    let Some(authored) = &mut node.authored else { return false };
 
     // The node is written under its identity, which may differ from its name.
     if label.value.starts_with(r"\N") && !node.identity.contains(['\\', '&']) {
         label.value.replace_range(..r"\N".len(), &node.identity);
     }
-    if let Some(authored) = &mut node.authored {
-        authored.attributes.retain(|attribute| attribute.name != label.name);
-        authored.attributes.push(label);
+
+    let is_table = label.is_html && !authored.cell.grid.is_empty() && label.value.contains(line);
+    if is_table {
+        let names = Substitutions { node: &node.identity, ..Substitutions::default() };
+        authored.cell = html::cells(&label.value, &names);
     }
+    authored.attributes.retain(|attribute| attribute.name != label.name);
+    authored.attributes.push(label);
+    is_table
 }
 
 /// Adds the findings of a chart to a graph. `nodes` has the graph's node for each of the chart.

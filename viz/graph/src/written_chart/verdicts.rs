@@ -3,31 +3,27 @@
 //! An arrow means "calls" in some charts, and "then" in others. A chart whose arrows join the steps of one
 //! caller is read as a sequence, in which only spans in the opposite order contradict an edge.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashSet};
 
 use super::evidence::in_code::{InCode, WrongNode};
-use super::evidence::in_spans::{InSpans, TracedCall};
+use super::evidence::in_spans::InSpans;
 use super::evidence::{Evidence, Relation};
-use super::figures;
 use super::findings::{Findings, Found, Remark};
 use super::model::{Meaning, Role, WrittenChart};
 use super::names::{Match, Names};
 use super::paths::{Paths, edges_towards};
-use crate::graph::units;
 use crate::written_chart::check::{CheckOptions, Mismatch};
 
 /// In a sequence, at least one in this many of the edges between known steps joins two siblings.
 const SEQUENCE_PART: usize = 3;
-/// Maximum number of notes on undrawn steps. A report has as many findings.
-const MAX_NOTES: usize = 3;
 
 /// A chart beside its evidence.
-struct Judge<'a> {
-    chart: &'a WrittenChart,
-    paths: Paths<'a>,
-    code: Option<InCode<'a>>,
-    spans: Option<InSpans<'a>>,
-    findings: Findings,
+pub(super) struct Judge<'a> {
+    pub(super) chart: &'a WrittenChart,
+    pub(super) paths: Paths<'a>,
+    pub(super) code: Option<InCode<'a>>,
+    pub(super) spans: Option<InSpans<'a>>,
+    pub(super) findings: Findings,
 }
 
 /// What the source and the spans say about one edge.
@@ -137,6 +133,11 @@ impl Judge<'_> {
             let goals = BTreeSet::from_iter(ends.into_iter().filter(|to| are_related(start, *to)));
             edges.extend(edges_towards(&legs, start, &goals));
         }
+
+        // Nothing is known of an edge that touches no step.
+        edges.retain(|index| {
+            is_step(self.chart.edges[*index].from) || is_step(self.chart.edges[*index].to)
+        });
         edges
     }
 
@@ -149,20 +150,25 @@ impl Judge<'_> {
 
     fn is_sequence(&self, relations: &[Relations]) -> bool {
         let edges = self.chart.edges.iter().zip(relations);
-        let calls = Vec::from_iter(
-            edges.filter(|(edge, it)| edge.meaning.is_solid() && it.calls()).map(|(edge, _)| edge),
-        );
-
-        // A step with edges to several callees shows that the author draws calls, so one other edge is a mistake.
-        let mut callers = HashSet::new();
-        let mut direct = calls.iter().filter(|edge| self.calls(edge.from, edge.to));
-        let has_fan_out = direct.any(|edge| !callers.insert(edge.from));
+        let calls =
+            edges.filter(|(edge, relations)| edge.meaning.is_solid() && relations.calls()).count();
 
         let siblings = self.count_sibling_arrows(relations);
-        if !has_fan_out {
-            return siblings > 0;
-        }
-        siblings > 1 && siblings * SEQUENCE_PART >= siblings + calls.len()
+        self.allows_order(relations) && siblings * SEQUENCE_PART >= siblings + calls
+    }
+
+    /// Whether the edges between siblings are the author's style. Where a step has edges to several callees, the
+    /// author draws calls, and a single such edge is a mistake.
+    fn allows_order(&self, relations: &[Relations]) -> bool {
+        let mut callers = HashSet::new();
+        let mut calls = self
+            .chart
+            .edges
+            .iter()
+            .filter(|edge| edge.meaning.is_solid() && self.calls(edge.from, edge.to));
+        let has_fan_out = calls.any(|edge| !callers.insert(edge.from));
+
+        self.count_sibling_arrows(relations) > usize::from(has_fan_out)
     }
 
     fn judge_nodes(&mut self, relations: &[Relations]) {
@@ -271,8 +277,7 @@ impl Judge<'_> {
     }
 
     fn judge_edges(&mut self, relations: &[Relations]) {
-        // Several edges between siblings are a style, even where calls outnumber them.
-        let allows_order = self.findings.is_sequence || self.count_sibling_arrows(relations) > 1;
+        let allows_order = self.allows_order(relations);
 
         for (index, (edge, relations)) in self.chart.edges.iter().zip(relations).enumerate() {
             let [from, to] = [edge.from, edge.to].map(|node| self.chart.title(node).to_owned());
@@ -284,6 +289,11 @@ impl Judge<'_> {
             let mut found =
                 Found { is_in_code: relations.code.calls, ..self.traced_edge(edge.from, edge.to) };
             found.is_in_run = relations.spans.calls || is_order;
+
+            // A call does not pass through a function that does not exist.
+            if [edge.from, edge.to].iter().any(|node| self.findings.nodes[*node].lacks_code) {
+                found = Found::default();
+            }
 
             if edge.meaning == Meaning::Invisible {
                 found = Found::default();
@@ -315,7 +325,7 @@ impl Judge<'_> {
     }
 
     /// Returns the figures of the calls from one node to another.
-    fn traced_edge(&self, from: usize, to: usize) -> Found {
+    pub(super) fn traced_edge(&self, from: usize, to: usize) -> Found {
         let Some(spans) = &self.spans else { return Found::default() };
         let Some(call) = spans.calls.get(&(from, to)) else { return Found::default() };
         Found {
@@ -365,116 +375,5 @@ impl Judge<'_> {
     fn calls(&self, from: usize, to: usize) -> bool {
         self.code.as_ref().is_some_and(|code| code.calls(from, to))
             || self.spans.as_ref().is_some_and(|spans| spans.calls(from, to))
-    }
-
-    /// Returns the nodes that have the same step as one, with that.
-    fn twins(&self, node: usize) -> Vec<usize> {
-        fn is_same<T>(matches: &[Match<T>], node: usize, other: usize) -> bool {
-            matches[node].steps.iter().any(|step| matches[other].steps.contains(step))
-        }
-
-        let is_twin = |other: &usize| {
-            self.code.as_ref().is_some_and(|code| is_same(&code.matches, node, *other))
-                || self.spans.as_ref().is_some_and(|spans| is_same(&spans.matches, node, *other))
-        };
-        (0..self.chart.nodes.len()).filter(is_twin).collect()
-    }
-
-    /// Whether the chart leads from one step to another. Only in a sequence may further steps lie between them.
-    fn has_path(&self, from: usize, to: usize, is_step: &dyn Fn(usize) -> bool) -> bool {
-        let heads = self.twins(to);
-        self.twins(from).into_iter().any(|tail| {
-            let reached =
-                self.paths.reached(tail, |node| self.findings.is_sequence || !is_step(node));
-            heads.iter().any(|head| reached.contains(head))
-        })
-    }
-
-    fn find_undrawn_calls(&mut self, is_required: bool) {
-        let mut in_code = BTreeMap::new();
-        if let Some(code) = self.code.as_ref().filter(|_| is_required && !self.chart.is_call_tree())
-        {
-            in_code = code.calls_between_nodes();
-            in_code.retain(|&(from, to), _| {
-                self.is_first_pair(from, to) && !self.has_path(from, to, &|it| code.is_function(it))
-            });
-        }
-
-        for ((from, to), place) in in_code {
-            let [tail, head] = [from, to].map(|node| self.chart.title(node).to_owned());
-            let mismatch = Mismatch::NotDrawn { of: (from, to), from: tail, to: head, place };
-            self.findings.add_fault(self.chart.nodes[from].line, mismatch, None);
-            self.findings.undrawn.push((
-                from,
-                to,
-                Found { is_in_code: true, ..self.traced_edge(from, to) },
-            ));
-        }
-
-        let Some(spans) = self.spans.take() else { return };
-        let calls = spans.calls.iter().filter(|((from, to), _)| spans.requires_edge(*from, *to));
-        let calls = Vec::from_iter(calls.map(|(ends, call)| (*ends, call.clone())));
-        self.spans = Some(spans);
-        calls.into_iter().for_each(|(ends, call)| self.check_traced_call(ends, &call, is_required));
-    }
-
-    /// Whether two nodes are the first of their steps, so that a call between those is reported once.
-    fn is_first_pair(&self, from: usize, to: usize) -> bool {
-        let is_certain = |node: &usize| {
-            self.code.as_ref().is_some_and(|code| code.matches[*node].is_certain())
-                || self.spans.as_ref().is_some_and(|spans| spans.matches[*node].is_certain())
-        };
-        [from, to]
-            .into_iter()
-            .all(|node| self.twins(node).into_iter().find(is_certain) == Some(node))
-    }
-
-    fn check_traced_call(
-        &mut self,
-        (from, to): (usize, usize),
-        call: &TracedCall,
-        is_required: bool,
-    ) {
-        let Some(spans) = &self.spans else { return };
-        let is_known =
-            self.findings.undrawn.iter().any(|(tail, head, _)| (*tail, *head) == (from, to));
-        let is_step = |node: usize| spans.is_certain_step(node) && spans.is_comparable(from, node);
-        if is_known || !self.is_first_pair(from, to) || self.has_path(from, to, &is_step) {
-            return;
-        }
-
-        let [tail, head] = [from, to].map(|node| self.chart.title(node).to_owned());
-        let via = spans.via(call);
-        let via = if via.is_empty() { String::new() } else { format!(", via {}", via.join(", ")) };
-        let text = format!(
-            "traced call {tail} -> {head} ({}×{via}) has no edge in the chart",
-            units::count(call.count)
-        );
-
-        // Of the calls between its functions, a source requires only the direct ones, and so do their spans.
-        let line = self.chart.nodes[from].line;
-        let are_functions = self.code.as_ref().is_some_and(|it| it.is_step(from) && it.is_step(to));
-        if !is_required || are_functions && !call.is_direct {
-            self.findings.notes.push(Remark::new(line, tail, text));
-            return;
-        }
-
-        let mismatch = Mismatch::Taken { of: (from, to), from: tail, to: head, count: call.count };
-        self.findings.add_fault(line, mismatch, Some(text));
-        self.findings.undrawn.push((from, to, self.traced_edge(from, to)));
-    }
-
-    fn note_undrawn_steps(&mut self) {
-        let Some(spans) = &self.spans else { return };
-        let mut steps = spans
-            .undrawn_steps(|from, to| self.has_path(from, to, &|it| spans.is_certain_step(it)));
-        steps.sort_by_key(|step| std::cmp::Reverse(step.open_ns));
-
-        for step in steps.into_iter().take(MAX_NOTES) {
-            let caller = self.chart.title(step.caller);
-            let figures = figures::line(step.calls, &step.latency);
-            let text = format!("{caller} calls {} ({figures}), which is not drawn", step.name);
-            self.findings.notes.push(Remark::new(self.chart.nodes[step.caller].line, caller, text));
-        }
     }
 }

@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::pod_names::workload;
 use raftlens_model::redact::Redaction;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
@@ -28,7 +29,6 @@ use crate::detect::paths::operation_ids::OperationIds;
 use crate::detect::paths::routes::{RareOperation, shared_routes};
 use crate::detect::paths::walked::WalkedRequest;
 use crate::detect::paths::workload::OperationName;
-use crate::detect::paths::workload::workload;
 use crate::plugins::{Search, ServiceDetector as _, ServiceRules};
 use crate::prepare::attributes::AttributeIds;
 use crate::prepare::attributes::Attributes;

@@ -82,6 +82,7 @@ pub(crate) struct Edge {
     pub(crate) head: EdgeEnd,
     pub(crate) attributes: LayeredAttributes,
     /// The byte of the text at which its head is named.
+    #[cfg_attr(not(feature = "source"), expect(dead_code, reason = "only a check reports lines"))]
     pub(crate) offset: usize,
 }
 

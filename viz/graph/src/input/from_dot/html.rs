@@ -47,7 +47,7 @@ struct Table {
 }
 
 /// The cell that an HTML label describes.
-pub(super) fn cells(raw: &str, names: &Substitutions<'_>) -> Cell {
+pub(crate) fn cells(raw: &str, names: &Substitutions<'_>) -> Cell {
     let mut parser = Parser { stack: vec![OpenElement::Text(Text::default())], count: 0 };
     let mut rest = raw;
     while !rest.is_empty() {

@@ -5,7 +5,7 @@ mod call_tree;
 pub(crate) mod clusters;
 mod color;
 pub(crate) mod encoding;
-mod html;
+pub(crate) mod html;
 pub(crate) mod label;
 pub(crate) mod record;
 mod style;

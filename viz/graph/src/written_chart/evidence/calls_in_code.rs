@@ -14,7 +14,7 @@ use crate::written_chart::names::last_segment;
 /// The methods by which the channels of std, tokio and crossbeam take a message.
 const SENDS: [&str; 4] = ["send", "try_send", "blocking_send", "unbounded_send"];
 
-impl InCode<'_> {
+impl<'a> InCode<'a> {
     /// Whether one node calls or uses another.
     pub(crate) fn calls(&self, from: usize, to: usize) -> bool {
         let (tail, head) = (&self.matches[from], &self.matches[to]);
@@ -163,10 +163,14 @@ impl InCode<'_> {
         calls.any(|call| call.why == UnresolvedReason::Value)
     }
 
-    /// Whether one of some functions is a value, or is called in a closure.
+    /// Whether one of some functions is a value, or is called in a closure. One without any caller may be in the
+    /// table of a constant, which the reader does not record.
     fn is_passed_on(&self, functions: &[usize]) -> bool {
-        let mut calls = functions.iter().flat_map(|it| &self.code.bodies[*it].callers);
-        calls.any(|call| is_reference(call) || call.kind == CallKind::Closure)
+        functions.iter().any(|function| {
+            let callers = &self.code.bodies[*function].callers;
+            callers.is_empty() && self.code.graph.functions[*function].name != "main"
+                || callers.iter().any(|call| is_reference(call) || call.kind == CallKind::Closure)
+        })
     }
 
     /// Whether only other crates call some functions, as a framework calls its handlers.
@@ -207,9 +211,9 @@ impl InCode<'_> {
             && callers(heads).iter().any(|it| above_tail.contains(it) && !tails.contains(it))
     }
 
-    /// Returns the site of each direct, resolved call between two nodes. A call that is resolved only by its
+    /// Returns the first direct, resolved call between two nodes. A call that is resolved only by its
     /// name, or is part of a log statement, need not be drawn.
-    pub(crate) fn calls_between_nodes(&self) -> BTreeMap<(usize, usize), String> {
+    pub(crate) fn calls_between_nodes(&self) -> BTreeMap<(usize, usize), &'a Call> {
         let mut nodes: HashMap<usize, Vec<usize>> = HashMap::new();
         for (node, found) in self.matches.iter().enumerate().filter(|(_, it)| it.is_certain()) {
             functions(&found.items)
@@ -236,7 +240,7 @@ impl InCode<'_> {
                     continue;
                 }
                 for to in nodes.get(callee).into_iter().flatten() {
-                    sites.entry((from, *to)).or_insert(format!("{}:{}", call.file, call.line));
+                    sites.entry((from, *to)).or_insert(*call);
                 }
             }
         }

@@ -44,12 +44,37 @@ impl<'a> InCode<'a> {
 
         for (node, names) in names.iter().enumerate() {
             let found = best_match(names.all.iter().map(|name| in_code.find(node, name)));
-            if found.is_certain() {
-                in_code.drawn.extend(functions(&found.items));
-            }
             in_code.matches.push(found);
         }
+
+        let doubtful = Vec::from_iter((0..names.len()).filter(|node| in_code.is_mere_word(*node)));
+        doubtful.into_iter().for_each(|node| in_code.matches[node].is_weak = true);
+
+        let certain = in_code.matches.iter().filter(|found| found.is_certain());
+        in_code.drawn = certain.flat_map(|found| functions(&found.items)).collect();
         in_code
+    }
+
+    /// Whether a node is one word, such as `state`, and neither a frame nor a call shows that it means the member
+    /// of that name.
+    fn is_mere_word(&self, node: usize) -> bool {
+        let (code, found, names) = (self.code, &self.matches[node], &self.names[node]);
+        let is_word = names
+            .claim
+            .as_ref()
+            .is_some_and(|claim| !claim.is_code && !claim.path.contains(['_', '.']));
+        if !is_word
+            || names.is_declared
+            || !found.is_certain()
+            || !code.name(found.items[0]).contains("::")
+        {
+            return false;
+        }
+
+        let frames = &self.chart.chart.boxes[node].owner;
+        let is_in_frame = |item: &Item| frames.iter().any(|frame| code.is_in_frame(*item, frame));
+        let mut edges = self.chart.edges.iter().filter(|edge| edge.from == node || edge.to == node);
+        !found.items.iter().any(is_in_frame) && !edges.any(|edge| self.calls(edge.from, edge.to))
     }
 
     /// Returns the items that one name of a node means.
@@ -185,7 +210,12 @@ impl<'a> InCode<'a> {
         let is_unnamed = claim.path.ends_with("{closure}") || claim.path.ends_with(" ?");
         let is_symbol = self.chart.nodes[node].role != Role::Step && !names.is_declared;
         let is_exempt = is_unnamed || is_symbol || declared.is_external();
-        (self.matches[node].items.is_empty() && !is_exempt).then_some(claim)
+
+        // An ID or a single word does not make up for a label that names something else.
+        let found = &self.matches[node];
+        let is_unmatched = found.items.is_empty()
+            || found.is_weak && claim.is_code && self.code.find(&claim.path).is_empty();
+        (is_unmatched && !is_exempt).then_some(claim)
     }
 
     fn missing(&self, node: usize, claim: &Claim, search: &Search) -> Option<WrongNode> {

@@ -3,10 +3,12 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use raftlens_model::pod_names::workload;
+
 use super::Relation;
 use super::run::{Period, Run};
 use crate::graph::latency::Latency;
-use crate::graph::spelling::has_same_words;
+use crate::graph::spelling::is_same_service;
 use crate::span_chart::{Operation, find_operations, is_frame};
 use crate::written_chart::model::{Role, WrittenChart};
 use crate::written_chart::names::{Match, Names, best_match, last_segment, prefer};
@@ -114,10 +116,7 @@ impl<'a> InSpans<'a> {
         owner: Option<&str>,
     ) -> Match<usize> {
         let all = &self.run.operations;
-        is_weak |= self.chart.nodes[node].role == Role::Decision
-            && self.chart.nodes[node].binding.is_none();
-
-        let mut found = find_operations(all, name);
+        let mut found = find_operations(all, name, is_weak);
         found.retain(|it| !all[*it].is_rest && !all[*it].is_run);
         if let Some(owner) = owner {
             found.retain(|it| stated_owner(&all[*it]).is_none_or(|own| own == owner));
@@ -134,6 +133,10 @@ impl<'a> InSpans<'a> {
         let is_known = |frame: &String| all.iter().any(|operation| is_frame(operation, frame));
         is_weak |= !is_in_frame && owner.is_none() && frames.iter().any(is_known);
 
+        // A decision may be named like the step that it evaluates, and calls nothing.
+        let written = &self.chart.nodes[node];
+        is_weak |= written.role == Role::Decision && written.binding.is_none();
+
         // The span of a stage has one name in several functions.
         prefer(&mut found, |it| all[*it].node.title == name);
 
@@ -149,6 +152,7 @@ impl<'a> InSpans<'a> {
     /// Returns the name that tells the step of a context from all others.
     fn step_name(&self, context: usize) -> String {
         let Operation { node, service, module, .. } = self.run.operation(context);
+        let service = workload(service);
 
         // A branch is one node of a chart, whichever function records it.
         if self.run.is_event(context) || module.is_empty() && service.is_empty() {
@@ -162,9 +166,9 @@ impl<'a> InSpans<'a> {
 
     /// Returns the contexts by which requests enter the service of this name.
     fn find_service(&self, name: &str, is_weak: bool) -> Match<usize> {
-        let service = |id: &usize| self.run.operation(*id).service.clone();
+        let service = |id: &usize| workload(&self.run.operation(*id).service).to_owned();
         let entries = (0..self.run.contexts.len()).filter(|id| self.run.contexts[*id].is_entry);
-        let entries = entries.filter(|id| has_same_words(&self.run.operation(*id).service, name));
+        let entries = entries.filter(|id| is_same_service(name, &self.run.operation(*id).service));
         Match::new(entries.collect(), service, is_weak)
     }
 

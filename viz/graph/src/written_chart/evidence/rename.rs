@@ -43,7 +43,7 @@ impl InCode<'_> {
         }
         let items = |end: usize| match &self.matches[end] {
             _ if end == node => vec![item],
-            found if found.is_certain() => found.items.clone(),
+            found if found.steps.len() == 1 => found.items.clone(),
             _ => Vec::new(),
         };
 

@@ -40,6 +40,8 @@ pub struct ChartFile {
     pub charts: Vec<WrittenChart>,
     /// What was not read, each with its line.
     pub skipped: Vec<(usize, String)>,
+    /// The blocks of a page that are not valid.
+    pub errors: Vec<ReadChartError>,
     /// The author's text.
     pub(super) text: String,
     pub(super) is_latin1: bool,
@@ -126,7 +128,7 @@ impl ChartFile {
     /// Reads a file. Its extension selects the language, or else its first keyword does.
     ///
     /// # Errors
-    /// Fails on the first chart that is not valid, with its line and column.
+    /// Fails if a DOT or Mermaid file is not valid, with the line and column. A page has its `errors` instead.
     pub fn read(bytes: &[u8], options: &DotOptions) -> Result<ChartFile, ReadChartError> {
         let name = options.file.as_ref().map_or("chart".into(), |path| path.to_string_lossy());
         let (text, is_latin1) = decode(bytes, &name)?;
@@ -141,11 +143,16 @@ impl ChartFile {
 
         let (charts, skipped, ends) = (Vec::new(), Vec::new(), Vec::new());
         let text = stripped.text.clone();
-        let mut file = ChartFile { language, charts, skipped, text, is_latin1, ends };
+        let mut file =
+            ChartFile { language, charts, skipped, errors: Vec::new(), text, is_latin1, ends };
         let lines = FileLines::new(&stripped);
 
         for block in &blocks {
-            file.add(block, &lines, options).map_err(|error| lines.locate(block, error, &name))?;
+            let Err(error) = file.add(block, &lines, options) else { continue };
+            if language != ChartLanguage::Markdown {
+                return Err(lines.locate(block, error, &name));
+            }
+            file.errors.push(lines.locate(block, error, &name));
         }
         Ok(file)
     }
