@@ -200,6 +200,15 @@ fn a_sequence_is_checked_by_the_order_of_its_spans() {
 }
 
 #[test]
+fn a_labelled_edge_may_lead_to_the_outcome_of_a_step() {
+    let chart = |arrow: &str| format!("{LOAN}  slip {arrow} close_drawer\n");
+    let project = Project::new();
+
+    assert_eq!(project.in_trace(&chart("-->|printed|"))["passes"], true);
+    assert_eq!(project.in_trace(&chart("-->"))["faults"][0]["kind"], "no-call");
+}
+
+#[test]
 fn services_are_nodes_too() {
     let project = Project::new();
     assert_eq!(project.in_trace("graph LR\n  Reader --> Desk --> Shelf")["arrows"], 1);

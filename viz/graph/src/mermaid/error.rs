@@ -38,7 +38,7 @@ pub(crate) enum MermaidErrorKind {
     UnclosedArrow,
     #[error("this arrow has no target; add a node ID that is not a keyword such as `end`")]
     MissingTarget,
-    #[error("a node is missing here; add its ID")]
+    #[error("a node is missing here; add an ID that is not a keyword such as `end`")]
     MissingNode,
     #[error("unexpected {0:?}; write an arrow such as `-->`, or end the statement")]
     Unexpected(char),

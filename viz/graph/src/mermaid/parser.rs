@@ -193,6 +193,11 @@ impl<'a> Parser<'a> {
     fn group(&mut self) -> Result<Vec<usize>, MermaidError> {
         let mut nodes = Vec::new();
         loop {
+            let mut ahead = self.cursor;
+            if RESERVED.contains(&read_id(&mut ahead)) {
+                return Err(self.cursor.error(MermaidErrorKind::MissingNode));
+            }
+
             let mention = read_mention(&mut self.cursor)?;
             nodes.extend(self.builder.mention(mention));
 

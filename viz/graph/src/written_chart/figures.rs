@@ -4,7 +4,7 @@
 //! declares each node that ran again, with one more line in its label.
 
 use super::findings::Findings;
-use super::read::{ChartEnd, ChartFile};
+use super::read::{ChartEnd, ChartFile, ChartLanguage, Place};
 use crate::dot::escape;
 use crate::graph::authored::{DotAttribute, Shape};
 use crate::graph::flow_graph::FlowNode;
@@ -112,10 +112,19 @@ impl ChartFile {
                 continue;
             }
 
-            text.push_str(self.text.get(copied..end.offset?)?);
-            copied = end.offset?;
-            for line in statements.iter().flat_map(|statement| statement.lines()) {
-                text.extend([line_break, &end.prefix, line]);
+            let Place { offset, margin, indentation } = end.place.as_ref()?;
+            text.push_str(self.text.get(copied..*offset)?);
+            copied = *offset;
+
+            // The further lines of a statement are within a string, which an indentation would change.
+            for statement in statements {
+                let statement = match self.language {
+                    ChartLanguage::Markdown => {
+                        statement.replace('\n', &format!("{line_break}{margin}"))
+                    }
+                    _ => statement,
+                };
+                text.extend([line_break, margin, indentation, &statement]);
             }
         }
         text.push_str(&self.text[copied..]);

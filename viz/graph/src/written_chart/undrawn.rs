@@ -28,7 +28,14 @@ impl Judge<'_> {
 
     /// Whether the chart leads from one step to another. Only in a sequence may further steps lie between them.
     fn has_path(&self, from: usize, to: usize, is_step: &dyn Fn(usize) -> bool) -> bool {
-        let heads = self.twins(to);
+        // The caller of a step also calls the outcomes of that step.
+        let mut heads = self.twins(to);
+        while let Some((step, _)) =
+            self.outcomes.iter().find(|(step, it)| heads.contains(it) && !heads.contains(step))
+        {
+            heads.push(*step);
+        }
+
         self.twins(from).into_iter().any(|tail| {
             let reached =
                 self.paths.reached(tail, |node| self.findings.is_sequence || !is_step(node));

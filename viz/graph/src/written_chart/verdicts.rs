@@ -23,6 +23,8 @@ pub(super) struct Judge<'a> {
     pub(super) paths: Paths<'a>,
     pub(super) code: Option<InCode<'a>>,
     pub(super) spans: Option<InSpans<'a>>,
+    /// The tail and the head of each edge that leads from a step to its outcome.
+    pub(super) outcomes: Vec<(usize, usize)>,
     pub(super) findings: Findings,
 }
 
@@ -59,6 +61,7 @@ impl WrittenChart {
             paths: Paths::new(self),
             code,
             spans,
+            outcomes: Vec::new(),
             findings: Findings::default(),
         };
         let relations = judge.relations();
@@ -282,9 +285,13 @@ impl Judge<'_> {
         for (index, (edge, relations)) in self.chart.edges.iter().zip(relations).enumerate() {
             let [from, to] = [edge.from, edge.to].map(|node| self.chart.title(node).to_owned());
             let subject = format!("{from} -> {to}");
-            let is_order = self.findings.is_sequence
-                && edge.meaning != Meaning::Call
-                && relations.spans.are_siblings;
+            let is_outcome = self.is_outcome(index, relations);
+            if is_outcome {
+                self.outcomes.push((edge.from, edge.to));
+            }
+            let may_be_order =
+                is_outcome || self.findings.is_sequence && edge.meaning != Meaning::Call;
+            let is_order = may_be_order && relations.spans.are_siblings;
 
             let mut found =
                 Found { is_in_code: relations.code.calls, ..self.traced_edge(edge.from, edge.to) };
@@ -310,7 +317,9 @@ impl Judge<'_> {
                 let text = format!("edge {subject} {meaning}");
                 self.findings.confirmed.push(Remark::new(edge.line, subject, text));
                 self.findings.report.arrows += 1;
-            } else if let Some(reason) = self.objection(index, relations, allows_order) {
+            } else if let Some(reason) =
+                self.objection(index, relations, allows_order || is_outcome)
+            {
                 (found.is_contradicted, found.lacks_code) =
                     (true, relations.code.objection.is_some());
                 let text = Some(format!("edge {subject} {reason}"));
@@ -322,6 +331,14 @@ impl Judge<'_> {
             }
             self.findings.edges.push(found);
         }
+    }
+
+    /// Whether an edge leads from a step to a sibling that its result selects, as `lookup -->|miss| fetch` does.
+    /// Between services, a label names a protocol instead.
+    fn is_outcome(&self, index: usize, relations: &Relations) -> bool {
+        let edge = self.chart.edges[index];
+        let is_service = self.spans.as_ref().is_some_and(|spans| spans.is_service[edge.to]);
+        edge.has_label && edge.meaning == Meaning::Arrow && relations.are_siblings() && !is_service
     }
 
     /// Returns the figures of the calls from one node to another.

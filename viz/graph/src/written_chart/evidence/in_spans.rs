@@ -23,7 +23,7 @@ pub(crate) struct InSpans<'a> {
     /// The contexts of each node.
     pub(crate) matches: Vec<Match<usize>>,
     /// Whether each node is a whole service. Such a node overlaps those of its operations.
-    is_service: Vec<bool>,
+    pub(crate) is_service: Vec<bool>,
     /// The nodes of each context.
     nodes: Vec<Vec<usize>>,
     /// By node, and then by trace.

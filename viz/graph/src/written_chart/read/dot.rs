@@ -118,5 +118,5 @@ fn end_of_statements(text: &str, source: &Source, document: &Document) -> Option
     // A line with a macro has no exact columns.
     let at_column = own_line.char_indices().nth(column - 1).filter(|(_, it)| *it == '}');
     let brace = at_column.map(|(at, _)| at).or_else(|| own_line.rfind('}'))?;
-    Some(text[..start + brace].trim_end().len())
+    Some(text[..start + brace].trim_ascii_end().len())
 }

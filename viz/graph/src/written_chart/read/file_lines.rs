@@ -1,6 +1,6 @@
 //! Maps the positions in the text of a chart to those in its file, which may indent or quote it.
 
-use super::{Block, BlockError, ReadChartError};
+use super::{Block, BlockError, Place, ReadChartError};
 use crate::written_chart::figures::Stripped;
 
 /// The lines of a file.
@@ -32,17 +32,22 @@ impl<'a> FileLines<'a> {
         Some((offset, whole, without_return(block.text.split('\n').nth(index)?)))
     }
 
-    /// Returns the offset in the file of a position in a block, and the prefix of a further line there.
-    pub(super) fn end_in_file(&self, block: &Block, end: usize) -> Option<(usize, String)> {
+    /// Returns the place in the file of a position in a block.
+    pub(super) fn end_in_file(&self, block: &Block, end: usize) -> Option<Place> {
         let (head, tail) = block.text.split_at_checked(end)?;
         let (offset, whole, own) = self.line(block, head.matches('\n').count() + 1)?;
-
         let rest_of_line = without_return(tail.split('\n').next()?);
-        let prefix = whole
-            .strip_suffix(own.trim_start())?
-            .chars()
-            .filter(|it| matches!(it, ' ' | '\t' | '>'));
-        Some((offset + whole.strip_suffix(rest_of_line)?.len(), prefix.collect()))
+
+        // Markdown may have expanded a tab, so that the block's line is not the end of the file's.
+        let statement = own.trim_start_matches([' ', '\t']);
+        let before = whole.strip_suffix(statement)?;
+        let margin = whole.strip_suffix(own).unwrap_or(before);
+
+        Some(Place {
+            offset: offset + whole.strip_suffix(rest_of_line)?.len(),
+            margin: margin.to_owned(),
+            indentation: before.strip_prefix(margin)?.to_owned(),
+        })
     }
 
     /// Gives an error in a block its place in the file `name`.

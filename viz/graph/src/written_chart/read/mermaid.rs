@@ -22,7 +22,7 @@ pub(super) fn read(text: &str) -> Result<Parsed, BlockError> {
 
     Ok(Parsed {
         chart: WrittenChart { chart, line: 1, nodes, edges, picture: Some(picture) },
-        end: Some(text.trim_end().len()),
+        end: Some(text.trim_ascii_end().len()),
         skipped: flowchart
             .skipped_lines
             .iter()

@@ -52,11 +52,20 @@ pub struct ChartFile {
 /// The end of a chart's last statement in its file.
 #[derive(Debug)]
 pub(super) struct ChartEnd {
-    /// In bytes; none if that statement is in an included file.
-    pub(super) offset: Option<usize>,
-    /// What starts a further line there: an indentation, and the marks of a quote in Markdown.
-    pub(super) prefix: String,
+    /// None if that statement is in an included file.
+    pub(super) place: Option<Place>,
     pub(super) labels: Labels,
+}
+
+/// A position in a file at which lines can be added to a chart.
+#[derive(Debug)]
+pub(super) struct Place {
+    /// In bytes.
+    pub(super) offset: usize,
+    /// What starts each line of the chart in Markdown: the indentation of a list, and the marks of a quote.
+    pub(super) margin: String,
+    /// The indentation of a statement within the chart.
+    pub(super) indentation: String,
 }
 
 /// Why a chart cannot be read.
@@ -191,8 +200,8 @@ impl ChartFile {
         self.skipped
             .extend(skipped.into_iter().map(|(line, what)| (line_in_file(line), what.to_owned())));
 
-        let (offset, prefix) = end.and_then(|end| lines.end_in_file(block, end)).unzip();
-        self.ends.push(ChartEnd { offset, prefix: prefix.unwrap_or_default(), labels });
+        let place = end.and_then(|end| lines.end_in_file(block, end));
+        self.ends.push(ChartEnd { place, labels });
         self.charts.push(chart);
         Ok(())
     }
