@@ -38,19 +38,19 @@ mod input;
 #[doc(hidden)]
 pub mod internal;
 mod layout;
+#[cfg(feature = "source")]
+mod mermaid;
 mod output;
 #[cfg(feature = "source")]
 mod source_chart;
 mod span_chart;
-
 #[cfg(feature = "source")]
-pub use change::check;
+mod written_chart;
+
 pub use change::collapse::{
     CollapseOptions, CollapsedGroup, DEFAULT_MAX_NODES, ExpandError, GroupMember,
 };
 pub use change::diff;
-#[cfg(feature = "source")]
-pub use change::merge;
 pub use deprecated::*;
 pub use dot::{DotError, DotErrorKind};
 pub use graph::authored::{
@@ -82,3 +82,7 @@ pub use output::legible::fitted_font_size;
 pub use output::picture::pdf;
 #[cfg(feature = "png")]
 pub use output::picture::{Picture, PictureError, PictureFonts, PictureOptions, png};
+#[cfg(feature = "source")]
+pub use written_chart::check;
+#[cfg(feature = "source")]
+pub use written_chart::merge;

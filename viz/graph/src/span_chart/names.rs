@@ -10,6 +10,9 @@ use raftlens_model::{Span, Value};
 use super::contexts::{ContextId, ContextTree, Operation};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::span_source::Placement;
+#[cfg(feature = "source")]
+use crate::graph::spelling::is_same_service;
+use crate::graph::spelling::{has_same_words, is_same_route, is_same_statement, letters};
 use crate::input::from_trace::similar_names;
 
 /// Maximum length of a node's title, in characters: half a page.
@@ -119,7 +122,81 @@ pub(super) fn means(tree: &ContextTree, operation: usize, name: &str) -> bool {
     {
         return own.contains(&operation);
     }
-    is_operation(&tree.operations()[operation], name)
+
+    let own = &tree.operations()[operation];
+    is_operation(own, name) || is_other_spelling(own, name) && has_no_other_meaning(tree, name)
+}
+
+/// Whether a name is not that of an operation, a module, a service, a queue or a state, and cannot be that of a
+/// branch. The branches of a chunk are not known yet when its steps are chosen.
+fn has_no_other_meaning(tree: &ContextTree, name: &str) -> bool {
+    let is_known = |other: &Operation| is_operation(other, name) || is_owner(other, name);
+    let is_queue = |id: ContextId| tree.queue_name(id) == Some(name);
+
+    name.contains([' ', '_', '/'])
+        && !tree.operations().iter().any(is_known)
+        && !(0..tree.node_count()).any(is_queue)
+        && tree.source.as_ref().is_none_or(|source| source.0.reader(&[]).state(name).is_none())
+}
+
+/// Returns the operations that a name in a hand-written chart means. There, a wildcard stands for itself.
+#[cfg(feature = "source")]
+pub(crate) fn find_operations(all: &[Operation], name: &str, is_exact_only: bool) -> Vec<usize> {
+    let is_exact = |one: &Operation| match name.contains(WILDCARDS) {
+        true => one.node.title == name || shortened(&one.node.title, 0) == name,
+        false => is_operation(one, name),
+    };
+
+    let found = Vec::from_iter((0..all.len()).filter(|index| is_exact(&all[*index])));
+    if is_exact_only
+        || !found.is_empty()
+        || all.iter().any(|one| is_owner(one, name) || is_same_service(name, &one.service))
+    {
+        return found;
+    }
+    (0..all.len()).filter(|index| is_other_spelling(&all[*index], name)).collect()
+}
+
+/// Whether a name is that of an operation as people write it: in other case and separators, after its type or
+/// service, as a route, or as a statement with its table.
+fn is_other_spelling(operation: &Operation, name: &str) -> bool {
+    let Operation { node, module, service, table, .. } = operation;
+    let title = &node.title;
+    if is_same_route(name, title)
+        || table.as_ref().is_some_and(|it| is_same_statement(name, title, it))
+    {
+        return true;
+    }
+
+    // In a pattern or a path of callers, the separators have a meaning.
+    if name.contains(WILDCARDS) || name.contains(['>', '=', '&', '|', '!']) {
+        return false;
+    }
+
+    // A span may have its type, its package or its RPC service in its name.
+    let method = title.rsplit(['.', '/']).next().filter(|_| !title.contains(' ')).unwrap_or(title);
+    let in_type =
+        title.rsplit_once('/').and_then(|(path, _)| path.rsplit('.').next()).unwrap_or("");
+    let module = module.rsplit([':', '.', '\\']).next().unwrap_or("");
+
+    let is_member = |owner: &str, own: &str| letters(name).eq(letters(owner).chain(letters(own)));
+    [title, &node.identity, operation.recorded_name(), method]
+        .iter()
+        .any(|own| has_same_words(name, own))
+        || letters(name).next().is_some()
+            && (is_member(module, title) || is_member(service, title) || is_member(in_type, method))
+}
+
+/// Whether the title of a frame in a hand-written chart names the service, type or module of an operation.
+#[cfg(feature = "source")]
+pub(crate) fn is_frame(operation: &Operation, title: &str) -> bool {
+    let Operation { node, module, service, .. } = operation;
+    let in_name = node.identity.rsplit([':', '.', '/']).filter(|part| !part.is_empty()).nth(1);
+
+    let mut owners = node.owner.iter().map(String::as_str).chain(in_name);
+    owners.any(|owner| has_same_words(title, owner))
+        || is_same_service(title, service)
+        || module.split([':', '.', '\\']).any(|part| has_same_words(title, part))
 }
 
 /// Returns the operations whose own names have wildcards, by each form of those names.
