@@ -153,3 +153,24 @@ fn a_chart_of_same_named_types_passes() {
     assert!(text(&output.stdout).contains("4 nodes and 2 edges"), "{}", text(&output.stdout));
     assert!(output.status.success());
 }
+
+/// The frame `client` of one type is also a module of its namesake.
+#[test]
+fn a_link_tells_same_named_types_apart() {
+    let directory = tempfile::tempdir().unwrap();
+    let files = [
+        ("lib.rs", "pub mod client; pub mod server; pub fn dial() {}"),
+        ("client.rs", "pub struct Builder; impl Builder { pub fn build() {} }"),
+        ("server.rs", "pub struct Builder; impl Builder { pub fn build() { crate::dial() } }"),
+        (
+            "chart.dot",
+            r#"digraph { subgraph cluster_client { subgraph cluster_x { b [id="Builder::build", URL="server.rs"] } } b -> dial }"#,
+        ),
+    ];
+    for (name, text) in files {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+
+    let output = check(directory.path(), &["chart.dot", "--source", "."]);
+    assert!(output.status.success(), "{}", text(&output.stdout));
+}

@@ -138,6 +138,20 @@ impl<'s> Code<'s> {
         self.with_same_words(name).into_iter().any(|item| self.is_type(item))
     }
 
+    /// Returns the module of a function. Any other item has only its file.
+    pub(super) fn module(&self, item: Item) -> &'s str {
+        match item {
+            Item::Function(index) => &self.graph.functions[index].module,
+            Item::Name(index) => &self.graph.names[index].file,
+        }
+    }
+
+    /// Whether the innermost of some frames is the one in which a chart of the source draws a function.
+    pub(super) fn has_owner(&self, item: Item, frames: &[String]) -> bool {
+        let Item::Function(index) = item else { return false };
+        !frames.is_empty() && self.graph.functions[index].owner.last() == frames.last()
+    }
+
     /// Whether the title of a frame is the type of an item, or one of its modules, or its file.
     pub(super) fn is_in_frame(&self, item: Item, frame: &str) -> bool {
         let frame = frame.split('<').next().unwrap_or(frame);

@@ -100,12 +100,19 @@ impl<'a> InCode<'a> {
             prefer(&mut items, |item| code.name(*item) == name.text);
         }
 
-        let mut frames = declared.owner.iter().rev();
-        let is_in_frame =
-            frames.any(|frame| prefer(&mut items, |item| code.is_in_frame(*item, frame)));
-        if let Some(file) = linked_file(declared) {
-            prefer(&mut items, |item| is_same_file(code.place(*item).0, file));
+        // A link selects a module, and not a file: one node stands for the alternatives of all platforms.
+        let mut is_in_frame = prefer(&mut items, |item| code.has_owner(*item, &declared.owner));
+        if let Some(file) = linked_file(declared).filter(|_| !is_in_frame) {
+            let linked = items.iter().filter(|item| is_same_file(code.place(**item).0, file));
+            let modules = Vec::from_iter(linked.map(|item| code.module(*item)));
+            prefer(&mut items, |item| modules.contains(&code.module(*item)));
         }
+        if !is_declared && !is_in_frame {
+            let mut frames = declared.owner.iter().rev();
+            is_in_frame =
+                frames.any(|frame| prefer(&mut items, |item| code.is_in_frame(*item, frame)));
+        }
+
         if !is_declared && !prefer(&mut items, |item| matches!(item, Item::Function(_))) {
             prefer(&mut items, |item| code.is_type(*item));
         }
