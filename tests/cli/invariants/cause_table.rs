@@ -30,6 +30,12 @@ fn printed_rows(text: &str) -> Vec<(u64, u64)> {
     lines.take_while(|line| !line.is_empty()).filter_map(row).collect()
 }
 
+/// Returns the number with which the line below the first headline of a report starts.
+fn reads_of_first_finding(text: &str) -> &str {
+    let mut lines = text.lines().skip_while(|line| !line.starts_with("cause["));
+    lines.nth(1).unwrap().trim().split_once(" reads").unwrap().0
+}
+
 /// Checks the run in [`INPUT`], and returns the number of its rows with a cause.
 fn check(sandbox: &Sandbox) -> usize {
     let report = sandbox.json(&["slow", INPUT, "--top", "50"]);
@@ -66,8 +72,14 @@ fn check(sandbox: &Sandbox) -> usize {
         assert!(size.starts_with(&format!("{requests} request")), "{size}");
         assert!(percent == 0 || size.ends_with(&format!(" {percent}% of the lost time")), "{size}");
         if index == 0 {
-            sandbox.stdout(&["slow", INPUT, "-o", "why.dot"]);
-            assert!(sandbox.read_text("why.dot").contains(size), "{size}");
+            let text = sandbox.stdout(&["slow", INPUT, "-o", "why.dot"]);
+
+            // The map of a store counts only the reads of its finding.
+            let caption = match finding["cause"].is_null() {
+                true => size.to_owned(),
+                false => format!(" {} of ", reads_of_first_finding(&text)),
+            };
+            assert!(sandbox.read_text("why.dot").contains(&caption), "{caption}");
         }
         if !finding["cause"].is_null() {
             assert!(sandbox.read_text("slow.jaeger.json").contains(size), "{size}");
