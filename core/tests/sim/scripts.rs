@@ -166,6 +166,9 @@ fn errors_name_the_line_and_the_alternatives() {
         ("world\nrepeat 1ms for 1s # of what?", "the request is missing; expected read or write"),
         ("world\nload: repeat 1ms for 1s read n1 k\nwait laod", "did you mean \"load\"?"),
         ("world\nrun 2h", "\"2h\" is not a duration"),
+        ("world\nrun 10000000s", "\"10000000 s\" is not within the limit"),
+        ("world\nat 80000s\nrun until n1 leads 7000s", "line 3"),
+        ("world\nrepeat 100ns for 101ms read n1 k", "\"1010000 requests\" is not within"),
         ("world\nrun 1.5", "1.5 has no unit"),
         (
             "world\nrepeat 1ms for 600s read n1 k\nb: repeat 1ms for 401s write n1 k",

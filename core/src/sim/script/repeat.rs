@@ -15,15 +15,16 @@ use crate::sim::script::stage::Stage;
 use crate::sim::world::load::{Load, Schedule};
 use crate::sim::world::requests::OpResult;
 
-/// The shortest interval, in nanoseconds. Released scripts may have `0ms`, which means this.
-const MIN_INTERVAL_NS: u64 = 1_000;
+/// What the interval `0ms` stands for, in nanoseconds. Stored scripts rely on it.
+const ZERO_INTERVAL_NS: u64 = 1_000;
 /// The results of a load name at most this many values, which keeps them to a few lines.
 const MAX_NAMED_VALUES: usize = 4;
 
 /// Parses `5ms for 300ms`, or `every 5ms for 300ms`.
 pub(super) fn schedule(words: &mut Words<'_>) -> Result<Schedule, Mistake> {
     words.flag("every");
-    let interval_ns = whole_ns(words.span("an interval, such as 10ms")?).max(MIN_INTERVAL_NS);
+    let interval = words.span("an interval, such as 10ms")?;
+    let interval_ns = if interval.is_zero() { ZERO_INTERVAL_NS } else { whole_ns(interval) };
     words.one_of("word", &["for"])?;
     let duration_ns = whole_ns(words.span("a duration, such as 1s")?);
     Ok(Schedule { interval_ns, requests: duration_ns.div_ceil(interval_ns).max(1) })

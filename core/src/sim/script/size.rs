@@ -1,11 +1,16 @@
-//! Counts the requests of a script before it runs, so that one beyond the limit is refused at once.
+//! Counts the requests and the time of a script before it runs, so that one beyond a limit is refused at once.
+
+use std::time::Duration;
 
 use crate::sim::command::mistake::{Mistake, PlayError};
-use crate::sim::command::words::{Line, lines};
+use crate::sim::command::words::{Line, Words, lines};
 use crate::sim::script::repeat::schedule;
 
 /// The limit on the requests of all `repeat` lines. The history check keeps each one in memory.
 const MAX_REPEATED: u64 = 1_000_000;
+
+/// The limit on the simulated time: a day, in which an idle cluster of three has some 70 million events.
+const MAX_TIME: Duration = Duration::from_secs(86_400);
 
 /// A script with more requests is large. With every function, a follower read has some 100 spans, so this
 /// many have 200,000.
@@ -15,9 +20,11 @@ pub const MAX_DETAILED_REQUESTS: u64 = 2_000;
 /// Returns the number of reads and writes in a script.
 ///
 /// # Errors
-/// [`PlayError`] at the `repeat` that is malformed, or exceeds the limit.
+/// [`PlayError`] at the `repeat` that is malformed, or at the line that exceeds a limit.
 #[doc(hidden)]
 pub fn count_requests(script: &str) -> Result<u64, PlayError> {
+    check_time(script)?;
+
     let (mut single, mut repeated) = (0, 0);
     for (number, text) in (1..).zip(lines(script)) {
         let Line::Command { mut words, .. } = Line::parse(text) else { continue };
@@ -35,4 +42,36 @@ pub fn count_requests(script: &str) -> Result<u64, PlayError> {
         }
     }
     Ok(single + repeated)
+}
+
+/// Refuses a script whose durations and timeouts add up to more than the limit.
+fn check_time(script: &str) -> Result<(), PlayError> {
+    let mut time = Duration::ZERO;
+    for (number, text) in (1..).zip(lines(script)) {
+        let Line::Command { mut words, .. } = Line::parse(text) else { continue };
+        time = match words.word("a command") {
+            Ok("at") => time.max(longest_duration(words)),
+            Ok("run" | "repeat" | "wait" | "settle") => time + longest_duration(words),
+            _ => continue,
+        };
+
+        if time > MAX_TIME {
+            let what =
+                "within the limit of 86,400 s of simulated time in a script; use shorter durations";
+            let word = format!("{} s", time.as_secs());
+            return Err(Mistake::BadForm { word, what }.at(number, text));
+        }
+    }
+    Ok(())
+}
+
+fn longest_duration(mut words: Words<'_>) -> Duration {
+    let mut longest = Duration::ZERO;
+    while words.peek().is_some() {
+        match words.maybe_span() {
+            Some(duration) => longest = longest.max(duration),
+            None => _ = words.word("a word"),
+        }
+    }
+    longest
 }
