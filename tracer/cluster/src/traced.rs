@@ -65,8 +65,9 @@ pub struct TracedCluster {
 /// traces are recorded in memory, at the level INFO. Beyond 96 MiB the oldest traces are dropped.
 ///
 /// A thread also writes them every second to the directory `recording` in `config.path`, which
-/// `raftlens slow` can read after a crash. That takes at most 64 MiB. The three runs before it are kept as
-/// `.recording-1` to `.recording-3`. A write error is reported once on stderr, and fails nothing.
+/// `raftlens slow` can read after a crash. That takes at most 64 MiB. Three earlier runs are kept as
+/// `.recording-1` to `.recording-3`, and a crash loop does not displace its first.
+/// A write error is reported once on stderr, and fails nothing.
 ///
 /// It replaces `config.tracer`. Set up a logger or chart first: that then gets the stores' events and spans
 /// too. In a program without one, the recorder becomes the global subscriber.

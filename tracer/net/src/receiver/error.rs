@@ -30,11 +30,8 @@ pub enum ReceiverError {
     /// Another recorder writes the same file.
     #[error("{} is being written by another recorder: choose another name", .0.display())]
     OutputInUse(PathBuf),
-    /// A killed recorder left this file behind.
-    #[error(
-        "{} was left by a killed recorder and is readable: rename or remove it",
-        .0.display()
-    )]
+    /// The name of the active file is taken by one that cannot be continued.
+    #[error("{} already exists, and is no recording to continue: rename or remove it", .0.display())]
     OutputLeft(PathBuf),
     /// The file cannot be written or finalized.
     #[error("{}: {source}; check that the directory exists and is writable, and that the disk is not full", path.display())]

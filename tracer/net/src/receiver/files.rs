@@ -4,11 +4,13 @@
 
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::ReceiverError;
+use super::existing_file::{self, Content};
+use super::retention::{Retention, Rotated};
 
 /// Output path and rotation policy.
 #[derive(Clone, Debug)]
@@ -45,6 +47,16 @@ impl Plan {
         self.path.with_file_name(format!("{stem}-{number:06}{ending}"))
     }
 
+    /// Returns the limit on the rotated files, if there is one.
+    fn retention(&self) -> Option<Retention> {
+        let max_files = self.most_files.filter(|_| self.rotates())?;
+
+        let mut manifest = OsString::from(".");
+        manifest.push(self.path.file_name()?);
+        manifest.push(".rotated");
+        Some(Retention::load(self.path.with_file_name(manifest), max_files))
+    }
+
     fn directory(&self) -> &Path {
         match self.path.parent() {
             Some(directory) if !directory.as_os_str().is_empty() => directory,
@@ -71,9 +83,6 @@ impl Plan {
     }
 }
 
-/// Prefix of every line that a recorder writes.
-const LINE_START: &[u8] = b"{\"resourceSpans\"";
-
 /// The active file and the list of completed files.
 #[derive(Debug)]
 pub(super) struct Files {
@@ -81,6 +90,7 @@ pub(super) struct Files {
     /// `None` if creating the new file failed after a rotation.
     part: Option<Part>,
     next_number: u64,
+    retention: Option<Retention>,
     pub(super) completed: Vec<PathBuf>,
     /// Size of the earlier recorder's file in bytes, if it is being appended to.
     pub(super) continued_bytes: Option<u64>,
@@ -102,10 +112,11 @@ impl Files {
             return Err(fault(io::Error::new(io::ErrorKind::InvalidInput, "it names no file")));
         }
         let numbers = plan.existing_numbers().map_err(fault)?;
-        let next_number = numbers.last().map_or(1, |last| last + 1);
-        let completed = Vec::new();
-        let mut files = Files { plan, part: None, next_number, completed, continued_bytes: None };
-        if !files.plan.rotates() && files.plan.path.exists() {
+        let next_number = numbers.last().map_or(1, |last| last.checked_add(1).unwrap_or(1));
+        let (retention, completed) = (plan.retention(), Vec::new());
+        let mut files =
+            Files { plan, part: None, next_number, retention, completed, continued_bytes: None };
+        if !files.plan.rotates() && is_taken(&files.plan.path) {
             files.reopen()?;
             return Ok(files);
         }
@@ -135,11 +146,15 @@ impl Files {
         let path = self.plan.part_path();
         let fault = |source| ReceiverError::Output { path: path.clone(), source };
         let mut file = open_locked(&path)?;
-        if !self.plan.rotates() && !is_recording(&mut file).map_err(fault)? {
-            return Err(ReceiverError::OutputLeft(path));
+        match existing_file::inspect(&mut file).map_err(fault)? {
+            Content::Lines => {}
+            Content::Unterminated => file.write_all(b"\n").map_err(fault)?,
+            // That request was never acknowledged, so its client sends it again.
+            Content::CutAt(offset) => file.set_len(offset).map_err(fault)?,
+            Content::Foreign => return Err(ReceiverError::OutputLeft(path)),
         }
-        let bytes = complete_lines(&mut file).map_err(fault)?;
-        file.set_len(bytes).map_err(fault)?;
+
+        let bytes = file.metadata().map_err(fault)?.len();
         self.part = Some(Part { file, bytes, first_write: None });
         if self.plan.rotates() {
             return self.complete().map_err(fault);
@@ -163,11 +178,13 @@ impl Files {
             return Err(ReceiverError::OutputExists(path));
         }
         let mut file = open_locked(&path)?;
-        if !is_recording(&mut file).map_err(fault)? {
+
+        // A recorder completes only files of whole lines, so any other is not ours to change.
+        if existing_file::inspect(&mut file).map_err(fault)? != Content::Lines {
             return Err(ReceiverError::OutputExists(path));
         }
-        let bytes = complete_lines(&mut file).map_err(fault)?;
-        file.set_len(bytes).map_err(fault)?;
+
+        let bytes = file.metadata().map_err(fault)?.len();
         fs::rename(&path, &part).map_err(fault)?;
         self.part = Some(Part { file, bytes, first_write: None });
         self.continued_bytes = Some(bytes);
@@ -251,7 +268,7 @@ impl Files {
 
     /// Finalizes the last file.
     pub(super) fn finish(&mut self) -> Result<(), ReceiverError> {
-        if !self.plan.rotates() && self.plan.path.exists() {
+        if !self.plan.rotates() && is_taken(&self.plan.path) {
             return Err(ReceiverError::OutputExists(self.plan.path.clone()));
         }
         self.complete()
@@ -260,14 +277,22 @@ impl Files {
 
     fn complete(&mut self) -> io::Result<()> {
         let Some(part) = &self.part else { return Ok(()) };
-        let from = self.plan.part_path();
-        if part.bytes == 0 && self.plan.rotates() {
+        let (from, bytes) = (self.plan.part_path(), part.bytes);
+        if bytes == 0 && self.plan.rotates() {
+            // Whatever has taken the place of the empty file is not ours.
+            let removal = if self.is_in_place() { fs::remove_file(from) } else { Ok(()) };
             self.part = None;
-            return fs::remove_file(from);
+            return removal;
         }
         part.file.sync_all()?;
+
+        // A rename would replace a file that has appeared since the start.
+        while is_taken(&self.plan.numbered(self.next_number)) {
+            self.next_number += 1;
+        }
+        let number = self.next_number;
         let to = match self.plan.rotates() {
-            true => self.plan.numbered(self.next_number),
+            true => self.plan.numbered(number),
             false => self.plan.path.clone(),
         };
         fs::rename(from, &to)?;
@@ -277,19 +302,17 @@ impl Files {
         // Fsync the directory so that the rename survives a power failure; not all systems support
         // it.
         let _ = File::open(self.plan.directory()).and_then(|directory| directory.sync_all());
-        self.remove_oldest()
-    }
 
-    fn remove_oldest(&mut self) -> io::Result<()> {
-        let (Some(most), true) = (self.plan.most_files, self.plan.rotates()) else { return Ok(()) };
-        let numbers = self.plan.existing_numbers()?;
-        for number in &numbers[..numbers.len().saturating_sub(most)] {
-            let path = self.plan.numbered(*number);
-            fs::remove_file(&path)?;
-            self.completed.retain(|completed| *completed != path);
-        }
-        Ok(())
+        let Some(retention) = &mut self.retention else { return Ok(()) };
+        let result = retention.add(Rotated { number, bytes }, |number| self.plan.numbered(number));
+        self.completed.retain(|path| path.exists());
+        result
     }
+}
+
+/// Whether a name is in use, even by a link to nothing.
+fn is_taken(path: &Path) -> bool {
+    fs::symlink_metadata(path).is_ok()
 }
 
 /// The file that an append went to.
@@ -325,29 +348,4 @@ fn open_locked(path: &Path) -> Result<File, ReceiverError> {
         Err(TryLockError::WouldBlock) => Err(ReceiverError::OutputInUse(path.to_owned())),
         Err(TryLockError::Error(source)) => Err(fault(source)),
     }
-}
-
-/// Whether the file is empty or was written by a recorder.
-fn is_recording(file: &mut File) -> io::Result<bool> {
-    let mut start = Vec::new();
-    file.seek(SeekFrom::Start(0))?;
-    Read::by_ref(file).take(LINE_START.len() as u64).read_to_end(&mut start)?;
-    Ok(LINE_START.starts_with(&start))
-}
-
-/// Length in bytes up to and including the last newline.
-fn complete_lines(file: &mut File) -> io::Result<u64> {
-    let mut end = file.seek(SeekFrom::End(0))?;
-    let mut block = vec![0; 1 << 16];
-    while end > 0 {
-        let start = end.saturating_sub(block.len() as u64);
-        let block = &mut block[..(end - start) as usize];
-        file.seek(SeekFrom::Start(start))?;
-        file.read_exact(block)?;
-        if let Some(index) = block.iter().rposition(|byte| *byte == b'\n') {
-            return Ok(start + index as u64 + 1);
-        }
-        end = start;
-    }
-    Ok(0)
 }

@@ -5,6 +5,7 @@
 //! store-7.001.otlp.pb ...    what has ended since, one file for each second
 //! store-7.open.otlp.pb       what has not ended, and the totals
 //! store-7.previous.*         the same of the previous run
+//! store-7.previous-2.* ...   the same of two runs before that, as [`Runs`] chooses them
 //! ```
 //!
 //! Each file is written under a hidden name and renamed, so a reader never sees a part of one, whenever the process
@@ -13,9 +14,10 @@
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use raftlens_record::model::TraceSet;
-use raftlens_record::recorder::encode_otlp_protobuf;
+use raftlens_record::recorder::{Runs, encode_otlp_protobuf};
 
 /// Maximum number of files with what has ended since a dump. More would slow down a reader.
 pub(super) const MAX_SEGMENTS: usize = 100;
@@ -31,20 +33,11 @@ pub(super) struct Files {
 
 impl Files {
     /// Moves the files of the previous run aside, which may show why this one had to start.
-    pub(super) fn start(directory: &Path, store: i64) -> Files {
+    pub(super) fn start(directory: &Path, store: i64) -> io::Result<Files> {
         let files =
             Files { directory: directory.to_owned(), store: store.cast_unsigned(), segments: 0 };
-        if !files.path("").exists() {
-            return files;
-        }
-
-        // Most of these names have no file.
-        for part in parts(MAX_SEGMENTS).chain([String::new()]) {
-            let previous = files.path(&format!(".previous{part}"));
-            let _ = fs::remove_file(&previous);
-            let _ = fs::rename(files.path(&part), previous);
-        }
-        files
+        files.rotate(&directory.join(format!(".store-{}.older", files.store)))?;
+        Ok(files)
     }
 
     /// Replaces the dump, and removes the files that it includes.
@@ -53,10 +46,7 @@ impl Files {
 
         // They go first, because a span must never be in two files.
         for part in parts(self.segments) {
-            match fs::remove_file(self.path(&part)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
+            ignore_missing(fs::remove_file(self.path(&part)))?;
         }
         self.segments = 0;
         fs::rename(partial, self.path(""))
@@ -78,6 +68,18 @@ impl Files {
         self.directory.join(format!("store-{}{part}.otlp.pb", self.store))
     }
 
+    /// Returns the paths that the files of a run can have. The dump is the last.
+    fn paths_of_run(&self, age: usize) -> impl Iterator<Item = PathBuf> {
+        let run = match age {
+            0 => String::new(),
+            1 => ".previous".to_owned(),
+            _ => format!(".previous-{age}"),
+        };
+        parts(MAX_SEGMENTS)
+            .chain([String::new()])
+            .map(move |part| self.path(&format!("{run}{part}")))
+    }
+
     /// Writes a hidden file, and returns its path.
     fn write_partial(&self, traces: &TraceSet) -> io::Result<PathBuf> {
         let path = self.directory.join(format!(".store-{}.partial", self.store));
@@ -89,6 +91,33 @@ impl Files {
             return Err(error);
         }
         Ok(path)
+    }
+}
+
+/// A run exists as long as its dump does, so the next process completes a step that was interrupted.
+impl Runs for Files {
+    fn last_write(&self, age: usize) -> Option<SystemTime> {
+        let modified = |path: PathBuf| path.metadata().ok()?.modified().ok();
+
+        modified(self.paths_of_run(age).last()?)?;
+        self.paths_of_run(age).filter_map(modified).max()
+    }
+
+    fn remove(&self, age: usize) -> io::Result<()> {
+        self.paths_of_run(age).try_for_each(|path| ignore_missing(fs::remove_file(path)))
+    }
+
+    fn shift(&self, age: usize) -> io::Result<()> {
+        let mut moves = self.paths_of_run(age).zip(self.paths_of_run(age + 1));
+        moves.try_for_each(|(from, to)| ignore_missing(fs::rename(from, to)))
+    }
+}
+
+/// Accepts an operation on a name that has no file.
+fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
     }
 }
 

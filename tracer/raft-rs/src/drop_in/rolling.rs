@@ -45,8 +45,8 @@ struct Written {
 
 impl Rolling {
     /// Starts the files of a run.
-    pub(super) fn start(directory: &Path, store: i64) -> Rolling {
-        Rolling { files: Files::start(directory, store), written: None }
+    pub(super) fn start(directory: &Path, store: i64) -> io::Result<Rolling> {
+        Ok(Rolling { files: Files::start(directory, store)?, written: None })
     }
 
     /// Writes a dump.

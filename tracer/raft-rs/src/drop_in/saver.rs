@@ -93,7 +93,8 @@ impl std::error::Error for RecordError {
 /// It installs no subscriber, so any logger stays as it is. The file is replaced on `SIGUSR1`, when the process
 /// exits normally, and two seconds after an incident, at most once in ten seconds. In between, what is new goes to
 /// further files `store-ID.*.otlp.pb` every second, so the recording survives any signal. The files of the previous
-/// run become `store-ID.previous.*`. A daemon must call this after it has forked.
+/// run become `store-ID.previous.*`; two runs before it are kept too, among them the first of a crash loop.
+/// A daemon must call this after it has forked.
 ///
 /// # Errors
 ///
@@ -197,9 +198,16 @@ impl Saver {
 
     fn save(&mut self, write: fn(&mut Rolling, &Recording) -> io::Result<()>) {
         let Some(store) = self.recording.process.first_store() else { return };
-        let rolling = self.rolling.get_or_insert_with(|| Rolling::start(&self.directory, store));
 
-        if let Err(error) = write(rolling, &self.recording) {
+        // Nothing is written until the previous run is out of the way.
+        let rolling = match self.rolling.take() {
+            Some(rolling) => Ok(rolling),
+            None => Rolling::start(&self.directory, store),
+        };
+        let result =
+            rolling.and_then(|rolling| write(self.rolling.insert(rolling), &self.recording));
+
+        if let Err(error) = result {
             static WARNED: Once = Once::new();
             let directory = self.directory.display();
             let text = format!(

@@ -94,7 +94,7 @@ pub use builder::Builder;
 pub use collect::chart_thread::ChartProgress;
 pub use collect::dump::{DumpError, DumpTo};
 #[doc(hidden)]
-pub use collect::rolling::{RollingOptions, RollingWriter};
+pub use collect::rolling::{RollingOptions, RollingWriter, Runs};
 #[doc(hidden)]
 pub use collect::saved_spans::SavedSpans;
 pub use collect::sinks::KeptSink;

@@ -177,7 +177,7 @@ fn short_stalls_of_an_idle_store_wait_for_a_request() {
 }
 
 #[test]
-fn three_earlier_runs_are_kept_and_an_idle_one_displaces_none() {
+fn a_crash_loop_keeps_its_first_runs_and_an_idle_one_displaces_none() {
     let (data, (recorder, _)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
     let _default = set_default(recorder.clone());
     let directory = data.path().join("recording");
@@ -189,7 +189,7 @@ fn three_earlier_runs_are_kept_and_an_idle_one_displaces_none() {
         wait_for(&directory, |traces| count(traces, "request") == requests);
     }
 
-    for (name, requests) in [(".recording-1", 4), (".recording-2", 3), (".recording-3", 2)] {
+    for (name, requests) in [(".recording-1", 4), (".recording-2", 2), (".recording-3", 1)] {
         wait_for(&data.path().join(name), |traces| count(traces, "request") == requests);
     }
     assert!(!data.path().join(".recording-4").exists());
@@ -211,4 +211,68 @@ fn a_second_run_leaves_the_directory_of_a_running_one_alone() {
 
     let traces = wait_for(&directory, |_| true);
     assert_eq!((count(&traces, "first"), count(&traces, "second")), (1, 0));
+}
+
+#[test]
+fn the_files_of_the_user_stay_where_they_are() {
+    let (data, (recorder, _)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+
+    let notes =
+        ["recording/slow-1.otlp.pb", "recording/plots/a", ".recording-1/b", ".recording-3/c"]
+            .map(|name| data.path().join(name));
+    for path in &notes {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, "mine").unwrap();
+    }
+
+    for requests in 1..=6 {
+        let writer = start(&recorder, options(&directory));
+        (0..requests).for_each(|_| drop(info_span!("request")));
+        drop(writer);
+
+        let start = Instant::now();
+        while requests_in(&directory) != requests {
+            assert!(start.elapsed() < TIMEOUT, "run {requests} was not written");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+
+    let earlier = [1, 2, 3].map(|age| requests_in(&data.path().join(format!(".recording-{age}"))));
+    assert_eq!(earlier, [5, 2, 1]);
+    assert!(notes.iter().all(|path| fs::read(path).unwrap() == b"mine"));
+}
+
+/// Counts the requests in the files of a directory that are traces.
+fn requests_in(directory: &Path) -> u32 {
+    let reports =
+        files(directory).into_iter().flat_map(|file| raftlens_formats::format::read(&*file));
+    reports.map(|report| count(&report.traces, "request")).sum()
+}
+
+#[test]
+fn the_snapshot_of_a_hang_stays_while_the_disk_is_full() {
+    static FREE_BYTES: AtomicU64 = AtomicU64::new(u64::MAX);
+    static REFUSALS: AtomicU64 = AtomicU64::new(0);
+    let free_bytes = |_: &Path| {
+        let free = FREE_BYTES.load(Ordering::SeqCst);
+        REFUSALS.fetch_add(u64::from(free == 0), Ordering::SeqCst);
+        Some(free)
+    };
+
+    let (data, (recorder, time)) = (tempfile::tempdir().unwrap(), recorder(|builder| builder));
+    let _default = set_default(recorder.clone());
+    let directory = data.path().join("recording");
+    let _writer = start(&recorder, RollingOptions { free_bytes, ..options(&directory) });
+
+    time.advance_us(1);
+    let _hung = info_span!("hung");
+    time.advance_us(2_000_000);
+    wait_for(&directory, |traces| count(traces, "hung") == 1);
+
+    FREE_BYTES.store(0, Ordering::SeqCst);
+    drop(info_span!(parent: None, "request"));
+    wait_for(&directory, |_| REFUSALS.load(Ordering::SeqCst) > 0);
+    assert_eq!(count(&wait_for(&directory, |_| true), "hung"), 1);
 }

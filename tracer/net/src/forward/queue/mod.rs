@@ -125,6 +125,7 @@ impl Queue {
     /// Opens the queue in a directory, recovering any records of an earlier process.
     pub(crate) fn open(directory: &Path, max_bytes: u64) -> Result<Arc<Queue>, OpenError> {
         fs::create_dir_all(directory)?;
+        recover::check_ownership(directory)?;
         let Some(lock) = lock(directory)? else { return Err(OpenError::InUse) };
         version::check(directory)?;
         let recover::Recovered { first, end, backlog, segments } = recover::recover(directory)?;

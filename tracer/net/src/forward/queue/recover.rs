@@ -21,6 +21,21 @@ pub(super) struct Recovered {
     pub(super) segments: BTreeMap<u64, u64>,
 }
 
+/// Refuses a directory that is no queue, but has a file that a queue would overwrite or delete.
+pub(super) fn check_ownership(directory: &Path) -> io::Result<()> {
+    // Every version has created its lock before any other file.
+    if directory.join("lock").exists() || read_position(directory).is_some() {
+        return Ok(());
+    }
+    if !directory.join("position").exists() && numbers(directory)?.is_empty() {
+        return Ok(());
+    }
+
+    let reason =
+        "it is no queue, but has a file with the name of a queue's; choose an empty directory";
+    Err(io::Error::new(io::ErrorKind::AlreadyExists, reason))
+}
+
 /// Scans the directory and deletes consumed segments.
 pub(super) fn recover(directory: &Path) -> io::Result<Recovered> {
     let mut numbers = numbers(directory)?;
@@ -62,7 +77,10 @@ fn numbers(directory: &Path) -> io::Result<Vec<u64>> {
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name();
         let number = name.to_str().and_then(|name| name.strip_suffix(".queue"));
-        numbers.extend(number.and_then(|stem| stem.parse::<u64>().ok()));
+        let number = number.and_then(|stem| stem.parse::<u64>().ok());
+
+        // A name such as `7.queue` is not one of ours.
+        numbers.extend(number.filter(|number| file_path(directory, *number).ends_with(&name)));
     }
     numbers.sort_unstable();
     Ok(numbers)

@@ -158,3 +158,19 @@ async fn reader_wakes_on_append() {
     queue.append(&[request(7, 1)], false).unwrap();
     assert_eq!(waiting.await.unwrap(), 7);
 }
+
+#[test]
+fn files_of_the_user_are_neither_overwritten_nor_deleted() {
+    const NOTES: &str = "the orders that were still waiting on that day";
+
+    for (name, is_refused) in [("position", true), ("20260301.queue", true), ("1.queue", false)] {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join(name), NOTES).unwrap();
+
+        // The first attempt must not make it look like a queue.
+        for _ in 0..2 {
+            assert_eq!(Queue::open(directory.path(), 1 << 30).is_err(), is_refused, "{name}");
+        }
+        assert_eq!(fs::read_to_string(directory.path().join(name)).unwrap(), NOTES);
+    }
+}

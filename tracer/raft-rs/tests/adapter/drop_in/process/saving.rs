@@ -115,3 +115,30 @@ fn a_killed_process_leaves_every_request_once() {
     assert_eq!(names.iter().filter(|name| name.contains(".previous")).count(), files, "{names:?}");
     assert_eq!(count_writes(directory.path()), EARLY_WRITES + LATE_WRITES + 1);
 }
+
+#[test]
+#[ignore = "the next test runs it in a child process"]
+fn short_lived_host() {
+    let Some(_) = record() else { return };
+    let mut node = start_store();
+    settle(&mut node);
+    write(&mut node, 1);
+}
+
+#[test]
+fn a_crash_loop_keeps_the_first_crash_and_the_files_of_the_user() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |end: &str| directory.path().join(format!("store-{STORE}.{end}"));
+    for end in ["otlp.pb", "001.otlp.pb", "previous.notes"] {
+        fs::write(path(end), end).unwrap();
+    }
+
+    for _ in 0..6 {
+        run_host("saving::short_lived_host", directory.path());
+    }
+
+    assert_eq!(fs::read(path("previous-3.otlp.pb")).unwrap(), b"otlp.pb");
+    assert_eq!(fs::read(path("previous-3.001.otlp.pb")).unwrap(), b"001.otlp.pb");
+    assert!(path("previous.notes").exists());
+    assert_eq!(file_names(directory.path()).len(), 6);
+}

@@ -4,17 +4,25 @@
 //! recording/                       the latest run
 //! .recording-1/ .. .recording-3/   earlier runs, the newest first
 //! .recording-lock                  locked by the run that writes
+//! .recording-older                 the counter of `earlier_runs.rs`
 //! ```
 //!
-//! A reader of the parent directory skips hidden names, and so never mixes two runs.
+//! A reader of the parent directory skips hidden names, and so never mixes two runs. A file of the user
+//! stays where it is.
 
 use std::ffi::OsString;
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-/// The number of earlier runs that are kept: a crash, and two restarts that fail as well.
-const EARLIER_RUNS: u32 = 3;
+use super::earlier_runs::Runs;
+use super::series;
+
+/// The file with the traces that have not ended, which each round replaces.
+pub(super) const OPEN_FILE: &str = "open.otlp.pb";
+/// The name of a file until it is complete.
+const PARTIAL_FILE: &str = ".partial";
 
 /// The directory of one run.
 pub(super) struct RunDirectory {
@@ -40,7 +48,7 @@ impl RunDirectory {
 
     /// Writes a new file. A reader never sees a part of it, whenever the process dies.
     pub(super) fn write(&self, name: &str, content: &[u8]) -> io::Result<()> {
-        let partial = self.path.join(".partial");
+        let partial = self.path.join(PARTIAL_FILE);
 
         if let Err(error) = fs::write(&partial, content) {
             // On a full disk, the program needs that space.
@@ -68,26 +76,14 @@ impl RunDirectory {
             ));
         }
 
-        // A run that wrote no file displaces none.
-        if fs::read_dir(&self.path).is_ok_and(|mut entries| entries.next().is_some()) {
-            self.rotate()?;
-        }
+        self.rotate(&self.hidden("older"))?;
         self.lock = Some(lock);
         Ok(())
     }
 
-    fn rotate(&self) -> io::Result<()> {
-        let earlier = |number: u32| self.hidden(&number.to_string());
-
-        // Stopping at a gap makes it safe to repeat a rotation that failed halfway.
-        let free = (1..EARLIER_RUNS).find(|number| !earlier(*number).exists());
-        let last = free.unwrap_or(EARLIER_RUNS);
-        ignore_missing(fs::remove_dir_all(earlier(last)))?;
-
-        for number in (1..last).rev() {
-            fs::rename(earlier(number), earlier(number + 1))?;
-        }
-        fs::rename(&self.path, earlier(1))
+    /// Returns the directory of the run with this age.
+    fn of_run(&self, age: usize) -> PathBuf {
+        if age == 0 { self.path.clone() } else { self.hidden(&age.to_string()) }
     }
 
     /// Returns the path of a hidden sibling, such as `.recording-1`.
@@ -96,6 +92,66 @@ impl RunDirectory {
         name.push(self.path.file_name().unwrap_or_default());
         name.push(format!("-{suffix}"));
         self.path.with_file_name(name)
+    }
+}
+
+impl Runs for RunDirectory {
+    fn last_write(&self, age: usize) -> Option<SystemTime> {
+        let directory = self.of_run(age);
+        let names = Listing::of(&directory).ok()?.own;
+
+        let complete = names.iter().filter(|name| *name != PARTIAL_FILE);
+        complete.filter_map(|name| directory.join(name).metadata().ok()?.modified().ok()).max()
+    }
+
+    fn remove(&self, age: usize) -> io::Result<()> {
+        let directory = self.of_run(age);
+        for name in Listing::of(&directory)?.own {
+            ignore_missing(fs::remove_file(directory.join(name)))?;
+        }
+
+        // This fails if the user has files in it.
+        let _ = fs::remove_dir(directory);
+        Ok(())
+    }
+
+    fn shift(&self, age: usize) -> io::Result<()> {
+        let (from, to) = (self.of_run(age), self.of_run(age + 1));
+        let listing = Listing::of(&from)?;
+
+        // One rename cannot be interrupted halfway, but it would take the user's files along.
+        if !listing.has_others && !to.exists() {
+            return fs::rename(from, to);
+        }
+
+        fs::create_dir_all(&to)?;
+        listing.own.iter().try_for_each(|name| fs::rename(from.join(name), to.join(name)))
+    }
+}
+
+/// The entries of a run's directory.
+#[derive(Default)]
+struct Listing {
+    /// The files with a name that a writer gives.
+    own: Vec<String>,
+    has_others: bool,
+}
+
+impl Listing {
+    fn of(directory: &Path) -> io::Result<Listing> {
+        let mut listing = Listing::default();
+        for entry in fs::read_dir(directory)? {
+            let entry = entry?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let is_own = name == OPEN_FILE || name == PARTIAL_FILE || series::is_file_name(&name);
+
+            if is_own && entry.file_type()?.is_file() {
+                listing.own.push(name);
+            } else {
+                listing.has_others = true;
+            }
+        }
+        Ok(listing)
     }
 }
 

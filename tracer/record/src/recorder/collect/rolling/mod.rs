@@ -8,9 +8,10 @@
 //! though not its machine.
 //!
 //! Each round adds files of OTLP protobuf, and appends to none. SIGKILL can end a `write` between two pages,
-//! and a reader rejects a truncated file.
+//! which would leave a truncated file.
 
 mod directory;
+mod earlier_runs;
 mod rounds;
 mod series;
 
@@ -19,6 +20,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+pub use self::earlier_runs::Runs;
 use self::rounds::{Last, Rounds};
 use crate::recorder::FlightRecorder;
 use crate::recorder::collect::collector::overdue_traces;

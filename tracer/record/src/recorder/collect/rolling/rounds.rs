@@ -11,8 +11,8 @@ use raftlens_formats::export::encode_otlp_protobuf;
 use raftlens_model::{Resource, SpanId, TraceSet};
 
 use super::RollingOptions;
-use super::directory::{RunDirectory, ignore_missing};
-use super::series::Series;
+use super::directory::{OPEN_FILE, RunDirectory, ignore_missing};
+use super::series::{self, Series};
 use crate::recorder::FlightRecorder;
 use crate::recorder::collect::collector::overdue_traces;
 use crate::recorder::collect::unwritten::{Queue, Unwritten};
@@ -28,8 +28,6 @@ const OPEN_SHARE: u64 = 1;
 const SHARES: u64 = NORMAL_SHARE + SLOW_SHARE + STATES_SHARE + OPEN_SHARE;
 /// The decoded traces of one file have at most 1/N of the limit of its series, so a rotation drops little.
 const FILE_DIVISOR: u64 = 16;
-/// The file with the traces that have not ended, which each round replaces.
-const OPEN_FILE: &str = "open.otlp.pb";
 /// An upper bound on what the count of dropped traces adds to a file, in bytes.
 const COUNT_BYTES: u64 = 64;
 
@@ -64,9 +62,9 @@ impl Rounds {
             uncollected: recorder.0.recording.counters.uncollected(),
             recorder,
             output,
-            states: Series::new("states", STATES_SHARE * share_bytes),
-            slow: Series::new("slow", SLOW_SHARE * share_bytes),
-            normal: Series::new("normal", NORMAL_SHARE * share_bytes),
+            states: Series::new(series::STATES, STATES_SHARE * share_bytes),
+            slow: Series::new(series::SLOW, SLOW_SHARE * share_bytes),
+            normal: Series::new(series::NORMAL, NORMAL_SHARE * share_bytes),
             unwritten: Unwritten::default(),
             open: Vec::new(),
             has_warned: false,
@@ -125,19 +123,23 @@ impl Rounds {
         let Rounds { output, unwritten, .. } = self;
         output.directory.create()?;
 
-        // The old snapshots go first: a trace must never be in two files.
-        ignore_missing(fs::remove_file(output.directory.path().join(OPEN_FILE)))?;
+        // The old snapshots may be all that shows a hang, so they stay unless there is room for what
+        // replaces them. Of a backlog, only the start must fit.
+        let snapshots = output.encode_open(open)?;
+        let queued = [&unwritten.states, &unwritten.slow, &unwritten.normal].map(queued_bytes);
+        let finished_bytes = queued.iter().sum::<u64>().min(output.max_open_bytes);
+        output.check_free_space(snapshots.len() as u64 + finished_bytes)?;
+
+        // The snapshots go first: a trace must never be in two files.
+        if snapshots.is_empty() {
+            ignore_missing(fs::remove_file(output.directory.path().join(OPEN_FILE)))?;
+        } else {
+            output.directory.write(OPEN_FILE, &snapshots)?;
+        }
 
         output.drain(&mut unwritten.states, &mut self.states, &mut unwritten.dropped)?;
         output.drain(&mut unwritten.slow, &mut self.slow, &mut unwritten.dropped)?;
-        output.drain(&mut unwritten.normal, &mut self.normal, &mut unwritten.dropped)?;
-
-        let snapshots = output.encode_open(open)?;
-        if snapshots.is_empty() {
-            return Ok(());
-        }
-        output.check_free_space(snapshots.len() as u64)?;
-        output.directory.write(OPEN_FILE, &snapshots)
+        output.drain(&mut unwritten.normal, &mut self.normal, &mut unwritten.dropped)
     }
 
     fn report(&mut self, result: io::Result<()>) {
@@ -159,6 +161,11 @@ impl Rounds {
 pub(super) struct Last {
     pub(super) finished: Unwritten,
     pub(super) open: Vec<KeptTrace>,
+}
+
+/// Returns the size of the traces of a queue while they are decoded.
+fn queued_bytes(queue: &Queue) -> u64 {
+    queue.iter().map(|trace| trace.bytes() as u64).sum()
 }
 
 fn root_and_size(trace: &KeptTrace) -> Option<(SpanId, usize)> {

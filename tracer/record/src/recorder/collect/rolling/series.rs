@@ -10,6 +10,23 @@ use super::directory::{RunDirectory, ignore_missing};
 /// The limit on the number of files: a quarter of an hour at one a second. More would slow down a reader.
 const MAX_FILES: usize = 1_000;
 
+/// The names of the series of a run.
+pub(super) const STATES: &str = "states";
+pub(super) const SLOW: &str = "slow";
+pub(super) const NORMAL: &str = "normal";
+
+fn file_name(series: &str, number: u64) -> String {
+    format!("{series}-{number:09}.otlp.pb")
+}
+
+/// Whether a series gives this name to a file.
+pub(super) fn is_file_name(name: &str) -> bool {
+    let Some((series, rest)) = name.split_once('-') else { return false };
+    let number = rest.strip_suffix(".otlp.pb").and_then(|digits| digits.parse().ok());
+    [STATES, SLOW, NORMAL].contains(&series)
+        && number.is_some_and(|number| file_name(series, number) == name)
+}
+
 /// One file of a series.
 struct Segment {
     path: PathBuf,
@@ -54,7 +71,7 @@ impl Series {
         content: &[u8],
         traces: u64,
     ) -> io::Result<()> {
-        let name = format!("{}-{:09}.otlp.pb", self.name, self.written + 1);
+        let name = file_name(self.name, self.written + 1);
         directory.write(&name, content)?;
 
         let bytes = content.len() as u64;
