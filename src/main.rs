@@ -138,7 +138,7 @@ fn exit_with(error: &clap::Error) -> ! {
     if !error.use_stderr() || redacted == message {
         error.exit();
     }
-    eprintln!("{}", terminal::error_message(&redacted));
+    output::stderr(&(terminal::error_message(&redacted) + "\n"));
     std::process::exit(error.exit_code())
 }
 

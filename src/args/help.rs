@@ -184,7 +184,9 @@ fn draw_use_cases() -> String {
 /// Shortens an option's help to its first sentence. Given the `common` options, it hides any other.
 fn short_option(option: Arg, common: Option<&[&str]>) -> Arg {
     let help = option.get_help().map(ToString::to_string).unwrap_or_default();
-    let option = option.help(first_sentence(&help).to_owned());
+
+    // `--help` prints clap's short help too, so only this function may hide an option from that.
+    let option = option.help(first_sentence(&help).to_owned()).hide_short_help(false);
     let Some(common) = common.filter(|_| !option.is_positional()) else { return option };
 
     // A few options need no headings.
@@ -209,7 +211,29 @@ fn first_sentence(text: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::first_sentence;
+    use clap::CommandFactory as _;
+
+    use super::*;
+
+    #[test]
+    fn the_long_help_of_each_subcommand_has_every_visible_option() {
+        let defined = crate::Cli::command();
+        for subcommand in defined.get_subcommands().filter(|it| !it.is_hide_set()) {
+            let name = subcommand.get_name();
+            let command = short(crate::Cli::command(), Listed::All);
+            let help = command.try_get_matches_from(["raftlens", name, "--help"]).unwrap_err();
+
+            // The description of one option may name another, so only the start of a line counts.
+            let help = help.to_string();
+            let starts = help.lines().flat_map(|line| line.split_whitespace().take(2));
+            let listed = Vec::from_iter(starts.filter_map(|it| it.split(['=', '[', '.']).next()));
+
+            let options = subcommand.get_arguments().chain(defined.get_arguments());
+            for long in options.filter(|it| !it.is_hide_set()).filter_map(Arg::get_long) {
+                assert!(listed.contains(&format!("--{long}").as_str()), "{name}: --{long}");
+            }
+        }
+    }
 
     #[test]
     fn first_sentence_ignores_abbreviations() {

@@ -55,10 +55,8 @@ pub(crate) fn man(args: &ManArgs, command: Command) -> Result<ExitCode> {
     let source = format!("raftlens {}", env!("CARGO_PKG_VERSION"));
     let subcommands = command.get_subcommands().filter(|own| !own.is_hide_set());
     for page in subcommands.chain([&command]) {
-        clap_mangen::Man::new(page.clone())
-            .source(&source)
-            .generate_to(&args.directory)
-            .with_context(|| format!("cannot write to {shown}"))?;
+        let page = clap_mangen::Man::new(page.clone()).source(&source);
+        output::file::stream(&args.directory.join(page.get_filename()), |file| page.render(file))?;
     }
     Ok(ExitCode::SUCCESS)
 }

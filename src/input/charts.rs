@@ -7,13 +7,15 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use encoding_rs::UTF_8;
 use raftlens_tracer::document::figures;
 use raftlens_tracer::model::text::with_line_feeds;
 use raftlens_tracer::sorting::Order as _;
+use raftlens_viz::internal::included_files;
 use raftlens_viz::{Chart, DotOptions, FlowGraph};
 
 use crate::args::usage::Usage;
-use crate::output::note;
+use crate::output::{file, note};
 
 /// Maximum warnings printed per DOT file: about one screen.
 const MAX_WARNINGS: usize = 20;
@@ -80,8 +82,25 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
     let path = Path::new(name);
     let bytes = std::fs::read(path).with_context(|| format!("cannot open {name}"))?;
     let options = DotOptions { file: Some(path.to_owned()), ..DotOptions::default() };
+    let bytes = without_utf16(bytes);
+    protect(&bytes, &options);
+
     // Syntax errors include the file name; other errors do not.
     Chart::from_dot(&bytes, &options).with_context(|| name.to_owned())
+}
+
+/// Registers a DOT file, or standard input, and the files that it includes as inputs of the command.
+fn protect(bytes: &[u8], options: &DotOptions) {
+    file::protect(options.file.as_deref().unwrap_or(Path::new("-")));
+    included_files(bytes, options).into_iter().for_each(file::protect);
+}
+
+/// Returns a file for the DOT reader, which takes UTF-8 or Latin-1, and says where an invalid byte is.
+fn without_utf16(bytes: Vec<u8>) -> Vec<u8> {
+    match UTF_8.decode(&bytes) {
+        (text, encoding, false) if encoding != UTF_8 => text.into_owned().into_bytes(),
+        _ => bytes,
+    }
 }
 
 /// Whether an input is DOT, by its extension or its first bytes. It consumes nothing, so a named
@@ -103,9 +122,9 @@ fn has_dot_extension(path: &Path) -> bool {
 
 /// Whether a text begins with `[strict] (graph | digraph) [ID] {`, after comments and directives.
 fn begins_as_dot(bytes: &[u8]) -> bool {
-    let text = with_line_feeds(String::from_utf8_lossy(bytes).into_owned());
+    let text = with_line_feeds(UTF_8.decode(bytes).0.into_owned());
     let text = text.replace("\\\n", "").to_ascii_lowercase();
-    let mut text = text.trim_start_matches('\u{feff}').trim_start();
+    let mut text = text.trim_start();
     let comments = [("/*", "*/"), ("//", "\n"), ("#", "\n")];
     while let Some((_, end)) = comments.iter().find(|(start, _)| text.starts_with(start)) {
         text = text.split_once(end).map_or("", |(_, rest)| rest).trim_start();
@@ -133,6 +152,9 @@ pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGrap
     }
     .with_context(|| format!("cannot open {input}"))?;
     let options = DotOptions { file, include: include.to_vec() };
+    let bytes = without_utf16(bytes);
+    protect(&bytes, &options);
+
     let graph = FlowGraph::from_dot(&bytes, &options)?;
     if graph.left_out.more_graphs > 0 {
         let more = graph.left_out.more_graphs;
@@ -157,7 +179,7 @@ pub(crate) fn reference(name: &str) -> Result<Option<FlowGraph>> {
 }
 
 /// The DOT files in a directory, sorted by name; not recursive.
-pub(crate) fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
+fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
     let name = dir.display();
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(dir).with_context(|| format!("cannot open {name}"))? {

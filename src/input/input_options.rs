@@ -119,6 +119,7 @@ impl<A: Args> WithInput<A> {
 /// run that inferred a mapping is a valid file.
 fn load(path: &Path) -> Result<Mapping> {
     let option = format!("--mapping {}", path.display());
+    crate::output::file::protect(path);
     let mut bytes = Vec::new();
     File::open(path)
         .and_then(|file| file.take(MAX_MAPPING_BYTES + 1).read_to_end(&mut bytes))

@@ -12,6 +12,8 @@ pub(crate) mod selection;
 pub(crate) mod source;
 mod spool;
 pub(crate) mod suggest;
+#[cfg(feature = "source")]
+pub(crate) mod text_file;
 pub(crate) mod trace_id;
 #[cfg(feature = "source")]
 pub(crate) mod written_charts;
@@ -40,7 +42,7 @@ use crate::input::input_options::InputOptions;
 use crate::output::input_names::{source_name, source_names};
 use crate::output::progress;
 use crate::output::redaction;
-use crate::output::{error_chain, note};
+use crate::output::{error_chain, file, note};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
@@ -422,6 +424,7 @@ fn read_directory(
 
 /// Opens a file or standard input, or else its copy.
 pub(crate) fn reader(input: &str) -> Result<Reader> {
+    file::protect(input);
     if let Some(copy) = spool::open(input)? {
         return Ok(copy);
     }
@@ -442,6 +445,7 @@ pub(crate) fn reader(input: &str) -> Result<Reader> {
 }
 
 fn with_progress(name: &str, file: File) -> Reader {
+    file::protect(name);
     let bytes = file.metadata().map_or(0, |metadata| metadata.len());
     Box::new(BufReader::new(progress::reading(name, bytes, file)))
 }

@@ -11,7 +11,7 @@ use raftlens_viz::from_source::{
 };
 
 use crate::args::usage::Usage;
-use crate::output::note;
+use crate::output::{file, note};
 
 /// Maximum number of items of one kind listed individually.
 const MAX_LISTED: usize = 10;
@@ -25,6 +25,7 @@ pub(crate) fn read_model(
 ) -> Result<SourceModel> {
     // Read the index first, to fail fast on a wrong path.
     let index = precise.map(read_index).transpose()?;
+    file::protect_source();
     let mut model = SourceModel::read_cached(paths, features, cache_directory()).map_err(
         |error| match error {
             SourceError::NoSource { .. } => anyhow::Error::new(Usage(format!("--source: {error}"))),
@@ -118,6 +119,7 @@ fn report_skipped(skipped: &[SkippedSource]) {
 
 /// Reads the SCIP index and returns it with its display name.
 fn read_index(path: &Path) -> Result<(String, ScipIndex)> {
+    file::protect(path);
     let name = format!("--precise {}", path.display());
     let index = ScipIndex::read(path).with_context(|| name.clone())?;
     Ok((name, index))

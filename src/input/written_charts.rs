@@ -6,19 +6,23 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result};
 use raftlens_tracer::logs::join;
 use raftlens_viz::from_source::{CallFlowOptions, SourceModel};
-use raftlens_viz::internal::{ChartFile, Evidence, Run};
+use raftlens_viz::internal::{ChartFile, Evidence, Findings, Run};
 use raftlens_viz::{DotOptions, SpanSource};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::input::input_options::InputOptions;
+use crate::input::text_file::{self, TextFormat};
 use crate::input::{self, charts, source};
 use crate::output::input_names::source_names;
-use crate::output::note;
+use crate::output::{file, note};
 
 /// A file with charts, and its name in a report.
 pub(crate) struct NamedFile {
     pub(crate) path: PathBuf,
     pub(crate) file: ChartFile,
+    /// The whole text, with any figures.
+    pub(crate) text: String,
+    pub(crate) format: TextFormat,
 }
 
 /// The options that name a source and a trace.
@@ -35,6 +39,7 @@ pub(crate) struct EvidenceArgs<'a> {
 /// What charts are checked against.
 pub(crate) struct Inputs {
     pub(crate) source: Option<Arc<SourceModel>>,
+    source_paths: Vec<PathBuf>,
     run: Option<Run>,
 }
 
@@ -43,7 +48,11 @@ impl NamedFile {
     pub(crate) fn read(path: &Path, include: &[PathBuf]) -> Result<NamedFile> {
         let bytes =
             std::fs::read(path).with_context(|| format!("cannot open {}", path.display()))?;
-        NamedFile::parse(path, &bytes, include)
+        let named = NamedFile::parse(path, &bytes, include)?;
+
+        file::protect(path);
+        named.file.included.iter().for_each(file::protect);
+        Ok(named)
     }
 
     /// Reads the built-in chart or the file of this name.
@@ -56,8 +65,21 @@ impl NamedFile {
 
     /// Reads `bytes` as the file `path`.
     pub(crate) fn parse(path: &Path, bytes: &[u8], include: &[PathBuf]) -> Result<NamedFile> {
+        let (text, format) = text_file::decode(bytes);
         let options = DotOptions { file: Some(path.to_owned()), include: include.to_vec() };
-        Ok(NamedFile { path: path.to_owned(), file: ChartFile::read(bytes, &options)? })
+        let file = ChartFile::read(&text, &options)?;
+        Ok(NamedFile { path: path.to_owned(), file, text, format })
+    }
+
+    /// Returns the file with the figures of each of its charts, in its own encoding.
+    pub(crate) fn with_figures(&self, findings: &[Findings]) -> Result<Vec<u8>> {
+        let text = self.file.with_figures(findings).with_context(|| {
+            format!(
+                "{}: the chart ends in an included file; write an SVG instead",
+                self.path.display()
+            )
+        })?;
+        Ok(self.format.encode(&text, &self.path)?)
     }
 
     /// Whether it has no block of a chart, valid or not.
@@ -67,6 +89,12 @@ impl NamedFile {
 
     /// Says on standard error what was not read.
     pub(crate) fn report_skipped(&self) {
+        if self.format.is_lossy && self.text.contains(char::REPLACEMENT_CHARACTER) {
+            note!(
+                "{}: warning: read its invalid bytes as U+FFFD; save it as UTF-8",
+                self.path.display()
+            );
+        }
         self.file.errors.iter().for_each(|error| note!("{error}"));
         for (line, what) in &self.file.skipped {
             note!("{}:{line}: {what}", self.path.display());
@@ -76,7 +104,7 @@ impl NamedFile {
 
 impl Inputs {
     pub(crate) fn read(args: &EvidenceArgs<'_>, options: &InputOptions) -> Result<Inputs> {
-        let mut inputs = Inputs { source: None, run: None };
+        let mut inputs = Inputs { source: None, source_paths: args.source.to_vec(), run: None };
         if !args.source.is_empty() {
             let model = source::read_model(args.source, args.precise, &args.features.selected())?;
             source::report(model.graph(), args.verbose, None);
@@ -93,9 +121,7 @@ impl Inputs {
         let run = Run::new(&traces, placed_in).with_context(|| source_names(args.traces))?;
 
         if let Some(limit) = &run.reached_limit {
-            note!(
-                "warning: the trace has more than {limit}, so it contradicts no edge, and counts may be too low"
-            );
+            note!("warning: the trace has more than {limit}, so counts may be too low");
         }
         inputs.run = Some(run);
         Ok(inputs)
@@ -103,6 +129,7 @@ impl Inputs {
 
     pub(crate) fn evidence(&self) -> Evidence<'_> {
         Evidence::new(self.source.as_deref(), self.run.as_ref())
+            .with_source_paths(&self.source_paths)
     }
 
     /// Returns its name in a sentence.

@@ -1,6 +1,7 @@
-//! Atomic file writes, and printing to stdout and stderr.
+//! Prints to stdout and stderr. `file.rs` writes every output file.
 
 pub(crate) mod columns;
+pub(crate) mod file;
 pub(crate) mod input_names;
 pub(crate) mod paths;
 pub(crate) mod picture;
@@ -16,7 +17,6 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::document::{Document, terminal};
-use raftlens_tracer::format::write_atomically;
 
 /// Maximum size of a standalone page, in bytes: small enough to email.
 pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
@@ -117,7 +117,7 @@ fn exit_if_closed(error: &std::io::Error) {
 /// Writes a text to [`Stdout`], unchanged.
 pub(crate) fn text(text: &str) {
     if let Err(error) = Stdout.write_all(text.as_bytes()).and_then(|()| Stdout.flush()) {
-        eprintln!("raftlens: standard output: {error}");
+        note!("standard output: {error}");
         std::process::exit(1);
     }
 }
@@ -137,28 +137,25 @@ pub(crate) fn error_chain(error: &anyhow::Error) -> String {
 /// Writes `content` to standard output for `-`, or else to `path`, which it then reports.
 pub(crate) fn write_and_report(path: &str, content: &[u8]) -> Result<()> {
     if path == "-" {
-        // A DOT file is written as it was read, with any control characters that it has.
+        // A DOT file or a script is written as it was read, with any control characters that it has.
         let text = str::from_utf8(content).ok().filter(|_| std::io::stdout().is_terminal());
         let escaped = text.map(terminal::document);
         let content = escaped.as_ref().map_or(content, String::as_bytes);
         Stdout.write_all(content).and_then(|()| Stdout.flush()).context("standard output")?;
         return Ok(());
     }
-    write_file(Path::new(path), content)?;
+    file::write(Path::new(path), content)?;
     note!("wrote {path}");
     Ok(())
 }
 
-/// Writes `content` to `path` atomically.
-pub(crate) fn write_file(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
-    let named = || format!("cannot write {}", path.display());
-    write_atomically(path, |file| file.write_all(content.as_ref())).with_context(named)
+/// Prints a report to standard output.
+pub(crate) fn document(document: &Document) {
+    text(&document.to_string());
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests {
-    use std::os::unix::fs::FileTypeExt as _;
-
     use super::*;
 
     #[test]
@@ -169,34 +166,4 @@ mod tests {
         assert_eq!(error_chain(&named), "x could not be written: no room; make some");
         assert_eq!(error_chain(&anyhow::Error::new(full()).context("x")), "x: no room");
     }
-
-    #[test]
-    fn written_file_has_default_permissions() {
-        use std::os::unix::fs::PermissionsExt as _;
-        let dir = tempfile::tempdir().unwrap();
-        let [ours, other] = ["ours", "other"].map(|name| dir.path().join(name));
-        write_file(&ours, "chart").unwrap();
-        std::fs::write(&other, "chart").unwrap();
-        let [ours, other] = [ours, other].map(|path| path.metadata().unwrap().permissions().mode());
-        assert_eq!(ours, other);
-    }
-
-    #[test]
-    fn fifo_is_written_in_place() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("pipe");
-        assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
-        let reader = std::thread::spawn({
-            let path = path.clone();
-            move || std::fs::read(path).unwrap()
-        });
-        write_file(&path, "traces").unwrap();
-        assert_eq!(reader.join().unwrap(), b"traces");
-        assert!(std::fs::symlink_metadata(&path).unwrap().file_type().is_fifo());
-    }
-}
-
-/// Prints a report to standard output.
-pub(crate) fn document(document: &Document) {
-    text(&document.to_string());
 }

@@ -362,7 +362,7 @@ pub(crate) fn write_dot_and_svg(
         let text = draw(graph, &DrawOptions { format, ..options.clone() })?;
         // These files are opened directly in a browser.
         let text = if format == Format::Svg { interactive(&text) } else { text };
-        output::write_file(&path, &text)?;
+        output::file::write(&path, &text)?;
         written.push(path);
     }
     Ok(written)

@@ -1,4 +1,4 @@
-//! The redaction options for reports, charts and pages, and their process-wide value.
+//! The redaction options for reports, charts, pages and exports, and their process-wide value.
 
 use std::sync::OnceLock;
 
@@ -28,9 +28,19 @@ impl RedactionArgs {
         let secrets = if self.no_redact { Redaction::NONE } else { Redaction::SECRETS };
         SELECTED.get_or_init(|| if self.mask_sql { secrets.with_sql_literals() } else { secrets });
     }
+
+    /// Whether they ask for more than the default, which then also applies to a copy.
+    pub(crate) fn masks_sql(&self) -> bool {
+        self.mask_sql
+    }
 }
 
 /// Returns what this run redacts: secrets, unless its options say otherwise.
 pub(crate) fn selected() -> Redaction {
     SELECTED.get().copied().unwrap_or_default()
+}
+
+/// Returns the default options of a chart of inputs, which were redacted as they were read.
+pub(crate) fn span_options() -> raftlens_viz::Options {
+    raftlens_viz::Options { redaction: Redaction::NONE, ..Default::default() }
 }

@@ -194,7 +194,7 @@ fn spans_that_do_not_arrive_are_an_error() {
         (responding("400 Bad Request", "no tenant"), "400 Bad Request: no tenant"),
         (responding("401 Unauthorized", ""), "OTEL_EXPORTER_OTLP_HEADERS"),
         (responding("413 Payload Too Large", ""), "one span as too large"),
-        (responding("200 OK", partial_success), "1 of the 1 spans of a request: too old"),
+        (responding("200 OK", partial_success), "rejected 1 of the spans: too old"),
         (responding("200 OK", "<!doctype html>"), "16686 is its UI"),
         (responding("404 Not Found", ""), "no OTLP/HTTP endpoint"),
     ] {
@@ -223,6 +223,33 @@ fn a_rejection_ends_the_send_and_says_how_much_has_arrived() {
             && message.contains("disk full"),
         "{message}"
     );
+}
+
+#[test]
+fn a_partial_success_fails_the_command_only_after_all_requests() {
+    let partial_success = r#"{"partialSuccess":{"rejectedSpans":"2","errorMessage":"too old"}}"#;
+    let server = Server::start(move |_, _| response("200 OK", partial_success));
+
+    let output = send(services(5_000).path(), SERVICES, &server.url);
+    assert_eq!(shown(&concatenated(&server.requests())).spans.len(), 5_000);
+
+    let expected = format!("rejected {} of the spans: too old", 2 * server.requests().len());
+    assert!(stderr(&output).contains(&expected), "{output:?}");
+    assert_eq!(output.status.code(), Some(1));
+}
+
+#[test]
+fn headers_go_only_to_the_origin_that_they_were_configured_for() {
+    let (directory, own, other) = (services(3), accepting_server(), accepting_server());
+    for (server, has_key) in [(&own, true), (&other, false)] {
+        let mut command = program::command(directory.path());
+        command.args(["convert", SERVICES, "--jaeger", &server.url]);
+        command.env("OTEL_EXPORTER_OTLP_ENDPOINT", &own.url);
+        let output = command.env("OTEL_EXPORTER_OTLP_HEADERS", "x-api-key=k7").output().unwrap();
+
+        assert_eq!(server.requests()[0].head.contains("x-api-key"), has_key);
+        assert_eq!(stderr(&output).contains("sending no headers"), !has_key, "{output:?}");
+    }
 }
 
 #[test]

@@ -132,6 +132,24 @@ fn binary_output_is_not_written_to_a_terminal() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+#[allow(clippy::print_stderr, reason = "says what it skips")]
+fn the_control_characters_of_a_script_do_not_reach_a_terminal() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("a.sim"), "world\n# \x1b]0;title\x07\n").unwrap();
+
+    let line = format!("'{}' sim --script a.sim -o run", env!("CARGO_BIN_EXE_raftlens"));
+    let mut command = Command::new("script");
+    command.current_dir(directory.path()).args(["-q", "-c", &line, "/dev/null"]);
+    let Ok(output) = command.output() else {
+        eprintln!("SKIPPED: there is no `script` to make a terminal with");
+        return;
+    };
+    let shown = String::from_utf8_lossy(&output.stdout);
+    assert!(shown.contains("\\u{1b}]0;title") && !shown.contains("\x1b]0;"), "{shown}");
+}
+
 /// Returns a Zipkin v2 trace whose root calls `calls` operations once each, slowest first.
 fn many_calls(trace: u64, root: &str, names: impl Iterator<Item = String>) -> Vec<String> {
     let span = |id: usize, parent: &str, name: &str, (at, micros): (u64, u64), more: &str| {

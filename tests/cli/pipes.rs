@@ -66,6 +66,47 @@ fn a_closed_pipe_is_no_error() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_full_device_is_an_error_and_no_panic() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("t.csv"), HEADER.to_owned() + &chain(1, 2)).unwrap();
+    let full = || fs::File::options().write(true).open("/dev/full").unwrap();
+
+    let on_input = ["slow", "explain", "draw", "convert"].map(|name| [name, "t.csv"]);
+    for args in on_input.into_iter().chain([["completions", "bash"], ["cause", "disk_sync"]]) {
+        let status = raftlens(directory.path(), &args).stdout(full()).stderr(full()).status();
+        assert_eq!(status.unwrap().code(), Some(1), "{args:?}");
+    }
+}
+
+#[test]
+fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::create_dir(directory.path().join("run")).unwrap();
+    for trace in 1..=3 {
+        let output = format!("run/{trace}.otlp.pb");
+        run(
+            directory.path(),
+            &["convert", "-", "-o", &output],
+            &(HEADER.to_owned() + &chain(trace, 4)),
+        );
+    }
+    let cut = fs::File::options().write(true).open(directory.path().join("run/1.otlp.pb")).unwrap();
+    cut.set_len(cut.metadata().unwrap().len() / 4).unwrap();
+
+    // The intact start of the cut file counts too.
+    assert_eq!(span_count(directory.path(), &["run"]), Some(9));
+    for subcommand in ["slow", "explain", "draw", "convert"] {
+        let (stdout, stderr) = run(directory.path(), &[subcommand, "run"], "");
+        assert!(stdout.contains("step") && stderr.contains("1.otlp.pb"), "{subcommand}: {stderr}");
+    }
+
+    // Whoever names the file wants that one.
+    let named = raftlens(directory.path(), &["slow", "run/1.otlp.pb", "run/2.otlp.pb"]).output();
+    assert_eq!(named.unwrap().status.code(), Some(1));
+}
+
 #[test]
 fn more_files_than_may_be_open_are_all_read() {
     let directory = tempfile::tempdir().unwrap();

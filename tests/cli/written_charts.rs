@@ -1,5 +1,8 @@
 //! Hand-written charts: `check` against a source or a trace, and the figures that `draw --chart` adds.
 
+mod files;
+mod unread_code;
+
 use std::fs;
 use std::process::{Command, Output};
 
@@ -81,7 +84,17 @@ impl Project {
     }
 
     fn write(&self, name: &str, text: &str) {
-        fs::write(self.0.path().join(name), text).unwrap();
+        self.write_bytes(name, text.as_bytes());
+    }
+
+    fn write_bytes(&self, name: &str, bytes: &[u8]) {
+        let path = self.0.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, bytes).unwrap();
+    }
+
+    fn read_bytes(&self, name: &str) -> Vec<u8> {
+        fs::read(self.0.path().join(name)).unwrap()
     }
 
     fn read(&self, name: &str) -> String {
@@ -117,6 +130,10 @@ impl Project {
     }
 }
 
+fn stderr(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
 /// Returns the remarks of one kind as `LINE: TEXT`.
 fn remarks(result: &Value, kind: &str) -> Vec<String> {
     let remarks = result[kind].as_array().unwrap().iter();
@@ -141,15 +158,25 @@ fn labels_routes_and_statements_match_their_spans() {
 }
 
 #[test]
-fn a_trace_contradicts_an_edge_from_the_wrong_caller() {
+fn a_call_that_the_run_did_not_make_is_unknown() {
     let project = Project::new();
-    let result = project.in_trace(&format!("{LOAN}  slip --> db\n  card -.-> db\n"));
+    for arrow in ["-->", "-->|damaged|", "-.->"] {
+        let result = project.in_trace(&format!("{LOAN}  slip {arrow} db\n"));
+        assert_eq!(
+            (&result["passes"], &result["not_checked"]),
+            (&json!(true), &json!(2)),
+            "{arrow}"
+        );
 
-    let reason = "is not in the trace, where UPDATE copies runs only below POST /copies/:id; dash it if this run did not take it";
-    assert_eq!(
-        remarks(&result, "faults"),
-        [format!("5: edge print_slip -> UPDATE copies {reason}")]
-    );
+        // Only a plain arrow says nothing of a condition.
+        let output = project.run(&["check", "c.mmd", "--trace", "run.json"]);
+        let warning = "c.mmd:5: warning: edge print_slip -> UPDATE copies is unknown: in this trace, \
+                       UPDATE copies runs only below POST /copies/:id";
+        assert_eq!(stderr(&output).contains(warning), arrow == "-->", "{}", stderr(&output));
+    }
+
+    let chart = "digraph { \"POST /loans\" -> { check_card print_slip }; print_slip -> check_card [class=call] }";
+    assert_eq!(project.check("c.dot", chart, &["--trace", "run.json"])["passes"], true);
 
     // The caller that the chart lacks may be the one that it means.
     let result = project.in_trace("graph LR\n  check_card --> a[\"POST /loans\"]");
@@ -175,14 +202,14 @@ fn an_undrawn_call_fails_unless_it_is_allowed() {
 #[test]
 fn a_fix_removes_no_edge_that_only_a_trace_contradicts() {
     let project = Project::new();
-    let chart = "digraph {\n  \"POST /loans\" -> { check_card print_slip }\n  print_slip -> check_card\n}\n";
-    project.write("c.dot", chart);
+    let unmade_call = "digraph {\n  \"POST /loans\" -> { check_card print_slip }\n  print_slip -> check_card\n}\n";
+    let wrong_order = "digraph {\n  check_card -> close_drawer\n  close_drawer -> print_slip\n}\n";
 
-    assert_eq!(
-        project.run(&["check", "c.dot", "--trace", "run.json", "--fix"]).status.code(),
-        Some(1)
-    );
-    assert_eq!(project.read("c.dot"), chart);
+    for (chart, code) in [(unmade_call, 0), (wrong_order, 1)] {
+        project.write("c.dot", chart);
+        let output = project.run(&["check", "c.dot", "--trace", "run.json", "--fix"]);
+        assert_eq!((output.status.code(), &*project.read("c.dot")), (Some(code), chart));
+    }
 }
 
 #[test]
@@ -197,6 +224,14 @@ fn a_sequence_is_checked_by_the_order_of_its_spans() {
     let wrong = project.in_trace(&chart("check_card --> close_drawer --> print_slip"));
     let reason = "is not in the trace, where print_slip always ends before close_drawer starts";
     assert_eq!(remarks(&wrong, "faults"), [format!("2: edge close_drawer -> print_slip {reason}")]);
+
+    // The run took the first way to that step, which says nothing about the second.
+    for second in ["print_slip", "again[print_slip]"] {
+        let steps = format!(
+            "check_card --> print_slip\n  check_card --> close_drawer -->|jammed| {second}"
+        );
+        assert_eq!(remarks(&project.in_trace(&chart(&steps)), "faults"), [""; 0]);
+    }
 }
 
 #[test]
@@ -205,7 +240,7 @@ fn a_labelled_edge_may_lead_to_the_outcome_of_a_step() {
     let project = Project::new();
 
     assert_eq!(project.in_trace(&chart("-->|printed|"))["passes"], true);
-    assert_eq!(project.in_trace(&chart("-->"))["faults"][0]["kind"], "no-call");
+    assert_eq!(project.in_trace(&chart("-->"))["faults"][0]["kind"], "taken");
 }
 
 #[test]
@@ -359,9 +394,9 @@ fn a_page_keeps_the_lines_of_its_later_charts() {
 
     let line = page.lines().position(|line| line.contains("print_slip -> check_card")).unwrap() + 1;
     let output = project.run(&["check", "README.md", "--trace", "run.json"]);
-    let report = String::from_utf8(output.stdout).unwrap();
+    let report = stderr(&output);
     assert!(
-        report.contains(&format!("README.md:{line}: edge print_slip -> check_card")),
+        report.contains(&format!("README.md:{line}: warning: edge print_slip -> check_card")),
         "{report}"
     );
 }

@@ -51,12 +51,14 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     for chart in CHARTS.iter().chain(&["read_path"]) {
         expected.extend([format!("{chart}.dot"), format!("{chart}.svg")]);
     }
-    expected.push("slow_read.svg".to_owned());
+    expected.extend(["slow_read.svg", ".raftlens-demo"].map(str::to_owned));
     expected.sort();
     assert_eq!(names, expected);
     let index = fs::read_to_string(out.join("index.html")).unwrap();
     assert!(index.contains("<svg") && !index.contains("<script") && !index.contains("<object"));
-    for name in names.iter().filter(|name| *name != "index.html") {
+    for name in
+        names.iter().filter(|name| !["index.html", ".raftlens-demo"].contains(&name.as_str()))
+    {
         assert!(index.contains(&format!("=\"{name}\"")), "the start page lacks {name}");
     }
 

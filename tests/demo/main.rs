@@ -8,6 +8,7 @@ mod program;
 mod basics;
 mod examples;
 mod injected_real;
+mod own_files;
 mod read_path_words;
 mod reader_view;
 mod readme;

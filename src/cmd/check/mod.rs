@@ -1,37 +1,35 @@
 //! `raftlens check`: verifies charts against the source that they document and against a trace.
 
+mod files;
 mod raft_spans;
 mod recipes;
 pub(crate) mod written;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
 use raftlens_tracer::document::{Document, figures};
 use raftlens_viz::check::CheckOptions;
-use raftlens_viz::internal::ChartLanguage;
 use serde_json::json;
 
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
-use crate::cmd::Usage;
 use crate::cmd::report_args::ReportArgs;
 use crate::cmd::source_charts::Loader;
-use crate::cmd::source_charts::page::{self, Page};
 use crate::cmd::source_charts::parts::PartArg;
-use crate::input::charts;
 use crate::input::input_options::InputOptions;
-use crate::input::written_charts::{EvidenceArgs, Inputs, NamedFile};
-use crate::output::{self, note};
+use crate::input::written_charts::{EvidenceArgs, Inputs};
+use crate::output;
+use files::Files;
 use written::{Outcome, Wording};
 
 /// Arguments of `raftlens check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// Hand-written charts in DOT or Mermaid, recipes, Markdown files with either, or directories. Only recipes
-    /// are searched for recursively.
+    /// Hand-written charts in DOT or Mermaid, recipes, Markdown files with either, or directories. Recipes and
+    /// Markdown files are searched for recursively.
     #[arg(required_unless_present_any = ["deny_cycles", "trace"])]
     charts: Vec<PathBuf>,
     /// The Rust source of hand-written charts: a crate, a directory of crates, or a file. May be
@@ -83,11 +81,14 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.deny_cycles) {
         return raft_spans::run(trace, input_options, (!is_json).then_some(report_options));
     }
-    let (files, pages) = files(args)?;
+    let Files { charts, pages, mut errors } = Files::find(args)?;
     let mut loader = Loader::new(input_options, args.report.verbose);
     let mut recipes = Vec::new();
     for page in pages {
-        recipes.extend(recipes::check(&mut loader, page, args.fix)?);
+        match recipes::check(&mut loader, page, args.fix) {
+            Ok(outcomes) => recipes.extend(outcomes),
+            Err(error) => errors.push(error),
+        }
     }
 
     let evidence_args = EvidenceArgs {
@@ -100,16 +101,23 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     let inputs = Inputs::read(&evidence_args, input_options)?;
     let evidence = inputs.evidence();
 
-    // A wrong option is a usage error, so it comes before an error in a chart.
-    let files = files.into_iter().collect::<Result<Vec<_>>>()?;
     let options = CheckOptions { through: args.through, complete: !args.allow_undrawn };
-    let outcomes = Vec::from_iter(files.into_iter().map(|it| Outcome::new(it, &evidence, options)));
+    let outcomes =
+        Vec::from_iter(charts.into_iter().map(|it| Outcome::new(it, &evidence, options)));
+    outcomes.iter().for_each(Outcome::warn);
 
     let mut remaining = recipes.iter().filter(|outcome| !outcome.passes()).count();
     for outcome in outcomes.iter().filter(|outcome| !outcome.passes()) {
-        let is_fixed = args.fix && outcome.fix(&evidence, options)?;
-        remaining += usize::from(!is_fixed);
+        match args.fix.then(|| outcome.fix(&evidence, options)) {
+            Some(Ok(true)) => {}
+            Some(Err(error)) => errors.push(error),
+            Some(Ok(false)) | None => remaining += 1,
+        }
     }
+
+    // A file that cannot be read or written fails the check, and stops no other.
+    errors.iter().for_each(output::error);
+    remaining += errors.len();
 
     let source = inputs.source.as_deref().map(|model| model.graph());
     let parts = args.deny_cycles.zip(source).map(|(part, source)| source.parts(part.kind(None)));
@@ -147,80 +155,4 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
         output::document(&report);
     }
     Ok(if remaining == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-}
-
-/// Returns the files with hand-written charts, and those with recipes, that the arguments name.
-fn files(args: &CheckArgs) -> Result<(Vec<Result<NamedFile>>, Vec<Page>)> {
-    let has_evidence = !args.source.is_empty() || args.trace.is_some();
-    let (mut paths, mut pages) = (Vec::new(), Vec::new());
-    for path in &args.charts {
-        let found = page::find(path)?;
-        let is_markdown = ChartLanguage::of_path(path) == Some(ChartLanguage::Markdown);
-        if path.is_dir() {
-            paths.extend(charts_in_directory(path, has_evidence, !found.is_empty())?);
-        } else if found.is_empty() || is_markdown && has_evidence {
-            paths.push(path.clone());
-        }
-        pages.extend(found);
-    }
-
-    if args.source.is_empty() && args.deny_cycles.is_some() {
-        return Err(Usage("--source is required to check cycles".to_owned()).into());
-    }
-    if !paths.is_empty() && !has_evidence {
-        let fault = "--source or --trace is required to check a chart; to check a trace file, use --trace FILE alone";
-        return Err(Usage(fault.to_owned()).into());
-    }
-
-    let mut files = Vec::from_iter(paths.iter().map(|path| NamedFile::read(path, &[])));
-    files.retain(|read| !read.as_ref().is_ok_and(NamedFile::is_empty));
-    files.iter().flatten().for_each(NamedFile::report_skipped);
-
-    let has_recipes = pages.iter().any(|page| !page.blocks.is_empty());
-    let fault = if !files.is_empty() || args.deny_cycles.is_some() {
-        return Ok((files, pages));
-    } else if has_recipes && (has_evidence || args.precise.is_some()) {
-        "a recipe names its own source; omit --source, --precise and --trace"
-    } else if has_recipes {
-        return Ok((files, pages));
-    } else if has_evidence {
-        "found no chart; in Markdown, it is a code block that starts with ```mermaid or ```dot"
-    } else {
-        "found no recipe; it is a code block that starts with ```raftlens. A hand-written chart needs --source or --trace"
-    };
-    Err(Usage(fault.to_owned()).into())
-}
-
-/// Returns the DOT files in a directory. One without those gives its Mermaid and Markdown files.
-fn charts_in_directory(
-    directory: &Path,
-    has_evidence: bool,
-    has_recipes: bool,
-) -> Result<Vec<PathBuf>> {
-    let name = directory.display();
-    let mut others =
-        Vec::from_iter(std::fs::read_dir(directory)?.flatten().map(|entry| entry.path()));
-    others.retain(|path| ChartLanguage::of_path(path).is_some_and(|it| it != ChartLanguage::Dot));
-    others.sort();
-
-    match charts::read_dir(directory) {
-        Ok(_) if has_recipes && !has_evidence => {
-            note!("{name}: its DOT files are checked only with --source or --trace");
-            Ok(Vec::new())
-        }
-        Ok(dot_files) => {
-            if others
-                .iter()
-                .any(|path| ChartLanguage::of_path(path) == Some(ChartLanguage::Mermaid))
-            {
-                note!(
-                    "{name}: only its DOT files are checked; name its Mermaid files to check those too"
-                );
-            }
-            Ok(dot_files)
-        }
-        Err(_) if has_evidence && !others.is_empty() => Ok(others),
-        Err(_) if has_recipes => Ok(Vec::new()),
-        Err(error) => Err(error),
-    }
 }

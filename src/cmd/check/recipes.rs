@@ -27,6 +27,7 @@ pub(super) struct Outcome {
 /// others as they are.
 pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Result<Vec<Outcome>> {
     let (mut outcomes, mut files) = (Vec::new(), Files::default());
+    let saved = page.text.clone();
     for index in 0..page.blocks.len() {
         let block = &page.blocks[index];
         let mut outcome = Outcome {
@@ -48,7 +49,9 @@ pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Resul
     }
 
     if fix {
-        files.add_page(page);
+        if page.text != saved {
+            files.add_page(page);
+        }
         files.write()?;
     }
     Ok(outcomes)

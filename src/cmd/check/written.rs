@@ -36,6 +36,13 @@ impl Outcome {
         Outcome { named, findings }
     }
 
+    /// Says on standard error which unknown nodes and edges may well be wrong.
+    pub(crate) fn warn(&self) {
+        for Remark { line, text, .. } in self.findings.iter().flat_map(|it| &it.warnings) {
+            note!("{}:{line}: warning: {text}", self.named.path.display());
+        }
+    }
+
     /// Whether the file passes. A page may have a legend or a sketch beside a chart that can be checked.
     pub(super) fn passes(&self) -> bool {
         let is_unchecked =
@@ -53,6 +60,7 @@ impl Outcome {
             return Ok(false);
         }
 
+        // The text keeps its figures, whose statements are renamed like the author's.
         let mut fixed: Option<Outcome> = None;
         for _ in 0..FIX_ROUNDS {
             let Outcome { named, findings } = fixed.as_ref().unwrap_or(self);
@@ -60,7 +68,7 @@ impl Outcome {
                 return Ok(false);
             };
 
-            let text = fix(named.file.text(), &chart.chart, &findings.fixable()).text;
+            let text = fix(&named.text, &chart.chart, &findings.fixable()).text;
             fixed = Some(Outcome::new(
                 NamedFile::parse(path, text.as_bytes(), &[])?,
                 evidence,
@@ -77,7 +85,7 @@ impl Outcome {
             );
         }
         if fixed.passes() {
-            output::write_file(path, fixed.named.file.text())?;
+            output::file::edit(path, self.named.format.encode(&fixed.named.text, path)?)?;
         }
         Ok(fixed.passes())
     }

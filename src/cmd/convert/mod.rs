@@ -21,7 +21,7 @@ use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::redact;
+use raftlens_tracer::redact::{self, Redaction};
 use raftlens_tracer::selection::{Selection, Slow, typical_traces};
 use raftlens_tracer::viewer::{DisplayError, Fault};
 use serde_json::json;
@@ -39,7 +39,7 @@ use crate::input::selection;
 use crate::input::trace_id;
 use crate::output::input_names::{source_name, source_names};
 use crate::output::note;
-use crate::output::redaction;
+use crate::output::redaction::{self, RedactionArgs};
 
 /// Arguments of `raftlens convert`.
 #[derive(Debug, Args)]
@@ -94,6 +94,8 @@ pub(crate) struct ConvertArgs {
     verbose: bool,
     #[command(flatten)]
     parse: ParseArgs,
+    #[command(flatten)]
+    redaction: RedactionArgs,
 }
 
 impl ConvertArgs {
@@ -104,6 +106,15 @@ impl ConvertArgs {
     /// Returns the name of the destination for messages, without credentials.
     fn output_name(&self) -> String {
         self.jaeger.as_deref().map_or_else(|| self.output.clone(), redact::endpoint)
+    }
+
+    /// Returns what is removed from the spans. An export for Jaeger or of slow requests is made for
+    /// sharing; any other conversion is a copy.
+    fn redaction(&self, target: Target<'_>) -> Redaction {
+        if target.is_for_jaeger() || self.slow.is_some() || self.redaction.masks_sql() {
+            return redaction::selected();
+        }
+        Redaction::NONE
     }
 
     /// Whether `traces` are written in the reader view.
@@ -196,6 +207,7 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
 }
 
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
+    args.redaction.select();
     let (target, options) = (Target::from_args(args)?, args.parse.options()?);
     let mut converted = Converted::default();
 
@@ -221,8 +233,8 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     if let Some(shift) = converted.shift {
         shift.print_note();
     }
-    if let Some(sender) = &sender {
-        sender.print_summary(&figures::count(converted.traces, "trace"), SystemTime::now());
+    if let Some(sender) = sender {
+        sender.finish(&figures::count(converted.traces, "trace"), SystemTime::now())?;
     }
     if args.json {
         crate::output::json(summary(args, target, &report, &converted));
@@ -272,9 +284,12 @@ fn convert(
     converted: &mut Converted,
 ) -> Result<TraceSet> {
     raftlens_tracer::logs::strip_details(&mut traces);
+    args.redaction(target).apply(&mut traces);
+
     let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));
     let mut options = selection.options();
     options.origin.clone_from(origin);
+    options.redaction = redaction::selected();
 
     let analysis = (has_view || selection.slow.is_some())
         .then(|| Analysis::from_traces(traces.clone(), &options));

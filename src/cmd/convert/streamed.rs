@@ -10,7 +10,6 @@ use raftlens_tracer::analysis::spans::{is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::format::ChunkWriter;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::redact::Redaction;
 use raftlens_tracer::selection::Selected;
 
 use crate::cmd::convert::converted::Converted;
@@ -41,7 +40,7 @@ pub(super) fn analyze(
 
     let mut options = input_options.analysis(Retain::Report);
     options.threshold_ns = args.selection(&TraceSet::default())?.options().threshold_ns;
-    options.redaction = Redaction::NONE;
+    options.redaction = args.redaction(target);
     let analysis =
         large_input::analyze(args.inputs(), &options, Wanted { trace: None, all_slow: true })?;
     Ok(analysis.filter(Analysis::is_streamed))

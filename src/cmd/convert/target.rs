@@ -4,7 +4,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::format::{self, Format, WriteFileError};
+use raftlens_tracer::format::Format;
 use raftlens_tracer::live::OtlpSender;
 
 use crate::cmd::Usage;
@@ -75,6 +75,5 @@ pub(super) fn write(
     if output == "-" {
         return fill(&mut BufWriter::new(crate::output::Stdout)).context("standard output");
     }
-    let written = format::write_atomically(Path::new(output), |file| fill(file));
-    Ok(written.map_err(|source| WriteFileError { path: output.into(), source })?)
+    crate::output::file::stream(Path::new(output), fill)
 }

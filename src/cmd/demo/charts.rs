@@ -32,6 +32,16 @@ struct StageChart {
     words: DrawnWords,
 }
 
+/// The name of the overview's files.
+const OVERVIEW: &str = "read_path";
+
+/// Returns the names of the files of all charts.
+pub(crate) fn names() -> Result<Vec<String>> {
+    let stages = serde_json::from_str::<Vec<StageChart>>(STAGE_CHARTS)?;
+    let stems = stages.into_iter().map(|chart| chart.name).chain([OVERVIEW.to_owned()]);
+    Ok(stems.flat_map(|stem| [format!("{stem}.dot"), format!("{stem}.svg")]).collect())
+}
+
 /// Writes all charts into `out` as DOT and SVG, and returns their paths. Also returns the SVG of the
 /// incident's map, or without one of the overview.
 pub(crate) fn write(
@@ -57,7 +67,7 @@ pub(crate) fn write(
 
     let overview = overview(traces, analysis, out)?;
     options.heat = overview.default_heat();
-    written.extend(write_dot_and_svg(&overview, &options, &out.join("read_path"))?);
+    written.extend(write_dot_and_svg(&overview, &options, &out.join(OVERVIEW))?);
 
     let first = match incident {
         Some(incident) => linked(incident.map(analysis, traces)?, out),

@@ -7,6 +7,7 @@ mod faults;
 mod incident;
 mod index;
 mod jaeger_rows;
+mod manifest;
 mod progress;
 mod report;
 mod results;
@@ -66,7 +67,9 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     for dir in args.data.iter().chain([&args.out]) {
         std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     }
-    // Fail fast on an invalid URL.
+    // Fail fast on a file that is in the way, and on an invalid URL.
+    let names = results::names()?;
+    manifest::check(&args.out, &names)?;
     let endpoint = Destination::endpoint(args.jaeger.as_deref())?;
     let jaeger = endpoint.map(OtlpSender::as_exporter).transpose()?;
 
@@ -81,7 +84,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     let found = run.found();
     let Run { traces, faults, analysis, view } = run;
     let unplanned = faults::unplanned(&faults, &analysis);
-    let written = results::write(&traces, analysis, &view, &faults, &args.out, args.layout.into())?;
+    let written = results::write(&traces, analysis, &view, &faults, &args.out, args.layout.into());
+    // Also after a failure, the files that were written are the demo's.
+    let saved = manifest::save(&args.out, &names);
+    let written = written?;
+    saved?;
     progress.finish();
 
     let table = report::Table::from_traces(&traces);
@@ -117,6 +124,6 @@ fn send(client: OtlpSender, view: ReaderView) -> Result<()> {
 
     let (reads, others) =
         (figures::count(reads, "read"), figures::count(requests, "other request"));
-    sender.print_summary(&format!("{reads} and {others}"), SystemTime::now());
+    sender.finish(&format!("{reads} and {others}"), SystemTime::now())?;
     Ok(())
 }

@@ -29,10 +29,19 @@ pub(crate) const PAGE: &str = "report.html";
 pub(crate) const SLOW_READ: &str = "slow_read.svg";
 /// File name of the recorded spans.
 pub(crate) const TRACES: &str = "traces.otlp.jsonl";
+/// File name of all requests, in the reader view.
+const REQUESTS: &str = "traces.jaeger.json";
 /// File name of the slow reads, in the reader view.
 pub(crate) const SLOW_READS: &str = "slow_reads.jaeger.json";
 /// Number of slowest reads that are always included.
 const SLOWEST_READS: usize = 50;
+
+/// Returns the names of all files that a demo may write.
+pub(crate) fn names() -> Result<Vec<String>> {
+    let mut names = super::charts::names()?;
+    names.extend([INDEX, PAGE, SLOW_READ, TRACES, REQUESTS, SLOW_READS].map(str::to_owned));
+    Ok(names)
+}
 
 /// Writes each file atomically into `out`, and returns the paths in order. `view` is the reader
 /// view of `traces`.
@@ -55,10 +64,10 @@ pub(crate) fn write(
     };
     let has_diagram = diagram.is_some();
     let index = Index { analysis: &analysis, view, faults, incident, map: &map, has_diagram, out };
-    output::write_file(&out.join(INDEX), index.html())?;
+    output::file::write(&out.join(INDEX), index.html())?;
     if let Some(diagram) = diagram {
         let path = out.join(SLOW_READ);
-        output::write_file(&path, sequence::svg(&diagram))?;
+        output::file::write(&path, sequence::svg(&diagram))?;
         written.push(path);
     }
     written.extend(charts);
@@ -77,17 +86,17 @@ pub(crate) fn write(
     let requests = view.clone().without_background().traces;
     for (name, traces, form) in [
         (TRACES, traces, format::Format::OtlpJsonLines),
-        ("traces.jaeger.json", &requests, format::Format::JaegerJson),
+        (REQUESTS, &requests, format::Format::JaegerJson),
         (SLOW_READS, &slow, format::Format::JaegerJson),
     ] {
         let path = out.join(name);
-        format::write_file(traces, &path, form)?;
+        output::file::write_traces(&path, traces, form)?;
         written.push(path);
     }
 
     let mut page = Page::new("raftlens demo");
     page.show(analysis);
-    output::write_file(
+    output::file::write(
         &out.join(PAGE),
         &page.file(MAX_PAGE_BYTES).context("cannot export the page")?,
     )?;

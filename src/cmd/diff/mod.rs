@@ -366,7 +366,11 @@ fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
     let documented = charts::find_all(&args.chart)?;
     let boxes: Option<Vec<String>> =
         (!documented.is_empty()).then(|| documented.iter().flat_map(charts::node_ids).collect());
-    let options = Options { root: args.root.clone(), boxes: boxes.clone(), ..Options::default() };
+    let options = Options {
+        root: args.root.clone(),
+        boxes: boxes.clone(),
+        ..output::redaction::span_options()
+    };
     let traces = args.traces(input_options)?;
     let [before, after] = FlowGraph::from_two_runs([&traces[0], &traces[1]], &options);
     let graphs = [

@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::analysis::figures::ReadBranch;
+use raftlens_tracer::analysis::{self, Analysis};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::as_functions;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 use raftlens_tracer::write_duration;
-use raftlens_viz::{Chart, FlowGraph, Heat, Options};
+use raftlens_viz::{Chart, FlowGraph, Heat};
 
 use super::DrawArgs;
-use crate::output::note;
+use crate::output::{note, redaction};
 
 /// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
 pub(super) fn draw(
@@ -29,7 +29,9 @@ pub(super) fn draw(
     timings.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
     let mut branches = Vec::new();
     if traces.spans.iter().any(|span| span.has(Key::LogMetrics)) {
-        let analysis = Analysis::from_traces(traces.clone(), &Default::default());
+        let mut options = analysis::Options::default();
+        options.redaction = redaction::selected();
+        let analysis = Analysis::from_traces(traces.clone(), &options);
         branches.clone_from(&analysis.breakdown().nodes.read_branches);
     }
     if timings.spans.is_empty() && branches.is_empty() {
@@ -45,7 +47,7 @@ pub(super) fn draw(
         args.picture.write(&graph, Heat::None, None)?;
         return Ok(Some(ExitCode::SUCCESS));
     }
-    let logged = FlowGraph::from_trace(&timings, &Options::default())?;
+    let logged = FlowGraph::from_trace(&timings, &redaction::span_options())?;
     let graph = merged_log(&title, charts, &logged)?;
     report_log_coverage(&graph, &timings);
     let heat = args.heat.map_or(Heat::Share, Heat::from);

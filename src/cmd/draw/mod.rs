@@ -37,8 +37,8 @@ use crate::input::read_all;
 use crate::input::selection;
 use crate::input::trace_id;
 use crate::output::input_names::{short_name, source_name, source_names, to_paste};
-use crate::output::note;
 use crate::output::picture::{HeatArg, PictureArgs};
+use crate::output::{file, note, redaction};
 
 #[cfg(not(feature = "source"))]
 use from_source::{self as recipes, self as written};
@@ -188,7 +188,7 @@ impl DrawArgs {
             Some(id) => format!("trace {id} in {}", default_title(self)),
             None => default_title(self),
         };
-        Options { title, trace_id, root: self.root.first().cloned(), boxes: None }
+        Options { title, trace_id, root: self.root.first().cloned(), ..redaction::span_options() }
     }
 
     fn call_flow_options(&self, spans: Options, source: Option<SpanSource>) -> CallFlowOptions {
@@ -454,6 +454,7 @@ fn write_chart(args: &DrawArgs, graph: &FlowGraph) -> Result<ExitCode> {
 /// Reads a previous layout from `path`, and warns if it shares no node with `graph`.
 fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     let name = path.display();
+    file::protect(path);
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
     let previous = Previous::parse(&text).with_context(|| name.to_string())?;
     if !previous.is_empty() && previous.shared_node_count(graph) == 0 {

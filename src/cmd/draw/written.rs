@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use raftlens_tracer::document::figures;
 use raftlens_viz::check::CheckOptions;
 use raftlens_viz::internal::ChartLanguage;
@@ -17,7 +17,7 @@ use crate::input::charts;
 use crate::input::input_options::InputOptions;
 use crate::input::written_charts::{EvidenceArgs, Inputs, NamedFile};
 use crate::output::picture::FormatArg;
-use crate::output::{self, note};
+use crate::output::{self, file, note};
 
 /// Whether the command draws charts themselves. With a trace as its input, a DOT chart only selects its nodes.
 pub(super) fn is_asked(args: &DrawArgs) -> bool {
@@ -51,15 +51,11 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
     );
 
     let wording = Wording { evidence: inputs.noun(), is_verbose: args.verbose, fix_hint: "" };
+    outcomes.iter().for_each(Outcome::warn);
     outcomes.iter().flat_map(|outcome| outcome.lines(&wording)).for_each(|line| note!("{line}"));
 
     if let ([Outcome { named, findings }], true) = (&outcomes[..], is_text) {
-        let path = named.path.display();
-        let text = named.file.with_figures(findings);
-        let text = text.with_context(|| {
-            format!("{path}: the chart ends in an included file; write an SVG instead")
-        })?;
-        output::write_and_report(&args.picture.output, &text)?;
+        write_with_figures(&args.picture.output, &named.path, &named.with_figures(findings)?)?;
         return Ok(ExitCode::SUCCESS);
     }
 
@@ -73,6 +69,18 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
     };
     args.picture.write(&graph, heat, previous)?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Writes the author's text with its figures. That may replace the file `chart`, and no other input.
+fn write_with_figures(output: &str, chart: &Path, text: &[u8]) -> Result<()> {
+    let identity = file::identify(Path::new(output));
+    if output == "-" || identity.is_none() || identity != file::identify(chart) {
+        return output::write_and_report(output, text);
+    }
+
+    file::edit(chart, text)?;
+    note!("wrote {output}");
+    Ok(())
 }
 
 fn reject_options(args: &DrawArgs) -> Result<()> {
@@ -133,7 +141,7 @@ fn is_own_language(args: &DrawArgs, files: &[NamedFile]) -> Result<bool> {
 fn picture(args: &DrawArgs, outcomes: Vec<Outcome>) -> FlowGraph {
     let (mut charts, mut findings) = (Vec::new(), Vec::new());
     for outcome in outcomes {
-        let Outcome { named: NamedFile { path, file }, findings: own } = outcome;
+        let Outcome { named: NamedFile { path, file, .. }, findings: own } = outcome;
 
         // The IDs of a page's charts are their own, so those cannot be joined.
         if let [first, _, ..] = &file.charts[..] {

@@ -10,7 +10,7 @@ use raftlens_tracer::receiver::{Counts, Receiver};
 use super::hook;
 use super::summary::other_signals;
 use crate::cmd::interrupt::Interrupt;
-use crate::output::note;
+use crate::output::{self, note};
 
 /// The state already reported.
 #[derive(Default)]
@@ -39,13 +39,13 @@ impl Watch {
             tokio::time::sleep(Duration::from_secs(1)).await;
             let counts = receiver.counts();
             for message in self.changes(receiver, &counts, forwarder.map(Forwarder::counts)) {
-                eprint!("{clear}");
+                output::stderr(clear);
                 note!("{message}");
             }
             if counts.spans != self.counts.spans {
                 self.grew = Some(Instant::now());
                 if is_terminal {
-                    eprint!("{clear}raftlens: {} spans", counts.spans);
+                    output::stderr(&format!("{clear}raftlens: {} spans", counts.spans));
                 }
             }
             self.counts = counts;
@@ -96,11 +96,11 @@ impl Watch {
     /// out stop right after their first requests. A second interrupt ends the wait.
     pub(crate) async fn last_spans(&mut self, receiver: &Receiver, forwarder: Option<&Forwarder>) {
         let Ok(interrupt) = Interrupt::listen() else { return };
-        eprintln!(
-            "\r\x1b[Kraftlens: {} spans; waiting {} s for buffered spans (Ctrl+C to stop now)",
+        output::stderr(&format!(
+            "\r\x1b[Kraftlens: {} spans; waiting {} s for buffered spans (Ctrl+C to stop now)\n",
             receiver.counts().spans,
             EXPORT_INTERVAL.as_secs()
-        );
+        ));
         tokio::select! {
             () = interrupt.wait() => {}
             () = tokio::time::sleep(EXPORT_INTERVAL) => {}

@@ -37,18 +37,30 @@ pub(super) struct JaegerSender {
     earliest_ns: u64,
     /// By service name.
     roots: BTreeMap<String, RootCounts>,
+    /// The spans that Jaeger has rejected of requests that it accepted, and its first reason.
+    rejected: Option<(u64, String)>,
 }
 
 impl JaegerSender {
     /// Prepares to send `total` spans, if their number is known. From now on, an interrupt reports what
     /// has arrived, and ends the process.
     pub(super) fn new(mut client: OtlpSender, total: Option<usize>) -> Result<JaegerSender> {
+        if let Some(notice) = client.notice() {
+            note!("{notice}");
+        }
+
         let status = Status::default();
         status.report_on_interrupt().context("cannot handle signals")?;
 
         let observed = status.clone();
         client.observe(move |state| observed.update(state, total));
-        Ok(JaegerSender { client, status, earliest_ns: u64::MAX, roots: BTreeMap::new() })
+        Ok(JaegerSender {
+            client,
+            status,
+            earliest_ns: u64::MAX,
+            roots: BTreeMap::new(),
+            rejected: None,
+        })
     }
 
     /// The same for an OTLP/HTTP URL.
@@ -56,7 +68,8 @@ impl JaegerSender {
         JaegerSender::new(OtlpSender::new(url)?, total)
     }
 
-    /// Sends complete traces, and blocks until Jaeger has accepted all of their spans.
+    /// Sends complete traces, and blocks until Jaeger has responded to all. Single rejected spans fail only
+    /// [`finish`](Self::finish).
     pub(super) fn send(&mut self, mut traces: TraceSet) -> Result<(), SendError> {
         self.count(&traces);
 
@@ -65,7 +78,13 @@ impl JaegerSender {
             traces = viewer::hide_ambiguous_links(&traces);
         }
         tag_failures(&mut traces);
-        self.client.send(traces).inspect_err(|_| self.report_failure())
+        match self.client.send(traces) {
+            Err(SendError::PartlyRejected { rejected, reason, .. }) => {
+                self.rejected.get_or_insert((0, reason)).0 += rejected;
+                Ok(())
+            }
+            result => result.inspect_err(|_| self.report_failure()),
+        }
     }
 
     /// Reports on stderr what has arrived of a send that cannot be completed.
@@ -92,7 +111,13 @@ impl JaegerSender {
     }
 
     /// Reports on stderr that `sent`, such as "3 traces", have arrived, and how to find them at `now`.
-    pub(super) fn print_summary(&self, sent: &str, now: SystemTime) {
+    /// Fails if Jaeger has rejected any span.
+    pub(super) fn finish(self, sent: &str, now: SystemTime) -> Result<(), SendError> {
+        if let Some((rejected, reason)) = self.rejected.clone() {
+            self.report_failure();
+            return Err(SendError::PartlyRejected { url: self.client.url(), rejected, reason });
+        }
+
         self.status.report_retries();
         if let Some(warning) = self.client.warning() {
             note!("warning from Jaeger: {warning}");
@@ -114,6 +139,7 @@ impl JaegerSender {
             "sent {sent} to {url}; in the Jaeger UI (by default on port 16686), {}",
             self.search()
         );
+        Ok(())
     }
 
     /// Describes the searches that find the slow and the failed requests, or else any.

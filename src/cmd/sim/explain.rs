@@ -161,11 +161,11 @@ pub(crate) fn write(
     let drawing = DrawOptions::default();
     written.extend(write_dot_and_svg(&graph, &drawing, &directory.join("violation"))?);
     let path = directory.join("log.txt");
-    output::write_file(&path, &watched.log)?;
+    output::file::write(&path, &watched.log)?;
     written.push(path);
     let path = directory.join("trace.otlp.jsonl");
     let exported = Export::new(&watched.log).prepare(watched.traces.clone());
-    format::write_file(&exported, &path, format::Format::OtlpJsonLines)?;
+    output::file::write_traces(&path, &exported, format::Format::OtlpJsonLines)?;
     written.push(path);
     // There are no spans if all operations precede the recorded time range.
     if !exported.spans.is_empty() {

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result};
 use raftlens_core::Tracer;
 use raftlens_core::sim::Watch;
 use raftlens_core::sim::known_causes::{Plant, Planted, RECORDED_NS, run_planted};
-use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::format::Format;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
 use serde_json::{Value, json};
@@ -69,7 +69,7 @@ pub(crate) fn write(
         let truth = truth(seed, &run, &name);
 
         run.traces = Export::new(&truth.to_string()).prepare(run.traces);
-        format::write_file(&run.traces, &directory.join(&name), Format::OtlpJsonLines)?;
+        output::file::write_traces(&directory.join(&name), &run.traces, Format::OtlpJsonLines)?;
         Ok::<_, anyhow::Error>((seed, truth))
     };
     let count = AtomicU64::new(0);
@@ -98,7 +98,7 @@ pub(crate) fn write(
     truths.sort_by_key(|(seed, _)| *seed);
     let runs: Vec<Value> = truths.into_iter().map(|(_, truth)| truth).collect();
     let truth = serde_json::to_string_pretty(&json!({ "runs": runs }))?;
-    output::write_file(&directory.join("truth.json"), truth)?;
+    output::file::write(&directory.join("truth.json"), truth)?;
     Ok(count.into_inner())
 }
 

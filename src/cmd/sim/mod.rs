@@ -303,7 +303,7 @@ fn play(script: &Path, args: &SimArgs) -> Result<ExitCode> {
             serde_json::json!({ "text": text, "violations": violations, "written": written })
         );
     } else {
-        crate::output::text(&played.text);
+        crate::output::write_and_report("-", played.text.as_bytes())?;
         written.iter().for_each(|path| say!("wrote {}", path.display()));
     }
     Ok(if played.violations.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -381,7 +381,7 @@ fn explain_all(
         };
         if let Some(script) = &script {
             let path = directory.join("script");
-            crate::output::write_file(&path, script)?;
+            crate::output::file::write(&path, script)?;
             written.push(path);
         }
         let directory = directory.display();

@@ -15,8 +15,8 @@ use raftlens_tracer::reader_view::ReaderView;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Heat};
 
 use super::script_diagram::{Shown, called, diagram};
-use crate::output::note;
 use crate::output::picture::write_dot_and_svg;
+use crate::output::{file, note};
 
 /// The message types in the sequence diagram.
 pub(super) const MESSAGES: Shown<'static> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
@@ -49,7 +49,7 @@ pub(super) fn write(run: &ScriptRun<'_>, directory: &Path) -> Result<Vec<PathBuf
 
     let path = directory.join("script.jaeger.json");
     let view = ReaderView::new(&exported, &analysis).without_background();
-    format::write_file(&view.traces, &path, Format::JaegerJson)?;
+    file::write_traces(&path, &view.traces, Format::JaegerJson)?;
     if run.is_large {
         note!(
             "{} has a sample of {} slow and normal requests; `raftlens convert --slow` exports all slow ones",

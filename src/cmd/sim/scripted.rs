@@ -12,7 +12,7 @@ use raftlens_core::sim::script::{
 use raftlens_core::sim::{Violation, Watch};
 use raftlens_core::{RuleId, Tracer};
 use raftlens_tracer::document::figures::count;
-use raftlens_tracer::format::{self, Format, write_atomically};
+use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
 
@@ -21,7 +21,7 @@ use super::propagation::RecordedPropagator;
 use super::script_files::{self, ScriptRun};
 use super::{explain, labels, violation};
 use crate::args::usage::Usage;
-use crate::output::{note, progress};
+use crate::output::{file, note, progress};
 
 /// The whole of a run, in nanoseconds of simulated time.
 const WHOLE_RUN: Range<u64> = 0..u64::MAX;
@@ -46,6 +46,7 @@ pub(crate) fn run(
     directory: &Path,
 ) -> Result<(Played, Vec<PathBuf>)> {
     let name = path.display();
+    file::protect(path);
     let text = read(path).with_context(|| format!("cannot read {name}"))?;
     let requests = count_requests(&text).map_err(|error| Usage(format!("{name}: {error}")))?;
     let script = Script { text, rules_off, is_large: requests > MAX_DETAILED_REQUESTS };
@@ -59,12 +60,13 @@ pub(crate) fn run(
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create {}", directory.display()))?;
     let spans = directory.join("script.otlp.jsonl");
-    let played = script.record(&spans).map_err(|error| match error.downcast::<PlayError>() {
-        Ok(error) => Usage(format!("{name}: {error}")).into(),
-        Err(error) => {
-            anyhow::Error::new(error).context(format!("cannot write {}", spans.display()))
-        }
-    })?;
+    let played =
+        script.record(&spans).map_err(|error| match error.downcast_ref::<io::Error>() {
+            Some(cause) if cause.get_ref().is_some_and(|it| it.is::<PlayError>()) => {
+                Usage(format!("{name}: {cause}")).into()
+            }
+            _ => error,
+        })?;
     let Some(world) = &played.world else {
         bail!(Usage(format!("{name}: the script has no command: its first one is `world`")));
     };
@@ -114,13 +116,13 @@ impl Script<'_> {
     }
 
     /// Plays the script into a file. A [`PlayError`] is an I/O error here, so that it leaves an earlier file.
-    fn record(&self, path: &Path) -> io::Result<Played> {
+    fn record(&self, path: &Path) -> Result<Played> {
         let mut played = None;
-        write_atomically(path, |file| {
-            played = Some(self.stream(file)?);
+        file::stream(path, |output| {
+            played = Some(self.stream(output)?);
             Ok(())
         })?;
-        played.ok_or_else(|| io::Error::other("the script did not run"))
+        played.context("the script did not run")
     }
 
     /// Plays the script, while another thread writes the spans that have ended.

@@ -269,7 +269,7 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
 
     match file {
         Some(path) => {
-            output::write_file(path, text)?;
+            output::file::write(path, text)?;
             note!("wrote {}", path.display());
         }
         None => output::text(&text),

@@ -1,13 +1,15 @@
 //! Files with recipes: a TOML file has one, and a Markdown page any number.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow};
 use raftlens_tracer::model::text::with_line_feeds;
 use raftlens_viz::from_source::recipe::{self, Block, Recipe};
 
 use super::paths;
+use crate::input::text_file::{self, TextFormat};
+use crate::output::file;
 use crate::output::picture::file_name;
 
 /// Directories of build output and third-party code, which are not searched.
@@ -19,6 +21,7 @@ pub(crate) struct Page {
     pub(crate) path: PathBuf,
     pub(crate) text: String,
     pub(crate) blocks: Vec<Block>,
+    pub(crate) format: TextFormat,
 }
 
 fn has_extension(path: &Path, extensions: &[&str]) -> bool {
@@ -33,43 +36,56 @@ pub(crate) fn is_page(path: &Path) -> bool {
 
 /// Returns the file `path` if it can have recipes, or the files below the directory that have some.
 pub(crate) fn find(path: &Path) -> Result<Vec<Page>> {
-    let cannot_open = |path: &Path| format!("cannot open {}", path.display());
     if is_page(path) {
-        return Ok(vec![Page::new(
-            path,
-            fs::read_to_string(path).with_context(|| cannot_open(path))?,
-        )]);
+        return Ok(vec![Page::read(path)?]);
     }
 
     let mut pages = Vec::new();
+    for file in files_below(path) {
+        pages.extend(Page::read_if_it_has_recipes(&file?)?);
+    }
+    Ok(pages)
+}
+
+/// Returns an error for each directory below `path` that cannot be listed, and then the files in order.
+pub(crate) fn files_below(path: &Path) -> Vec<Result<PathBuf>> {
+    let (mut errors, mut files) = (Vec::new(), Vec::new());
     let mut directories = Vec::from_iter(path.is_dir().then(|| path.to_owned()));
     while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(&directory).with_context(|| cannot_open(&directory))? {
-            let entry = entry.with_context(|| cannot_open(&directory))?;
-            let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-            if name.starts_with('.') || SKIPPED_DIRECTORIES.contains(&name.as_str()) {
-                continue;
-            }
+        let listed = list(&directory, &mut directories, &mut files);
+        errors.extend(listed.with_context(|| format!("cannot open {}", directory.display())).err());
+    }
 
-            if entry.file_type()?.is_dir() {
-                directories.push(path);
-            } else if is_page(&path) && path.is_file() {
-                // Another file may be in any encoding; one with recipes is read again, strictly.
-                let bytes = fs::read(&path).with_context(|| cannot_open(&path))?;
-                if Page::new(&path, String::from_utf8_lossy(&bytes).into_owned()).has_recipes() {
-                    pages.extend(find(&path)?);
-                }
-            }
+    files.sort();
+    errors.into_iter().map(Err).chain(files.into_iter().map(Ok)).collect()
+}
+
+fn list(
+    directory: &Path,
+    directories: &mut Vec<PathBuf>,
+    files: &mut Vec<PathBuf>,
+) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+        if name.starts_with('.') || SKIPPED_DIRECTORIES.contains(&name.as_str()) {
+            continue;
+        }
+
+        if entry.file_type()?.is_dir() {
+            directories.push(path);
+        } else if path.is_file() {
+            files.push(path);
         }
     }
-    pages.sort_by(|a, b| a.path.cmp(&b.path));
-    Ok(pages)
+    Ok(())
 }
 
 impl Page {
     pub(crate) fn new(path: &Path, text: String) -> Page {
         let text = with_line_feeds(text);
-        let mut page = Page { path: path.to_owned(), text, blocks: Vec::new() };
+        let mut page =
+            Page { path: path.to_owned(), text, blocks: Vec::new(), format: TextFormat::default() };
         page.blocks = match page.is_toml() {
             true => vec![Block { text: page.text.clone(), first_line: 1, ..Block::default() }],
             false => recipe::blocks(&page.text),
@@ -79,6 +95,24 @@ impl Page {
             block.text = recipe::repaired(&block.text);
         }
         page
+    }
+
+    pub(crate) fn read(path: &Path) -> Result<Page> {
+        let bytes = fs::read(path).with_context(|| format!("cannot open {}", path.display()))?;
+        file::protect(path);
+
+        let (text, format) = text_file::decode(&bytes);
+        Ok(Page { format, ..Page::new(path, text) })
+    }
+
+    /// Reads a file of a directory; none if it has no recipe.
+    pub(crate) fn read_if_it_has_recipes(path: &Path) -> Result<Option<Page>> {
+        let page = is_page(path).then(|| Page::read(path)).transpose()?;
+        Ok(page.filter(Page::has_recipes))
+    }
+
+    fn with_text(&self, text: String) -> Page {
+        Page { format: self.format, ..Page::new(&self.path, text) }
     }
 
     fn is_toml(&self) -> bool {
@@ -156,7 +190,7 @@ impl Page {
             );
             text.insert_str(block.range.end + text.len() - self.text.len(), &image);
         }
-        Page::new(&self.path, text)
+        self.with_text(text)
     }
 
     /// Returns the page with another text of one recipe, which has as many lines.
@@ -175,7 +209,7 @@ impl Page {
             }
             *line = line.replacen(old.trim(), new.trim(), 1);
         }
-        Page::new(&self.path, lines.concat())
+        self.with_text(lines.concat())
     }
 }
 

@@ -13,7 +13,7 @@ use raftlens_viz::{FlowGraph, Heat};
 use super::page::Page;
 use super::{Loader, choice, paths};
 use crate::output::picture::{HeatArg, PictureArgs, parse_aspect};
-use crate::output::{self, note};
+use crate::output::{self, file, note};
 
 /// A recipe with its chart. That of a source has no times yet.
 pub(crate) struct Chart<'a> {
@@ -242,7 +242,10 @@ impl Failures {
 
 /// Files that are written only once all of them are ready.
 #[derive(Default)]
-pub(crate) struct Files(Vec<(PathBuf, Vec<u8>)>);
+pub(crate) struct Files {
+    pictures: Vec<(PathBuf, Vec<u8>)>,
+    pages: Vec<Page>,
+}
 
 impl Files {
     /// Draws the picture of a recipe.
@@ -255,7 +258,7 @@ impl Files {
         let place = chart.page.place(chart.block, 0);
         let path = path.with_context(|| format!("{place}: the recipe's block is not closed"))?;
         read_snapshot(&path).with_context(|| place.clone())?;
-        if self.0.iter().any(|(other, _)| paths::real(other) == paths::real(&path)) {
+        if self.pictures.iter().any(|(other, _)| paths::real(other) == paths::real(&path)) {
             bail!(
                 "{place}: another recipe is also drawn to {}; rename one of the images",
                 path.display()
@@ -263,23 +266,40 @@ impl Files {
         }
 
         let svg = chart.render(loader, paths::directory(&path), None)?;
-        self.0.push((path, svg));
+        self.pictures.push((path, svg));
         Ok(())
     }
 
     pub(crate) fn add_page(&mut self, page: Page) {
-        self.0.push((page.path, page.text.into_bytes()));
+        self.pages.push(page);
     }
 
     /// Writes the files that have changed, and returns their number.
-    pub(crate) fn write(mut self) -> Result<usize> {
-        self.0.retain(|(path, content)| !fs::read(path).is_ok_and(|old| old == *content));
-        for (path, content) in &self.0 {
-            fs::create_dir_all(paths::directory(path))
-                .with_context(|| format!("cannot write {}", path.display()))?;
-            output::write_file(path, content)?;
-            note!("wrote {}", path.display());
+    pub(crate) fn write(self) -> Result<usize> {
+        // A page that cannot be encoded fails before any file has changed.
+        let mut pages = Vec::new();
+        for page in self.pages {
+            let content = page.format.encode(&page.text, &page.path)?;
+            pages.push((page.path, content));
         }
-        Ok(self.0.len())
+
+        Ok(write_changed(&self.pictures, |path, svg| file::write(path, svg))?
+            + write_changed(&pages, |path, text| file::edit(path, text))?)
     }
+}
+
+/// Writes the files whose content differs, and returns their number.
+fn write_changed(
+    files: &[(PathBuf, Vec<u8>)],
+    write: fn(&Path, &[u8]) -> Result<()>,
+) -> Result<usize> {
+    let mut count = 0;
+    for (path, content) in files.iter().filter(|(path, content)| !file::is_current(path, content)) {
+        fs::create_dir_all(paths::directory(path))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+        write(path, content)?;
+        note!("wrote {}", path.display());
+        count += 1;
+    }
+    Ok(count)
 }

@@ -79,6 +79,7 @@ pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
         let listen: Listen = listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
         let mut page = Page::live("live");
         page.set_threads(options.threads.clone());
+        page.set_redaction(output::redaction::selected());
         args.log_url.iter().for_each(|url| page.set_log_url(url));
         progress::stop();
         serve::listen(listen, page, options.raft_spans.clone(), &serve_options)?;

@@ -58,3 +58,19 @@ fn reads_of_a_script_are_found_by_their_cause_and_by_having_failed() {
     program::stdout(".", &["convert", file, "--jaeger", &url]);
     assert_eq!(search(&jaeger, "store-1", "otel.status_code", "ERROR").len(), 2 * found.len());
 }
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn a_jaeger_that_keeps_fewer_traces_than_a_page_is_searched_whole() {
+    let (jaeger, folder) = (Jaeger::start_with(&[], 100), tempfile::tempdir().unwrap());
+    let start_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() - 100_000;
+    let row = |id: u128| format!("{id:032x},{id:016x},shop,pay,{},5\n", start_ms + id * 1_000);
+    let rows: String = (1..=90).map(row).collect();
+
+    let header = "trace_id,span_id,service,name,start_time,duration_ms\n";
+    std::fs::write(folder.path().join("spans.csv"), header.to_owned() + &rows).unwrap();
+    program::stdout(folder.path(), &["convert", "spans.csv", "--jaeger", &jaeger.otlp_http()]);
+
+    let report = json(&["slow", &format!("jaeger:{}?service=shop", jaeger.ui().url)]);
+    assert_eq!(report["requests"], 90);
+}

@@ -46,8 +46,13 @@ impl Jaeger {
     /// Starts a Jaeger that also forwards spans, as an OpenTelemetry Collector, through these
     /// exporters and their settings.
     pub(crate) fn start_forwarding(exporters: &[(&str, String)]) -> Jaeger {
+        Jaeger::start_with(exporters, 100_000)
+    }
+
+    /// Starts a Jaeger that keeps `max_traces` traces.
+    pub(crate) fn start_with(exporters: &[(&str, String)], max_traces: usize) -> Jaeger {
         // Another process may take a free port before Jaeger binds it.
-        let mut attempts = (0..3).filter_map(|_| Jaeger::try_start(exporters));
+        let mut attempts = (0..3).filter_map(|_| Jaeger::try_start(exporters, max_traces));
         attempts.next().expect("Jaeger ends before it answers")
     }
 
@@ -100,14 +105,14 @@ impl Jaeger {
         }
     }
 
-    fn try_start(exporters: &[(&str, String)]) -> Option<Jaeger> {
+    fn try_start(exporters: &[(&str, String)], max_traces: usize) -> Option<Jaeger> {
         let program = std::env::var_os("RAFTLENS_JAEGER")
             .map(PathBuf::from)
             .expect("RAFTLENS_JAEGER names no Jaeger: run `make test-jaeger`");
         let folder = tempfile::tempdir().unwrap();
         let ports = Ports::free();
         let config = folder.path().join("config.yaml");
-        fs::write(&config, ports.config(exporters)).unwrap();
+        fs::write(&config, ports.config(exporters, max_traces)).unwrap();
         let log = fs::File::create(folder.path().join("log")).unwrap();
 
         // Jaeger would send its own traces to the default OTLP port, where a developer's may listen.
@@ -161,7 +166,7 @@ impl Ports {
 
     /// Returns an all-in-one configuration. Without batching or queues, an acknowledged span is
     /// readable and has been forwarded.
-    fn config(self, exporters: &[(&str, String)]) -> String {
+    fn config(self, exporters: &[(&str, String)], max_traces: usize) -> String {
         let Ports { otlp_grpc, otlp_http, query_http, query_grpc } = self;
         let names: String = exporters.iter().map(|(name, _)| format!(", {name}")).collect();
         let forwards: String = exporters
@@ -186,7 +191,7 @@ extensions:
     backends:
       main:
         memory:
-          max_traces: 100000
+          max_traces: {max_traces}
   jaeger_query:
     storage:
       traces: main

@@ -9,4 +9,7 @@ mod joined;
 mod matrix;
 mod no_pool;
 mod one_report;
+#[cfg(unix)]
+mod outputs;
+mod planted_secrets;
 mod sharing;

@@ -4,6 +4,7 @@
 use raftlens_graph::check::CheckOptions;
 use raftlens_graph::internal::{ChartFile, Evidence, Run};
 use raftlens_graph::{DotOptions, FlowGraph, FlowNode};
+use raftlens_model::text::with_line_feeds;
 
 /// The name of the target, and of its directory of seeds.
 pub const TARGET: &str = "chart";
@@ -26,11 +27,6 @@ pub fn read(bytes: &[u8]) {
             Some(&annotated),
             "a second run differs:\n{text}"
         );
-
-        // Our preprocessor stands in for cpp below, but loses its place after a lone quote in an HTML string.
-        if ["define", "<", "\""].iter().all(|it| before.text().contains(it)) {
-            continue;
-        }
 
         // Other programs read the figures as a part of the chart.
         let Some(before) = parse_as_other_programs(before.text(), name) else { continue };
@@ -60,11 +56,12 @@ pub fn with_figures(bytes: &[u8], name: &str) -> Option<Vec<u8>> {
     let evidence = Evidence::new(None, Some(&run));
     let findings =
         Vec::from_iter(file.charts.iter().map(|it| it.check(&evidence, CheckOptions::default())));
-    file.with_figures(&findings)
+    file.with_figures(&findings).map(String::into_bytes)
 }
 
 fn parse(bytes: &[u8], name: &str) -> Option<ChartFile> {
-    ChartFile::read(bytes, &DotOptions { file: Some(name.into()), ..DotOptions::default() }).ok()
+    let text = with_line_feeds(String::from_utf8_lossy(bytes).into_owned());
+    ChartFile::read(&text, &DotOptions { file: Some(name.into()), ..DotOptions::default() }).ok()
 }
 
 /// Parses a chart in which no comment means anything: neither those around the figures, nor a binding.

@@ -4,8 +4,9 @@
 //! A check against our own source treats these nodes as external and does not verify their edges.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::sync::OnceLock;
 
+use raft::storage::MemStorage;
 use raftlens_viz::check::{CheckOptions, Mismatch, check};
 use raftlens_viz::from_source::SourceGraph;
 
@@ -14,24 +15,32 @@ use super::{Named, all_charts, assert_none};
 /// The prefix of the `URL` of a raft-rs node, before its path in the repository.
 const REPOSITORY: &str = "https://github.com/tikv/raft-rs/blob/v";
 
-/// Returns the source directory and version of raft-rs from cargo's metadata.
+/// Keeps the source file of the first line that is logged.
+struct FirstFile(&'static OnceLock<&'static str>);
+
+impl slog::Drain for FirstFile {
+    type Ok = ();
+    type Err = slog::Never;
+
+    fn log(&self, record: &slog::Record<'_>, _: &slog::OwnedKVList) -> Result<(), slog::Never> {
+        self.0.get_or_init(|| record.file());
+        Ok(())
+    }
+}
+
+/// Returns the source directory and version of raft-rs, from the place of one of its log lines.
+/// `cargo metadata` would need crates that `cargo test` does not download.
 fn raft_rs() -> (PathBuf, String) {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    // Packages of other platforms need not be on this machine.
-    let about = Command::new(&cargo).arg("-vV").output().unwrap();
-    let about = String::from_utf8(about.stdout).unwrap();
-    let host = about.lines().find_map(|line| line.strip_prefix("host: ")).unwrap();
-    let output = Command::new(cargo)
-        .args(["metadata", "--format-version", "1", "--locked", "--offline"])
-        .args(["--filter-platform", host])
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    let packages = metadata["packages"].as_array().unwrap();
-    let raft = packages.iter().find(|package| package["name"] == "raft").unwrap();
-    let manifest = Path::new(raft["manifest_path"].as_str().unwrap());
-    (manifest.parent().unwrap().to_owned(), raft["version"].as_str().unwrap().to_owned())
+    static FILE: OnceLock<&str> = OnceLock::new();
+    let logger = slog::Logger::root(FirstFile(&FILE), slog::o!());
+    let storage = MemStorage::new_with_conf_state((vec![1], vec![]));
+    raft::RawNode::new(&raft::Config::new(1), storage, &logger).unwrap();
+
+    let file = Path::new(FILE.get().unwrap());
+    let directory = file.ancestors().find(|it| it.join("Cargo.toml").is_file()).unwrap();
+    let manifest = std::fs::read_to_string(directory.join("Cargo.toml")).unwrap();
+    let version = manifest.lines().find_map(|line| line.strip_prefix("version = ")).unwrap();
+    (directory.to_owned(), version.trim_matches('"').to_owned())
 }
 
 fn both_sources(raft_rs: &Path) -> SourceGraph {

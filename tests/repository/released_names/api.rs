@@ -2097,7 +2097,7 @@ const _: () = {
     fn _traits0(this: Omitted) -> impl Send + Sync + Unpin + UnwindSafe + RefUnwindSafe + Clone + Copy + Debug + Default + PartialEq + Eq { this }
 };
 const _: () = {
-    fn _shape(this: &mut raftlens_viz::Options) { *this = raftlens_viz::Options { title: _any::<String>(), trace_id: _any::<Option<TraceId>>(), root: _any::<Option<String>>(), boxes: _any::<Option<Vec<String>>>() } }
+    fn _shape(this: &mut raftlens_viz::Options) { *this = raftlens_viz::Options { title: _any::<String>(), trace_id: _any::<Option<TraceId>>(), root: _any::<Option<String>>(), boxes: _any::<Option<Vec<String>>>(), ..Default::default() } }
     fn _traits0(this: raftlens_viz::Options) -> impl Send + Sync + Unpin + UnwindSafe + RefUnwindSafe + Clone + Debug + Default { this }
 };
 const _: () = {

@@ -5,6 +5,7 @@ use std::any::Any;
 use raftlens_graph::internal::{ContextTree, RunningTree, Scope};
 use raftlens_record::model::assemble::Assembly;
 use raftlens_record::model::open_spans::{OpenSpans, UNPROVEN_CANCELLATION};
+use raftlens_record::model::redact::Redaction;
 use raftlens_record::model::request_names::ROUTE;
 use raftlens_record::model::{Span, TraceSet};
 use raftlens_record::recorder::{SinkSnapshot, SpanSink};
@@ -34,6 +35,11 @@ impl Tree {
 
 impl SpanSink for Tree {
     fn add(&mut self, spans: Vec<Span>, recorder: &dyn OpenSpans) {
+        // Few text fields are recorded, but a name such as `otel.name` may hold a URL.
+        let mut batch = TraceSet { resources: Vec::new(), spans };
+        Redaction::SECRETS.apply(&mut batch);
+        let spans = batch.spans;
+
         if let Some(all) = &mut self.spans {
             all.extend_from_slice(&spans);
         }

@@ -10,6 +10,8 @@ pub use crate::graph::style::{BACKGROUND, Color, FONT_STACK, SECONDARY_TEXT, TEX
 pub use crate::graph::text::{Line, printable, wrap};
 pub use crate::graph::units;
 pub use crate::graph::units::pluralize;
+pub use crate::input::from_dot::encoding::declares_latin1;
+pub use crate::input::from_dot::included_files;
 pub use crate::input::from_trace::{
     NodeMap, RootOperationSum, Scope, apply_node_filter, graph_of_scope, span_to_node,
 };

@@ -32,6 +32,8 @@ mod change;
 mod deprecated;
 mod dot;
 #[cfg(feature = "source")]
+mod fences;
+#[cfg(feature = "source")]
 pub mod from_source;
 mod graph;
 mod input;

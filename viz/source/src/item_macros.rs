@@ -15,7 +15,7 @@ use super::files::Files;
 use super::macro_rules::{Invocation, Rules};
 
 /// Name of the attribute that [`marker`] returns.
-const MARKER: &str = "inlined_from";
+pub(super) const MARKER: &str = "inlined_from";
 /// Maximum nesting of invocations; rustc's default `recursion_limit`.
 const MAX_DEPTH: usize = 128;
 /// Tokens that one written invocation may expand to, and all of them together. The first is enough

@@ -26,6 +26,8 @@ mod disk;
 pub mod execution_order;
 mod features;
 mod files;
+#[doc(hidden)]
+pub mod generators;
 mod item_macros;
 mod items;
 mod keywords;

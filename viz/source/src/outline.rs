@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::SkippedSource;
 use super::aliases::Alias;
 use super::cfg::{Condition, ConditionId};
 use super::data_flow::{Access, Field, Flag, Flow};
@@ -31,6 +32,8 @@ pub struct Outlines {
     pub conditions: Vec<Condition>,
     /// The paths under which `use` declarations and type definitions make items available.
     pub aliases: Vec<Alias>,
+    /// The first derive or attribute macro of each file that may declare items.
+    pub generators: Vec<SkippedSource>,
     /// Source text by file, for comments and conditions.
     pub texts: HashMap<Arc<str>, String>,
 }

@@ -170,6 +170,7 @@ impl<'a> Attempt<'a> {
             collected.outlines.aliases = aliases;
             add_data_types(&tables, &mut collected.outlines);
             let mut source = renumber(tables, collected, skipped, files.lines);
+            source.outlines.generators = super::generators::collect(&files);
             source.outlines.texts =
                 files.files.into_iter().map(|file| (file.path, file.text)).collect();
             Ok(Outcome::Done(Box::new(source)))

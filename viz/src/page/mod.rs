@@ -48,6 +48,7 @@ use std::sync::{Arc, OnceLock};
 use raftlens_tracer::Threads;
 use raftlens_tracer::analysis::{Analysis, Moment, Options, Retain};
 use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::redact::Redaction;
 use serde::Serialize;
 
 use self::content::Content;
@@ -103,6 +104,11 @@ impl Page {
     #[doc(hidden)]
     pub fn set_threads(&mut self, threads: Threads) {
         self.options.threads = threads;
+    }
+
+    /// Sets what is removed from the traces that are added: by default, their secrets.
+    pub fn set_redaction(&mut self, redaction: Redaction) {
+        self.options.redaction = redaction;
     }
 
     /// Restricts the analysis to requests that start in `period_ns` (nanoseconds since the Unix

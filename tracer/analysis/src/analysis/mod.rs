@@ -134,9 +134,10 @@ impl Analysis {
         })
     }
 
-    /// Analyzes spans that are in memory, and retains all of them. Unlike [`analyze`], it neither
-    /// redacts nor renames them.
-    pub fn from_traces(traces: TraceSet, options: &Options) -> Analysis {
+    /// Analyzes spans that are in memory, and retains all of them. They are redacted as
+    /// [`Options::redaction`] says. Unlike [`analyze`], it does not rename them.
+    pub fn from_traces(mut traces: TraceSet, options: &Options) -> Analysis {
+        options.redaction.apply(&mut traces);
         Analysis::from_totals(backend::detect(vec![traces], options), options)
     }
 

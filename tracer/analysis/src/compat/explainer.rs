@@ -135,8 +135,9 @@ impl Explainer {
         self.0.set_filter(filter);
     }
 
-    /// Adds a batch of spans with their resources.
-    pub fn add(&mut self, batch: TraceSet) {
+    /// Adds a batch of spans with their resources, and redacts its secrets.
+    pub fn add(&mut self, mut batch: TraceSet) {
+        raftlens_model::redact::Redaction::SECRETS.apply(&mut batch);
         self.0.add(batch);
     }
 

@@ -1,41 +1,22 @@
-//! Atomic file writes.
-//!
-//! On Linux the temporary file is unnamed until it is complete, so nothing is left behind however
-//! the process exits. If the OS or file system lacks unnamed files, or `/proc` is not mounted, or
-//! the feature `full` is off, a named temporary file in the destination directory is used.
+//! Writes a file under a temporary name, and renames it once it is complete.
 
-use std::ffi::OsString;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Guard that removes a named temporary file unless it was renamed.
-struct TempFileGuard {
-    path: PathBuf,
-    /// Whether the temporary file exists.
-    exists: bool,
-}
+use super::temporary;
 
-impl Drop for TempFileGuard {
-    fn drop(&mut self) {
-        if self.exists {
-            // Cleanup is best effort.
-            let _ = fs::remove_file(&self.path);
-        }
-    }
-}
+/// Large enough that system calls take no measurable part of an export.
+const BUFFER_BYTES: usize = 1 << 16;
 
-/// Returns whether `path` is a device or a pipe, which must be written in place. Otherwise
-/// `/dev/null` would be replaced by a regular file for every process.
-fn is_special_file(path: &Path) -> bool {
-    fs::metadata(path).is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
-}
+/// The most symbolic links that are followed, as in Linux's `MAXSYMLINKS`.
+const MAX_LINKS: usize = 40;
 
-/// Writes a file with `fill` and atomically moves it to `path`, replacing any existing file.
+/// Writes a file with `fill` and atomically moves it to `path`.
 ///
 /// The file is invisible until it is complete, and an interrupted process leaves the old file
-/// intact. Permissions follow the umask. A device or pipe is written to directly, not replaced.
+/// intact. A replaced file keeps its permissions, and a symbolic link its target. A device, a pipe or
+/// an open descriptor such as `/dev/stdout` is written to directly.
 ///
 /// # Errors
 /// Returns the errors of `fill` and of the file system.
@@ -43,99 +24,146 @@ pub fn write_atomically(
     path: &Path,
     fill: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> io::Result<()> {
-    if is_special_file(path) {
-        let mut output =
-            BufWriter::with_capacity(1 << 16, OpenOptions::new().write(true).open(path)?);
+    let path = follow_links(path)?;
+    let old = fs::metadata(&path).ok();
+
+    // A rename would replace `/dev/null` for every process, or a log that the shell appends to.
+    let is_special = old.as_ref().is_some_and(|old| !old.is_file() && !old.is_dir());
+    if is_special || is_descriptor(&path) {
+        let file = OpenOptions::new().append(true).open(path)?;
+        let mut output = BufWriter::with_capacity(BUFFER_BYTES, file);
         fill(&mut output)?;
         return output.flush();
     }
-    let mut temp = TempFileGuard { path: temp_path(path)?, exists: false };
-    let file = match open_unnamed(path) {
-        Some(file) => file,
-        None => {
-            let file = OpenOptions::new().write(true).create_new(true).open(&temp.path)?;
-            temp.exists = true;
-            file
-        }
-    };
-    let mut output = BufWriter::with_capacity(1 << 16, file);
+
+    // A rename cannot cross file systems, so the temporary file is in the same directory.
+    let directory = path.parent().unwrap_or(Path::new(""));
+    let (file, temporary) = temporary::create_in(directory)?;
+    if let Some(old) = old.filter(Metadata::is_file) {
+        copy_access_rights(&old, &file)?;
+    }
+
+    let mut output = BufWriter::with_capacity(BUFFER_BYTES, file);
     fill(&mut output)?;
     output.flush()?;
+
     // Without this, a crash after the rename could leave an empty file under the final name.
     output.get_ref().sync_all()?;
-    if !temp.exists {
-        link(output.get_ref(), &temp.path)?;
-        temp.exists = true;
-    }
-    drop(output);
-    fs::rename(&temp.path, path)?;
-    temp.exists = false;
+    temporary.persist(&path)?;
     Ok(())
 }
 
-/// Creates an unnamed file in the directory of `path`, if the OS supports that and can link it
-/// later.
-#[cfg(all(target_os = "linux", feature = "full"))]
-fn open_unnamed(path: &Path) -> Option<File> {
-    use rustix::fs::{Mode, OFlags, open};
-    let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
-    let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
-    let file = open(directory.unwrap_or(Path::new(".")), flags, Mode::from_raw_mode(0o666)).ok()?;
-    let file = File::from(file);
-    fs::metadata(descriptor(&file)).is_ok().then_some(file)
+/// Returns the file that `path` names. Unlike with [`fs::canonicalize`], that file need not exist.
+fn follow_links(path: &Path) -> io::Result<PathBuf> {
+    let mut path = path.to_owned();
+    for _ in 0..MAX_LINKS {
+        if !path.is_symlink() || is_descriptor(&path) {
+            return Ok(path);
+        }
+        let target = fs::read_link(&path)?;
+        path.pop();
+        path.push(target);
+    }
+    Err(io::Error::other("too many levels of symbolic links"))
 }
 
-#[cfg(not(all(target_os = "linux", feature = "full")))]
-fn open_unnamed(_: &Path) -> Option<File> {
-    None
+fn is_descriptor(path: &Path) -> bool {
+    path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd")
 }
 
-/// Links an unnamed file at `path`.
-#[cfg(all(target_os = "linux", feature = "full"))]
-fn link(file: &File, path: &Path) -> io::Result<()> {
-    use rustix::fs::{AtFlags, CWD, linkat};
-    Ok(linkat(CWD, descriptor(file), CWD, path, AtFlags::SYMLINK_FOLLOW)?)
-}
+fn copy_access_rights(old: &Metadata, new: &File) -> io::Result<()> {
+    // Only root may give a file away, and only a member may give it to a group.
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{MetadataExt as _, fchown};
+        let _ = fchown(new, None, Some(old.gid()));
+        let _ = fchown(new, Some(old.uid()), None);
+    }
 
-/// Returns the path of an open file in `/proc`, which a minimal root file system may lack.
-#[cfg(all(target_os = "linux", feature = "full"))]
-fn descriptor(file: &File) -> PathBuf {
-    use std::os::fd::AsRawFd as _;
-    PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()))
-}
-
-#[cfg(not(all(target_os = "linux", feature = "full")))]
-fn link(_: &File, _: &Path) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
-/// Returns a unique temporary name in the same directory, since a rename cannot cross file systems.
-fn temp_path(path: &Path) -> io::Result<PathBuf> {
-    static COUNTER: AtomicU64 = AtomicU64::new(0);
-    let name = path
-        .file_name()
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path names no file"))?;
-    let number = COUNTER.fetch_add(1, Ordering::Relaxed);
-    let mut temp = OsString::from(".");
-    temp.push(name);
-    temp.push(format!(".{}-{number}.unfinished", std::process::id()));
-    Ok(path.with_file_name(temp))
+    // Some file systems, such as FAT, have one mode for all files and refuse to set it.
+    if new.metadata()?.permissions() == old.permissions() {
+        return Ok(());
+    }
+    new.set_permissions(old.permissions())
 }
 
 #[cfg(all(test, unix))]
 // Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::os::fd::AsRawFd as _;
+    use std::os::unix::fs::{PermissionsExt as _, symlink};
+
     use super::*;
+
+    fn write(path: &Path, text: &str) -> io::Result<()> {
+        write_atomically(path, |output| output.write_all(text.as_bytes()))
+    }
 
     #[test]
     fn a_device_is_written_to_and_not_replaced() {
         let directory = tempfile::tempdir().unwrap();
-        // Write through a link, so that a bug destroys the link and not the device.
-        let link = directory.path().join("nowhere");
-        std::os::unix::fs::symlink("/dev/zero", &link).unwrap();
-        write_atomically(&link, |output| output.write_all(b"gone")).unwrap();
-        assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
+        let pipe = directory.path().join("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+        let link = directory.path().join("link");
+        symlink(&pipe, &link).unwrap();
+
+        let reader = std::thread::spawn(move || fs::read_to_string(pipe).unwrap());
+        write(&link, "traces").unwrap();
+        assert_eq!(reader.join().unwrap(), "traces");
+        assert!(!link.is_file());
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 2);
+    }
+
+    #[test]
+    fn an_open_descriptor_is_appended_to() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&log, "earlier\n").unwrap();
+        write(Path::new(&format!("/dev/fd/{}", log.as_raw_fd())), "later\n").unwrap();
+        assert!(fs::read_to_string(&log).unwrap().ends_with("later\n"));
+        #[cfg(target_os = "linux")]
+        assert_eq!(fs::read_to_string(&log).unwrap(), "earlier\nlater\n");
+    }
+
+    #[test]
+    fn a_replaced_file_keeps_its_mode() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("report");
+        for mode in [0o600, 0o664, 0o755] {
+            write(&path, "old").unwrap();
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+            write(&path, "new").unwrap();
+            assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, mode);
+        }
+    }
+
+    #[test]
+    fn links_stay_and_their_target_is_written() {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name| directory.path().join(name);
+        fs::create_dir(at("docs")).unwrap();
+        symlink("docs/inner", at("outer")).unwrap();
+        symlink("page", at("docs/inner")).unwrap();
+
+        // The target does not exist at first.
+        for text in ["first", "second"] {
+            write(&at("outer"), text).unwrap();
+            assert_eq!(fs::read_to_string(at("docs/page")).unwrap(), text);
+            assert!(at("outer").is_symlink() && at("docs/inner").is_symlink());
+        }
+
+        symlink("cycle", at("cycle")).unwrap();
+        assert!(write(&at("cycle"), "text").is_err());
+    }
+
+    #[test]
+    fn a_failed_write_leaves_the_old_file_and_no_other() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("report");
+        write(&path, "old").unwrap();
+
+        write_atomically(&path, |_| Err(io::Error::other("no room"))).unwrap_err();
+        assert_eq!(fs::read_to_string(&path).unwrap(), "old");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 }

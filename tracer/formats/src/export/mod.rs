@@ -6,6 +6,8 @@
 mod atomic_file;
 pub(crate) mod grouping;
 pub(crate) mod otlp_protobuf;
+#[cfg_attr(not(feature = "full"), path = "temporary_std.rs")]
+mod temporary;
 
 use std::path::{Path, PathBuf};
 use std::{fmt, io};

@@ -95,6 +95,17 @@ impl Address {
         self.path = format!("{}{}", base.unwrap_or(path), signal.http_path);
     }
 
+    /// Whether it has the host and the port of `other`, and does not replace its TLS by plaintext.
+    pub(super) fn has_origin_of(&self, other: &Address) -> bool {
+        let port =
+            |it: &Address| it.authority.port_u16().unwrap_or(if it.is_tls { 443 } else { 80 });
+        let is_plaintext = self.written_scheme == WrittenScheme::Http && !self.is_tls;
+
+        self.authority.host().eq_ignore_ascii_case(other.authority.host())
+            && port(self) == port(other)
+            && !(is_plaintext && other.is_tls)
+    }
+
     /// Returns the scheme and the authority.
     pub(super) fn origin(&self) -> String {
         let scheme = if self.is_tls { "https" } else { "http" };

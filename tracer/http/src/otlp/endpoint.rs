@@ -35,7 +35,11 @@ pub struct Endpoint {
     pub protocol: Protocol,
     /// The certificates, if the connection uses TLS.
     pub certificates: Option<Certificates>,
-    /// Explains how TLS was chosen for credentials, if the endpoint did not specify it.
+    /// Whether the headers in the environment are for this origin. They are not if an argument has
+    /// replaced the endpoint of the environment by another.
+    pub takes_headers: bool,
+    /// Says that the headers are withheld, or how TLS was chosen for credentials if the endpoint did not
+    /// specify it.
     pub notice: Option<String>,
 }
 
@@ -67,8 +71,16 @@ impl Endpoint {
         if argument.is_none() && rules != Rules::Forwarder {
             insecure.get_or_insert(false);
         }
-        let has_credentials = environment.has_credentials() || !address.query.is_empty();
-        let notice = address.choose_scheme(insecure, has_credentials);
+        let takes_headers = argument.is_none() || is_configured_origin(&address, environment);
+        let has_credentials =
+            takes_headers && environment.has_credentials() || !address.query.is_empty();
+        let mut notice = address.choose_scheme(insecure, has_credentials);
+        if let Some((name, _)) = environment.entry("HEADERS").filter(|_| !takes_headers) {
+            notice = Some(format!(
+                "sending no headers: {name} is for the endpoint in the environment; unset \
+                 {PREFIX}ENDPOINT to send them here"
+            ));
+        }
 
         let is_complete = match argument {
             Some(_) => rules != Rules::Forwarder && !address.path.is_empty(),
@@ -85,8 +97,14 @@ impl Endpoint {
         };
         let uri = target.parse().map_err(|error| invalid(format!("the path: {error}")))?;
         let certificates = address.is_tls.then(|| environment.certificates()).transpose()?;
-        Ok(Some(Endpoint { url, uri, protocol, certificates, notice }))
+        Ok(Some(Endpoint { url, uri, protocol, certificates, takes_headers, notice }))
     }
+}
+
+/// Whether `address` has the origin of the endpoint in the environment, or that names none.
+fn is_configured_origin(address: &Address, environment: Environment<'_>) -> bool {
+    let Some(text) = environment.value("ENDPOINT") else { return true };
+    Address::parse(&text).is_ok_and(|configured| address.has_origin_of(&configured))
 }
 
 fn port(protocol: Protocol) -> u16 {
@@ -183,6 +201,23 @@ mod tests {
         ] {
             let found = resolve(exporter, Some(argument), &[("PROTOCOL", "grpc")]).unwrap();
             assert_eq!((&*found.url, found.protocol), (expected, Protocol::Http));
+        }
+    }
+
+    #[test]
+    fn an_argument_takes_the_headers_only_for_the_configured_origin() {
+        for (argument, configured, expected) in [
+            ("https://Vendor.test/otlp", "https://vendor.test:443", true),
+            ("vendor.test:4317", "https://vendor.test:4317", true),
+            ("grpcs://vendor.test:4317", "vendor.test:4317", true),
+            ("http://vendor.test:4318", "https://vendor.test:4318", false),
+            ("https://vendor.test:4318", "https://vendor.test", false),
+            ("https://other.test", "https://vendor.test", false),
+            ("https://vendor.test", "not a URL", false),
+        ] {
+            let variables = [("ENDPOINT", configured), ("HEADERS", "x-api-key=k")];
+            let found = resolve((Signal::TRACES, Rules::Forwarder), Some(argument), &variables);
+            assert_eq!(found.unwrap().takes_headers, expected, "{argument}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! Removes credentials and SQL literals from traces before a report, chart or page is made of them.
 //!
 //! A secret is recognised by the name that it is stored under (`authorization`, `password`,
-//! `access_token`, ...) or by its syntax (URL user info, `Bearer ...`, a JWT). A password becomes
+//! `access_token`, ...) or by its syntax (URL user info, a JWT, `ghp_...`, a PEM key). A password becomes
 //! `REDACTED`, as in OpenTelemetry's semantic conventions for `url.full`. A token becomes `REDACTED-`
 //! and a 24-bit fingerprint, so the analysis can still report that the requests of one client are slow.
 //! Passwords get no fingerprint, because it would let a reader test guesses.
@@ -20,9 +20,13 @@
 //! The whole value is replaced, whatever wraps it: `password: Some("x")` becomes `password: REDACTED`.
 //! A secret without such a name or syntax is not found, and neither is personal data.
 
+mod commands;
+mod issued;
 mod names;
 mod sql;
+mod sql_secrets;
 mod text;
+mod triggers;
 mod wrapped;
 
 use std::borrow::Cow;
@@ -30,6 +34,7 @@ use std::sync::Mutex;
 
 use super::{ArcStr, Attribute, Span, Status, TraceSet, Value};
 use crate::threads::lock;
+use commands::Program;
 use names::Secret;
 
 pub use text::endpoint;
@@ -75,6 +80,15 @@ impl Redaction {
     pub fn apply(self, traces: &mut TraceSet) {
         Redactor::new(self, BATCH_SLOTS_LOG2).batch(traces);
     }
+
+    /// Returns a redacted copy of `traces`, or those themselves if this keeps everything.
+    pub fn applied_to(self, traces: &TraceSet) -> Cow<'_, TraceSet> {
+        let mut traces = Cow::Borrowed(traces);
+        if self != Redaction::NONE {
+            self.apply(traces.to_mut());
+        }
+        traces
+    }
 }
 
 /// Redacts the batches of one input on any number of threads. Its caches last from batch to batch.
@@ -108,8 +122,11 @@ pub fn mask_echoes<'a>(response: &mut [u8], values: impl Iterator<Item = &'a [u8
     // The credentials follow the authentication scheme: `Bearer abc`.
     let credentials = values.filter_map(|value| value.rsplit(|byte| *byte == b' ').next());
     for secret in credentials.filter(|secret| secret.len() >= MIN_BYTES) {
-        let starts: Vec<usize> = memchr::memmem::find_iter(response, secret).collect();
-        starts.into_iter().for_each(|start| response[start..start + secret.len()].fill(b'*'));
+        for start in 0..response.len() {
+            if response[start..].starts_with(secret) {
+                response[start..start + secret.len()].fill(b'*');
+            }
+        }
     }
 }
 
@@ -124,6 +141,8 @@ enum Content {
     Sql,
     /// A value bound to a placeholder of a SQL statement.
     SqlParameter,
+    /// The same if literals are kept. It may be a secret, if its statement names one.
+    KeptParameter,
 }
 
 /// A direct-mapped cache, indexed by the address of a shared string.
@@ -189,13 +208,34 @@ impl Redactor {
 
     fn attributes(&mut self, attributes: &mut [Attribute]) {
         let redaction = self.redaction;
-        for Attribute { key, value } in attributes {
+        let mut has_parameters = false;
+        for Attribute { key, value } in &mut *attributes {
             let content = *self.keys.get(key, || content(key, redaction));
             match (value, content) {
                 (Value::Str(text), Content::Text) => self.text(text),
                 (Value::Int(_), Content::Text) => {}
+                (value, Content::KeptParameter) => {
+                    has_parameters = true;
+                    self.value(value, Content::Text);
+                }
                 (value, _) => self.value(value, content),
             }
+        }
+
+        if has_parameters {
+            self.parameters(attributes);
+        }
+    }
+
+    /// Redacts all bound values of a statement that names a secret, since any of them may be that.
+    fn parameters(&mut self, attributes: &mut [Attribute]) {
+        let statement = attributes.iter().find(|it| STATEMENT_KEYS.contains(&&*it.key));
+        if !statement.and_then(|it| it.value.as_str()).is_some_and(sql_secrets::names_secret) {
+            return;
+        }
+
+        for Attribute { value, .. } in attributes.iter_mut().filter(|it| is_parameter(&it.key)) {
+            self.value(value, Content::Secret(Secret::Password));
         }
     }
 
@@ -224,12 +264,29 @@ impl Redactor {
 
     /// Redacts a list. In a command line, the argument after `--password` is a secret.
     fn array(&mut self, values: &mut [Value], content: Content) {
-        let mut option_secret = None;
+        let (mut previous, mut program) = (ArcStr::new(), None::<Program>);
         for value in values {
-            self.value(value, option_secret.map_or(content, Content::Secret));
-            let option = value.as_str().and_then(|text| text.strip_prefix("--"));
-            let option = option.filter(|name| self.redaction.secrets && !name.contains('='));
-            option_secret = option.and_then(names::classify);
+            let (Value::Str(argument), true) = (&*value, self.redaction.secrets) else {
+                self.value(value, content);
+                continue;
+            };
+            let argument = argument.clone();
+
+            let password = program.and_then(|it| it.password_in_argument(&previous, &argument));
+            let option = previous.strip_prefix('-').filter(|name| !name.contains('='));
+            if let Some(password) = password.filter(|password| !password.is_empty()) {
+                let mut redacted = argument.to_string();
+                redacted.replace_range(password, text::REDACTED);
+                *value = Value::Str(redacted.into());
+
+                program = program.filter(|program| program.takes_several());
+                previous = ArcStr::new();
+                continue;
+            }
+            self.value(value, option.and_then(names::classify).map_or(content, Content::Secret));
+
+            program = argument.rsplit(['/', '\\']).next().and_then(Program::named).or(program);
+            previous = argument;
         }
     }
 
@@ -250,17 +307,33 @@ impl Redactor {
     }
 }
 
-/// Classifies an attribute key. The names are those of OpenTelemetry's semantic conventions.
+/// The keys of a SQL statement. These and those below are from OpenTelemetry's semantic conventions.
+const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
+
+fn is_parameter(key: &str) -> bool {
+    ["db.query.parameter", "db.operation.parameter", "db.statement.parameter"]
+        .iter()
+        .any(|prefix| key.starts_with(prefix))
+}
+
+/// Classifies an attribute key.
 fn content(key: &str, redaction: Redaction) -> Content {
     let Redaction { secrets, sql_literals } = redaction;
-    let is_parameter = ["db.query.parameter", "db.operation.parameter", "db.statement.parameter"]
-        .iter()
-        .any(|prefix| key.starts_with(prefix));
-    match key {
-        "db.query.text" | "db.statement" | "log.plan" if sql_literals => Content::Sql,
-        _ if sql_literals && is_parameter => Content::SqlParameter,
-        "url.query" | "http.query" | "http.query.string" if secrets => Content::Query,
-        _ => names::classify(key).filter(|_| secrets).map_or(Content::Text, Content::Secret),
+    if sql_literals && (STATEMENT_KEYS.contains(&key) || key == "log.plan") {
+        return Content::Sql;
+    }
+    if sql_literals && is_parameter(key) {
+        return Content::SqlParameter;
+    }
+    if !secrets {
+        return Content::Text;
+    }
+
+    match names::classify(key) {
+        Some(secret) => Content::Secret(secret),
+        None if is_parameter(key) => Content::KeptParameter,
+        None if matches!(key, "url.query" | "http.query" | "http.query.string") => Content::Query,
+        None => Content::Text,
     }
 }
 

@@ -14,8 +14,24 @@ pub(super) enum Secret {
 /// Names are compared by their last word, and no real name is longer than this many bytes.
 pub(super) const MAX_NAME_BYTES: usize = 128;
 
-const PASSWORDS: [&str; 5] = ["password", "passwd", "passphrase", "pwd", "pass"];
-const TOKENS: [&str; 12] = [
+const PASSWORDS: [&str; 9] = [
+    "password",
+    "passwd",
+    "passphrase",
+    "passcode",
+    "passwordhash",
+    "requirepass",
+    "masterauth",
+    "pwd",
+    "pass",
+];
+/// Words beside which `pass` and `pwd` are passwords, as in `MYSQL_PWD`.
+#[rustfmt::skip]
+const ACCOUNTS: [&str; 16] = [
+    "db", "database", "user", "admin", "root", "auth", "login", "proxy", "ftp", "ldap", "smtp", "mail",
+    "mysql", "postgres", "rabbitmq", "redis",
+];
+const TOKENS: [&str; 21] = [
     "token",
     "secret",
     "credential",
@@ -27,6 +43,15 @@ const TOKENS: [&str; 12] = [
     "privatekey",
     "accountkey",
     "subscriptionkey",
+    "authkey",
+    "clientkeydata",
+    "encryptionkey",
+    "licensekey",
+    "masterkey",
+    "sharedkey",
+    "signingkey",
+    "secretkeybase",
+    "applicationkey",
     "sharedaccesssignature",
 ];
 /// Names that are secrets in a URL or a header, and ordinary elsewhere (`code.signature`).
@@ -48,7 +73,7 @@ pub(super) fn classify(name: &str) -> Option<Secret> {
         return Some(Secret::Header);
     }
     // `pass` alone is also a compiler pass or a test result, and `PWD` is a directory.
-    let is_qualified = last.len() > "pass".len() || has("db") || has("user");
+    let is_qualified = !matches!(&**last, "pass" | "pwd") || ACCOUNTS.into_iter().any(has);
     if ends_with(&words, &PASSWORDS) && is_qualified || last.ends_with("password") {
         return Some(Secret::Password);
     }
@@ -57,6 +82,12 @@ pub(super) fn classify(name: &str) -> Option<Secret> {
     let is_compound = last.ends_with("token") || last.ends_with("secret");
     let is_token = ends_with(&words, &TOKENS) || is_compound;
     (is_token || is_in_request && ends_with(&words, &IN_REQUESTS)).then_some(Secret::Token)
+}
+
+/// Classifies a column of a table or a key of a JSON object, where `pass` and `pwd` have one meaning.
+pub(super) fn classify_field(name: &str) -> Option<Secret> {
+    let is_password = matches!(&words(name)[..], [word] if PASSWORDS.contains(&&**word));
+    classify(name).or(is_password.then_some(Secret::Password))
 }
 
 /// Classifies a parameter of a URL or a connection string, whose value has `value_bytes` bytes.

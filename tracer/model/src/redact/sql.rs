@@ -4,9 +4,7 @@
 //! delimit identifiers in standard SQL and strings in MySQL; they count as a string after a comparison,
 //! `LIKE`, `IN` or `VALUES`.
 
-use std::sync::LazyLock;
-
-use aho_corasick::AhoCorasick;
+use std::ops::Range;
 
 /// Keywords that start a statement, each with one that must follow it, so that prose is left alone.
 const STATEMENTS: [(&str, &str); 6] = [
@@ -18,26 +16,13 @@ const STATEMENTS: [(&str, &str); 6] = [
     ("delete", "from"),
 ];
 
-static KEYWORDS: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    let keywords = STATEMENTS.iter().flat_map(|(first, second)| [first, second]);
-    let searcher = AhoCorasick::builder().ascii_case_insensitive(true).build(keywords);
-    searcher.expect("a few short patterns are within every size limit")
-});
-
 /// Masks `text` from its first SQL statement on. Returns `None` if it has no statement.
 pub(super) fn mask_embedded(text: &str) -> Option<String> {
-    let is_boundary = |byte: Option<&u8>| !byte.is_some_and(|byte| is_word_byte(*byte));
     let mut starts = [None; STATEMENTS.len()];
-    for keyword in KEYWORDS.find_iter(text) {
-        let (before, after) =
-            (&text.as_bytes()[..keyword.start()], &text.as_bytes()[keyword.end()..]);
-        if !is_boundary(before.last()) || !is_boundary(after.first()) {
-            continue;
-        }
-        let word = &text[keyword.range()];
+    for (at, word) in words(text) {
         for (start, (first, second)) in starts.iter_mut().zip(STATEMENTS) {
             if word.eq_ignore_ascii_case(first) {
-                start.get_or_insert(keyword.start());
+                start.get_or_insert(at);
             } else if let Some(start) = start.filter(|_| word.eq_ignore_ascii_case(second)) {
                 return Some(format!("{}{}", &text[..start], mask(&text[start..])));
             }
@@ -49,39 +34,106 @@ pub(super) fn mask_embedded(text: &str) -> Option<String> {
 /// Replaces every string and number literal in `sql` by `?`.
 pub(super) fn mask(sql: &str) -> String {
     let mut masked = String::with_capacity(sql.len());
-    let mut rest = sql;
-    let mut expects_value = false;
-    // In a statement that was joined into one line, the end of a line comment is unknown.
-    let has_lines = sql.contains('\n');
-    while let Some(first) = rest.chars().next() {
-        let word_bytes = || rest.bytes().position(|byte| !is_word_byte(byte)).unwrap_or(rest.len());
-        let (length, is_literal) = match first {
-            '\'' => (quoted_bytes(rest), true),
-            '"' => {
-                let length = quoted_bytes(rest);
-                (length, expects_value && !rest[length..].starts_with('.'))
-            }
-            '`' => (quoted_bytes(rest), false),
-            '$' => dollar_quoted_bytes(rest).map_or((word_bytes(), false), |length| (length, true)),
-            '0'..='9' => (number_bytes(rest), true),
-            // An apostrophe in a comment starts no string.
-            '/' if rest.starts_with("/*") => {
-                (rest.find("*/").map_or(rest.len(), |at| at + 2), false)
-            }
-            '-' if rest.starts_with("-- ") && has_lines => {
-                (rest.find('\n').unwrap_or(rest.len()), false)
-            }
-            _ => (word_bytes().max(first.len_utf8()), false),
+    let (mut copied, mut expects_value) = (0, false);
+    for token in Tokens::new(sql, 0) {
+        let end = token.start + token.text.len();
+        let is_literal = match token.text.as_bytes()[0] {
+            b'\'' | b'0'..=b'9' => true,
+            b'"' => expects_value && !sql[end..].starts_with('.'),
+            b'$' => dollar_quoted_bytes(token.text).is_some(),
+            _ => false,
         };
-        let (token, later) = rest.split_at(length);
-        masked += if is_literal { "?" } else { token };
-        if !is_literal && !first.is_whitespace() && !matches!(first, '(' | ')' | ',') {
+
+        if is_literal {
+            masked += &sql[copied..token.start];
+            masked.push('?');
+            copied = end;
+        } else if !matches!(token.text, "(" | ")" | ",") {
             let keywords = ["=", "<", ">", "like", "in", "values", "value", "between"];
-            expects_value = keywords.iter().any(|keyword| token.eq_ignore_ascii_case(keyword));
+            expects_value = keywords.iter().any(|keyword| token.text.eq_ignore_ascii_case(keyword));
         }
-        rest = later;
     }
-    masked
+    masked + &sql[copied..]
+}
+
+/// Returns the words of any text, each with its index.
+pub(super) fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let words = text.split(|character| u8::try_from(character).is_ok_and(|it| !is_word_byte(it)));
+    let words = words.filter(|word| !word.is_empty());
+    words.map(|word| (word.as_ptr().addr() - text.as_ptr().addr(), word))
+}
+
+/// A word, a literal, a comment or a punctuation mark.
+pub(super) struct Token<'a> {
+    pub(super) start: usize,
+    pub(super) text: &'a str,
+}
+
+impl Token<'_> {
+    /// Returns the bytes between its quotes, if it is a string.
+    pub(super) fn string_content(&self) -> Option<Range<usize>> {
+        let quote = self.text.chars().next().filter(|first| ['\'', '"'].contains(first))?;
+        let inner = &self.text[1..];
+
+        // A truncated statement ends with the JSON string that holds it.
+        let content = inner.strip_suffix(quote).or_else(|| inner.split('"').next())?;
+        Some(self.start + 1..self.start + 1 + content.len())
+    }
+}
+
+/// The lexer. It skips white space.
+pub(super) struct Tokens<'a> {
+    sql: &'a str,
+    position: usize,
+}
+
+impl<'a> Tokens<'a> {
+    /// Reads `sql` from the byte `position` on.
+    pub(super) fn new(sql: &'a str, position: usize) -> Self {
+        Tokens { sql, position }
+    }
+
+    /// Returns the index after the last token that was read.
+    pub(super) fn position(&self) -> usize {
+        self.position
+    }
+
+    pub(super) fn rest(&self) -> &'a str {
+        &self.sql[self.position..]
+    }
+}
+
+impl<'a> Iterator for Tokens<'a> {
+    type Item = Token<'a>;
+
+    fn next(&mut self) -> Option<Token<'a>> {
+        let rest = self.rest().trim_start();
+        let first = rest.chars().next()?;
+
+        let word_bytes = || rest.bytes().position(|byte| !is_word_byte(byte)).unwrap_or(rest.len());
+        let length = match first {
+            '\'' | '"' | '`' => quoted_bytes(rest),
+            '$' => dollar_quoted_bytes(rest).unwrap_or_else(word_bytes),
+            '0'..='9' => number_bytes(rest),
+            // An apostrophe in a comment starts no string.
+            '/' if rest.starts_with("/*") => rest.find("*/").map_or(rest.len(), |at| at + 2),
+            '-' if rest.starts_with("-- ") => line_comment_bytes(rest).unwrap_or(1),
+            _ => word_bytes().max(first.len_utf8()),
+        };
+
+        let start = self.sql.len() - rest.len();
+        self.position = start + length;
+        Some(Token { start, text: &rest[..length] })
+    }
+}
+
+/// Returns the length of the line comment that starts `text`. In a statement that was joined into one line,
+/// its end is unknown.
+fn line_comment_bytes(text: &str) -> Option<usize> {
+    /// Keeps the time linear. A longer comment is read as code.
+    const MAX_BYTES: usize = 1_024;
+
+    text.bytes().take(MAX_BYTES).position(|byte| byte == b'\n')
 }
 
 fn is_word_byte(byte: u8) -> bool {

@@ -62,6 +62,41 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
         (r#"[("accept", "*/*"), ("x-api-key", "%")]"#, r#"("accept", "*/*")"#),
         (r#"connect(ApiKey("%"), 5)"#, "), 5)"),
         ("password=a(b)% dbname=shop", " dbname=shop"),
+        ("ALTER USER 'app' IDENTIFIED WITH caching_sha2_password BY '%' REPLACE '%'", "USER 'app'"),
+        ("CREATE USER app IDENTIFIED WITH 'plugin' AS '%' REQUIRE SSL", "WITH 'plugin' AS"),
+        ("logged into app's db: ALTER USER app IDENTIFIED BY '%'", "ALTER USER app"),
+        (r#"{"sql":"ALTER USER app IDENTIFIED BY \"%\"","rows":1}"#, r#"","rows":1}"#),
+        ("create user app identified by % quota 1m", " quota 1m"),
+        ("SET PASSWORD FOR 'app'@'db' = PASSWORD('%')", "FOR 'app'@'db'"),
+        ("ALTER ROLE app ENCRYPTED PASSWORD '%' VALID UNTIL 'infinity'", "'infinity'"),
+        ("can't run INSERT INTO t (`name`, `pwd`) VALUES ('a', md5('%')), ('b', '%')", "('b', '"),
+        ("insert into s.t (api_key, note) values (\"%\", 'kept')", "'kept')"),
+        (r#"{"sql":"INSERT INTO t (password) VALUES ('%","rows":1}"#, r#"","rows":1}"#),
+        ("curl -s -u app:% -U proxy:% https://example.org", " -u app:"),
+        ("curl --user 'app:% %' --user-agent a:b", "--user-agent a:b"),
+        ("curl -u %: https://example.org", ": https://example.org"),
+        (r#"["curl", "-u", "app:%", "https://example.org"]"#, r#"", "https://example.org"]"#),
+        ("/usr/bin/mysql -h db -uroot -p% shop", " shop"),
+        ("mysqldump -p'% %' shop", "' shop"),
+        ("sshpass -p % ssh -p 2222 host", "ssh -p 2222"),
+        ("docker login -u app -p % registry", " registry"),
+        ("redis-cli -a % ping", " ping"),
+        ("server -password % -port 80", " -port 80"),
+        ("MYSQL_PWD=% mysql shop", " mysql shop"),
+        ("HELLO 3 AUTH app %", "HELLO 3 AUTH "),
+        ("CONFIG SET requirepass %", "requirepass "),
+        ("machine db login app password %", "login app"),
+        ("the password is %.", "password is "),
+        ("invalid token % for app", " for app"),
+        ("x-api-key: Bearer %", "Bearer "),
+        ("jdbc:oracle:thin:app/%@db:1521/shop", "@db:1521/shop"),
+        ("POST https://hooks.slack.com/services/T01/B02/% failed", " failed"),
+        ("key=-----BEGIN RSA PRIVATE KEY-----\n%\n%\n-----END RSA PRIVATE KEY-----\nok", "-\nok"),
+        (r#"{"pem":"-----BEGIN PRIVATE KEY-----\n%","ttl":5}"#, r#"","ttl":5}"#),
+        (r#"<wsse:Password Type="text">%</wsse:Password>"#, "</wsse:Password>"),
+        (r#"[{"name":"DB_PASSWORD","value":"%"},{"name":"A","value":"b"}]"#, r#""value":"b""#),
+        ("- name: API_TOKEN\n  value: %\n- name: A", "\n- name: A"),
+        (r#"{"user":"app","pass":"%"}"#, r#""user":"app""#),
         ("expired: eyJhbGciOiJIUzI1NiJ9.e30.%.", "expired: "),
     ] {
         let original = template.replace('%', SECRET);
@@ -73,6 +108,50 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
     let nested = Redaction::SECRETS.text("/login?next=%2Fa%3Ftoken%3Dabc%26page%3D2");
     assert!(nested.contains("token%3DREDACTED-") && nested.ends_with("%26page%3D2"), "{nested}");
     assert_eq!(Redaction::SECRETS.text("sent Basic YXBwOnB3"), "sent Basic REDACTED");
+    assert_eq!(Redaction::SECRETS.text(r#"{"auth": "YXBwOnB3"}"#), r#"{"auth": "REDACTED"}"#);
+}
+
+#[test]
+fn a_token_is_found_by_the_prefix_of_its_issuer() {
+    for prefix in issued::PREFIXES {
+        for before in ["rejected ", "/v1/", "next%3D", r"line\n"] {
+            let original = format!("{before}{prefix}{SECRET}.");
+            let redacted = Redaction::SECRETS.text(&original);
+            assert!(redacted.starts_with(&format!("{before}REDACTED-")), "{redacted}");
+            assert!(!redacted.contains(SECRET) && redacted.ends_with('.'), "{redacted}");
+        }
+    }
+}
+
+#[test]
+fn a_list_of_arguments_loses_its_passwords_and_nothing_else() {
+    for (line, expected) in [
+        ("/bin/curl -u app:% -H a:b", "/bin/curl -u app:REDACTED -H a:b"),
+        ("mysql -p% shop", "mysql -pREDACTED shop"),
+        ("mysql -p shop", "mysql -p shop"),
+        ("sshpass -p % ssh -p 22", "sshpass -p REDACTED ssh -p 22"),
+        ("server -password % -p 80", "server -password REDACTED -p 80"),
+    ] {
+        let list = |line: &str| Value::from(Vec::from_iter(line.split(' ').map(text)));
+        let arguments = list(&line.replace('%', SECRET));
+        assert_eq!(redacted(Redaction::SECRETS, "process.command_args", arguments), list(expected));
+    }
+}
+
+#[test]
+fn bound_values_are_redacted_if_their_statement_names_a_secret() {
+    for (statement, expected) in
+        [("UPDATE users SET password = $1", "REDACTED"), ("UPDATE users SET name = $1", SECRET)]
+    {
+        let attributes = vec![
+            attribute("db.query.parameter.0", text(SECRET)),
+            attribute("db.query.text", text(statement)),
+        ];
+        let span = Span { attributes, ..Span::default() };
+        let mut traces = TraceSet { resources: Vec::new(), spans: vec![span] };
+        Redaction::SECRETS.apply(&mut traces);
+        assert_eq!(traces.spans[0].attributes[0].value, text(expected));
+    }
 }
 
 #[test]
@@ -93,6 +172,17 @@ fn ordinary_text_stays() {
         "max_tokens=100 status_code=500",
         "Options { password: None, token: None }",
         "Token::parse(input) token={{ .Token }}",
+        "password reset for user 7",
+        "secret shop-tls-v2-7d9f8b6c5 not found",
+        "pod sk-worker-7d9f8b6c5-x2k4j in ASIA_PACIFIC_SOUTHEAST_1",
+        "mkdir -p /data && mysql -p shop",
+        r#"{"command":"mysql -p","exit":1}"#,
+        "curl -u app https://example.org:8443",
+        "the user is identified by name",
+        "INSERT INTO users (name, password) VALUES ('ida', $1)",
+        "UPDATE users SET password = ?, name = 'ida'",
+        "Option<Token> and Vec<Secret>",
+        "-----BEGIN PUBLIC KEY-----\nMFkwEwYH\n-----END PUBLIC KEY-----",
     ] {
         assert_eq!(Redaction::SECRETS.text(ordinary), ordinary);
     }
@@ -248,6 +338,8 @@ proptest! {
         "http", "://", ":", "@", "@tcp(", "/", "?", "&", ";", "=", "=>", " ", "\n", "\"", "'", "\\", "[",
         "é", "线", ".", "--", "token", "key", "password", "Cookie", "Bearer", "Basic", "AUTH", "eyJhbGciOi",
         "(", ")", "{", ",", "b", "Some", "Password", "identified", "by", "select", "from", "$", "`", "/*", "7", "%3D", "%26",
+        "curl", "mysql", "sshpass", " -p", " -u", "-", "into", "values", "set", " for ", "<", ">", "</", "value",
+        "PRIVATE KEY-----", "ghp_", "%", ":thin:", "hooks.slack.com/services/", "auth", "is ",
     ]), 0..14)) {
         let original = fragments.concat();
         let redacted = Redaction::SECRETS.with_sql_literals().text(&original);

@@ -1,82 +1,49 @@
 //! Finds secrets in free text: URLs, headers, connection strings, JSON, `Debug` output and command
 //! lines.
 //!
-//! One Aho-Corasick pass (Aho and Corasick, 1975) finds the substrings that every secret has in its
-//! name or syntax. Only the surroundings of a match are parsed, and the search resumes after them, so
+//! One pass finds the [`triggers`], the substrings that every secret has in its name or
+//! syntax. Only the surroundings of a match are parsed, and the search resumes after them, so
 //! the time is linear in the length of the text.
 
 use std::ops::Range;
-use std::sync::LazyLock;
 
-use aho_corasick::{AhoCorasick, AhoCorasickKind, Input};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 
+use super::commands::Program;
 use super::names::{self, MAX_NAME_BYTES, Secret};
-use super::wrapped;
+use super::{issued, sql_secrets, triggers, wrapped};
 
 /// The placeholder for a secret.
 pub(super) const REDACTED: &str = "REDACTED";
 /// User info of a URL is looked for within this many bytes. An AWS IAM database token has about 900.
 const MAX_USER_INFO_BYTES: usize = 2_048;
-
-/// Substrings of which every secret that is recognised has one, ignoring case.
-const TRIGGERS: [&str; 22] = [
-    "://",
-    "@tcp(",
-    "@unix(",
-    "eyj",
-    "bearer",
-    "basic",
-    "identified",
-    "pass",
-    "pwd",
-    "secret",
-    "token",
-    "key",
-    "auth",
-    "cookie",
-    "credential",
-    "jwt",
-    "sig",
-    "sess",
-    "csrf",
-    "code=",
-    "sid=",
-    "ticket=",
-];
-
-static SEARCHER: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    let mut builder = AhoCorasick::builder();
-    builder.ascii_case_insensitive(true).kind(Some(AhoCorasickKind::DFA));
-    builder.build(TRIGGERS).expect("a few short patterns are within every size limit")
-});
+/// After `password` and a space, a word with letters and digits is one from this length on, in bytes: the
+/// shortest that common policies allow.
+const MIN_PASSWORD_BYTES: usize = 6;
 
 /// The bytes of a secret in a text, and its kind.
 type Found = (Range<usize>, Secret);
 
 /// Returns `text` with its secrets replaced, or `None` if it has none.
 pub(super) fn redact(text: &str) -> Option<String> {
-    let mut redacted = String::new();
-    let (mut copied, mut searched) = (0, 0);
-    while let Some(trigger) = SEARCHER.find(Input::new(text).range(searched..)) {
-        let found = match &text[trigger.range()] {
-            "://" => {
-                searched = trigger.end();
-                user_info(text, trigger.end())
-            }
-            go_dsn if go_dsn.starts_with('@') => {
-                searched = trigger.end();
-                dsn_password(text, copied..trigger.start())
-            }
-            _ => {
-                let name = name_around(text, trigger.start(), searched);
-                searched = name.end;
-                jwt(text, &name).or_else(|| value_after(text, name))
-            }
-        };
-        let Some((range, secret)) = found else { continue };
-        searched = searched.max(range.end);
+    // Most texts have no trigger.
+    triggers::find(text, 0)?;
+
+    // The name of a key or a column may stand far from its value, so those have passes of their own.
+    let passwords = |ranges: Vec<_>| ranges.into_iter().map(|range| (range, Secret::Password));
+    let without_keys = replace(text, passwords(issued::private_keys(text)));
+    let text = without_keys.as_deref().unwrap_or(text);
+    let without_values = replace(text, passwords(sql_secrets::find(text)));
+    let text = without_values.as_deref().unwrap_or(text);
+
+    replace(text, Scanner { text, ..Scanner::default() }).or(without_values).or(without_keys)
+}
+
+/// Returns `text` with the placeholders of `secrets`, which are in order; `None` if it stays the same.
+fn replace(text: &str, secrets: impl Iterator<Item = Found>) -> Option<String> {
+    let (mut redacted, mut copied) = (String::new(), 0);
+    for (range, secret) in secrets {
         if let Some(placeholder) = placeholder(&text[range.clone()], secret) {
             redacted += &text[copied..range.start];
             redacted += &placeholder;
@@ -84,6 +51,69 @@ pub(super) fn redact(text: &str) -> Option<String> {
         }
     }
     (copied > 0).then(|| redacted + &text[copied..])
+}
+
+/// Finds the secrets around the triggers of a text, in order.
+#[derive(Default)]
+struct Scanner<'a> {
+    text: &'a str,
+    /// The index from which the next trigger is searched.
+    searched: usize,
+    /// The end of the last name that was parsed, and of the last secret.
+    parsed: usize,
+    found: usize,
+    /// The program that the text has named last.
+    program: Option<Program>,
+}
+
+impl Iterator for Scanner<'_> {
+    type Item = Found;
+
+    fn next(&mut self) -> Option<Found> {
+        loop {
+            let trigger = triggers::find(self.text, self.searched.max(self.parsed))?;
+            self.searched = trigger.start + 1;
+
+            if let Some((range, secret)) = self.secret_at(trigger) {
+                self.parsed = self.parsed.max(range.end);
+                self.found = range.end;
+                return Some((range, secret));
+            }
+        }
+    }
+}
+
+impl Scanner<'_> {
+    fn secret_at(&mut self, trigger: Range<usize>) -> Option<Found> {
+        let text = self.text;
+        match &text.as_bytes()[trigger.clone()] {
+            b"://" => {
+                let webhook = issued::webhook(text, trigger.end).map(|path| (path, Secret::Token));
+                webhook.or_else(|| user_info(text, trigger.end))
+            }
+            [b':', ..] => oracle_password(text, trigger.end),
+            [b'@', ..] => dsn_password(text, self.found..trigger.start),
+            [b'-', _] => self.option_password(trigger.start),
+            _ => {
+                let name = name_around(text, trigger.start, self.parsed);
+                self.parsed = name.end;
+                self.program = Program::named(&text[name.clone()]).or(self.program);
+
+                let token = issued::token(text, &name).map(|token| (token, Secret::Token));
+                token.or_else(|| jwt(text, &name)).or_else(|| value_after(text, name))
+            }
+        }
+    }
+
+    /// Finds the password of the option whose last dash is at `dash`.
+    fn option_password(&mut self, dash: usize) -> Option<Found> {
+        let program = self.program?;
+        let start = dash - usize::from(self.text[..dash].ends_with('-'));
+        let password = program.password_in_line(self.text, start)?;
+
+        self.program = self.program.filter(|_| program.takes_several());
+        Some((password, Secret::Password))
+    }
 }
 
 /// Returns the replacement of a secret, or `None` if it is empty or already redacted.
@@ -173,6 +203,14 @@ fn dsn_password(text: &str, before: Range<usize>) -> Option<Found> {
     Some((before.end - word.len() + colon + 1..before.end, Secret::Password))
 }
 
+/// Finds the password in the `user/password@` of an Oracle JDBC URL, which is at `start`.
+fn oracle_password(text: &str, start: usize) -> Option<Found> {
+    let slash = scan(text, start, |byte| !is_name_byte(byte));
+    let at = scan(text, slash, |byte| b"@:\" \t\r\n".contains(byte));
+    let has_both = text[slash..].starts_with('/') && text[at..].starts_with('@');
+    has_both.then_some((slash + 1..at, Secret::Password))
+}
+
 /// Finds a JSON Web Token (RFC 7519): base64url parts, of which the first encodes `{"`.
 fn jwt(text: &str, word: &Range<usize>) -> Option<Found> {
     let start = word.start + text[word.clone()].find("eyJ")?;
@@ -191,8 +229,11 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
         return encoded_parameter(text, name);
     }
     let name_end = scan(text, name.end, |byte| !b"\\\"']".contains(byte));
-    if let Some(found) = value_in_tuple(text, &name, name_end) {
-        return Some(found);
+    let in_structure = value_in_tuple(text, &name, name_end)
+        .or_else(|| value_in_pair(text, &name))
+        .or_else(|| value_in_element(text, &name));
+    if in_structure.is_some() {
+        return in_structure;
     }
     let separator = after_spaces(name_end);
     let Some(&sign @ (b'=' | b':')) = bytes.get(separator) else {
@@ -203,10 +244,17 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     let start = after_spaces(after_sign);
     let previous = name.start.checked_sub(1).map(|at| bytes[at]);
     let is_parameter = sign == b'=' && matches!(previous, Some(b'?' | b'&' | b';'));
-    // Only the length of an ambiguous value matters, and a long one is consumed.
-    let secret = match is_parameter {
-        true => names::classify_parameter(word, usize::MAX)?,
-        false => names::classify(word)?,
+    let is_field = sign == b':' && wrapped::is_string(text, start);
+    let secret = if is_parameter {
+        // Only the length of an ambiguous value matters, and a long one is consumed.
+        names::classify_parameter(word, usize::MAX)?
+    } else if is_field && word == "auth" {
+        // Docker's `config.json`.
+        return quoted(text, start).and_then(|value| basic_credentials(text, value));
+    } else if is_field {
+        names::classify_field(word)?
+    } else {
+        names::classify(word)?
     };
     if let Some(value) = quoted(text, start) {
         return Some((value, secret));
@@ -245,6 +293,10 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
         return Some((start..if goes_on { end } else { wrapped_end }, secret));
     }
     let value = &text[start..end];
+    // The credentials follow, and their scheme is a trigger.
+    if matches!(value, "Bearer" | "Basic") && text[end..].starts_with(' ') {
+        return None;
+    }
     let is_short = is_parameter && names::classify_parameter(word, value.len()).is_none();
     // An empty range makes the search skip what was scanned.
     Some((if is_short || is_placeholder(value) { end..end } else { start..end }, secret))
@@ -273,21 +325,51 @@ fn value_after_space(text: &str, word: &str, start: usize) -> Option<Found> {
         return (!is_word && !value.starts_with("realm=")).then(|| (token(), Secret::Token));
     }
     if is("basic") {
-        let decoded = STANDARD_NO_PAD.decode(text[token()].trim_end_matches('=')).ok()?;
-        return decoded.contains(&b':').then(|| (token(), Secret::Password));
+        return basic_credentials(text, token());
     }
-    // SQL's `IDENTIFIED BY '...'` and `PASSWORD '...'`.
-    if is("identified") || is("password") {
-        let has_by = text.get(start..start + 3).is_some_and(|by| by.eq_ignore_ascii_case("by "));
-        return Some((quoted(text, start + if has_by { 3 } else { 0 })?, Secret::Password));
+    // SQL's `PASSWORD '...'`.
+    if is("password") && wrapped::is_string(text, start) {
+        return Some((quoted(text, start)?, Secret::Password));
     }
-    // Redis' `AUTH [user] password`, as a whole statement.
-    if is("auth") && text.starts_with("AUTH ") && start == "AUTH ".len() {
+    // Redis' `AUTH [user] password` and `HELLO 3 AUTH user password`, as a whole statement.
+    let is_hello = matches!(&text[..start], "HELLO 3 AUTH " | "hello 3 auth ");
+    if is_hello || &text[..start] == "AUTH " {
         return Some((start..text.len(), Secret::Password));
     }
-    let secret = names::classify(word.strip_prefix("--")?)?;
-    let value = quoted(text, start).unwrap_or_else(token);
-    (!text[value.clone()].starts_with('-')).then_some((value, secret))
+
+    let secret = names::classify(word)?;
+    if word.starts_with('-') || is("requirepass") || is("masterauth") {
+        let value = quoted(text, start).unwrap_or_else(token);
+        return (!text[value.clone()].starts_with('-')).then_some((value, secret));
+    }
+    value_in_prose(text, start, secret)
+}
+
+/// Finds the secret in `password hunter2`, `password is hunter2` or `invalid token 9f86d081884c7d65`. Only
+/// its form tells it from the word in `password reset`.
+fn value_in_prose(text: &str, start: usize, secret: Secret) -> Option<Found> {
+    let start = start + if text[start..].starts_with("is ") { "is ".len() } else { 0 };
+    let end = scan(text, start, |byte| b",;\\\"' \t\r\n".contains(byte));
+    let value = text[start..end].trim_end_matches(['.', ')']);
+
+    // `key=value` is the next field of a log line.
+    let is_field = value.trim_end_matches('=').contains(['=', ':']);
+    let has_both =
+        value.contains(|it: char| it.is_ascii_digit()) && value.starts_with(char::is_alphanumeric);
+    let has_form = match secret {
+        Secret::Password => {
+            value.len() >= MIN_PASSWORD_BYTES && value.contains(char::is_alphabetic)
+        }
+        Secret::Token => issued::is_random(value),
+        Secret::Header => false,
+    };
+    (has_both && has_form && !is_field).then_some((start..start + value.len(), secret))
+}
+
+/// Returns `value` if it is `user:password` in base64.
+fn basic_credentials(text: &str, value: Range<usize>) -> Option<Found> {
+    let decoded = STANDARD_NO_PAD.decode(text[value.clone()].trim_end_matches('=')).ok()?;
+    decoded.contains(&b':').then_some((value, Secret::Password))
 }
 
 /// Returns the content of the quoted string at `start`, which may be the only element of a list.
@@ -311,6 +393,33 @@ fn value_in_tuple(text: &str, name: &Range<usize>, after_name: usize) -> Option<
     let start = scan(text, start, |byte| !byte.is_ascii_whitespace());
     let value = quoted(text, start).or_else(|| Some(start..wrapped::end(text, start)?))?;
     Some((value, secret))
+}
+
+/// Finds the secret in `{"name": "DB_PASSWORD", "value": "x"}`, as Kubernetes and HAR have it, also in YAML.
+fn value_in_pair(text: &str, name: &Range<usize>) -> Option<Found> {
+    let key = scan(text, name.end, |byte| !b"\\\"', \r\n".contains(byte));
+    let rest = text[key..].strip_prefix("value")?.trim_start_matches(['\\', '"', '\'']);
+    let start = text.len() - rest.strip_prefix(':')?.trim_start_matches(' ').len();
+    let secret = names::classify(&text[name.clone()])?;
+
+    let is_yaml = text[name.end..key].contains('\n');
+    let line = || start..scan(text, start, |byte| b"\r\n".contains(byte));
+    Some((quoted(text, start).or_else(|| is_yaml.then(line))?, secret))
+}
+
+/// Finds the secret in an XML element: `<password>x</password>`, or `<wsse:Password Type="...">x</...>`.
+fn value_in_element(text: &str, name: &Range<usize>) -> Option<Found> {
+    let before = &text[..name.start];
+    let namespace = before.strip_suffix(':').map(|it| it.trim_end_matches(char::is_alphanumeric));
+    if !namespace.unwrap_or(before).ends_with('<') {
+        return None;
+    }
+
+    let secret = names::classify(&text[name.clone()])?;
+    let end = scan(text, name.end, |byte| *byte == b'<');
+    let start = name.end + text[name.end..end].find('>')? + 1;
+    let has_content = text[end..].starts_with("</") && !text[start..end].trim().is_empty();
+    has_content.then_some((start..end, secret))
 }
 
 /// Whether a value is a placeholder of a statement or a template, already redacted, or no value at all.

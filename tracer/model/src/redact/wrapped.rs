@@ -28,6 +28,11 @@ pub(super) fn string(text: &str, start: usize) -> Option<(Range<usize>, usize)> 
     Some((open + 1..text.len(), text.len()))
 }
 
+/// Whether a quoted string begins at `start`.
+pub(super) fn is_string(text: &str, start: usize) -> bool {
+    text[start..].trim_start_matches('\\').starts_with(['"', '\''])
+}
+
 /// Returns the end of the wrapped value at `start`: a prefixed string, or balanced brackets after an
 /// optional type name.
 pub(super) fn end(text: &str, start: usize) -> Option<usize> {

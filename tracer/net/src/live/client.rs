@@ -39,6 +39,8 @@ pub(super) struct Found {
     pub(super) fetched: Fetched,
     /// The services under which Jaeger has display spans. Those of their recorded spans may differ.
     pub(super) displayed: BTreeSet<String>,
+    /// Whether Jaeger has refused the limit of the query, and taken a lower one.
+    pub(super) has_lower_limit: bool,
 }
 
 impl Found {
@@ -82,7 +84,22 @@ impl JaegerQuery {
     }
 
     /// Fetches the traces, with one request per ID or service. Returns `None` if there are none.
+    ///
+    /// Jaeger's memory storage refuses a limit above its `max_traces`, which it does not tell. So the limit
+    /// is halved until Jaeger takes it.
     pub(super) fn find(&self) -> Result<Option<Found>, LiveError> {
+        match self.find_exactly() {
+            Err(LiveError::Status { body, .. })
+                if body.contains("max traces") && self.limit() > 1 =>
+            {
+                let found = JaegerQuery { limit: Some(self.limit() / 2), ..self.clone() }.find()?;
+                Ok(found.map(|found| Found { has_lower_limit: true, ..found }))
+            }
+            result => result,
+        }
+    }
+
+    fn find_exactly(&self) -> Result<Option<Found>, LiveError> {
         let session = self.session()?;
         if self.trace_ids.is_empty() && self.services.is_empty() {
             return Err(LiveError::NoService { services: session.services()? });
@@ -318,7 +335,11 @@ impl Session<'_> {
         if report.traces.spans.is_empty() {
             return Reply::Nothing;
         }
-        Reply::Traces(Found { fetched: Fetched { report, api, is_limit_reached }, displayed })
+        Reply::Traces(Found {
+            fetched: Fetched { report, api, is_limit_reached },
+            displayed,
+            has_lower_limit: false,
+        })
     }
 
     /// The error for a truncated response.

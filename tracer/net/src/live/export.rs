@@ -57,6 +57,8 @@ pub struct OtlpSender {
     progress: SendProgress,
     observer: Box<dyn Fn(&SendProgress) + Send>,
     warning: Option<String>,
+    /// The spans that partial successes have rejected, and the first reason.
+    rejected: Option<(u64, String)>,
 }
 
 impl OtlpSender {
@@ -104,6 +106,7 @@ impl OtlpSender {
             progress: SendProgress::default(),
             observer: Box::new(|_| {}),
             warning: None,
+            rejected: None,
         })
     }
 
@@ -115,6 +118,11 @@ impl OtlpSender {
     /// Returns the URL of the endpoint, without credentials.
     pub fn url(&self) -> String {
         redact::endpoint(&self.destination.endpoint.url)
+    }
+
+    /// Returns what a user should know about the choice of TLS or of headers.
+    pub fn notice(&self) -> Option<&str> {
+        self.destination.endpoint.notice.as_deref()
     }
 
     /// Returns the number of spans that the server has accepted so far.
@@ -131,7 +139,8 @@ impl OtlpSender {
     ///
     /// # Errors
     ///
-    /// [`SendError`] for the first batch that is not accepted whole. Later ones are not sent.
+    /// [`SendError`] for the first batch that fails; later ones are not sent. If the server accepts only a
+    /// part of some batches, all are sent, and then the error is [`SendError::PartlyRejected`].
     pub fn send(&mut self, traces: TraceSet) -> Result<(), SendError> {
         // The writer leaves out the resources that a part does not use.
         let mut part = TraceSet { resources: traces.resources, spans: Vec::new() };
@@ -146,7 +155,13 @@ impl OtlpSender {
             self.outbox.push(Part::new(body.into(), Encoding::Protobuf, count, ()));
             self.flush().inspect_err(|_| self.outbox.clear())?;
         }
-        Ok(())
+
+        match self.rejected.take() {
+            Some((rejected, reason)) => {
+                Err(SendError::PartlyRejected { url: self.url(), rejected, reason })
+            }
+            None => Ok(()),
+        }
     }
 
     /// Sends batches until the outbox is empty.
@@ -157,7 +172,7 @@ impl OtlpSender {
             match self.export(&batch) {
                 ExportOutcome::Accepted { rejected, message } => {
                     self.outbox.grow(start.elapsed());
-                    self.accept(&batch, rejected, message)?;
+                    self.accept(&batch, rejected, message);
                     last_success = Instant::now();
                 }
                 ExportOutcome::Failed { kind, message } => {
@@ -207,7 +222,7 @@ impl OtlpSender {
     }
 
     /// Counts a batch that the backend has accepted, except for `rejected` spans.
-    fn accept(&mut self, batch: &Batch, rejected: u64, message: String) -> Result<(), SendError> {
+    fn accept(&mut self, batch: &Batch, rejected: u64, message: String) {
         self.outbox.remove(batch);
         self.progress.accepted_spans += batch.spans.saturating_sub(rejected);
         self.progress.unconfirmed_spans = 0;
@@ -215,19 +230,14 @@ impl OtlpSender {
 
         if rejected > 0 {
             let reason = if message.is_empty() { "it gave no reason".to_owned() } else { message };
-            return Err(SendError::Rejected {
-                url: self.url(),
-                rejected,
-                spans: batch.spans,
-                reason,
-            });
+            self.rejected.get_or_insert((0, reason)).0 += rejected.min(batch.spans);
+            return;
         }
 
         // Without rejected spans, a message is a warning.
         if !message.is_empty() {
             self.warning.get_or_insert(message);
         }
-        Ok(())
     }
 
     /// Prepares the next attempt after a failure, or gives up. The backend has accepted nothing for
@@ -262,7 +272,10 @@ impl OtlpSender {
         {
             return Err(SendError::Unreachable { url, reason });
         }
-        if stalled >= self.retry_time && attempts > 1 {
+
+        // One long timeout still gets its retry, but the server cannot extend the time.
+        let is_requested = matches!(kind, Failure::Transient(Some(_)) | Failure::Timeout(Some(_)));
+        if stalled + delay > self.retry_time && (attempts > 1 || is_requested) {
             return Err(SendError::Unavailable { url, attempts, reason });
         }
 
@@ -293,6 +306,18 @@ mod tests {
 
     use super::*;
 
+    fn spans(count: usize) -> TraceSet {
+        let span = Span { trace_id: TraceId(1), span_id: SpanId(1), ..Span::default() };
+        TraceSet { spans: vec![span; count], ..TraceSet::default() }
+    }
+
+    #[test]
+    fn a_requested_delay_beyond_the_retry_time_ends_the_send() {
+        let server = Server::start(|_, _| response("429 Too Many Requests\r\nRetry-After: 61", ""));
+        let error = OtlpSender::new(&server.url).unwrap().send(spans(1)).unwrap_err();
+        assert!(matches!(error, SendError::Unavailable { attempts: 1, .. }), "{error}");
+    }
+
     #[test]
     fn a_backend_that_stays_unavailable_ends_the_send() {
         let server = Server::start(|number, _| match number {
@@ -304,9 +329,7 @@ mod tests {
         sender.outbox = Outbox::new(Backoff { initial, max, max_requested: max }, None, usize::MAX);
         sender.retry_time = Duration::from_millis(50);
 
-        let span = Span { trace_id: TraceId(1), span_id: SpanId(1), ..Span::default() };
-        let traces = TraceSet { spans: vec![span; ENCODED_SPANS + 1], ..TraceSet::default() };
-        let error = sender.send(traces).unwrap_err();
+        let error = sender.send(spans(ENCODED_SPANS + 1)).unwrap_err();
 
         let SendError::Unavailable { attempts, reason, .. } = error else { panic!("{error}") };
         assert_eq!(attempts as usize, server.requests().len() - 1);

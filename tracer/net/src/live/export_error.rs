@@ -72,7 +72,17 @@ pub enum SendError {
         /// The server's status and message.
         reason: String,
     },
-    /// The server refused a request, or a part of it.
+    /// The server accepted every request, but not all of their spans.
+    #[error("{url} rejected {rejected} of the spans: {reason}; check the log of that server")]
+    PartlyRejected {
+        /// The OTLP endpoint.
+        url: String,
+        /// The number of rejected spans.
+        rejected: u64,
+        /// The server's first message.
+        reason: String,
+    },
+    /// The server refused a request.
     #[error(
         "{url} rejected {rejected} of the {spans} spans of a request: {reason}; check the log of \
          that server"

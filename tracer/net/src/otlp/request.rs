@@ -42,8 +42,8 @@ impl Destination {
         default_timeout: Duration,
     ) -> Result<Destination, ConfigError> {
         Ok(Destination {
+            headers: if endpoint.takes_headers { environment.headers()? } else { HeaderMap::new() },
             endpoint,
-            headers: environment.headers()?,
             timeout: environment.timeout(default_timeout)?,
             is_compressed: environment.is_compressed(),
         })

@@ -63,7 +63,7 @@ fn from_http(
     let delay = raftlens_http::retry_after(headers, now);
     match status.as_u16() {
         429 | 502 | 503 => Failure::Transient(delay).with(message),
-        408 | 504 => Failure::Timeout(delay).with(message),
+        504 => Failure::Timeout(delay).with(message),
         413 => Failure::TooLarge.with(message),
         // The OpenTelemetry Collector, and so Jaeger, has no 413.
         400 if mentions(&detail, &SIZE_PHRASES) => Failure::TooLarge.with(message),
@@ -104,8 +104,8 @@ mod tests {
         let delay = Some(Duration::from_secs(7));
         for (statuses, expected) in [
             (&[429, 502, 503][..], Failure::Transient(delay)),
-            (&[408, 504], Failure::Timeout(delay)),
-            (&[400, 415, 500, 501], Failure::Rejected),
+            (&[504], Failure::Timeout(delay)),
+            (&[400, 408, 415, 500, 501], Failure::Rejected),
             (&[302, 404], Failure::WrongEndpoint),
             (&[401, 403], Failure::Unauthorized),
         ] {

@@ -18,6 +18,7 @@ use super::otlp_http::CheckedClient;
 use super::pipeline::Sink;
 use super::queue::{ExportQueue, Failures};
 use crate::warn::warn;
+use raftlens_http::header::HeaderName;
 use raftlens_http::otlp::{ConfigError, Endpoint, Environment, Rules, Signal};
 use raftlens_model::redact;
 
@@ -39,14 +40,16 @@ pub(super) fn sink(
 ) -> Result<Option<Arc<dyn Sink>>, InitError> {
     let variables: Variables<'_> = &environment::process_variable;
     let Some(endpoint) = endpoint(argument, variables)? else { return Ok(None) };
-    let Endpoint { url, protocol, certificates, .. } = endpoint;
+    let Endpoint { url, protocol, certificates, takes_headers, .. } = endpoint;
     let config = BatchConfig::from_variables(variables);
     let timeout = environment::export_timeout(variables);
 
-    // Headers and compression are read from the environment by the exporters themselves.
+    // The exporters read headers and compression from the environment themselves. So headers for another
+    // origin are removed from their requests.
     if let Err(error) = Environment::new(Signal::TRACES, variables).headers() {
         warn(&format!("{} is ignored: {error}", error.text));
     }
+    let withheld = if takes_headers { Vec::new() } else { header_names(variables) };
 
     let redacted = redact::endpoint(&url);
     let to_error = |reason: String| InitError::Otlp {
@@ -59,7 +62,7 @@ pub(super) fn sink(
         Protocol::Http => ExportQueue::start(own, config, failures, move || {
             let exporter = SpanExporter::builder()
                 .with_http()
-                .with_http_client(CheckedClient::new(certificates, timeout)?)
+                .with_http_client(CheckedClient::new(certificates, withheld, timeout)?)
                 .with_protocol(Encoding::HttpBinary)
                 .with_timeout(timeout)
                 .with_endpoint(target);
@@ -70,13 +73,26 @@ pub(super) fn sink(
         }),
         #[cfg(feature = "otlp-grpc")]
         Protocol::Grpc => ExportQueue::start(own, config, failures, move || {
-            let exporter =
-                super::otlp_grpc::GrpcExporter::new(&target, certificates, timeout, &resource)?;
+            let exporter = super::otlp_grpc::GrpcExporter::new(
+                &target,
+                certificates,
+                withheld,
+                timeout,
+                &resource,
+            )?;
             Ok(LinkFilter::new(exporter, &resource))
         }),
         _ => Err("this build has no gRPC (feature `otlp-grpc`)".to_owned()),
     };
     Ok(Some(Arc::new(queue.map_err(to_error)?)))
+}
+
+/// Returns the names of the headers in the environment, also beside a malformed entry.
+fn header_names(variables: Variables<'_>) -> Vec<HeaderName> {
+    let (_, text) =
+        Environment::new(Signal::TRACES, variables).entry("HEADERS").unwrap_or_default();
+    let names = text.split(',').filter_map(|entry| Some(entry.split_once('=')?.0.trim()));
+    names.filter_map(|name| name.parse().ok()).collect()
 }
 
 /// Resolves the endpoint in the argument or the environment. Returns `None` if neither asks for export.

@@ -11,6 +11,7 @@ use opentelemetry_otlp::{SpanExporter, WithExportConfig as _, WithTonicConfig as
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter as Exporter};
+use raftlens_http::header::HeaderName;
 use raftlens_http::{Certificates, Connector, Options, Uri};
 use tokio::runtime::{Builder, Runtime};
 use tonic::transport::{Channel, Endpoint};
@@ -27,10 +28,12 @@ pub(super) struct GrpcExporter {
 }
 
 impl GrpcExporter {
-    /// Creates the exporter, which connects lazily on the first export.
+    /// Creates the exporter, which connects lazily on the first export. It sends none of the headers
+    /// `withheld`.
     pub(super) fn new(
         endpoint: &str,
         certificates: Option<Certificates>,
+        withheld: Vec<HeaderName>,
         timeout: Duration,
         resource: &Resource,
     ) -> Result<Self, String> {
@@ -40,7 +43,14 @@ impl GrpcExporter {
             .map_err(|error| format!("no runtime could be started: {error}"))?;
         let entered = runtime.enter();
         let builder = SpanExporter::builder().with_tonic().with_endpoint(endpoint);
-        let mut builder = builder.with_timeout(timeout);
+        let mut builder = builder.with_timeout(timeout).with_interceptor(
+            move |mut request: tonic::Request<()>| {
+                for name in &withheld {
+                    request.metadata_mut().remove(name.as_str());
+                }
+                Ok(request)
+            },
+        );
         if certificates.is_some() {
             let channel = tls_channel(endpoint, certificates, timeout);
             builder = builder.with_channel(channel.map_err(|error| error.to_string())?);

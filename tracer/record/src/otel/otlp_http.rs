@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
+use raftlens_http::header::HeaderName;
 use raftlens_http::{BlockingClient, Certificates, Options};
 
 /// Maximum number of response bytes read.
@@ -14,16 +15,21 @@ const CONTENT_TYPE: &str = "content-type";
 
 /// An HTTP client that treats a web page as a failed export.
 #[derive(Debug)]
-pub(super) struct CheckedClient(BlockingClient);
+pub(super) struct CheckedClient {
+    client: BlockingClient,
+    /// The headers that are for another origin.
+    withheld: Vec<HeaderName>,
+}
 
 impl CheckedClient {
     pub(super) fn new(
         certificates: Option<Certificates>,
+        withheld: Vec<HeaderName>,
         timeout: Duration,
     ) -> Result<CheckedClient, String> {
         let options = Options { certificates, is_http2: false, uses_proxy: true };
-        let client = BlockingClient::new(&options, timeout);
-        client.map(CheckedClient).map_err(|error| error.to_string())
+        let client = BlockingClient::new(&options, timeout).map_err(|error| error.to_string())?;
+        Ok(CheckedClient { client, withheld })
     }
 }
 
@@ -31,13 +37,17 @@ impl CheckedClient {
 type Sending<'a> = Pin<Box<dyn Future<Output = Result<Response<Bytes>, HttpError>> + Send + 'a>>;
 
 impl HttpClient for CheckedClient {
-    fn send_bytes<'life, 'sending>(&'life self, request: Request<Bytes>) -> Sending<'sending>
+    fn send_bytes<'life, 'sending>(&'life self, mut request: Request<Bytes>) -> Sending<'sending>
     where
         'life: 'sending,
         Self: 'sending,
     {
         Box::pin(async move {
-            let (head, body) = self.0.send(request)?.into_parts();
+            for name in &self.withheld {
+                request.headers_mut().remove(name);
+            }
+
+            let (head, body) = self.client.send(request)?.into_parts();
             let mut bytes = Vec::new();
             body.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes)?;
             let response = Response::from_parts(head, Bytes::from(bytes));

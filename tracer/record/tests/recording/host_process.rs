@@ -226,6 +226,21 @@ fn invalid_variables_are_reported_without_their_secrets() {
 }
 
 #[test]
+fn the_headers_of_another_endpoint_are_not_sent() {
+    let variables = [
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:1"),
+        ("OTEL_EXPORTER_OTLP_HEADERS", "x-api-key=k7"),
+    ];
+    in_own_process(&variables, || {
+        let server = receiver(200);
+        let guard = init().otlp(&server.url).install().unwrap();
+        failed_request();
+        guard.flush().unwrap();
+        assert!(!server.requests()[0].head.contains("x-api-key"));
+    });
+}
+
+#[test]
 fn a_rule_that_matches_no_span_warns_once() {
     let stderr = in_own_process(&[], || {
         let builder = FlightRecorder::builder().keep_slower_than("request", TIMEOUT);

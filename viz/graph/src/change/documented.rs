@@ -27,6 +27,7 @@ impl FlowGraph {
         let identities =
             reference.nodes().map(|(id, _)| documented_identity(reference, id).to_owned());
         let options = Options { boxes: Some(identities.collect()), ..options.clone() };
+        let traces = &*options.redaction.applied_to(traces);
         let mut scope = Scope::new(traces, &options, |_| true)?;
         let (all, nodes) = graph_of_scope(traces, &options, &scope);
         let documented: HashMap<NodeId, NodeId> = matching_nodes(reference, &all)

@@ -9,6 +9,19 @@ pub(crate) fn letters(name: &str) -> impl Iterator<Item = char> {
     name.chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_lowercase)
 }
 
+/// Returns the letters of a name as the key of an index.
+#[cfg(feature = "source")]
+pub(crate) fn key(name: &str) -> String {
+    letters(name).collect()
+}
+
+/// Returns the key that all spellings of an HTTP route share.
+#[cfg(feature = "source")]
+pub(crate) fn route_key(name: &str) -> Option<String> {
+    let (_, path) = route(name)?;
+    Some(Vec::from_iter(segments(path)).join("/"))
+}
+
 /// Whether two names differ only in case and separators, as `Price cart` and `price_cart` do.
 pub(crate) fn has_same_words(name: &str, other: &str) -> bool {
     letters(name).eq(letters(other)) && letters(name).next().is_some()

@@ -4,12 +4,14 @@
 //! formats look the same. PDF keeps text as text but loses tooltips and links.
 
 mod fonts;
+mod missing_glyphs;
 
 use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::{self, Tree};
 use thiserror::Error;
 
 pub use fonts::PictureFonts;
+use missing_glyphs::MissingGlyphs;
 
 /// Maximum pixels in a PNG: 256 MB during rendering, at four bytes each.
 const MAX_PIXELS: f64 = 64.0e6;
@@ -64,12 +66,12 @@ pub enum PictureError {
     /// The input is not valid SVG.
     #[error("the SVG could not be read: {0}")]
     BadSvg(String),
-    /// Rendering succeeded, but encoding the file failed.
+    /// No font has some of the characters, or encoding the file failed.
     #[error("the {format} could not be written: {reason}")]
     NotWritten {
         /// `PNG` or `PDF`.
         format: &'static str,
-        /// The encoder's error message.
+        /// Those characters, or the encoder's error message.
         reason: String,
     },
 }
@@ -79,11 +81,11 @@ pub enum PictureError {
 /// An image above 64 million pixels is scaled down, with a note.
 ///
 /// # Errors
-/// Fails if the scale is not a positive number, the image is too large to stay legible, or `svg` is
-/// not valid SVG.
+/// Fails if the scale is not a positive number, the image is too large to stay legible, no font has one
+/// of its characters, or `svg` is not valid SVG.
 pub fn png(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError> {
     let requested = checked_scale(options.scale.unwrap_or(DEFAULT_SCALE))?;
-    let tree = parse(svg, options)?;
+    let tree = parse(svg, options, "PNG")?;
     let (width, height) = size_of(&tree);
     let by_side = MAX_SIDE / width.max(height);
     let by_area = (MAX_PIXELS / (width * height)).sqrt();
@@ -110,7 +112,7 @@ pub fn png(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError>
 #[cfg(feature = "pdf")]
 pub fn pdf(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError> {
     let requested = checked_scale(options.scale.unwrap_or(1.0))?;
-    let tree = parse(svg, options)?;
+    let tree = parse(svg, options, "PDF")?;
     let (width, height) = size_of(&tree);
     let max_scale = MAX_PAGE / width.max(height);
     let (scale, notes) = fit_scale(requested, max_scale, "PDF", width, height)?;
@@ -129,13 +131,22 @@ fn checked_scale(scale: f64) -> Result<f64, PictureError> {
     }
 }
 
-fn parse(svg: &str, options: &PictureOptions) -> Result<Tree, PictureError> {
+fn parse(svg: &str, options: &PictureOptions, format: &'static str) -> Result<Tree, PictureError> {
+    let missing = MissingGlyphs::default();
     let mut svg_options =
         usvg::Options { fontdb: options.fonts.database(), ..usvg::Options::default() };
     svg_options.font_resolver.select_font = options.fonts.selector();
+    svg_options.font_resolver.select_fallback = missing.fallback_selector();
     // Our SVGs have no external references, and other SVGs must not load any.
     svg_options.image_href_resolver.resolve_string = Box::new(|_, _| None);
-    Tree::from_str(svg, &svg_options).map_err(|error| PictureError::BadSvg(error.to_string()))
+    let tree = Tree::from_str(svg, &svg_options)
+        .map_err(|error| PictureError::BadSvg(error.to_string()))?;
+
+    missing.add_from(tree.root());
+    match missing.describe() {
+        Some(reason) => Err(PictureError::NotWritten { format, reason }),
+        None => Ok(tree),
+    }
 }
 
 fn size_of(tree: &Tree) -> (f64, f64) {

@@ -86,6 +86,7 @@ impl ContextTree {
         source: Option<&SpanSource>,
         options: &Options,
     ) -> Result<ContextTree, FromTraceError> {
+        let traces = &*options.redaction.applied_to(traces);
         let mut tree = ContextTree::default();
         tree.set_source(source.cloned());
         tree.add(&Assembly::new(traces), &Scope::new(traces, options, |_| true)?);

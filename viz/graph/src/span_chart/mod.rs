@@ -27,6 +27,8 @@ mod drawn_calls;
 mod edits;
 mod fit;
 mod growth;
+#[cfg(feature = "source")]
+mod name_index;
 mod names;
 mod samples;
 mod siblings;
@@ -37,4 +39,4 @@ pub use contexts::{ContextId, ContextTree, RunningTree, is_tail_sampled};
 pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};
 #[cfg(feature = "source")]
-pub(crate) use {contexts::Operation, names::find_operations, names::is_frame};
+pub(crate) use {contexts::Operation, name_index::NameIndex, names::is_frame};

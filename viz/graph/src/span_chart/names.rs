@@ -3,6 +3,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+#[cfg(feature = "source")]
+use raftlens_model::pod_names::workload;
 use raftlens_model::read_stages::StageRole;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, Value};
@@ -11,8 +13,8 @@ use super::contexts::{ContextId, ContextTree, Operation};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::span_source::Placement;
 #[cfg(feature = "source")]
-use crate::graph::spelling::is_same_service;
-use crate::graph::spelling::{has_same_words, is_same_route, is_same_statement, letters};
+use crate::graph::spelling::has_same_words;
+use crate::graph::spelling::{is_same_route, is_same_statement, letters};
 use crate::input::from_trace::similar_names;
 
 /// Maximum length of a node's title, in characters: half a page.
@@ -24,7 +26,7 @@ const MAX_QUALIFIED: usize = 40;
 /// Maximum length of a module as the title of a cluster, in characters: the width of a large node.
 const MAX_MODULE: usize = 26;
 /// What stands for any text in a name.
-const WILDCARDS: [char; 2] = ['*', '…'];
+pub(super) const WILDCARDS: [char; 2] = ['*', '…'];
 
 /// Some operations for each name.
 pub(super) type ExactNames = HashMap<String, HashSet<usize>>;
@@ -102,7 +104,7 @@ pub(super) fn filled(template: &str, span: &Span) -> Option<String> {
 }
 
 /// Returns the outer part of a long Rust module, or the type at the end of a long Java or PHP name.
-fn short_module(module: &str) -> &str {
+pub(super) fn short_module(module: &str) -> &str {
     if module.len() <= MAX_MODULE {
         return module;
     }
@@ -139,28 +141,10 @@ fn has_no_other_meaning(tree: &ContextTree, name: &str) -> bool {
         && tree.source.as_ref().is_none_or(|source| source.0.reader(&[]).state(name).is_none())
 }
 
-/// Returns the operations that a name in a hand-written chart means. There, a wildcard stands for itself.
-#[cfg(feature = "source")]
-pub(crate) fn find_operations(all: &[Operation], name: &str, is_exact_only: bool) -> Vec<usize> {
-    let is_exact = |one: &Operation| match name.contains(WILDCARDS) {
-        true => one.node.title == name || shortened(&one.node.title, 0) == name,
-        false => is_operation(one, name),
-    };
-
-    let found = Vec::from_iter((0..all.len()).filter(|index| is_exact(&all[*index])));
-    if is_exact_only
-        || !found.is_empty()
-        || all.iter().any(|one| is_owner(one, name) || is_same_service(name, &one.service))
-    {
-        return found;
-    }
-    (0..all.len()).filter(|index| is_other_spelling(&all[*index], name)).collect()
-}
-
 /// Whether a name is that of an operation as people write it: in other case and separators, after its type or
 /// service, as a route, or as a statement with its table.
-fn is_other_spelling(operation: &Operation, name: &str) -> bool {
-    let Operation { node, module, service, table, .. } = operation;
+pub(super) fn is_other_spelling(operation: &Operation, name: &str) -> bool {
+    let Operation { node, table, .. } = operation;
     let title = &node.title;
     if is_same_route(name, title)
         || table.as_ref().is_some_and(|it| is_same_statement(name, title, it))
@@ -173,30 +157,53 @@ fn is_other_spelling(operation: &Operation, name: &str) -> bool {
         return false;
     }
 
+    let is_member =
+        |(owner, own): (&str, &str)| letters(name).eq(letters(owner).chain(letters(own)));
+    letters(name).next().is_some() && members(operation).into_iter().any(is_member)
+}
+
+/// Returns the pairs of an owner, which may be empty, and a name that together spell an operation.
+pub(super) fn members(operation: &Operation) -> [(&str, &str); 7] {
+    let Operation { node, module, service, .. } = operation;
+    let title = node.title.as_str();
+
     // A span may have its type, its package or its RPC service in its name.
     let method = title.rsplit(['.', '/']).next().filter(|_| !title.contains(' ')).unwrap_or(title);
     let in_type =
         title.rsplit_once('/').and_then(|(path, _)| path.rsplit('.').next()).unwrap_or("");
     let module = module.rsplit([':', '.', '\\']).next().unwrap_or("");
 
-    let is_member = |owner: &str, own: &str| letters(name).eq(letters(owner).chain(letters(own)));
-    [title, &node.identity, operation.recorded_name(), method]
-        .iter()
-        .any(|own| has_same_words(name, own))
-        || letters(name).next().is_some()
-            && (is_member(module, title) || is_member(service, title) || is_member(in_type, method))
+    [
+        ("", title),
+        ("", &node.identity),
+        ("", operation.recorded_name()),
+        ("", method),
+        (module, title),
+        (service, title),
+        (in_type, method),
+    ]
+}
+
+/// Iterates over the services, types and modules of an operation, after which a hand-written frame may be named.
+#[cfg(feature = "source")]
+pub(super) fn frames(operation: &Operation) -> impl Iterator<Item = &str> {
+    let Operation { node, module, service, .. } = operation;
+    let in_name = node.identity.rsplit([':', '.', '/']).filter(|part| !part.is_empty()).nth(1);
+
+    let owners = node.owner.iter().map(String::as_str).chain(in_name);
+    owners.chain([service, workload(service)]).chain(module.split([':', '.', '\\']))
 }
 
 /// Whether the title of a frame in a hand-written chart names the service, type or module of an operation.
 #[cfg(feature = "source")]
 pub(crate) fn is_frame(operation: &Operation, title: &str) -> bool {
-    let Operation { node, module, service, .. } = operation;
-    let in_name = node.identity.rsplit([':', '.', '/']).filter(|part| !part.is_empty()).nth(1);
+    frames(operation).any(|frame| has_same_words(title, frame))
+}
 
-    let mut owners = node.owner.iter().map(String::as_str).chain(in_name);
-    owners.any(|owner| has_same_words(title, owner))
-        || is_same_service(title, service)
-        || module.split([':', '.', '\\']).any(|part| has_same_words(title, part))
+/// Iterates over the forms of a long title without its package, its signature or its directory.
+pub(super) fn short_titles(title: &str) -> impl Iterator<Item = String> {
+    let without_package = without_package(title).map(str::to_owned);
+    [without_package, without_signature(title), without_directory(title)].into_iter().flatten()
 }
 
 /// Returns the operations whose own names have wildcards, by each form of those names.
@@ -214,14 +221,12 @@ fn exact_names(operations: &[Operation]) -> ExactNames {
 }
 
 /// Whether a name or a pattern fits an operation: as a chart writes it, or with or without its module.
-fn is_operation(operation: &Operation, name: &str) -> bool {
+pub(super) fn is_operation(operation: &Operation, name: &str) -> bool {
     let Operation { node, module, .. } = operation;
     if is_node(node, name)
         || matches(name, operation.recorded_name())
         || operation.renamed_from.as_ref().is_some_and(|own| matches(name, own))
-        || without_package(&node.title) == Some(name)
-        || without_signature(&node.title).is_some_and(|title| title == name)
-        || without_directory(&node.title).is_some_and(|title| title == name)
+        || short_titles(&node.title).any(|title| title == name)
     {
         return true;
     }

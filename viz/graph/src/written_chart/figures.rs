@@ -110,7 +110,7 @@ impl ChartFile {
 
     /// Returns the file with the figures of each of its charts. Returns `None` if a chart ends in an included
     /// file, so that this one has no place for them.
-    pub fn with_figures(&self, findings: &[Findings]) -> Option<Vec<u8>> {
+    pub fn with_figures(&self, findings: &[Findings]) -> Option<String> {
         let first_line = self.text.split_inclusive('\n').next().unwrap_or("");
         let line_break = if first_line.ends_with("\r\n") { "\r\n" } else { "\n" };
 
@@ -137,13 +137,7 @@ impl ChartFile {
             }
         }
         text.push_str(&self.text[copied..]);
-
-        // Latin-1 has all characters of the figures.
-        Some(if self.is_latin1 {
-            text.chars().map(|it| it as u8).collect()
-        } else {
-            text.into_bytes()
-        })
+        Some(text)
     }
 }
 

@@ -19,6 +19,8 @@ pub struct Findings {
     pub confirmed: Vec<Remark>,
     /// What the chart omits, and need not draw.
     pub notes: Vec<Remark>,
+    /// The unknown nodes and edges that may well be wrong, each with the reason that this is not certain.
+    pub warnings: Vec<Remark>,
     /// Whether its edges were read as the order of its steps, as well as calls.
     pub is_sequence: bool,
     /// In the order of the chart.
@@ -75,7 +77,7 @@ impl Findings {
         !self.nodes.is_empty() && self.confirmed.is_empty() && self.faults.is_empty()
     }
 
-    /// Returns the mismatches that `--fix` may act on. An edge that only a trace contradicts may be a rare branch.
+    /// Returns the mismatches that `--fix` may act on. An edge that only a trace contradicts has the wrong order, and is not to be removed.
     pub fn fixable(&self) -> Vec<Mismatch> {
         let mut faults = self.report.faults.clone();
         faults.retain(

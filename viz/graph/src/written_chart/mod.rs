@@ -1,8 +1,8 @@
 //! A hand-written chart: `raftlens check` compares it with source code and spans, and `raftlens draw --chart`
 //! adds its figures.
 //!
-//! Each node and edge is confirmed, contradicted or unknown. Absence is not evidence: a step without a span is
-//! unknown, and so is a call that the source reader cannot resolve.
+//! Each node and edge is confirmed, contradicted or unknown. Absence is not evidence: a step or a call without a
+//! span is unknown. So is a call that the source reader cannot resolve, and a name that unread code may define.
 //!
 //! | step | where |
 //! |---|---|

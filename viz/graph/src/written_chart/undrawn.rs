@@ -14,7 +14,7 @@ const MAX_NOTES: usize = 3;
 
 impl Judge<'_> {
     /// Returns the nodes that have the same step as one, with that.
-    fn twins(&self, node: usize) -> Vec<usize> {
+    pub(super) fn twins(&self, node: usize) -> Vec<usize> {
         fn is_same<T>(matches: &[Match<T>], node: usize, other: usize) -> bool {
             matches[node].steps.iter().any(|step| matches[other].steps.contains(step))
         }

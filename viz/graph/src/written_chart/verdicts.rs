@@ -187,10 +187,13 @@ impl Judge<'_> {
             // A node with spans exists, if not in this source.
             let wrong = wrong.next().flatten();
             let wrong = wrong.filter(|it| !found.is_in_run || matches!(it, WrongNode::Moved(..)));
-            found.is_contradicted = wrong.is_some();
             found.lacks_code = matches!(wrong, Some(WrongNode::Missing(_)));
+            found.is_contradicted = found.lacks_code || matches!(wrong, Some(WrongNode::Moved(..)));
 
             match wrong {
+                Some(WrongNode::Unread(_)) if found.is_confirmed() => {
+                    self.report_confirmed_node(node)
+                }
                 Some(wrong) => self.report_wrong_node(node, wrong),
                 None if found.is_confirmed() => self.report_confirmed_node(node),
                 None => self.report_unknown_node(node),
@@ -231,6 +234,12 @@ impl Judge<'_> {
         let mismatch = match wrong {
             WrongNode::Missing(now) => Mismatch::NoCode { of, name, now },
             WrongNode::Moved(from, to) => Mismatch::Moved { of, name, from, to },
+            WrongNode::Unread(place) => {
+                let text =
+                    format!("node {name} is unknown: the Rust that was read lacks it, but {place}");
+                self.findings.warnings.push(Remark::new(self.chart.nodes[of].line, name, text));
+                return self.report_unknown_node(of);
+            }
         };
         self.findings.add_fault(self.chart.nodes[of].line, mismatch, None);
     }
@@ -320,11 +329,11 @@ impl Judge<'_> {
             } else if let Some(reason) =
                 self.objection(index, relations, allows_order || is_outcome)
             {
-                (found.is_contradicted, found.lacks_code) =
-                    (true, relations.code.objection.is_some());
+                (found.is_contradicted, found.lacks_code) = (true, relations.code.is_ruled_out);
                 let text = Some(format!("edge {subject} {reason}"));
                 self.findings.add_fault(edge.line, Mismatch::NoCall { of: index, from, to }, text);
             } else {
+                self.warn_of_unmade_call(index, &subject);
                 let text = format!("edge {subject} is neither confirmed nor contradicted");
                 self.findings.unknown_edges.push(Remark::new(edge.line, subject, text));
                 self.findings.report.not_checked += 1;
@@ -356,8 +365,7 @@ impl Judge<'_> {
     /// Returns why an edge that nothing confirms is wrong, if it is.
     fn objection(&self, index: usize, relations: &Relations, allows_order: bool) -> Option<String> {
         let edge = self.chart.edges[index];
-        let as_call =
-            relations.code.objection.clone().or_else(|| relations.spans.objection.clone());
+        let as_call = relations.code.is_ruled_out.then(|| "has no call in the code".to_owned());
         if edge.meaning == Meaning::Call {
             return as_call;
         }
@@ -376,17 +384,39 @@ impl Judge<'_> {
             let [from, to] = [edge.from, edge.to].map(|node| self.chart.title(node));
             let reason =
                 format!("is not in the trace, where {to} always ends before {from} starts");
-            return relations.spans.precedes.then_some(reason);
+            return (relations.spans.precedes && self.is_only_way(index)).then_some(reason);
         }
         if !relations.are_siblings() {
-            let hint = if relations.code.objection.is_none() {
-                "; dash it if this run did not take it"
-            } else {
-                ""
-            };
-            return as_call.map(|reason| reason + hint);
+            return as_call;
         }
         as_call.filter(|_| !allows_order).map(|reason| reason + "; dash it if it means their order")
+    }
+
+    /// Whether the chart says that the head of an edge runs only after its tail. If another edge leads there, or one
+    /// of the steps is drawn twice, the run may have gone that way instead.
+    fn is_only_way(&self, index: usize) -> bool {
+        let edge = self.chart.edges[index];
+        let mut others = self.chart.edges.iter().filter(|it| it.meaning != Meaning::Invisible);
+        !others.any(|other| other.to == edge.to && other.from != edge.from)
+            && [edge.from, edge.to].iter().all(|node| self.twins(*node).len() == 1)
+    }
+
+    /// Warns of a plain call whose head ran only below other nodes. That is no contradiction, since the run may not
+    /// have taken its branch.
+    fn warn_of_unmade_call(&mut self, index: usize, subject: &str) {
+        let edge = self.chart.edges[index];
+        if !edge.meaning.is_solid() || edge.has_label || self.findings.is_sequence {
+            return;
+        }
+        let Some(callers) = self.spans.as_ref().and_then(|it| it.other_callers(edge.from, edge.to))
+        else {
+            return;
+        };
+
+        let head = self.chart.title(edge.to);
+        let text =
+            format!("edge {subject} is unknown: in this trace, {head} runs only below {callers}");
+        self.findings.warnings.push(Remark::new(edge.line, subject, text));
     }
 
     fn calls(&self, from: usize, to: usize) -> bool {

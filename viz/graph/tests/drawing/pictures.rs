@@ -35,6 +35,16 @@ fn text_renders_without_installed_fonts() {
 }
 
 #[test]
+fn a_character_without_a_glyph_is_an_error_that_names_it() {
+    for (title, character) in [("요청", '요'), ("read אב", 'ב')] {
+        for convert in [png, pdf] {
+            let error = convert(&named(title), &builtin_font_only(None)).unwrap_err().to_string();
+            assert!(error.contains(character) && error.contains("install a font"), "{error}");
+        }
+    }
+}
+
+#[test]
 fn scale_is_pixels_per_point() {
     let svg = draw(&chart("inspect", false), &DrawOptions::default()).unwrap();
     let size = |scale| {

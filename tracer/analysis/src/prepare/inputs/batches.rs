@@ -4,7 +4,7 @@
 //! the spans of a trace arrive close together although each process wrote its own file.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::path::{Path, PathBuf};
 
 use raftlens_formats::format::LogSource;
@@ -44,6 +44,8 @@ pub struct Inputs {
     files: Option<Box<dyn FileSet>>,
     /// The error of the first input that turned out to be unrelated only at its end.
     unrelated: Option<InputError>,
+    /// The files that were found in a directory, and not named themselves.
+    found: HashSet<String>,
     /// The sources of the logs that have ended.
     pub(crate) sources: Vec<LogSource>,
     /// False for a single input, and after the last batch.
@@ -211,6 +213,7 @@ impl Inputs {
             has_spans: false,
             files: FileList::OnDisk(files_below(paths)).into_set(),
             unrelated: None,
+            found: HashSet::new(),
             sources: Vec::new(),
             may_overlap: false,
             messages: BTreeMap::new(),
@@ -232,7 +235,7 @@ impl Inputs {
         }
 
         for error in errors {
-            if inputs.all.is_empty() || !error.is_unrelated() {
+            if inputs.all.is_empty() || !error.is_unrelated() && !inputs.is_of_found_file(&error) {
                 return Err(error);
             }
             inputs.note(InputNote::Line(error.skipped()));
@@ -252,6 +255,8 @@ impl Inputs {
                 Input::Path(path) if path.is_dir() => {
                     match Directory::search(&path, &self.reading.format) {
                         Ok(directory) => {
+                            let names = directory.files.iter().map(|it| it.display().to_string());
+                            self.found.extend(names);
                             files.extend(directory.files.into_iter().map(Input::Path));
                             if let Some(line) = directory.note {
                                 self.note(InputNote::Line(line));
@@ -264,6 +269,13 @@ impl Inputs {
             }
         }
         files
+    }
+
+    /// Whether an error is about one file of a directory. The user wants the others all the same: a power
+    /// failure may have cut the newest file of a recording.
+    fn is_of_found_file(&self, error: &InputError) -> bool {
+        matches!(error, InputError::Format { input, .. } | InputError::Open { input, .. }
+            if self.found.contains(input))
     }
 
     fn enqueue(&mut self, position: Position) {
@@ -363,11 +375,16 @@ impl Inputs {
     /// Returns the next batch that has more than the log records of earlier ones.
     fn next_unique(&mut self) -> Result<Option<TraceSet>, InputError> {
         while let Some(index) = self.furthest_behind() {
-            let input = &mut self.all[index];
-            let next = match input.next_batch(&self.reading) {
+            let next = match self.all[index].next_batch(&self.reading) {
                 // Only its end shows that a bundle has nothing of use.
                 Err(error) if error.is_unrelated() => {
                     self.unrelated.get_or_insert(error);
+                    None
+                }
+                Err(error) if self.all.len() > 1 && self.is_of_found_file(&error) => {
+                    self.note(InputNote::Line(format!(
+                        "{error}; the rest of that file is skipped"
+                    )));
                     None
                 }
                 next => next?,
@@ -376,6 +393,8 @@ impl Inputs {
                 self.close(index);
                 continue;
             };
+
+            let input = &mut self.all[index];
 
             // One batch of an export spans far more time than the window holds of its source. Read
             // last, its traces are known to be copies.

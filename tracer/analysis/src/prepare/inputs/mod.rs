@@ -99,7 +99,7 @@ impl InputError {
             InputError::Format { input, error: FormatError::Empty } => {
                 format!("{input}: skipped an empty file")
             }
-            InputError::Format { input, .. } => {
+            InputError::Format { input, error } if error.is_unrelated() => {
                 format!("{input}: skipped, because it has no trace or log line that raftlens knows")
             }
             other => format!("{other}; skipped"),

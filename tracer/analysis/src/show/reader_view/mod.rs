@@ -13,7 +13,7 @@
 //! Other store requests, such as writes, become the stages of their critical path. Spans of other
 //! programs are unchanged.
 //!
-//! The conversion is lossless. The recorded spans are embedded in the root span (see
+//! The conversion loses nothing but secrets. The recorded spans are embedded in the root span (see
 //! [`enclosed`](crate::show::viewer::enclosed)), and every reader in
 //! [`format`](mod@raftlens_formats::format) extracts them. A file in this view therefore gives the
 //! same charts and verdicts as the recording.
@@ -43,6 +43,7 @@ use foldhash::fast::RandomState;
 use owners::Owners;
 use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
+use raftlens_model::redact::Redaction;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, Status, TraceId, TraceSet};
 
@@ -104,7 +105,8 @@ impl ReaderView {
     }
 }
 
-/// Analyzes recorded traces, and builds their reader's view.
+/// Analyzes recorded traces, and builds their reader's view. Its secrets are redacted, also in the
+/// embedded spans.
 ///
 /// ```
 /// # let file = include_bytes!("../../../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
@@ -120,6 +122,7 @@ impl ReaderView {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn reader_view(recorded: &TraceSet) -> ReaderView {
+    let recorded = &*Redaction::SECRETS.applied_to(recorded);
     if !recorded.spans.iter().any(is_store_span) {
         return unchanged(recorded);
     }
@@ -293,8 +296,8 @@ fn is_drawn(span: &Span) -> bool {
     *span.scope_name == *SCOPE
 }
 
-/// Writes a trace file like [`format::write_file`]. Jaeger JSON gets the reader's view; other
-/// formats get the recorded spans.
+/// Writes a trace file like [`format::write_file`]. Jaeger JSON gets the reader's view, which is
+/// redacted; other formats get the recorded spans.
 ///
 /// # Errors
 ///

@@ -20,10 +20,14 @@ pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
         first.is_some_and(|line| line.ends_with(b":") || line.windows(2).any(|pair| pair == b": "));
     // Box-drawing characters from a terminal would be parsed as part of keys and values.
     let is_framed = first.is_some_and(|line| matches!(line, [0xe2, 0x94 | 0x95, ..]));
-    !input.is_json()
-        && has_key
-        && !is_framed
-        && known_kind(json_of(&characters(input.text)).text.as_bytes()).is_ok()
+    if input.is_json() || !has_key || is_framed {
+        return false;
+    }
+
+    // Detection comes back here with the translation. An object or a list ends at the test above, but a
+    // string is YAML again, and would be translated without end.
+    let json = json_of(&characters(input.text)).text;
+    json.starts_with(['{', '[']) && known_kind(json.as_bytes()).is_ok()
 }
 
 /// Reads all documents at the end of the input, because the parser is not incremental.
@@ -174,6 +178,19 @@ mod tests {
         let json = json_of(yaml);
         let expected = "{\"a\":1,\"spanId\":\"0012\",\"list\":[{\"x\":\"2\",\"y\":null},[true,\"b\"]],\"empty\":{}}\n";
         assert_eq!(json.text.split_inclusive('\n').next(), Some(expected));
+    }
+
+    #[test]
+    fn a_scalar_is_no_trace() {
+        for text in [
+            "\"status: gone\"\n",
+            "'a: b'",
+            "> from: ann\n> to: bob\n",
+            "|\n  a: b\n",
+            "> a: b\n  c: d",
+        ] {
+            assert!(!recognizes(&InputPrefix::new(text.as_bytes())), "{text}");
+        }
     }
 
     #[test]

@@ -71,6 +71,8 @@ pub(super) struct Page {
     pub(super) traces: TraceSet,
     /// Whether the limit of the query was reached.
     pub(super) is_full: bool,
+    /// Whether the backend has refused that limit, and taken a lower one.
+    pub(super) has_lower_limit: bool,
     /// The time before which traces may be missing although it was not, in nanoseconds since the
     /// Unix epoch.
     pub(super) cut_at_ns: Option<u64>,
@@ -276,12 +278,15 @@ impl Search<'_> {
 }
 
 fn jaeger_page(query: &JaegerQuery) -> Result<Page, LiveError> {
-    let Some(Found { fetched, displayed }) = query.find()? else { return Ok(Page::default()) };
+    let Some(Found { fetched, displayed, has_lower_limit }) = query.find()? else {
+        return Ok(Page::default());
+    };
     let found = trace_ids(&fetched.report.traces);
     let absent = query.trace_ids.iter().filter(|id| !found.contains(id));
 
     Ok(Page {
         displayed,
+        has_lower_limit,
         cut_at_ns: last_index_row_ns(query, &fetched.report.traces),
         only_api: Some(fetched.api).filter(|api| Some(api) != query.apis().first()),
         missing: absent.map(|id| format!("trace {id} not found")).collect(),

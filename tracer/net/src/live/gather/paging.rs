@@ -35,7 +35,7 @@ pub(super) fn fetch(fetcher: &mut Fetcher<'_>) -> Result<(), BackendError> {
 
     let mut page = fetcher.send(&query.clone().with_api(fetcher.api))?;
     let mut parts = Vec::new();
-    if is_paged {
+    if is_paged || page.has_lower_limit {
         parts = still_to_fetch(&fetcher.period_ns, &page);
     } else if page.is_full {
         let (limit, more) = (query.limit(), query.limit().saturating_mul(10));

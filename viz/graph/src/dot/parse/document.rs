@@ -18,6 +18,20 @@ const MAX_EDGES: usize = 2_000_000;
 /// Maximum number of attributes with a default; DOT has about 180.
 const MAX_DEFAULTS: usize = 250;
 
+/// The maximum size of a graph. It is checked before the edges of a statement are built.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    /// Of nodes, and of subgraphs.
+    pub(crate) nodes: usize,
+    pub(crate) edges: usize,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits { nodes: MAX_NODES, edges: MAX_EDGES }
+    }
+}
+
 /// The value of an attribute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Value {
@@ -33,7 +47,8 @@ pub(crate) type Attributes = Vec<(Rc<str>, Value)>;
 /// An element's own attributes, layered over shared defaults.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LayeredAttributes {
-    own: Attributes,
+    /// The edges of one statement share theirs.
+    own: Rc<Attributes>,
     defaults: Rc<Attributes>,
 }
 
@@ -45,10 +60,17 @@ impl LayeredAttributes {
         found.map(|(_, value)| value)
     }
 
+    /// Returns the length of all names and values, in bytes.
+    #[cfg(feature = "source")]
+    pub(crate) fn text_length(&self) -> usize {
+        let all = self.own.iter().chain(self.defaults.iter());
+        all.map(|(name, value)| name.len() + value.text.len()).sum()
+    }
+
     /// Returns all effective attributes, defaults first.
     pub(crate) fn all(&self) -> Attributes {
         let mut all = (*self.defaults).clone();
-        for (key, value) in &self.own {
+        for (key, value) in self.own.iter() {
             set(&mut all, key, value);
         }
         all
@@ -132,6 +154,7 @@ pub(crate) struct Document {
     pub(crate) more_graphs: u64,
     /// The byte of the text that has its closing brace.
     pub(crate) end: usize,
+    limits: Limits,
     by_name: HashMap<Rc<str>, usize>,
     subgraph_by_name: HashMap<(usize, Rc<str>), usize>,
     // Edges that must be unique: all edges of a strict graph, and those with a `key`.
@@ -158,14 +181,19 @@ impl Document {
         used
     }
 
-    pub(super) fn new(is_strict: bool, is_directed: bool, name: Option<Rc<str>>) -> Document {
+    pub(super) fn new(
+        is_strict: bool,
+        is_directed: bool,
+        name: Option<Rc<str>>,
+        limits: Limits,
+    ) -> Document {
         let is_anonymous = name.is_none();
         let root = Subgraph {
             name: name.unwrap_or_else(|| "".into()),
             is_anonymous,
             ..Subgraph::default()
         };
-        Document { is_strict, is_directed, subgraphs: vec![root], ..Document::default() }
+        Document { is_strict, is_directed, limits, subgraphs: vec![root], ..Document::default() }
     }
 
     /// Sets defaults in a subgraph, or its own attributes.
@@ -198,8 +226,8 @@ impl Document {
     /// Checks the size limits after an insertion.
     pub(super) fn check_limits(&self) -> Result<(), DotErrorKind> {
         let counts = [("nodes", self.nodes.len()), ("subgraphs", self.subgraphs.len())];
-        match counts.into_iter().find(|(_, count)| *count > MAX_NODES) {
-            Some((what, _)) => Err(DotErrorKind::TooMany { what, most: MAX_NODES }),
+        match counts.into_iter().find(|(_, count)| *count > self.limits.nodes) {
+            Some((what, _)) => Err(DotErrorKind::TooMany { what, most: self.limits.nodes }),
             None => Ok(()),
         }
     }
@@ -238,7 +266,7 @@ impl Document {
         let nodes = &mut self.nodes;
         let defaults = &self.subgraphs[subgraph].node_defaults;
         let index = *self.by_name.entry(name).or_insert_with_key(|name| {
-            let attributes = LayeredAttributes { own: Vec::new(), defaults: defaults.clone() };
+            let attributes = LayeredAttributes { own: Rc::default(), defaults: defaults.clone() };
             nodes.push(Node { name: name.clone(), attributes, offset });
             nodes.len() - 1
         });
@@ -253,7 +281,7 @@ impl Document {
     pub(super) fn set_node(&mut self, end: &EdgeEnd, list: &Attributes) {
         let node = &mut self.nodes[end.node];
         for (key, value) in list {
-            set(&mut node.attributes.own, key, value);
+            set(Rc::make_mut(&mut node.attributes.own), key, value);
             if &**key == "label" {
                 node.offset = end.offset;
             }
@@ -266,10 +294,12 @@ impl Document {
         subgraph: usize,
         tails: &[EdgeEnd],
         heads: &[EdgeEnd],
-        list: &Attributes,
+        list: &Rc<Attributes>,
     ) -> Result<(), DotErrorKind> {
-        if tails.len().saturating_mul(heads.len()).saturating_add(self.edges.len()) > MAX_EDGES {
-            return Err(DotErrorKind::TooManyArrows { most: MAX_EDGES });
+        if tails.len().saturating_mul(heads.len()).saturating_add(self.edges.len())
+            > self.limits.edges
+        {
+            return Err(DotErrorKind::TooManyArrows { most: self.limits.edges });
         }
         let key = list.iter().rev().find(|(key, _)| &**key == "key").map(|(_, value)| &value.text);
         for tail in tails {
@@ -286,7 +316,7 @@ impl Document {
         tail: &EdgeEnd,
         head: &EdgeEnd,
         key: Option<&Rc<str>>,
-        list: &Attributes,
+        list: &Rc<Attributes>,
     ) {
         if self.is_strict || key.is_some() {
             // In a strict graph, keys do not distinguish edges.
@@ -302,8 +332,8 @@ impl Document {
                 let (tail, head) = if is_reversed { (head, tail) } else { (tail, head) };
                 edge.tail.port = tail.port.clone().or(edge.tail.port.take());
                 edge.head.port = head.port.clone().or(edge.head.port.take());
-                for (key, value) in list {
-                    set(&mut edge.attributes.own, key, value);
+                for (key, value) in list.iter() {
+                    set(Rc::make_mut(&mut edge.attributes.own), key, value);
                 }
                 return;
             }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use raftlens_model::text::truncated;
 
-use super::document::{Attributes, DefaultsTarget, Document, EdgeEnd, Value};
+use super::document::{Attributes, DefaultsTarget, Document, EdgeEnd, Limits, Value};
 use super::error::DotErrorKind;
 use super::lexer::{Lexer, OffsetError, Token};
 
@@ -12,10 +12,10 @@ use super::lexer::{Lexer, OffsetError, Token};
 pub(super) const MAX_DEPTH: usize = 500;
 
 /// Reads a whole file.
-pub(super) fn parse(text: &str) -> Result<Document, OffsetError> {
+pub(super) fn parse(text: &str, limits: Limits) -> Result<Document, OffsetError> {
     let mut lexer = Lexer::new(text);
     let (at, token) = lexer.next()?;
-    let mut parser = Parser { lexer, offset: at, token };
+    let mut parser = Parser { lexer, offset: at, token, limits };
     if parser.token == Token::End {
         return Err((parser.offset, DotErrorKind::NoGraph));
     }
@@ -43,6 +43,7 @@ struct Parser<'a> {
     lexer: Lexer<'a>,
     offset: usize,
     token: Token<'a>,
+    limits: Limits,
 }
 
 impl<'a> Parser<'a> {
@@ -98,7 +99,7 @@ impl<'a> Parser<'a> {
         }
         self.advance()?;
         let name = self.optional_id()?.map(|value| value.text);
-        let mut document = Document::new(is_strict, is_directed, name);
+        let mut document = Document::new(is_strict, is_directed, name, self.limits);
         self.expect(b'{', "`{`")?;
         self.statements(&mut document)?;
         document.end = self.offset;
@@ -221,6 +222,7 @@ impl<'a> Parser<'a> {
         }
         let ends: Vec<Vec<EdgeEnd>> =
             groups.into_iter().map(|endpoint| ends(document, endpoint, at)).collect();
+        let list = Rc::new(list);
         for pair in ends.windows(2) {
             document.edges(scope, &pair[0], &pair[1], &list).map_err(|kind| (at, kind))?;
         }

@@ -4,7 +4,7 @@
 
 use super::lines::{State, spans};
 use super::macros::{Macro, Macros, name_length};
-use super::{MAX_LENGTH, too_long};
+use super::too_long;
 use crate::dot::parse::DotErrorKind;
 
 /// Maximum macro nesting depth.
@@ -42,7 +42,7 @@ pub(super) fn line(
     let mut is_continued = *state == State::String;
     spans(text, state, |part, state| {
         let is_expanded = match state {
-            State::Code => true,
+            State::Code | State::Html(_) => true,
             State::String => is_continued,
             State::Comment => false,
         };
@@ -146,8 +146,8 @@ impl<'a> Expander<'a> {
     fn body(&mut self, name: &'a str, body: &str, out: &mut String) -> Result<(), DotErrorKind> {
         self.used = true;
         self.expanded_bytes += body.len();
-        if self.expanded_bytes > MAX_LINE.min(MAX_LENGTH) {
-            return Err(too_long());
+        if self.expanded_bytes > MAX_LINE {
+            return Err(too_long(MAX_LINE));
         }
         if self.active.len() >= MAX_DEPTH {
             let message = format!("macro {name} expands more than {MAX_DEPTH} levels deep");
@@ -160,7 +160,7 @@ impl<'a> Expander<'a> {
         let mut failed = None;
         spans(body, &mut state, |part, state| match state {
             State::Code if failed.is_none() => failed = self.expand(part, out).err(),
-            State::Code | State::String | State::Comment => out.push_str(part),
+            _ => out.push_str(part),
         });
         self.active.pop();
         self.has_unterminated_call = before;
@@ -219,7 +219,7 @@ impl<'a> Expander<'a> {
                 rest = &rest[length..];
             }
             if out.len() > MAX_LINE {
-                return Err(too_long());
+                return Err(too_long(MAX_LINE));
             }
         }
         pop_paste_marker(&mut out);

@@ -8,6 +8,8 @@ pub(super) enum State {
     Code,
     String,
     Comment,
+    /// Within an HTML string, with the number of its open angle brackets.
+    Html(usize),
 }
 
 /// A logical line, with backslash continuations joined.
@@ -91,9 +93,13 @@ pub(super) fn state_after(text: &str, state: State) -> State {
 }
 
 /// Calls `visit` with each span of the line and its lexical kind. Line comments count as comments.
+///
+/// An HTML string counts as code, because its macros are expanded, as cpp does. But it has no comments, and a quote
+/// in it may have no partner.
 pub(super) fn spans<'t>(text: &'t str, state: &mut State, mut visit: impl FnMut(&'t str, State)) {
     let bytes = text.as_bytes();
     let (mut start, mut at) = (0, 0);
+    let mut has_hash = false;
     while at < bytes.len() {
         match (*state, &bytes[at..]) {
             (State::Code, [b'"', ..]) => {
@@ -111,6 +117,32 @@ pub(super) fn spans<'t>(text: &'t str, state: &mut State, mut visit: impl FnMut(
                 (start, *state) = (at, State::Comment);
                 at += 2;
             }
+            (State::Code, [b'#', ..]) => {
+                has_hash = true;
+                at += 1;
+            }
+            (State::Code, [b'<', ..]) => {
+                *state = State::Html(1);
+                at += 1;
+            }
+            (State::Html(depth), [b'<', ..]) => {
+                *state = State::Html(depth + 1);
+                at += 1;
+            }
+            (State::Html(depth), [b'>', ..]) => {
+                *state = if depth == 1 { State::Code } else { State::Html(depth - 1) };
+                at += 1;
+            }
+            (State::Html(_), [b'"', ..]) => {
+                let Some(length) = quoted_length_in_html(&text[at..]) else {
+                    at += 1;
+                    continue;
+                };
+                visit(&text[start..at], State::Code);
+                visit(&text[at..at + length], State::String);
+                at += length;
+                start = at;
+            }
             (State::String, [b'\\', _, ..]) => at += 2,
             (State::String, [b'"', ..]) => {
                 at += 1;
@@ -126,6 +158,18 @@ pub(super) fn spans<'t>(text: &'t str, state: &mut State, mut visit: impl FnMut(
         }
     }
     if start < text.len() {
-        visit(&text[start..], *state);
+        let is_html = matches!(state, State::Html(_));
+        visit(&text[start..], if is_html { State::Code } else { *state });
     }
+
+    // DOT skips the rest of a line after `#`, so nothing that opens there goes on.
+    if has_hash {
+        *state = State::Code;
+    }
+}
+
+/// Returns the length of the quoted value at the start of `text`, with both quotes, if it ends within its tag.
+fn quoted_length_in_html(text: &str) -> Option<usize> {
+    let end = 1 + text[1..].find(['"', '<', '>'])?;
+    text[end..].starts_with('"').then_some(end + 1)
 }

@@ -112,7 +112,7 @@ fn body(text: &str) -> String {
     let mut out = String::new();
     super::lines::spans(text, &mut state, |part, state| match state {
         super::lines::State::Comment => out.push(' '),
-        super::lines::State::Code | super::lines::State::String => out.push_str(part),
+        _ => out.push_str(part),
     });
     out.trim().to_owned()
 }

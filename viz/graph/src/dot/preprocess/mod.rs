@@ -26,26 +26,32 @@ const MAX_DEPTH: usize = 40;
 /// Maximum total number of included files.
 const MAX_INCLUDES: usize = 2_000;
 /// Maximum output size, in bytes.
-pub(super) const MAX_LENGTH: usize = 512 << 20;
+pub(crate) const MAX_LENGTH: usize = 512 << 20;
 
 /// The directives that enable preprocessing for a file.
 const DIRECTIVES: [&str; 10] =
     ["include", "define", "undef", "if", "ifdef", "ifndef", "elif", "else", "endif", "error"];
 
 /// Preprocesses a file if it has any directive. `file` is its path, and `include` lists additional
-/// include directories.
+/// include directories. The result may have `max_length` bytes.
 pub(crate) fn run(
     text: String,
     file: Option<&Path>,
     include: &[PathBuf],
+    max_length: usize,
 ) -> Result<Source, DotError> {
     let text = with_line_feeds(text);
     let name = file.map(|path| path.to_string_lossy().into_owned());
     if !text.lines().any(|line| directive(line).is_some()) {
         return Ok(Source::plain(text, name.as_deref()));
     }
-    let mut preprocessor =
-        Preprocessor { include, macros: Macros::default(), out: Writer::default(), includes: 0 };
+    let mut preprocessor = Preprocessor {
+        include,
+        max_length,
+        macros: Macros::default(),
+        out: Writer::default(),
+        includes: 0,
+    };
     preprocessor.file(&text, file, 0)?;
     Ok(preprocessor.out.finish(text.ends_with('\n'), preprocessor.macros))
 }
@@ -62,6 +68,7 @@ fn directive(line: &str) -> Option<(&str, &str)> {
 
 struct Preprocessor<'a> {
     include: &'a [PathBuf],
+    max_length: usize,
     macros: Macros,
     out: Writer,
     includes: usize,
@@ -96,7 +103,8 @@ impl Preprocessor<'_> {
         while let Some(line) = lines.next() {
             let is_active = branches.last().is_none_or(|branch| branch.is_active);
             // In a string or a comment of several lines a `#` is text.
-            let found = if state == State::Code { directive(&line.text) } else { None };
+            let is_text = matches!(state, State::String | State::Comment);
+            let found = if is_text { None } else { directive(&line.text) };
             match found {
                 Some(("include", text)) if is_active => {
                     self.out.blank(index, line.number);
@@ -121,8 +129,8 @@ impl Preprocessor<'_> {
                     let expanded = self.text(line, &mut lines, &mut state);
                     let (line, expanded) = expanded.map_err(|(number, error)| at(number, error))?;
                     self.out.line(index, &line, expanded);
-                    if self.out.len() > MAX_LENGTH {
-                        return Err(at(line.number, too_long()));
+                    if self.out.len() > self.max_length {
+                        return Err(at(line.number, too_long(self.max_length)));
                     }
                 }
                 None => {}
@@ -163,7 +171,8 @@ impl Preprocessor<'_> {
                     return Ok((line, None));
                 }
                 expand::Expansion::Expanded(text) => {
-                    *state = next;
+                    // A macro may open or close a string, so the state is that of the text which DOT reads.
+                    *state = lines::state_after(&text, *state);
                     return Ok((line, Some(text)));
                 }
                 expand::Expansion::Incomplete(text) => match lines.next() {
@@ -274,11 +283,8 @@ fn directive_error(text: String) -> DotErrorKind {
     DotErrorKind::Directive { what: text }
 }
 
-fn too_long() -> DotErrorKind {
-    directive_error(format!(
-        "includes and macros expand to more than {} MB of text",
-        MAX_LENGTH >> 20
-    ))
+fn too_long(max_length: usize) -> DotErrorKind {
+    DotErrorKind::TooMany { what: "MB of text from includes and macros", most: max_length >> 20 }
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Preprocessed text with a source map from each line to its original file and line.
 
+use std::path::PathBuf;
+
 use super::lines::Line;
 use super::macros::Macros;
 
@@ -85,6 +87,11 @@ pub(crate) struct Source {
 }
 
 impl Source {
+    /// Iterates over the paths of the included files.
+    pub(crate) fn included_files(&self) -> impl Iterator<Item = PathBuf> {
+        self.files.iter().skip(1).flatten().map(PathBuf::from)
+    }
+
     /// Wraps an unmodified file.
     pub(crate) fn plain(text: impl Into<String>, file: Option<&str>) -> Source {
         let files = vec![file.map(str::to_owned)];

@@ -3,7 +3,7 @@
 use super::*;
 
 fn expanded(text: &str) -> String {
-    run(text.to_owned(), None, &[]).unwrap().text
+    run(text.to_owned(), None, &[], MAX_LENGTH).unwrap().text
 }
 
 #[test]
@@ -46,9 +46,32 @@ fn conditions_choose_lines() {
 }
 
 #[test]
+fn a_directive_is_obeyed_after_any_html_string_or_comment() {
+    let statements = [
+        "a [label=<a 12\" pipe>]",
+        "a [label=<a 12\" pipe>, tooltip=\"wide\"]",
+        "a [label=<<B>12\"</B>\n pipe>]",
+        "a [label=<src/*.rs>]",
+        "a [label=<http://host>, tooltip=\"two\nlines\"]",
+        "a # a 12\" pipe",
+        "#define OPEN <\na [label=OPEN 12\" pipe>]",
+    ];
+    for statement in statements {
+        let text = expanded(&format!("{statement}\n#ifdef X\nhidden\n#else\nshown\n#endif"));
+        assert!(text.ends_with("\nshown") && !text.contains("hidden"), "{text}");
+    }
+}
+
+#[test]
+fn an_html_string_has_macros_and_directives() {
+    let text = "#define W wide\na [label=<<TD ID=\"W\">W 1\" W\n#if 0\nno\n#endif\n</TD>>]";
+    assert_eq!(expanded(text), "a [label=<<TD ID=\"W\">wide 1\" wide\n</TD>>]");
+}
+
+#[test]
 fn a_file_without_directives_is_left_alone() {
     let text = "# 1 \"x\"\ndigraph { a \\\n // #define\n }";
-    assert_eq!(run(text.to_owned(), None, &[]).unwrap(), Source::plain(text, None));
+    assert_eq!(run(text.to_owned(), None, &[], MAX_LENGTH).unwrap(), Source::plain(text, None));
 }
 
 #[test]
@@ -59,7 +82,7 @@ fn positions_map_to_the_original_files() {
         .unwrap();
     std::fs::write(dir.join("self.h"), "#include \"self.h\"\n").unwrap();
     let file = dir.join("a.dot");
-    let read = |text: &str| run(text.to_owned(), Some(&file), &[dir.join("styles")]);
+    let read = |text: &str| run(text.to_owned(), Some(&file), &[dir.join("styles")], MAX_LENGTH);
     let source = read("digraph {\n#include \"styles.h\"\n]\n  a [red] b\n  c @\n}").unwrap();
     let at = |text: &str| {
         let (file, line, column) = source.location(source.text.find(text).unwrap());
@@ -99,8 +122,8 @@ fn expansion_is_bounded_long_test() {
         let ten = format!("a{} ", level - 1).repeat(10);
         text.push_str(&format!("#define a{level} {ten}\n"));
     }
-    let error = run(text + "a9", None, &[]).unwrap_err().to_string();
+    let error = run(text + "a9", None, &[], MAX_LENGTH).unwrap_err().to_string();
     assert!(error.contains("MB of text"), "{error}");
     let open = format!("#define f(x) x\n{}", "f(\n".repeat(5_000));
-    assert!(run(open, None, &[]).is_err());
+    assert!(run(open, None, &[], MAX_LENGTH).is_err());
 }

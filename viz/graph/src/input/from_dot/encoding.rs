@@ -9,7 +9,7 @@ const ATTRIBUTE: &[u8] = b"charset";
 
 /// Whether the bytes contain `charset=latin1` anywhere. Only non-UTF-8 files are checked, and those
 /// cannot be parsed to find out.
-pub(crate) fn declares_latin1(bytes: &[u8]) -> bool {
+pub fn declares_latin1(bytes: &[u8]) -> bool {
     let lower = bytes.to_ascii_lowercase();
     let mut at = 0;
     while let Some(found) =

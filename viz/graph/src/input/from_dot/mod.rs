@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use crate::dot::parse::{
     self, Attributes, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Value,
 };
-use crate::dot::preprocess::{self, Source};
+use crate::dot::preprocess::{self, MAX_LENGTH, Source};
 use crate::graph::authored::{
     AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank, Cell, DotAttribute, Shape,
 };
@@ -68,13 +68,18 @@ impl FlowGraph {
     }
 }
 
+/// Returns the files that a DOT text includes, directly or not; none if a directive is invalid.
+pub fn included_files(bytes: &[u8], options: &DotOptions) -> Vec<PathBuf> {
+    source(bytes, options).map(|source| source.included_files().collect()).unwrap_or_default()
+}
+
 /// The text of a file, ready to be read.
 pub(crate) fn source(bytes: &[u8], options: &DotOptions) -> Result<Source, DotError> {
     let file = options.file.as_deref();
     match std::str::from_utf8(bytes) {
-        Ok(text) => preprocess::run(text.to_owned(), file, &options.include),
+        Ok(text) => preprocess::run(text.to_owned(), file, &options.include, MAX_LENGTH),
         Err(_) if encoding::declares_latin1(bytes) => {
-            preprocess::run(encoding::from_latin1(bytes), file, &options.include)
+            preprocess::run(encoding::from_latin1(bytes), file, &options.include, MAX_LENGTH)
         }
         Err(error) => {
             let (good, bad) = bytes.split_at(error.valid_up_to());

@@ -15,6 +15,7 @@ pub(crate) mod sites;
 pub(crate) mod times;
 mod workers;
 
+use raftlens_model::redact::Redaction;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 use thiserror::Error;
@@ -38,6 +39,8 @@ pub struct Options {
     /// Only nodes with these identities, and the edges between them. An entry that matches no
     /// identity may match a title (`inspect`).
     pub boxes: Option<Vec<String>>,
+    /// What is removed from the spans before they are drawn: by default, their secrets.
+    pub redaction: Redaction,
 }
 
 /// The reason that there is nothing to draw.
@@ -115,6 +118,9 @@ impl FlowGraph {
         runs: [&TraceSet; 2],
         options: &Options,
     ) -> [Result<FlowGraph, FromTraceError>; 2] {
+        let redacted = runs.map(|traces| options.redaction.applied_to(traces));
+        let runs = redacted.each_ref().map(|traces| &**traces);
+
         let mut discriminators = Discriminators::default();
         for traces in runs {
             if let Ok(scope) = Scope::new(traces, options, |_| true) {
@@ -132,6 +138,7 @@ impl FlowGraph {
         options: &Options,
         is_wanted: impl Fn(&Span) -> bool,
     ) -> Result<FlowGraph, FromTraceError> {
+        let traces = &*options.redaction.applied_to(traces);
         let scope = Scope::new(traces, options, is_wanted)?;
         apply_node_filter(graph_of_scope(traces, options, &scope).0, options)
     }

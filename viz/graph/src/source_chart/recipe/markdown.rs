@@ -6,8 +6,10 @@
 use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
+use raftlens_model::sorting::Order as _;
 
 use super::names::line_at;
+use crate::fences;
 
 const LANGUAGE: &str = "raftlens";
 
@@ -48,24 +50,45 @@ pub fn blocks(page: &str) -> Vec<Block> {
         }
         let Some(text) = recipe(tag, &content) else { continue };
 
-        let line_start = page[..range.start].rfind('\n').map_or(0, |at| at + 1);
-        blocks.push(Block {
-            text: text.to_owned(),
-            first_line: line_at(page, range.start) + 2,
-            range: range.start..page[..range.end].trim_end().len(),
-            prefix: page[line_start..range.start]
-                .replace(|marker| !matches!(marker, '>' | '\t'), " "),
-            image: image(rest.as_slice()),
-        });
+        let range = range.start..page[..range.end].trim_end().len();
+        blocks.push(Block::new(page, text.to_owned(), range, image(rest.as_slice())));
     }
+
+    for fenced in fences::of_extensions(page, is_recipe) {
+        let image = image_after(page, fenced.range.end);
+        blocks.push(Block::new(page, fenced.text, fenced.range, image));
+    }
+    blocks.order_by_key(|block| block.first_line);
     blocks
+}
+
+impl Block {
+    fn new(page: &str, text: String, range: Range<usize>, image: Option<Image>) -> Block {
+        let line_start = page[..range.start].rfind('\n').map_or(0, |at| at + 1);
+        let prefix =
+            page[line_start..range.start].replace(|marker| !matches!(marker, '>' | '\t'), " ");
+        Block { text, first_line: line_at(page, range.start) + 2, range, prefix, image }
+    }
+}
+
+/// Whether the info string of a fence is that of a recipe.
+fn is_recipe(info: &str) -> bool {
+    info.split([' ', ',']).any(|word| word == LANGUAGE)
+}
+
+/// Returns the image on the next line with any text, however far that is indented.
+fn image_after(page: &str, offset: usize) -> Option<Image> {
+    let rest = page[offset..].trim_start_matches([' ', '\t', '\r', '\n', '>']);
+    let events = Vec::from_iter(Parser::new(rest.lines().next()?).into_offset_iter());
+    let Image { path, range } = image(&events)?;
+
+    let start = page.len() - rest.len();
+    Some(Image { path, range: start + range.start..start + range.end })
 }
 
 fn recipe<'a>(tag: &Tag<'_>, content: &'a str) -> Option<&'a str> {
     match tag {
-        Tag::CodeBlock(CodeBlockKind::Fenced(info)) => {
-            info.split([' ', ',']).any(|word| word == LANGUAGE).then_some(content)
-        }
+        Tag::CodeBlock(CodeBlockKind::Fenced(info)) => is_recipe(info).then_some(content),
         Tag::HtmlBlock => {
             let (first, rest) = content.trim().strip_prefix("<!--")?.split_once('\n')?;
             (first.trim() == LANGUAGE).then(|| rest.trim_end_matches("-->"))

@@ -121,7 +121,7 @@ fn rename_node(
     let mut edits = Vec::new();
     match &node.code {
         Some(code) => edits.push(replace_value(text, range.clone(), code, new_name)?),
-        None => edits = rename_mentions(text, &range, node, new_name),
+        None => edits = rename_mentions(text, statements, node, new_name),
     }
     let url = node
         .url
@@ -135,14 +135,17 @@ fn rename_node(
     Some(edits)
 }
 
-/// Renames a node in its statement at `own`, in tooltips, and in its edges if they use that name.
+/// Renames a node in its statements, such as the one with its figures, in tooltips, and in its edges if they use that name.
 fn rename_mentions(
     text: &str,
-    own: &Range<usize>,
+    statements: &[Statement],
     node: &ChartNode,
     new: &str,
 ) -> Vec<(Range<usize>, String)> {
     let old = code_name(node);
+    let own = Vec::from_iter(
+        statements.iter().filter(|it| it.is_plain && it.ends == [node.name.as_str()]),
+    );
     let tokens = tokens(text);
     let mut edits = Vec::new();
     for (at, (range, token)) in tokens.iter().enumerate() {
@@ -152,7 +155,7 @@ fn rename_mentions(
             _ => "",
         };
         let is_key = matches!(tokens.get(at + 1), Some((_, Token::Punct('='))));
-        let is_own = own.contains(&range.start);
+        let is_own = own.iter().any(|statement| statement.range.contains(&range.start));
 
         let names = match key {
             "" if !is_key && *value == node.name => vec![(old, new)],
@@ -219,7 +222,11 @@ fn insert_edge(
     let line_start = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
     let indent: String =
         text[line_start..range.start].chars().take_while(|c| c.is_whitespace()).collect();
-    let edge = format!("\n{indent}{} -> {} [class=\"call\"];", dot_id(from), dot_id(to));
+
+    // The last line may have no line end, and then the one before it counts.
+    let line_end = text[range.end..].find('\n').map_or(line_start, |at| range.end + at + 1);
+    let line_break = if text[..line_end].ends_with("\r\n") { "\r\n" } else { "\n" };
+    let edge = format!("{line_break}{indent}{} -> {} [class=\"call\"];", dot_id(from), dot_id(to));
     Some(vec![(range.end..range.end, edge)])
 }
 

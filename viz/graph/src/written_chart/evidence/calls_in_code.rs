@@ -72,7 +72,7 @@ impl<'a> InCode<'a> {
         Relation {
             calls,
             are_siblings: !calls && self.are_siblings(edge.from, edge.to),
-            objection: (is_wrong && is_certain).then(|| "has no call in the code".to_owned()),
+            is_ruled_out: is_wrong && is_certain,
             ..Relation::default()
         }
     }
@@ -139,6 +139,12 @@ impl<'a> InCode<'a> {
 
         let targets = Vec::from_iter(heads.iter().map(|head| Item::Function(*head)));
         if code.uses(&code.below(tails, usize::MAX, &HashSet::new()), &targets) {
+            return true;
+        }
+
+        // A function that the reader has not seen may make the call.
+        let mut unresolved = near.iter().flat_map(|function| &code.bodies[*function].unresolved);
+        if code.gap(None).is_some() && unresolved.any(|call| call.why == UnresolvedReason::Path) {
             return true;
         }
 

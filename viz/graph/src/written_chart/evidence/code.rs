@@ -1,6 +1,7 @@
 //! Indexes a source by name, and follows its calls in both directions.
 
 use std::collections::{HashMap, HashSet, VecDeque};
+use std::path::PathBuf;
 
 use raftlens_source::outline::Outlines;
 
@@ -22,6 +23,8 @@ pub(crate) enum Item {
 pub(crate) struct Code<'s> {
     pub(super) graph: &'s SourceGraph,
     pub(super) outlines: Option<&'s Outlines>,
+    /// The files and directories that it was read from, if they are known.
+    pub(super) paths: &'s [PathBuf],
     /// By the letters of their names, with and without their types.
     by_letters: HashMap<String, Vec<Item>>,
     pub(super) bodies: Vec<Body<'s>>,
@@ -52,7 +55,7 @@ impl<'s> Code<'s> {
         graph.external.iter().for_each(|it| bodies[it.from].external.push(&it.name));
         graph.unresolved.iter().for_each(|it| bodies[it.from].unresolved.push(it));
 
-        let mut code = Code { graph, outlines, by_letters: HashMap::new(), bodies };
+        let mut code = Code { graph, outlines, paths: &[], by_letters: HashMap::new(), bodies };
         for item in code.items() {
             let name = code.name(item);
             let keys = [name, last_segment(name)].map(|name| String::from_iter(letters(name)));
@@ -136,6 +139,13 @@ impl<'s> Code<'s> {
     /// Whether the source has a type of this name, in any case.
     pub(super) fn has_type(&self, name: &str) -> bool {
         self.with_same_words(name).into_iter().any(|item| self.is_type(item))
+    }
+
+    /// Whether the source has a module, or a type with methods, of this name.
+    pub(super) fn has_scope(&self, name: &str) -> bool {
+        self.graph.functions.iter().any(|function| {
+            function.module.split("::").chain(function.name.split("::")).any(|part| part == name)
+        })
     }
 
     /// Returns the module of a function. Any other item has only its file.

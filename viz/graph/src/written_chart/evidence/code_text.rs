@@ -34,6 +34,10 @@ impl Search {
         self.found.contains(&String::from_iter(letters(name)))
     }
 
+    pub(super) fn forget_found(&mut self) {
+        self.found.clear();
+    }
+
     /// Reads a text, without its comment lines: those outlive the names in them.
     pub(super) fn read(&mut self, text: &str) {
         let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));

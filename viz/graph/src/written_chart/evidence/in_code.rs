@@ -2,8 +2,11 @@
 
 use std::collections::HashSet;
 
+use raftlens_source::generators::DERIVED_METHODS;
+
 use super::code::{Code, Item, functions, is_same_file};
 use super::code_text::Search;
+use super::unread::MissingName;
 use crate::graph::flow_graph::NodeKind;
 use crate::graph::spelling::has_same_words;
 use crate::written_chart::model::{Role, WrittenChart, has_class};
@@ -24,12 +27,14 @@ pub(crate) struct InCode<'a> {
     pub(super) through: usize,
 }
 
-/// How a node contradicts the source.
+/// How a node differs from the source.
 pub(crate) enum WrongNode {
     /// Its name exists nowhere. It may have a probable new name, in a file.
     Missing(Option<(String, String)>),
     /// It links to the first file, and is defined in the second.
     Moved(String, String),
+    /// Its name is not in what was read, and this end of a sentence says what else may define it.
+    Unread(String),
 }
 
 impl<'a> InCode<'a> {
@@ -192,7 +197,7 @@ impl<'a> InCode<'a> {
         Some(self.code.name(Item::Function(function)))
     }
 
-    /// Returns, for each node, how it contradicts the source.
+    /// Returns, for each node, how it differs from the source.
     pub(crate) fn wrong_nodes(&self) -> Vec<Option<WrongNode>> {
         let nodes = 0..self.matches.len();
         let claims = Vec::from_iter(nodes.clone().map(|node| self.unmatched_claim(node)));
@@ -205,7 +210,24 @@ impl<'a> InCode<'a> {
             Some(claim) => self.missing(node, claim, &search),
             None => self.moved(node),
         };
-        nodes.map(wrong_node).collect()
+        let mut wrong = Vec::from_iter(nodes.map(wrong_node));
+
+        // Only a name that would be reported is worth a search of the other files.
+        let mut missing = Vec::new();
+        for (node, claim) in claims.iter().enumerate() {
+            if let (Some(claim), Some(WrongNode::Missing(_))) = (claim, &wrong[node]) {
+                let file = linked_file(&self.chart.chart.boxes[node]);
+                missing.push((node, MissingName { path: &claim.path, file }));
+            }
+        }
+
+        let (nodes, names): (Vec<_>, Vec<_>) = missing.into_iter().unzip();
+        for (node, place) in nodes.into_iter().zip(self.code.possible_definitions(&names)) {
+            if let Some(place) = place {
+                wrong[node] = Some(WrongNode::Unread(place));
+            }
+        }
+        wrong
     }
 
     /// Returns the path of a node that could be an item of the source, and is not.
@@ -250,14 +272,23 @@ impl<'a> InCode<'a> {
             return true;
         }
 
-        // A receiver and another crate's type are beyond the reader, so only the method must exist.
+        // A receiver is beyond the reader, so only its method must exist. Another crate may have any member.
         let member = last_segment(path);
         let owner = path.rsplit("::").nth(1);
         if !owner.is_some_and(|owner| self.code.has_type(owner)) {
-            return search.has_found(member) && owner.is_none_or(|owner| search.has_found(owner));
+            return match owner {
+                Some(owner) => {
+                    search.has_found(owner)
+                        && (search.has_found(member) || !self.code.has_scope(owner))
+                }
+                None => search.has_found(member),
+            };
         }
 
         // A type has the methods of its traits, also of those in other crates.
+        if DERIVED_METHODS.contains(&member) {
+            return true;
+        }
         let code = self.code;
         let is_provided = |item: Item| code.declaration(item).as_deref() == Some(code.name(item));
         let is_unresolved = code.graph.unresolved.iter().any(|it| last_segment(&it.text) == member);

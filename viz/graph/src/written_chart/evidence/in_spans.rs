@@ -8,8 +8,8 @@ use raftlens_model::pod_names::workload;
 use super::Relation;
 use super::run::{Period, Run};
 use crate::graph::latency::Latency;
-use crate::graph::spelling::is_same_service;
-use crate::span_chart::{Operation, find_operations, is_frame};
+use crate::graph::spelling::key;
+use crate::span_chart::{Operation, is_frame};
 use crate::written_chart::model::{Role, WrittenChart};
 use crate::written_chart::names::{Match, Names, best_match, last_segment, prefer};
 
@@ -116,7 +116,7 @@ impl<'a> InSpans<'a> {
         owner: Option<&str>,
     ) -> Match<usize> {
         let all = &self.run.operations;
-        let mut found = find_operations(all, name, is_weak);
+        let mut found = self.run.names.find(all, name, is_weak);
         found.retain(|it| !all[*it].is_rest && !all[*it].is_run);
         if let Some(owner) = owner {
             found.retain(|it| stated_owner(&all[*it]).is_none_or(|own| own == owner));
@@ -130,7 +130,7 @@ impl<'a> InSpans<'a> {
         }
 
         // The frame of another service or type speaks against the match.
-        let is_known = |frame: &String| all.iter().any(|operation| is_frame(operation, frame));
+        let is_known = |frame: &String| self.run.names.has_frame(frame);
         is_weak |= !is_in_frame && owner.is_none() && frames.iter().any(is_known);
 
         // A decision may be named like the step that it evaluates, and calls nothing.
@@ -144,9 +144,9 @@ impl<'a> InSpans<'a> {
         prefer(&mut found, |it| !all[*it].is_client);
         prefer(&mut found, |it| all[*it].outer.is_none());
 
-        let contexts = 0..self.run.contexts.len();
-        let contexts = contexts.filter(|id| found.contains(&self.run.contexts[*id].operation));
-        Match::new(contexts.collect(), |id| self.step_name(*id), is_weak)
+        let contexts = found.iter().flat_map(|operation| &self.run.by_operation[*operation]);
+        let contexts = BTreeSet::from_iter(contexts.copied());
+        Match::new(Vec::from_iter(contexts), |id| self.step_name(*id), is_weak)
     }
 
     /// Returns the name that tells the step of a context from all others.
@@ -167,9 +167,8 @@ impl<'a> InSpans<'a> {
     /// Returns the contexts by which requests enter the service of this name.
     fn find_service(&self, name: &str, is_weak: bool) -> Match<usize> {
         let service = |id: &usize| workload(&self.run.operation(*id).service).to_owned();
-        let entries = (0..self.run.contexts.len()).filter(|id| self.run.contexts[*id].is_entry);
-        let entries = entries.filter(|id| is_same_service(name, &self.run.operation(*id).service));
-        Match::new(entries.collect(), service, is_weak)
+        let entries = self.run.entries.get(&key(name));
+        Match::new(entries.cloned().unwrap_or_default(), service, is_weak)
     }
 
     /// Drops a weak match if another node has that step too, and either is certain or has another name.
@@ -275,12 +274,7 @@ impl<'a> InSpans<'a> {
         let is_always_before =
             both.iter().all(|(tail, head)| head.last_end_ns <= tail.first_start_ns);
         let precedes = !both.is_empty() && is_always_before && !follows && self.can_judge(from, to);
-        Relation {
-            calls: false,
-            are_siblings: follows,
-            precedes,
-            objection: self.objection(from, to),
-        }
+        Relation { are_siblings: follows, precedes, ..Relation::default() }
     }
 
     /// Whether a node calls another through a client span that is drawn too.
@@ -292,7 +286,7 @@ impl<'a> InSpans<'a> {
     }
 
     /// Names the drawn callers of the head of an edge, if it runs only below those.
-    fn objection(&self, from: usize, to: usize) -> Option<String> {
+    pub(crate) fn other_callers(&self, from: usize, to: usize) -> Option<String> {
         if !self.can_judge(from, to) || self.run.reached_limit.is_some() || from == to {
             return None;
         }
@@ -309,11 +303,7 @@ impl<'a> InSpans<'a> {
         if !self.matches[to].items.iter().all(is_explained) {
             return None;
         }
-        let callers = Vec::from_iter(callers).join(", ");
-        Some(format!(
-            "is not in the trace, where {} runs only below {callers}",
-            self.chart.title(to)
-        ))
+        Some(Vec::from_iter(callers).join(", "))
     }
 
     /// Returns when the spans of a node ran, by trace.

@@ -7,8 +7,11 @@ pub(super) mod in_code;
 pub(super) mod in_spans;
 mod rename;
 mod run;
+mod unread;
 
 pub use run::Run;
+
+use std::path::PathBuf;
 
 use crate::input::from_source::SourceGraph;
 use crate::source_chart::SourceModel;
@@ -28,6 +31,15 @@ impl<'a> Evidence<'a> {
         Evidence { code, run }
     }
 
+    /// Names the paths that the source was read from, whose other files may define a name too.
+    #[must_use]
+    pub fn with_source_paths(mut self, paths: &'a [PathBuf]) -> Evidence<'a> {
+        if let Some(code) = &mut self.code {
+            code.paths = paths;
+        }
+        self
+    }
+
     /// Like [`Evidence::new`], for a call graph without its text.
     pub(crate) fn of_graph(source: Option<&'a SourceGraph>, run: Option<&'a Run>) -> Evidence<'a> {
         Evidence { code: source.map(|graph| Code::new(graph, None)), run }
@@ -44,6 +56,6 @@ pub(super) struct Relation {
     pub(super) are_siblings: bool,
     /// Whether the head ended before the tail started, in all requests that have both.
     pub(super) precedes: bool,
-    /// Why the edge is wrong as a call, as the end of a sentence.
-    pub(super) objection: Option<String>,
+    /// Whether the source rules out the call. A run never does, since another run may make it.
+    pub(super) is_ruled_out: bool,
 }

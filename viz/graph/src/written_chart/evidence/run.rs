@@ -1,15 +1,17 @@
 //! Holds the calling contexts of a recorded run, in the form in which charts are compared with them.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::pod_names::workload;
 
 use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
 use crate::graph::latency::Latency;
 use crate::graph::span_source::SpanSource;
+use crate::graph::spelling::key;
 use crate::input::from_trace::{FromTraceError, Options, Scope};
-use crate::span_chart::{ContextTree, Operation};
+use crate::span_chart::{ContextTree, NameIndex, Operation};
 
 /// The spans of a run, added up by calling context.
 #[derive(Debug, Default)]
@@ -17,6 +19,11 @@ use crate::span_chart::{ContextTree, Operation};
 pub struct Run {
     pub(super) operations: Vec<Operation>,
     pub(super) contexts: Vec<Context>,
+    pub(super) names: NameIndex,
+    /// The contexts of each operation.
+    pub(super) by_operation: Vec<Vec<usize>>,
+    /// The contexts by which requests enter a service, by the key of its name and of its workload.
+    pub(super) entries: HashMap<String, Vec<usize>>,
     /// The limit beyond which spans have lost their names, if the run has reached one.
     pub reached_limit: Option<String>,
 }
@@ -103,7 +110,25 @@ impl Run {
         }
 
         let (operations, reached_limit) = (tree.operations().to_vec(), tree.reached_limit());
-        Ok(Run { operations, contexts, reached_limit })
+        Ok(Run { operations, contexts, reached_limit, ..Run::default() }.indexed())
+    }
+
+    fn indexed(mut self) -> Run {
+        self.names = NameIndex::new(&self.operations);
+        self.by_operation = vec![Vec::new(); self.operations.len()];
+
+        for (id, context) in self.contexts.iter().enumerate() {
+            self.by_operation[context.operation].push(id);
+            if !context.is_entry {
+                continue;
+            }
+
+            let service = &self.operations[context.operation].service;
+            for key in HashSet::from([key(service), key(workload(service))]) {
+                self.entries.entry(key).or_default().push(id);
+            }
+        }
+        self
     }
 
     pub(super) fn operation(&self, context: usize) -> &Operation {
@@ -143,6 +168,6 @@ impl From<&FlowGraph> for Run {
             run.contexts[from.index()].callees.push(callee);
             run.contexts[to.index()].is_root = false;
         }
-        run
+        run.indexed()
     }
 }

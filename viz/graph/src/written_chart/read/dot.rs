@@ -1,8 +1,11 @@
 //! Converts a DOT graph to the model of a hand-written chart.
 
+use std::path::PathBuf;
+
+use super::budget::{self, Budget};
 use super::{BlockError, Parsed};
-use crate::dot::parse::{self, Document, DotError, Edge, LayeredAttributes};
-use crate::dot::preprocess::Source;
+use crate::dot::parse::{self, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Limits};
+use crate::dot::preprocess::{self, Source};
 use crate::graph::authored::{Cell, Shape};
 use crate::graph::flow_graph::FlowNode;
 use crate::input::chart::{ChartError, convert};
@@ -10,16 +13,31 @@ use crate::input::from_dot::{self, DotOptions};
 use crate::written_chart::figures::{DotLabel, Labels};
 use crate::written_chart::model::{Meaning, Role, WrittenChart, WrittenEdge, WrittenNode};
 
-pub(super) fn read(text: &str, options: &DotOptions) -> Result<Parsed, BlockError> {
-    let own_file = options.file.as_ref().map(|path| path.display().to_string());
-    let of_dot = |DotError { file, line, column, fault }: DotError| BlockError {
-        included: file.filter(|file| Some(file) != own_file.as_ref()),
-        column,
-        ..BlockError::new(line, fault)
-    };
+/// Reads a chart, and adds the files that it includes to `included`.
+pub(super) fn read(
+    text: &str,
+    options: &DotOptions,
+    budget: &mut Budget,
+    included: &mut Vec<PathBuf>,
+) -> Result<Parsed, BlockError> {
+    let of_dot = |error| block_error(error, options);
+    let source =
+        preprocess::run(text.to_owned(), options.file.as_deref(), &options.include, budget.bytes);
+    let source = source.map_err(of_dot)?;
+    budget.spend_bytes(source.text.len())?;
+    included.extend(source.included_files());
 
-    let source = from_dot::source(text.as_bytes(), options).map_err(of_dot)?;
-    let document = parse::document(&source).map_err(of_dot)?;
+    // The graph itself counts as a subgraph.
+    let limits = Limits { nodes: budget.nodes + 1, edges: budget.edges };
+    let document = parse::document_within(&source, limits).map_err(of_dot)?;
+    budget.spend_elements(document.nodes.len(), document.edges.len())?;
+
+    // Each node and edge gets its own copy of the attributes that it shares so far.
+    let of_nodes = document.nodes.iter().map(|node| &node.attributes);
+    for attributes in of_nodes.chain(document.edges.iter().map(|edge| &edge.attributes)) {
+        budget.spend_bytes(attributes.text_length())?;
+    }
+
     if !document.is_directed {
         return Err(BlockError::new(1, ChartError::Undirected));
     }
@@ -49,6 +67,20 @@ pub(super) fn read(text: &str, options: &DotOptions) -> Result<Parsed, BlockErro
         end,
         skipped,
     })
+}
+
+fn block_error(
+    DotError { file, line, column, fault }: DotError,
+    options: &DotOptions,
+) -> BlockError {
+    let own_file = options.file.as_ref().map(|path| path.display().to_string());
+    let included = file.filter(|file| Some(file) != own_file.as_ref());
+
+    let error = match fault {
+        DotErrorKind::TooMany { .. } | DotErrorKind::TooManyArrows { .. } => budget::exceeded(),
+        fault => BlockError::new(line, fault),
+    };
+    BlockError { included, line, column, ..error }
 }
 
 fn written_node(node: &FlowNode, has_label: bool, line: usize) -> WrittenNode {

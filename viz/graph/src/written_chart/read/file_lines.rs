@@ -52,7 +52,7 @@ impl<'a> FileLines<'a> {
 
     /// Gives an error in a block its place in the file `name`.
     pub(super) fn locate(&self, block: &Block, error: BlockError, name: &str) -> ReadChartError {
-        let BlockError { included, line, mut column, reason } = error;
+        let BlockError { included, line, mut column, reason, .. } = error;
         if let Some(file) = included {
             return ReadChartError { file, line, column, reason };
         }

@@ -1,17 +1,25 @@
 //! Converts a Mermaid flowchart to the model of a hand-written chart.
 
+use super::budget::Budget;
 use super::{BlockError, Parsed};
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::input::chart::{Chart, ChartEdge, ChartNode};
 use crate::input::from_dot::DotOptions;
-use crate::mermaid::{self, Edge, Flowchart, MermaidError, Node};
+use crate::mermaid::{self, Edge, Flowchart, MermaidError, MermaidErrorKind, Node};
 use crate::written_chart::figures::Labels;
 use crate::written_chart::model::{Meaning, Role, WrittenChart, WrittenEdge, WrittenNode};
 
-pub(super) fn read(text: &str) -> Result<Parsed, BlockError> {
+pub(super) fn read(text: &str, budget: &mut Budget) -> Result<Parsed, BlockError> {
     let flowchart = mermaid::parse(text).map_err(|MermaidError { line, column, kind }| {
-        BlockError { column, ..BlockError::new(line, kind) }
+        let is_over_budget = kind == MermaidErrorKind::TooManyEdges;
+        BlockError { column, is_over_budget, ..BlockError::new(line, kind) }
     })?;
+
+    // The parser's own limit keeps one flowchart small. The picture and the model take far more memory.
+    budget.spend_elements(flowchart.nodes.len(), flowchart.edges.len())?;
+    let labels = flowchart.edges.iter().filter_map(|edge| edge.label.as_ref());
+    budget.spend_bytes(labels.map(String::len).sum())?;
+
     let picture = FlowGraph::from_dot(flowchart.to_dot().as_bytes(), &DotOptions::default());
     let picture = picture.map_err(|error| BlockError::new(1, error.fault))?;
 

@@ -1,24 +1,21 @@
 //! Reads the charts of a DOT, Mermaid or Markdown file, without the figures that an earlier run has added.
 
 mod bindings;
+mod budget;
 mod dot;
 mod file_lines;
 mod markdown;
 mod mermaid;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-use raftlens_model::text::with_line_feeds;
-
 use super::figures::{Labels, strip};
 use super::model::WrittenChart;
-use crate::input::from_dot::{DotOptions, encoding};
+use crate::input::from_dot::DotOptions;
+use budget::Budget;
 use file_lines::FileLines;
-
-/// Maximum number of nodes, and of edges, of a chart. A check takes time in proportion to their product.
-const MAX_ELEMENTS: usize = 20_000;
 
 /// The language of a file with charts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,9 +41,10 @@ pub struct ChartFile {
     pub skipped: Vec<(usize, String)>,
     /// The blocks of a page that are not valid.
     pub errors: Vec<ReadChartError>,
+    /// The files that its charts include.
+    pub included: Vec<PathBuf>,
     /// The author's text.
     pub(super) text: String,
-    pub(super) is_latin1: bool,
     /// For each chart: where its figures go, and how they are written.
     pub(super) ends: Vec<ChartEnd>,
 }
@@ -104,11 +102,19 @@ struct BlockError {
     line: usize,
     column: usize,
     reason: String,
+    /// Whether the file is too large, so that its other blocks are not read either.
+    is_over_budget: bool,
 }
 
 impl BlockError {
     fn new(line: usize, reason: impl ToString) -> BlockError {
-        BlockError { included: None, line, column: 1, reason: reason.to_string() }
+        BlockError {
+            included: None,
+            line,
+            column: 1,
+            reason: reason.to_string(),
+            is_over_budget: false,
+        }
     }
 }
 
@@ -139,11 +145,11 @@ impl ChartFile {
     /// Reads a file. Its extension selects the language, or else its first keyword does.
     ///
     /// # Errors
-    /// Fails if a DOT or Mermaid file is not valid, with the line and column. A page has its `errors` instead.
-    pub fn read(bytes: &[u8], options: &DotOptions) -> Result<ChartFile, ReadChartError> {
+    /// Fails if the charts are too large together, or if a DOT or Mermaid file is not valid, with the line and
+    /// column. A page has its invalid blocks in `errors` instead.
+    pub fn read(text: &str, options: &DotOptions) -> Result<ChartFile, ReadChartError> {
         let name = options.file.as_ref().map_or("chart".into(), |path| path.to_string_lossy());
-        let (text, is_latin1) = decode(bytes, &name)?;
-        let stripped = strip(&with_line_feeds(text));
+        let stripped = strip(text);
 
         let language = options.file.as_deref().and_then(ChartLanguage::of_path);
         let language = language.unwrap_or_else(|| ChartLanguage::of_text(&stripped.text));
@@ -154,16 +160,32 @@ impl ChartFile {
 
         let (charts, skipped, ends) = (Vec::new(), Vec::new(), Vec::new());
         let text = stripped.text.clone();
-        let mut file =
-            ChartFile { language, charts, skipped, errors: Vec::new(), text, is_latin1, ends };
+        let mut file = ChartFile {
+            language,
+            charts,
+            skipped,
+            errors: Vec::new(),
+            included: Vec::new(),
+            text,
+            ends,
+        };
         let lines = FileLines::new(&stripped);
 
+        let mut budget = Budget::new();
         for block in &blocks {
-            let Err(error) = file.add(block, &lines, options) else { continue };
-            if language != ChartLanguage::Markdown {
+            let Err(error) = file.add(block, &lines, options, &mut budget) else { continue };
+            if language != ChartLanguage::Markdown || error.is_over_budget {
                 return Err(lines.locate(block, error, &name));
             }
             file.errors.push(lines.locate(block, error, &name));
+        }
+
+        if language == ChartLanguage::Markdown {
+            let reason =
+                "skipped: a chart in HTML or in a shortcode is not read; put it in a code block";
+            let unread = markdown::lines_of_embedded_charts(&stripped.text);
+            file.skipped
+                .extend(unread.map(|line| (stripped.line_in_file(line), reason.to_owned())));
         }
         Ok(file)
     }
@@ -173,6 +195,7 @@ impl ChartFile {
         block: &Block,
         lines: &FileLines<'_>,
         options: &DotOptions,
+        budget: &mut Budget,
     ) -> Result<(), BlockError> {
         let line_in_file = |line: usize| lines.number(block, line);
         let is_in_page = self.language == ChartLanguage::Markdown;
@@ -188,12 +211,11 @@ impl ChartFile {
             return Ok(());
         }
 
-        let Parsed { mut chart, labels, end, skipped } =
-            if is_mermaid { mermaid::read(&block.text)? } else { dot::read(&block.text, options)? };
-        if chart.nodes.len().max(chart.edges.len()) > MAX_ELEMENTS {
-            let reason = format!("the chart has more than {MAX_ELEMENTS} nodes or edges; split it");
-            return Err(BlockError::new(1, reason));
-        }
+        let Parsed { mut chart, labels, end, skipped } = if is_mermaid {
+            mermaid::read(&block.text, budget)?
+        } else {
+            dot::read(&block.text, options, budget, &mut self.included)?
+        };
         bindings::apply(&block.text, &mut chart)?;
 
         chart.line = line_in_file(1);
@@ -207,23 +229,4 @@ impl ChartFile {
         self.charts.push(chart);
         Ok(())
     }
-}
-
-/// Returns a file as text, and whether it is in Latin-1, which DOT can declare.
-fn decode(bytes: &[u8], file: &str) -> Result<(String, bool), ReadChartError> {
-    let error = match std::str::from_utf8(bytes) {
-        Ok(text) => return Ok((text.to_owned(), false)),
-        Err(_) if encoding::declares_latin1(bytes) => {
-            return Ok((encoding::from_latin1(bytes), true));
-        }
-        Err(error) => error,
-    };
-
-    let valid = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
-    Err(ReadChartError {
-        file: file.to_owned(),
-        line: valid.matches('\n').count() + 1,
-        column: valid.rsplit('\n').next().unwrap_or("").chars().count() + 1,
-        reason: "this is not UTF-8; save the file in that encoding".to_owned(),
-    })
 }

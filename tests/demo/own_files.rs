@@ -1,0 +1,36 @@
+//! The demo replaces only the files that a demo wrote.
+
+use std::fs;
+use std::path::Path;
+
+use crate::program;
+use crate::shared_run::copy_demo_output;
+
+/// Returns the error of a demo whose URL is invalid. It checks its directory before that.
+fn first_error(out: &Path) -> String {
+    let mut command = program::command(".");
+    let output = command.args(["demo", "--jaeger", "ftp://", "-o"]).arg(out).output().unwrap();
+    assert!(!output.status.success());
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn each_file_of_a_demo_is_replaceable_until_someone_else_writes_it() {
+    let directory = tempfile::tempdir().unwrap();
+    let out = directory.path();
+    copy_demo_output(out);
+    fs::write(out.join("notes.txt"), "mine").unwrap();
+    assert!(!first_error(out).contains("would overwrite"));
+
+    let names = fs::read_dir(out).unwrap().map(|entry| entry.unwrap().file_name());
+    let names = names.map(|name| name.into_string().unwrap());
+    for name in names.filter(|name| !name.starts_with('.') && name != "notes.txt") {
+        let other = tempfile::tempdir().unwrap();
+        fs::copy(out.join(".raftlens-demo"), other.path().join(".raftlens-demo")).unwrap();
+        fs::write(other.path().join(&name), "mine").unwrap();
+
+        let error = first_error(other.path());
+        assert!(error.contains("would overwrite") && error.contains(&name), "{name}: {error}");
+        assert_eq!(fs::read_to_string(other.path().join(&name)).unwrap(), "mine");
+    }
+}
