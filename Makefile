@@ -56,14 +56,11 @@ test-rocksdb: setup
 test-long: setup
 	$(TEST) --tests -- --ignored _long_test
 
-## Build and test only what a change to the read path needs, without optimization: the store, the recorder,
-## the analysis of Raft reads and the pictures. The copy that it builds has no other inputs.
-CORE := $(addprefix -p raftlens-,store model formats analysis record cluster viz)
-# Name filters of the unit tests in those crates that need the findings on services, or the whole catalog.
-NOT_CORE := call_flow::tests:: page::tests:: report::catalog::
+## Build and test only the ordered product, without optimization and without any contrib crate: the store,
+## the recorder, the analysis of Raft reads and the charts.
+CORE := $(addprefix -p raftlens-,store model formats analysis record cluster graph)
 test-core: setup
-	$(ROCKSDB) && CARGO="$(CARGO)" sh .ci/core-alone test --profile dev --locked $(CORE) \
-		--features raftlens-store/sim --tests -- $(addprefix --skip ,$(NOT_CORE))
+	$(BUILD) test --profile dev --locked $(CORE) --features raftlens-store/sim --tests
 
 ## Compare our DOT reader and writer with Graphviz. Installs it with apt-get where possible, and
 ## otherwise prints SKIPPED.
@@ -123,7 +120,7 @@ test-go: test-cli
 		cd examples/go-store && go vet . && RAFTLENS="$(abspath $(RAFTLENS))" go test -count=1 .; \
 	else echo "test-go: skipped, because Go is not installed"; fi
 
-## Check that `raftlens-core` compiles with the prost codec and has the released API.
+## Check that `raftlens-core` compiles with the prost codec.
 test-prost: setup
 	PROTOC=$${PROTOC:-$$(CARGO="$(CARGO)" sh .ci/protoc)} && export PROTOC && \
 		$(BUILD) check --profile ci --locked --manifest-path core/prost/Cargo.toml --features sim --all-targets
@@ -223,12 +220,10 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/prost tests/api-pins tests/fuzz tests/loom tests/oldest-deps tracer/host-tests tracer/openraft viz/chart/bench; do \
+	for package in core/prost tests/fuzz tests/loom tests/oldest-deps tracer/host-tests tracer/openraft viz/chart/bench; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
-	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings
 	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens
-	CARGO="$(CARGO)" sh .ci/core-alone check --locked -p raftlens-viz
 	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(TESTED) --no-deps
 
 ## Run the benchmarks; see BENCHMARKS.md.

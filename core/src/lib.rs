@@ -128,7 +128,7 @@ pub use request::region_snapshot::{KeyValue, RegionSnapshot, ScanRange};
 pub use request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
 pub use router::message::{ClusterTag, Fate, MessageKind, Payload, RaftMessage, SleepPoint};
 pub use router::message_checks::{RefusedMessage, RefusedMessages};
-pub use rules::{Outcome, Rule, RuleId, Rules, UnknownRule};
+pub use rules::{Outcome, Rule, Rules, UnknownRule};
 pub use snapshot::{PieceFault, SnapshotAsk, SnapshotPiece};
 pub use store::{ApplyGate, Store, StoreConfig, StoreError};
 pub use trace::context::{HandOver, NoPropagation, Propagator, TraceContext, Tracer};

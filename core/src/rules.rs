@@ -13,7 +13,7 @@
 /// a fail point, as they do in TiKV.
 macro_rules! fail_point {
     ($owner:expr, $rule:ident, $mutation:ident $(, $argument:expr)*) => {
-        (!$owner.rules.holds($crate::rules::RuleId::$rule)).then(|| $owner.$mutation($($argument),*))
+        (!$owner.rules.holds($crate::rules::Rule::$rule)).then(|| $owner.$mutation($($argument),*))
     };
 }
 pub(crate) use fail_point;
@@ -35,72 +35,38 @@ pub enum Outcome {
     Redundant,
 }
 
-/// Defines [`RuleId`] with all rules, and [`Rule`] with those before `added`.
+/// Defines [`Rule`] from its table.
 macro_rules! rules {
-    (
-        $($(#[doc = $says:literal])* $rule:ident = $id:literal, $outcome:ident;)*
-        @added
-        $($added:tt)*
-    ) => {
-        rule_ids! {
-            $($(#[doc = $says])* $rule = $id, $outcome;)*
-            $($added)*
-        }
-
+    ($($(#[doc = $says:literal])* $rule:ident = $id:literal, $outcome:ident;)*) => {
         /// A safety rule that a simulation can disable.
-        ///
-        /// Programs match on this enum exhaustively, so it gains no variants. [`RuleId`] has all
-        /// rules.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[repr(u8)]
+        #[non_exhaustive]
         pub enum Rule {
             $($(#[doc = $says])* $rule,)*
         }
 
         impl Rule {
-            /// All variants. [`RuleId::ALL`] has all rules.
-            pub const ALL: &[Rule] = &[$(Rule::$rule,)*];
-
-            const fn to_id(self) -> RuleId {
-                match self {
-                    $(Rule::$rule => RuleId::$rule,)*
-                }
-            }
-        }
-    };
-}
-
-macro_rules! rule_ids {
-    ($($(#[doc = $says:literal])* $rule:ident = $id:literal, $outcome:ident;)*) => {
-        /// Any safety rule that a simulation can disable, including those that [`Rule`] lacks.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[non_exhaustive]
-        pub enum RuleId {
-            $($(#[doc = $says])* $rule,)*
-        }
-
-        impl RuleId {
             /// All rules.
-            pub const ALL: &[RuleId] = &[$(RuleId::$rule,)*];
+            pub const ALL: &[Rule] = &[$(Rule::$rule,)*];
 
             /// The rule's ID, as cited in comments and in core/READ_PATH.md.
             pub fn id(self) -> &'static str {
                 match self {
-                    $(RuleId::$rule => $id,)*
+                    $(Rule::$rule => $id,)*
                 }
             }
 
             /// The rule as one sentence.
             pub fn says(self) -> &'static str {
                 match self {
-                    $(RuleId::$rule => concat!($($says,)*).trim_ascii(),)*
+                    $(Rule::$rule => concat!($($says,)*).trim_ascii(),)*
                 }
             }
 
             /// The check that must fail when the rule is disabled.
             pub fn outcome(self) -> Outcome {
                 match self {
-                    $(RuleId::$rule => Outcome::$outcome,)*
+                    $(Rule::$rule => Outcome::$outcome,)*
                 }
             }
         }
@@ -226,8 +192,6 @@ rules! {
     R3 = "R3", Linearizability;
     /// A leader read waits until the leader has applied everything committed at its arrival.
     X1 = "X1", Linearizability;
-
-    @added
     /// A read that joined a ReadIndex request waits for its own index, also after a step-down.
     T17 = "T17", Linearizability;
     /// A leader transfer does not end a voter's promise to grant no other vote.
@@ -247,49 +211,12 @@ rules! {
     P14 = "P14", Linearizability;
 }
 
-impl RuleId {
+impl Rule {
     /// Whether disabling the rule is observable only with
     /// [`Consistency::Tikv`](crate::Consistency::Tikv). Under strict consistency rule X1 covers it,
     /// since a leader read waits for all committed entries.
     pub fn is_covered_by_strict(self) -> bool {
-        matches!(self, RuleId::T4 | RuleId::S2a)
-    }
-}
-
-impl Rule {
-    /// The rule's ID, as cited in comments and in core/READ_PATH.md.
-    pub fn id(self) -> &'static str {
-        self.to_id().id()
-    }
-
-    /// The rule as one sentence.
-    pub fn says(self) -> &'static str {
-        self.to_id().says()
-    }
-
-    /// The check that must fail when the rule is disabled.
-    pub fn outcome(self) -> Outcome {
-        self.to_id().outcome()
-    }
-
-    /// See [`RuleId::is_covered_by_strict`].
-    pub fn is_covered_by_strict(self) -> bool {
-        self.to_id().is_covered_by_strict()
-    }
-}
-
-impl From<Rule> for RuleId {
-    #[inline]
-    fn from(rule: Rule) -> RuleId {
-        rule.to_id()
-    }
-}
-
-impl std::str::FromStr for RuleId {
-    type Err = UnknownRule;
-
-    fn from_str(text: &str) -> Result<Self, UnknownRule> {
-        find_by_id(text, RuleId::ALL, RuleId::id)
+        matches!(self, Rule::T4 | Rule::S2a)
     }
 }
 
@@ -297,21 +224,13 @@ impl std::str::FromStr for Rule {
     type Err = UnknownRule;
 
     fn from_str(text: &str) -> Result<Self, UnknownRule> {
-        find_by_id(text, Rule::ALL, Rule::id)
-    }
-}
+        if let Some(rule) = Rule::ALL.iter().find(|rule| rule.id().eq_ignore_ascii_case(text)) {
+            return Ok(*rule);
+        }
 
-fn find_by_id<R: Copy>(
-    text: &str,
-    rules: &[R],
-    id: fn(R) -> &'static str,
-) -> Result<R, UnknownRule> {
-    if let Some(rule) = rules.iter().find(|rule| id(**rule).eq_ignore_ascii_case(text)) {
-        return Ok(*rule);
+        let known = Vec::from_iter(Rule::ALL.iter().map(|rule| rule.id()));
+        Err(UnknownRule { id: text.to_owned(), known: known.join(", ") })
     }
-
-    let known: Vec<&str> = rules.iter().copied().map(id).collect();
-    Err(UnknownRule { id: text.to_owned(), known: known.join(", ") })
 }
 
 /// The error for a rule ID that does not exist or cannot be disabled.
@@ -341,26 +260,20 @@ impl Rules {
     /// Whether `rule` is enabled.
     #[cfg(not(feature = "sim"))]
     #[inline]
-    pub(crate) fn holds(self, _rule: impl Into<RuleId>) -> bool {
+    pub(crate) fn holds(self, _rule: Rule) -> bool {
         true
     }
 
     /// Whether `rule` is enabled.
     #[cfg(feature = "sim")]
     #[inline]
-    pub(crate) fn holds(self, rule: impl Into<RuleId>) -> bool {
-        self.off & (1 << rule.into() as u64) == 0
+    pub(crate) fn holds(self, rule: Rule) -> bool {
+        self.off & (1 << rule as u64) == 0
     }
 
     /// Disables `rule`, for a simulation.
     #[cfg(feature = "sim")]
     pub const fn without(self, rule: Rule) -> Rules {
-        self.without_id(rule.to_id())
-    }
-
-    /// Like [`Rules::without`], for any rule.
-    #[cfg(feature = "sim")]
-    pub const fn without_id(self, rule: RuleId) -> Rules {
         Rules { off: self.off | 1 << rule as u64 }
     }
 }
@@ -371,25 +284,17 @@ mod tests {
 
     #[test]
     fn every_rule_has_its_own_id_and_bit() {
-        assert!(RuleId::ALL.len() <= 64);
-        for (index, rule) in RuleId::ALL.iter().enumerate() {
+        assert!(Rule::ALL.len() <= 64);
+        for (index, rule) in Rule::ALL.iter().enumerate() {
             assert_eq!(*rule as usize, index);
             assert_eq!(rule.id().parse(), Ok(*rule));
         }
-        let error = "L99".parse::<RuleId>().unwrap_err().to_string();
+        let error = "L99".parse::<Rule>().unwrap_err().to_string();
         assert!(error.contains("L99") && error.contains("M10"), "{error}");
     }
 
     #[test]
-    fn a_released_rule_is_the_rule_of_its_id() {
-        for rule in Rule::ALL {
-            assert_eq!(format!("{rule:?}").parse(), Ok(RuleId::from(*rule)));
-            assert_eq!(rule.id().parse(), Ok(*rule));
-        }
-    }
-
-    #[test]
     fn all_on_enables_every_rule() {
-        assert!(RuleId::ALL.iter().all(|rule| Rules::ALL_ON.holds(*rule)));
+        assert!(Rule::ALL.iter().all(|rule| Rules::ALL_ON.holds(*rule)));
     }
 }

@@ -6,5 +6,11 @@ pub(crate) mod help;
 #[cfg(all(test, feature = "net", feature = "sim", feature = "source"))]
 mod options_page;
 pub(crate) mod usage;
-#[cfg(not(all(feature = "net", feature = "pictures", feature = "sim", feature = "source")))]
+#[cfg(not(all(
+    feature = "net",
+    feature = "pictures",
+    feature = "services",
+    feature = "sim",
+    feature = "source"
+)))]
 pub(crate) mod without;

@@ -2,8 +2,6 @@
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --bin raftlens options_page` rewrites it.
 
-use std::collections::BTreeSet;
-
 use clap::{Arg, Command, CommandFactory as _};
 
 const PAGE: &str = "docs/options.md";
@@ -74,17 +72,6 @@ fn rows(subcommand: &Command) -> Vec<String> {
     subcommand.get_arguments().filter(is_own).map(row).collect()
 }
 
-/// Lists the hidden aliases of all options, each with the current name.
-fn aliases(cli: &Command) -> String {
-    let mut pairs = BTreeSet::new();
-    for argument in cli.get_subcommands().flat_map(Command::get_arguments) {
-        for alias in argument.get_aliases().unwrap_or_default() {
-            pairs.insert(format!("`--{alias}` (`--{}`)", argument.get_long().unwrap_or_default()));
-        }
-    }
-    Vec::from_iter(pairs).join(", ")
-}
-
 fn page() -> String {
     let mut cli = crate::Cli::command().disable_help_subcommand(true);
     cli.build();
@@ -109,11 +96,8 @@ fn page() -> String {
         "# All options\n\n\
          A subcommand has the shared options that name it, and those of its own table. \
          `raftlens COMMAND -h` lists the common options, and `--help` all of them.\n\n\
-         ## Shared options\n\n| option | meaning | subcommands |\n|---|---|---|\n{}{own}\n\
-         ## Earlier names\n\n\
-         These remain as hidden aliases, in the subcommands that had them: {}. `slow`, `draw` and `convert` also take their input as `--from INPUT`.\n",
-        shared.concat(),
-        aliases(&cli)
+         ## Shared options\n\n| option | meaning | subcommands |\n|---|---|---|\n{}{own}",
+        shared.concat()
     )
 }
 

@@ -3,7 +3,9 @@
 use std::io::IsTerminal as _;
 
 use clap::{Args, ColorChoice};
-use raftlens_tracer::document::{DocumentOptions, ExplainCommand, PIPE_WIDTH, Style};
+use raftlens_tracer::internal::show::document::{
+    DocumentOptions, ExplainCommand, PIPE_WIDTH, Style,
+};
 
 use crate::args::help;
 use crate::output::input_names::{backend, to_paste};

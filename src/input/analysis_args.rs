@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use raftlens_tracer::analysis::inputs::parse_moment;
 use raftlens_tracer::analysis::{Analysis, Filter, Moment, Options};
-use raftlens_tracer::live::parse_lookback;
-use raftlens_tracer::parse_duration;
+use raftlens_tracer::internal::analysis::inputs::parse_moment;
+use raftlens_tracer::internal::model::duration::{parse_duration, parse_lookback};
 
 use crate::args::usage::Usage;
 use crate::input;
@@ -148,7 +147,7 @@ fn parse_time(text: &str) -> Result<Time, String> {
     let ago = if text == "now" { Some(Duration::ZERO) } else { parse_lookback(length) };
 
     let moment = match ago.and_then(|ago| u64::try_from(ago.as_nanos()).ok()) {
-        Some(ago_ns) => Moment::At(input::prometheus::now_ns().saturating_sub(ago_ns)),
+        Some(ago_ns) => Moment::At(input::backend::now_ns().saturating_sub(ago_ns)),
         None => {
             parse_moment(text).map_err(|expected| format!("a length such as 30m, or {expected}"))?
         }

@@ -1,21 +1,18 @@
 //! Reads inputs that are the URL of a backend.
 
-use std::collections::HashSet;
-use std::time::SystemTime;
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 use raftlens_tracer::analysis::Options;
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::live::gather::{self, Backend, BackendError, Gathered, Purpose};
-use raftlens_tracer::live::{
-    self, ClickHouseError, ClickHouseQuery, JaegerQuery, LiveError, TempoError, TempoQuery,
-};
+use raftlens_tracer::internal::live::gather::{self, Backend, GatherError, Gathered, Purpose};
+use raftlens_tracer::internal::live::{self, JaegerQuery, LiveError};
 
 use crate::args::usage::Usage;
-use crate::input::prometheus;
+use crate::input::{databases, prometheus};
 use crate::output::input_names::{backend, source_name};
-use crate::output::note;
-use crate::output::progress;
+use crate::output::{note, progress};
 
 /// Whether an input is a backend URL instead of a file.
 pub(crate) fn is_live(input: &str) -> bool {
@@ -27,9 +24,8 @@ pub(crate) fn is_database(input: &str) -> bool {
     input.starts_with(live::CLICKHOUSE_SCHEME)
 }
 
-/// Parses an input as a Tempo query; `None` unless it is a valid one.
-pub(crate) fn tempo(input: &str) -> Option<TempoQuery> {
-    input.strip_prefix(live::TEMPO_SCHEME)?.parse().ok()
+fn is_tempo_or_clickhouse(input: &str) -> bool {
+    is_database(input) || input.starts_with(live::TEMPO_SCHEME)
 }
 
 /// Parses an input as a Jaeger query; `None` unless it is a valid one.
@@ -51,16 +47,22 @@ pub(crate) fn has_traces(input: &str) -> bool {
 
 /// Fetches the traces of a query with their context, and adds how that went to `options`.
 pub(crate) fn gather(input: &str, purpose: Purpose<'_>, options: &mut Options) -> Result<Gathered> {
-    let backend = if is_database(input) {
-        Backend::ClickHouse(clickhouse(input)?)
-    } else if input.starts_with(live::TEMPO_SCHEME) {
-        Backend::Tempo(input.parse().map_err(tempo_error)?)
-    } else {
-        Backend::Jaeger(input.parse().map_err(jaeger_error)?)
-    };
+    if is_tempo_or_clickhouse(input) {
+        return databases::gather(input, purpose, options);
+    }
+    let query: JaegerQuery = input.parse().map_err(jaeger_error)?;
+    gather_from(query, jaeger_error, input, purpose, options)
+}
 
+/// The same for a parsed query. `convert` gives an error of its backend an exit status.
+pub(super) fn gather_from<B: Backend>(
+    backend: B,
+    convert: fn(B::Error) -> anyhow::Error,
+    input: &str,
+    purpose: Purpose<'_>,
+    options: &mut Options,
+) -> Result<Gathered> {
     let name = source_name(input);
-
     let result =
         gather::gather(backend, purpose, options, SystemTime::now(), &mut |query, spans| {
             progress::set_activity(Some(format!("query {query}, {spans} spans")));
@@ -68,10 +70,8 @@ pub(crate) fn gather(input: &str, purpose: Purpose<'_>, options: &mut Options) -
     progress::set_activity(None);
 
     let gathered = result.map_err(|error| match error {
-        BackendError::Jaeger(error) => jaeger_error(error),
-        BackendError::Tempo(error) => tempo_error(error),
-        BackendError::ClickHouse(error) => clickhouse_error(error),
-        BackendError::EmptyPeriod { .. } => Usage(error.to_string()).into(),
+        GatherError::Backend(error) => convert(error),
+        GatherError::EmptyPeriod { .. } => Usage(error.to_string()).into(),
     })?;
     for line in gathered.notes.iter().chain(&gathered.origin.missing) {
         note!("{name}: {line}");
@@ -87,47 +87,13 @@ pub(crate) fn gather(input: &str, purpose: Purpose<'_>, options: &mut Options) -
     Ok(gathered)
 }
 
-/// Parses a ClickHouse URL; an invalid one is a usage error.
-pub(crate) fn clickhouse(input: &str) -> Result<ClickHouseQuery> {
-    input.parse().map_err(clickhouse_error)
-}
-
-/// Maps URL and environment errors to usage errors, which have their own exit status.
-pub(crate) fn clickhouse_error(error: ClickHouseError) -> anyhow::Error {
-    match error {
-        ClickHouseError::Address(_) | ClickHouseError::Variable(_) => {
-            Usage(error.to_string()).into()
-        }
-        other => other.into(),
-    }
-}
-
 /// Fetches only the traces of a query, and reports sampling, limits and missing traces.
 pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
-    if is_database(input) {
-        let fetched = clickhouse(input)?.fetch().map_err(clickhouse_error)?;
-        if let Some(requests) = fetched.of_requests {
-            let ids = fetched.report.traces.spans.iter().map(|span| span.trace_id);
-            let traces = ids.collect::<HashSet<_>>().len();
-            note!("ClickHouse: sampled {traces} traces of {requests} requests (limit=)");
-        }
-        fetched.caveats.iter().for_each(|caveat| note!("ClickHouse: {caveat}"));
-        return Ok(fetched.report);
+    if is_tempo_or_clickhouse(input) {
+        return databases::read(input);
     }
     if prometheus::is_prometheus(input) {
         return prometheus::read(input, &mut Options::default());
-    }
-    if input.starts_with(live::TEMPO_SCHEME) {
-        let query: TempoQuery = input.parse().map_err(tempo_error)?;
-        let fetched = query.fetch_with_details().map_err(tempo_error)?;
-        for id in &fetched.missing {
-            note!("Tempo: trace {id} not found");
-        }
-        for id in &fetched.oversized {
-            note!("Tempo: skipped trace {id}, which exceeds max_bytes_per_trace");
-        }
-        report_limit("Tempo", fetched.is_limit_reached, query.limit() as u64);
-        return Ok(fetched.report);
     }
     let query: JaegerQuery = input.parse().map_err(jaeger_error)?;
     let fetched = query.fetch().map_err(jaeger_error)?;
@@ -140,17 +106,10 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     Ok(fetched.report)
 }
 
-fn report_limit(name: &str, limit_reached: bool, limit: u64) {
+pub(super) fn report_limit(name: &str, limit_reached: bool, limit: u64) {
     if limit_reached {
         let more = limit.saturating_mul(10);
         note!("{name}: reached the limit of {limit} traces; there may be more: add limit={more}");
-    }
-}
-
-fn tempo_error(error: TempoError) -> anyhow::Error {
-    match error {
-        TempoError::Address(_) | TempoError::Headers => Usage(error.to_string()).into(),
-        other => other.into(),
     }
 }
 
@@ -163,4 +122,23 @@ fn jaeger_error(error: LiveError) -> anyhow::Error {
         | LiveError::NoService { .. } => Usage(error.to_string()).into(),
         other => other.into(),
     }
+}
+
+/// Adds `http://` to an input such as `prometheus:9090` or `10.0.0.1:2381/metrics`, unless it is a file.
+pub(crate) fn with_scheme(input: &str) -> Result<String, std::convert::Infallible> {
+    let authority = input.split(['/', '?']).next().unwrap_or_default();
+    let has_port = authority
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok());
+    Ok(if has_port && !Path::new(input).exists() {
+        format!("http://{input}")
+    } else {
+        input.to_owned()
+    })
+}
+
+/// Returns the current time in nanoseconds since the Unix epoch.
+pub(crate) fn now_ns() -> u64 {
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
 }

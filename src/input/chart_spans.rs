@@ -3,15 +3,16 @@
 use std::ops::ControlFlow;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::inputs::PassEnd;
-use raftlens_tracer::analysis::spans::{is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::assemble::{Assembly, remove_superseded};
-use raftlens_tracer::format::remove_duplicates;
-use raftlens_tracer::format::tell_nodes_apart;
-use raftlens_tracer::model::adoption::adopt;
-use raftlens_tracer::model::{Span, TraceSet, profile};
-use raftlens_viz::{CallFlowOptions, ProgramFlow};
+use raftlens_tracer::internal::analysis::inputs::PassEnd;
+use raftlens_tracer::internal::analysis::spans::{is_read, is_write};
+use raftlens_tracer::internal::format::{remove_duplicates, tell_nodes_apart};
+use raftlens_tracer::internal::model::adoption::adopt;
+use raftlens_tracer::internal::model::assemble::{Assembly, remove_superseded};
+use raftlens_tracer::internal::model::profile;
+use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_viz::CallFlowOptions;
+use raftlens_viz::internal::ProgramFlow;
 
 use crate::input::large_input;
 use crate::output::input_names::source_names;

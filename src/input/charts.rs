@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use encoding_rs::UTF_8;
-use raftlens_tracer::document::figures;
-use raftlens_tracer::model::text::with_line_feeds;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_viz::internal::included_files;
-use raftlens_viz::{Chart, DotOptions, FlowGraph};
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::text::with_line_feeds;
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_viz::internal::{Chart, included_files};
+use raftlens_viz::{DotOptions, FlowGraph};
 
 use crate::args::usage::Usage;
 use crate::output::{file, note};
@@ -167,15 +167,6 @@ pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGrap
         note!("{input}: {} not shown", figures::count(more, "more warning"));
     }
     Ok(graph)
-}
-
-/// Reads the built-in chart or DOT file `name` as authored; `None` for a directory.
-pub(crate) fn reference(name: &str) -> Result<Option<FlowGraph>> {
-    match REFERENCES.iter().chain(&RELATED).find(|(known, _)| *known == name) {
-        Some((_, text)) => Ok(Some(FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?)),
-        None if Path::new(name).is_dir() => Ok(None),
-        None => read_authored(name, &[]).map(Some),
-    }
 }
 
 /// The DOT files in a directory, sorted by name; not recursive.

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, ensure};
 use clap::Args;
 use raftlens_tracer::Threads;
 use raftlens_tracer::analysis::{Options, Retain, SpanMapping};
-use raftlens_tracer::format::{InputFormat, Mapping};
+use raftlens_tracer::format::InputFormat;
 
 use crate::args::byte_size::ByteSize;
 use crate::args::help;
@@ -61,11 +61,11 @@ pub(crate) struct ParseArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "input_format", help_heading = help::INPUT)]
     mapping: Option<PathBuf>,
     /// Number of threads. The default is one per CPU; the results are the same.
-    #[arg(short, long, alias = "threads", value_name = "N", help_heading = help::INPUT)]
+    #[arg(short, long, value_name = "N", help_heading = help::INPUT)]
     jobs: Option<NonZeroUsize>,
     /// Memory for spans, e.g. 200MiB. A larger input is streamed, and a trace whose spans are further
     /// apart is analyzed in part.
-    #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Options::default().window_bytes), help_heading = help::INPUT)]
+    #[arg(long = "window", value_name = "SIZE", default_value_t = ByteSize(Options::default().window_bytes), help_heading = help::INPUT)]
     window_bytes: ByteSize,
 }
 
@@ -73,7 +73,7 @@ impl ParseArgs {
     /// Returns the options, after loading the mapping file if there is one.
     pub(crate) fn options(&self) -> Result<InputOptions> {
         let format = match &self.mapping {
-            Some(path) => load(path)?.into(),
+            Some(path) => load(path)?,
             None => self.input_format.clone().unwrap_or_default(),
         };
         let threads = self.jobs.map_or_else(Threads::available, Threads::new);
@@ -117,7 +117,7 @@ impl<A: Args> WithInput<A> {
 
 /// Reads a mapping file. Our own diagnostics in it are ignored, so that the redirected stderr of a
 /// run that inferred a mapping is a valid file.
-fn load(path: &Path) -> Result<Mapping> {
+fn load(path: &Path) -> Result<InputFormat> {
     let option = format!("--mapping {}", path.display());
     crate::output::file::protect(path);
     let mut bytes = Vec::new();
@@ -132,5 +132,15 @@ fn load(path: &Path) -> Result<Mapping> {
     // Empty lines keep the line numbers of errors.
     let lines = text.lines().map(|line| if line.starts_with("raftlens: ") { "" } else { line });
     let toml = lines.collect::<Vec<_>>().join("\n");
-    toml.parse().map_err(|error| Usage(format!("{option}: {error}")).into())
+    parse_mapping(&toml).map_err(|error| Usage(format!("{option}: {error}")).into())
+}
+
+#[cfg(feature = "vendors")]
+fn parse_mapping(toml: &str) -> Result<InputFormat> {
+    Ok(toml.parse::<raftlens_vendors::mapping::Mapping>()?.into())
+}
+
+#[cfg(not(feature = "vendors"))]
+fn parse_mapping(_: &str) -> Result<InputFormat> {
+    Err(crate::args::without::missing("vendors"))
 }

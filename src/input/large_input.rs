@@ -7,17 +7,15 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
-use raftlens_tracer::analysis::inputs::{
+use raftlens_tracer::analysis::{Analysis, Input, Options};
+use raftlens_tracer::internal::analysis::inputs::{
     InputNote, Observer, PassEnd, TraceIds, TraceQuery, Wanted, read_in_chunks,
 };
-use raftlens_tracer::analysis::{Analysis, Input, Options};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::is_live;
 use crate::input::input_options::InputOptions;
-use crate::input::spool;
-use crate::input::trace_id;
-use crate::input::{self, OBSERVER, input_error};
+use crate::input::{self, OBSERVER, input_error, spool, trace_id};
 use crate::output::input_names::source_names;
 use crate::output::note;
 

@@ -4,8 +4,13 @@ pub(crate) mod analysis_args;
 pub(crate) mod backend;
 pub(crate) mod chart_spans;
 pub(crate) mod charts;
+#[cfg_attr(not(feature = "backends"), path = "without_backends.rs")]
+pub(crate) mod databases;
 pub(crate) mod input_options;
 pub(crate) mod large_input;
+#[cfg_attr(not(feature = "logs"), path = "without_logs.rs")]
+pub(crate) mod logs;
+#[cfg_attr(not(feature = "metrics"), path = "without_metrics.rs")]
 pub(crate) mod prometheus;
 pub(crate) mod selection;
 #[cfg(feature = "source")]
@@ -24,25 +29,22 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::inputs::{
+use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
+use raftlens_tracer::format::{FormatError, ReadOptions, ReadReport, SpanStream, Warning};
+use raftlens_tracer::internal::analysis::inputs::{
     Directory, InputNote, Observer, Reader, describe_warning, files_below, split_requests,
 };
-use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
-use raftlens_tracer::document::terminal;
-use raftlens_tracer::format::files::describe_overlaps;
-use raftlens_tracer::format::{
-    self, FormatError, Notice, ReadOptions, ReadReport, SpanStream, Warning,
-};
-use raftlens_tracer::live::gather::Purpose;
-use raftlens_tracer::logs::{Deduplicator, NodeNames};
+use raftlens_tracer::internal::format::files::describe_overlaps;
+use raftlens_tracer::internal::format::{self, Notice};
+use raftlens_tracer::internal::live::gather::Purpose;
+use raftlens_tracer::internal::show::document::terminal;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::{gather, has_traces, is_live, read_live, trace_url};
 use crate::input::input_options::InputOptions;
+use crate::input::logs::{Deduplicator, NodeNames};
 use crate::output::input_names::{source_name, source_names};
-use crate::output::progress;
-use crate::output::redaction;
-use crate::output::{error_chain, file, note};
+use crate::output::{error_chain, file, note, progress, redaction};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
@@ -90,7 +92,7 @@ fn accept(input: &str, mut report: ReadReport, options: &InputOptions) -> Result
         note!("{name}: {}", describe_warning(warning, &report.traces));
     }
     warn_of_damage(&name, &report.traces);
-    raftlens_tracer::assemble::remove_superseded(&mut report.traces);
+    raftlens_tracer::internal::model::assemble::remove_superseded(&mut report.traces);
     Ok(prepare(report.traces, options))
 }
 
@@ -405,7 +407,7 @@ fn read_directory(
             }
         };
         if let Some(error) = report.error.filter(|error| !error.is_unrelated()) {
-            note!("{file}: {error}");
+            all.warnings.push(Warning::DamagedFile(format!("{file}: {error}")));
         }
         all.format = all.format.or(report.format);
         if files.len() > 1 {
@@ -415,10 +417,11 @@ fn read_directory(
     }
     all.traces.append(finish(deduplicator));
     if all.traces.spans.is_empty() {
+        all.warnings.iter().for_each(|warning| note!("{warning}"));
         return Err(no_spans(directory, None, &[], options));
     }
     merge(&mut all.traces, directory);
-    all.warnings = format::anomalies(&all.traces);
+    all.warnings.extend(format::anomalies(&all.traces));
     Ok(all)
 }
 

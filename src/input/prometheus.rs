@@ -1,40 +1,23 @@
 //! Reads an input that is the URL of a Prometheus, or of a member's `/metrics`.
 
-use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use anyhow::Result;
-
+use raftlens_metrics::prometheus::{
+    PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery, fetch_dump,
+};
 use raftlens_tracer::analysis::{Moment, Options};
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::live::{self, PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
+use raftlens_tracer::internal::live::dump_url;
 
 use crate::args::usage::Usage;
+use crate::input::backend::now_ns;
 use crate::output::input_names::answers;
 use crate::output::{note, progress};
 
 const DAY_NS: u64 = 86_400_000_000_000;
 /// The time that is read before and after that of `--at`, in nanoseconds: an hour, as by default.
 const AROUND_NS: u64 = 30 * 60 * 1_000_000_000;
-
-/// Adds `http://` to an input such as `prometheus:9090` or `10.0.0.1:2381/metrics`, unless it is a file.
-pub(crate) fn with_scheme(input: &str) -> Result<String, std::convert::Infallible> {
-    let authority = input.split(['/', '?']).next().unwrap_or_default();
-    let has_port = authority
-        .rsplit_once(':')
-        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok());
-    Ok(if has_port && !Path::new(input).exists() {
-        format!("http://{input}")
-    } else {
-        input.to_owned()
-    })
-}
-
-/// Returns the current time in nanoseconds since the Unix epoch.
-pub(crate) fn now_ns() -> u64 {
-    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
-}
 
 /// Returns whether the answer for an input changes as time passes.
 #[cfg(feature = "net")]
@@ -46,7 +29,7 @@ pub(crate) fn is_open_ended(input: &str, options: &Options) -> bool {
 
 /// Returns whether an input is a Prometheus or a `/metrics` page. A plain URL that could be one is asked, once.
 pub(crate) fn is_prometheus(input: &str) -> bool {
-    if input.starts_with(PROMETHEUS_SCHEME) || live::is_dump_url(input) {
+    if input.starts_with(PROMETHEUS_SCHEME) || dump_url(input).is_some() {
         return true;
     }
     if !input.starts_with("http") || !PrometheusQuery::fits(input) {
@@ -59,8 +42,8 @@ pub(crate) fn is_prometheus(input: &str) -> bool {
 
 /// Fetches the period of `options`, in which times of day get their date.
 pub(crate) fn read(input: &str, options: &mut Options) -> Result<ReadReport> {
-    if live::is_dump_url(input) {
-        return Ok(live::fetch_dump(input)?);
+    if dump_url(input).is_some() {
+        return Ok(fetch_dump(input)?);
     }
     let query: PrometheusQuery = input.parse().map_err(with_exit_status)?;
     let latest_ns = query.end_ns().unwrap_or_else(now_ns);

@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::selection::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::selection::Selection;
-use raftlens_tracer::sorting::Order as _;
 
 /// Explains why the filters matched no trace.
 pub(crate) fn why_empty(selection: &Selection, traces: &TraceSet) -> String {

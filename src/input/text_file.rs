@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, mem};
-use raftlens_tracer::model::text::with_line_feeds;
+use raftlens_tracer::internal::model::text::with_line_feeds;
 use raftlens_viz::internal::declares_latin1;
 use thiserror::Error;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::inputs::{Replayed, TraceQuery};
 use raftlens_tracer::analysis::{Analysis, Input};
-use raftlens_tracer::logs::details::AUDIT_ID;
+use raftlens_tracer::internal::analysis::inputs::{Replayed, TraceQuery};
+use raftlens_tracer::internal::model::view::LOGGED_AUDIT_ID;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::args::usage::Usage;
@@ -16,7 +16,7 @@ const DIGITS: usize = 32;
 /// Maximum number of IDs listed for an ambiguous prefix.
 const MAX_LISTED: usize = 5;
 /// The attributes with the audit ID of a Kubernetes request: in its spans, and from its log lines.
-const AUDIT_KEYS: [&str; 2] = ["audit-id", AUDIT_ID];
+const AUDIT_KEYS: [&str; 2] = ["audit-id", LOGGED_AUDIT_ID];
 
 /// Parses a full ID.
 pub(crate) fn parse(text: &str) -> Result<TraceId> {
@@ -116,7 +116,7 @@ fn with_prefix(traces: &TraceSet, key: &str, start: &str) -> Option<TraceId> {
 // Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use raftlens_tracer::format::foreign_trace_id;
+    use raftlens_tracer::internal::format::foreign_trace_id;
     use raftlens_tracer::model::Span;
 
     use super::*;

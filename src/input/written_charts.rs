@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::logs::join;
+use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::{CallFlowOptions, SourceModel};
 use raftlens_viz::internal::{ChartFile, Evidence, Findings, Run};
 use raftlens_viz::{DotOptions, SpanSource};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::input::input_options::InputOptions;
+use crate::input::logs::join;
 use crate::input::text_file::{self, TextFormat};
 use crate::input::{self, charts, source};
 use crate::output::input_names::source_names;
@@ -118,13 +119,13 @@ impl Inputs {
         join(&mut traces);
         let placed_in =
             inputs.source.clone().map(|it| SpanSource::new(it, &CallFlowOptions::default()));
-        let run = Run::new(&traces, placed_in).with_context(|| source_names(args.traces))?;
-
-        if let Some(limit) = &run.reached_limit {
-            note!("warning: the trace has more than {limit}, so counts may be too low");
-        }
-        inputs.run = Some(run);
+        inputs.run = Some(run(&traces, placed_in).with_context(|| source_names(args.traces))?);
         Ok(inputs)
+    }
+
+    /// Takes spans that have been read, without a source.
+    pub(crate) fn of_traces(traces: &TraceSet) -> Result<Inputs> {
+        Ok(Inputs { source: None, source_paths: Vec::new(), run: Some(run(traces, None)?) })
     }
 
     pub(crate) fn evidence(&self) -> Evidence<'_> {
@@ -140,4 +141,12 @@ impl Inputs {
             (_, None) => "the code",
         }
     }
+}
+
+fn run(traces: &TraceSet, source: Option<SpanSource>) -> Result<Run> {
+    let run = Run::new(traces, source)?;
+    if let Some(limit) = &run.reached_limit {
+        note!("warning: the trace has more than {limit}, so counts may be too low");
+    }
+    Ok(run)
 }

@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context as _, Result, bail};
-use raftlens_tracer::format::{self, Format, write_atomically};
+use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::internal::format::write_atomically;
 use raftlens_tracer::model::TraceSet;
 use same_file::Handle;
 

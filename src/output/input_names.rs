@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use raftlens_tracer::analysis::inputs::{MAX_NAMED, list_names};
-use raftlens_tracer::live;
+use raftlens_tracer::internal::analysis::inputs::{MAX_NAMED, list_names};
+use raftlens_tracer::internal::live;
 
 use crate::output::redaction;
 
@@ -31,7 +31,7 @@ pub(crate) fn backend(input: &str) -> Option<&'static str> {
     if answers().get(input) == Some(&true) {
         return Some("Prometheus");
     }
-    if live::is_dump_url(input) {
+    if live::dump_url(input).is_some() {
         return Some("/metrics");
     }
     BACKENDS.iter().find(|(scheme, _)| input.starts_with(scheme)).map(|(_, name)| *name)

@@ -5,11 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::internal::show::incident::Incident;
+use raftlens_viz::internal::{Previous, interactive};
 use raftlens_viz::sequence::{self, Sequence};
-use raftlens_viz::{
-    Direction, DrawOptions, Engine, FlowGraph, Format, Heat, Previous, draw, interactive,
-};
+use raftlens_viz::{Direction, DrawOptions, Engine, FlowGraph, Format, Heat, draw};
 
 use crate::args::help;
 use crate::args::usage::Usage;
@@ -257,7 +256,7 @@ impl PictureArgs {
 
     /// Writes an incident timeline as SVG, PNG or PDF.
     pub(crate) fn write_timeline(&self, incident: &Incident) -> Result<()> {
-        self.write_svg("a timeline", raftlens_viz::incident_svg(incident))
+        self.write_svg("a timeline", raftlens_viz::internal::incident_svg(incident))
     }
 
     /// Writes a picture that has no other form than its SVG. `what` names it in an error.

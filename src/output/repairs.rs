@@ -3,10 +3,10 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use raftlens_tracer::document::Document;
+use raftlens_tracer::internal::model::repair::{Repairs, repair};
+use raftlens_tracer::internal::show::document::Document;
+use raftlens_tracer::internal::show::text::caveats;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::model::repair::{Repairs, repair};
-use raftlens_tracer::text::caveats;
 
 use crate::output::note;
 

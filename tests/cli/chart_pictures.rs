@@ -6,7 +6,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftlens_viz::{DotOptions, Embedded, FlowGraph, Layout as _, layout_violations, sized};
+use raftlens_viz::internal::{Embedded, Layout as _, layout_violations, sized};
+use raftlens_viz::{DotOptions, FlowGraph};
 
 use crate::program;
 

@@ -99,7 +99,7 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed_long_test() {
 
     let chart = directory.path().join("dot/5_read_index.dot");
     let before = fs::read_to_string(&chart).unwrap();
-    let output = check(directory.path(), &["dot/", "--source", "core/src", "--write"]);
+    let output = check(directory.path(), &["dot/", "--source", "core/src", "--fix"]);
     assert!(output.status.success(), "{}", text(&output.stderr));
     let after = fs::read_to_string(&chart).unwrap();
     // One line is changed, one removed and one added; the rest is untouched.

@@ -10,7 +10,8 @@ use std::time::{Duration, SystemTime};
 use flate2::read::GzDecoder;
 use raftlens_test_support::http::{Request, Server, response};
 use raftlens_test_support::ports::reserved_address;
-use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::format::Format;
+use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
 use tempfile::TempDir;
 

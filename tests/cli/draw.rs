@@ -191,9 +191,9 @@ fn a_trace_with_thousands_of_operations_fits_a_screen_long_test() {
     assert!((10..=40).contains(&node_count(&svg)), "{} boxes", node_count(&svg));
     assert!(svg.contains("box function fold") && svg.contains("100% failed"), "{svg}");
 
-    let more = run_ok(draw(directory.path(), &["trace.json", "-f", "svg", "--most", "90"]));
+    let more = run_ok(draw(directory.path(), &["trace.json", "-f", "svg", "--max-nodes", "90"]));
     assert!((60..=90).contains(&node_count(&String::from_utf8(more).unwrap())));
-    let wrong = draw(directory.path(), &["trace.json", "-f", "svg", "--open", "no such thing"]);
+    let wrong = draw(directory.path(), &["trace.json", "-f", "svg", "--expand", "no such thing"]);
     assert_eq!(wrong.status.code(), Some(2));
 }
 

@@ -49,7 +49,7 @@ fn injected_causes_are_found_in_five_hundred_runs_long_test() {
         let seeds = format!("{first}..{}", first + 49);
         let written = program::json(
             directory.path(),
-            &["sim", "--plant", "random", "--seeds", &seeds, "-o", "."],
+            &["sim", "--inject", "random", "--seeds", &seeds, "-o", "."],
         );
         assert_eq!(written["runs"], 50);
         let score = program::json(directory.path(), &["slow", ".", "--score", "truth.json"]);
@@ -95,7 +95,7 @@ fn each_cause_can_be_injected_by_name_long_test() {
         let directory = tempfile::tempdir().unwrap();
         program::json(
             directory.path(),
-            &["sim", "--plant", cause, "--seeds", "901..902", "-o", "."],
+            &["sim", "--inject", cause, "--seeds", "901..902", "-o", "."],
         );
         let truth: Value =
             serde_json::from_slice(&std::fs::read(directory.path().join("truth.json")).unwrap())
@@ -116,7 +116,7 @@ fn each_cause_can_be_injected_by_name_long_test() {
 fn a_seed_is_one_run_long_test() {
     let write = |seeds: &str, jobs: &str| {
         let directory = tempfile::tempdir().unwrap();
-        let arguments = ["sim", "--plant", "random", "--seeds", seeds, "-o", ".", "--jobs", jobs];
+        let arguments = ["sim", "--inject", "random", "--seeds", seeds, "-o", ".", "--jobs", jobs];
         program::json(directory.path(), &arguments);
         directory
     };
@@ -135,19 +135,22 @@ fn shares_sum_to_the_whole_and_little_is_unattributed_long_test() {
     let directory = tempfile::tempdir().unwrap();
     program::json(
         directory.path(),
-        &["sim", "--plant", "random", "--seeds", "601..620", "-o", "."],
+        &["sim", "--inject", "random", "--seeds", "601..620", "-o", "."],
     );
     let mut unattributed = Vec::new();
     for seed in 601..=620 {
         let path = directory.path().join(format!("seed-{seed}.otlp.jsonl"));
         let file = std::io::BufReader::new(std::fs::File::open(&path).unwrap());
         let traces = raftlens_tracer::format::read(file).unwrap().traces;
-        let assembly = raftlens_tracer::assemble::Assembly::new(&traces);
-        for root in raftlens_tracer::explain::reads(&assembly) {
-            let read = raftlens_tracer::explain::attribute(&assembly, root).unwrap();
+        let assembly = raftlens_tracer::internal::model::assemble::Assembly::new(&traces);
+        for root in raftlens_tracer::internal::attribution::raft::attribution::reads(&assembly) {
+            let read = raftlens_tracer::internal::attribution::raft::attribution::attribute(
+                &assembly, root,
+            )
+            .unwrap();
             let sum: u64 = read.shares.iter().map(|share| share.to_ns - share.from_ns).sum();
             assert_eq!(sum, read.duration_ns, "{read:?}");
-            let none = read.in_state_ns(raftlens_tracer::explain::WaitState::Unattributed);
+            let none = read.in_state_ns(raftlens_tracer::model::WaitState::Unattributed);
             unattributed.push(none as f64 / read.duration_ns.max(1) as f64);
         }
     }

@@ -16,14 +16,6 @@ use serde_json::Value;
 
 const PINS: &str = "tests/cli/json_fields.txt";
 
-/// Arrays that are always empty, so that the fields of their elements cannot be seen.
-const EMPTY_ARRAYS: [&str; 4] = [
-    "slow-logs.bursts[].messages[]",
-    "slow-logs.groups[].alternatives[]",
-    "slow-logs.log_findings[].alternatives[]",
-    "slow-logs.write_groups[].alternatives[]",
-];
-
 /// Commands by the name of their pins. `$REPO` is the repository.
 const COMMANDS: [(&str, &str); 22] = [
     ("sim-inject", "sim --inject quorum_network,apply_lag_replica --seeds 1 -o run"),
@@ -34,8 +26,8 @@ const COMMANDS: [(&str, &str); 22] = [
     ("slow-requests", "slow after.jsonl --baseline before.jsonl"),
     ("slow-requests", "slow queries.jsonl"),
     ("slow-mixed", "slow run/seed-1.otlp.jsonl tenant.jsonl"),
-    ("slow-logs", "slow $REPO/tracer/tests/store_logs/3.6-slow-disk"),
-    ("slow-logs", "slow $REPO/tracer/tests/store_logs/3.6-behind"),
+    ("slow-logs", "slow $REPO/tracer/contrib/logs/tests/store_logs/3.6-slow-disk"),
+    ("slow-logs", "slow $REPO/tracer/contrib/logs/tests/store_logs/3.6-behind"),
     ("slow-logs", "slow $REPO/tests/cli/logs/tidb-slow.log"),
     ("explain-read", "explain run/seed-1.otlp.jsonl 0000050b"),
     ("explain-request", "explain tenant.jsonl"),
@@ -142,7 +134,6 @@ fn released_fields_are_still_printed_long_test() {
         fs::write(PINS, pinned.iter().flat_map(|line| [line, "\n"]).collect::<String>()).unwrap();
     }
     assert!(pinned.len() > 100);
-    pinned.retain(|pin| !EMPTY_ARRAYS.iter().any(|array| pin.starts_with(array)));
     let current = fields_of(OsStr::new(env!("CARGO_BIN_EXE_raftlens")));
     let is_printed = |pin: &String| match pin.strip_suffix("any") {
         Some(path) => current.iter().any(|field| field.starts_with(path)),

@@ -18,7 +18,7 @@ fn run(directory: &str, arguments: &str) -> Output {
 #[test]
 fn reports_match_their_golden_files() {
     for (name, directory, arguments) in [
-        ("etcd", "tracer/tests/store_logs/3.6-slow-disk", "slow n1.log n2.log n3.log"),
+        ("etcd", "tracer/contrib/logs/tests/store_logs/3.6-slow-disk", "slow n1.log n2.log n3.log"),
         ("tidb", DIRECTORY, "slow tidb-slow.log"),
         ("tidb-by-digest", DIRECTORY, "slow tidb-slow.log --group-by digest --top 2"),
         ("tikv-metrics", DIRECTORY, "slow tikv-metrics.txt"),
@@ -38,7 +38,6 @@ fn json_has_confidence_and_digests() {
         |arguments| serde_json::from_slice::<Value>(&run(DIRECTORY, arguments).stdout).unwrap();
     let report = json("slow tidb-slow.log --json");
     assert_eq!(report["groups"][0]["confidence"], "confirmed");
-    assert_eq!(report["groups"][1]["alternatives"], Value::Array(Vec::new()));
     assert_eq!(report["log_findings"][0]["evidence"][0]["line"], 43);
     let groups = &json("slow tidb-slow.log --json --group-by digest")["groups"];
     assert_eq!([&groups[0]["count"], &groups[1]["count"]], [6, 2]);

@@ -5,15 +5,14 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::ops::Range;
 
-use raftlens_test_support::Sweep;
-use raftlens_test_support::synthetic_services;
+use raftlens_test_support::{Sweep, synthetic_services};
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
-use raftlens_tracer::incident::{Incident, MarkKind};
+use raftlens_tracer::internal::model::view::SpanView as _;
+use raftlens_tracer::internal::show::incident::{Incident, MarkKind};
+use raftlens_tracer::internal::show::sequence::{ActivationKind, MessageKind, Sequence};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
-use raftlens_tracer::sequence::{ActivationKind, MessageKind, Sequence};
-use raftlens_tracer::view::SpanView as _;
 use raftlens_viz::{call_flow, incident_timeline, sequence};
 use roxmltree::{Document, Node};
 
@@ -237,7 +236,9 @@ fn the_rules_hold_for_generated_services_with_long_names_long_test() {
 
 #[test]
 fn logs_without_traces_have_a_timeline_with_the_member_at_fault() {
-    let analysis = analyze(["tracer/tests/store_logs/3.6-slow-disk"], &Options::default()).unwrap();
+    let analysis =
+        analyze(["tracer/contrib/logs/tests/store_logs/3.6-slow-disk"], &Options::default())
+            .unwrap();
     let svg = incident_timeline(&analysis).unwrap();
 
     assert!(accented(&svg).contains(&analysis.report().findings[0].at_fault[0].to_string()));

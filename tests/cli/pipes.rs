@@ -102,6 +102,14 @@ fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read() {
         assert!(stdout.contains("step") && stderr.contains("1.otlp.pb"), "{subcommand}: {stderr}");
     }
 
+    for args in [&["slow", "run"][..], &["convert", "run", "-o", "all.otlp.pb"]] {
+        let (json, _) = run(directory.path(), &[args, &["--json"]].concat(), "");
+        assert!(json.contains("run/1.otlp.pb"), "{json}");
+    }
+    let (_, stderr) =
+        run(directory.path(), &["slow", "run", "--fail-if-slower-than", "run/2.otlp.pb"], "");
+    assert!(stderr.contains("--fail-if-slower-than: the report is partial"), "{stderr}");
+
     // Whoever names the file wants that one.
     let named = raftlens(directory.path(), &["slow", "run/1.otlp.pb", "run/2.otlp.pb"]).output();
     assert_eq!(named.unwrap().status.code(), Some(1));

@@ -10,7 +10,8 @@ use raftlens_test_support::Sweep;
 use raftlens_tracer::analysis::{
     Analysis, Cause, Confidence, Finding, GapKind, Options, Place, Population, Report,
 };
-use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::format::Format;
+use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Span, TraceSet};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;

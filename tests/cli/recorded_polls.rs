@@ -112,8 +112,10 @@ fn a_root_that_follows_from_a_request_is_its_work() {
     for (extra_ms, is_awaited) in [(0, true), (900, false)] {
         let sandbox = record(|number, delay| {
             let request = future(number, 1, "request", [0, 50 + delay]);
-            let link =
-                raftlens_tracer::model::profile::inferred_link((request.trace_id, request.span_id));
+            let link = raftlens_tracer::internal::model::profile::inferred_link((
+                request.trace_id,
+                request.span_id,
+            ));
             let flush = Span {
                 trace_id: TraceId(request.trace_id.0 << 64),
                 links: vec![Link { attributes: Vec::new(), ..link }],

@@ -1,8 +1,8 @@
 //! Every output shows each row of the tables of stages and of causes, and no span that has no row.
 
-use raftlens_tracer::explain::Cause;
+use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::model::read_stages::{STAGES, StageRole};
+use raftlens_tracer::internal::model::read_stages::{STAGES, StageRole};
 use raftlens_tracer::model::{Span, SpanId};
 use serde_json::Value;
 
@@ -93,8 +93,10 @@ fn check_causes(step: usize) {
     let export = sandbox.stdout(&["convert", RUN, "-f", "jaeger"]);
 
     // The analysis takes over the verdicts that an export has stored, so any cause can be given to these reads.
-    let causes =
-        Cause::ALL.iter().filter(|cause| ![Cause::Unknown, Cause::QuorumNetwork].contains(cause));
+    let causes = Cause::ALL
+        .iter()
+        .filter(|cause| cause.nearest() == **cause)
+        .filter(|cause| ![Cause::Unknown, Cause::QuorumNetwork].contains(cause));
     for cause in causes.step_by(step) {
         let label = cause.as_str();
         sandbox

@@ -6,10 +6,11 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
+use raftlens_tracer::analysis::{Analysis, Options};
+use raftlens_tracer::internal::show::sequence::{ActivationKind, Emphasis, Sequence};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
-use raftlens_tracer::sequence::{ActivationKind, Emphasis, Sequence};
 use raftlens_viz::sequence::{mermaid, svg};
 
 use crate::program;
@@ -138,7 +139,8 @@ impl Recording {
 
     /// Returns the diagram of the latest trace.
     fn diagram(&self) -> Sequence {
-        Sequence::from_trace(&self.traces, TraceId(self.trace)).unwrap()
+        let analysis = Analysis::from_traces(self.traces.clone(), &Options::default());
+        Sequence::new(&analysis, Some(TraceId(self.trace))).unwrap()
     }
 }
 
@@ -287,7 +289,7 @@ fn each_injected_fault_is_marked_legibly_long_test() {
 #[test]
 fn a_logged_request_has_a_lifeline_for_each_node() {
     let svg = program::stdout_of_line(
-        Path::new("tracer/tests/store_logs/3.6-slow-disk"),
+        Path::new("tracer/contrib/logs/tests/store_logs/3.6-slow-disk"),
         "explain n1.log n2.log n3.log -f svg",
     );
     assert!(!accented(&svg).is_empty() && svg.contains(">leader"), "{svg}");

@@ -109,15 +109,6 @@ fn convert_merges_its_inputs_without_duplicates() {
 }
 
 #[test]
-fn from_still_names_the_input() {
-    let sandbox = inputs();
-    for subcommand in ["slow", "draw", "convert"] {
-        let hidden = sandbox.stdout(&[subcommand, "--from", "both.csv"]);
-        assert_eq!(hidden, sandbox.stdout(&[subcommand, "both.csv"]), "{subcommand}");
-    }
-}
-
-#[test]
 fn the_sizes_of_record_take_units() {
     let sandbox = Sandbox::new();
     for option in ["--rotate-bytes", "--request-bytes", "--queue-bytes", "--queue-disk-bytes"] {

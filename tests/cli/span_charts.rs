@@ -1,7 +1,7 @@
 //! Charts of spans in the CLI: the library's chart, an author's options and recipes, `check` and `diff`.
 
 use raftlens_tracer::format::Format;
-use raftlens_tracer::model::profile::inferred_link;
+use raftlens_tracer::internal::model::profile::inferred_link;
 use raftlens_tracer::model::{
     Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };

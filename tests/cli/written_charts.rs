@@ -225,6 +225,9 @@ fn a_sequence_is_checked_by_the_order_of_its_spans() {
     let reason = "is not in the trace, where print_slip always ends before close_drawer starts";
     assert_eq!(remarks(&wrong, "faults"), [format!("2: edge close_drawer -> print_slip {reason}")]);
 
+    let reversed = project.in_trace(&chart("close_drawer --> print_slip --> check_card"));
+    assert_eq!(remarks(&reversed, "faults").len(), 2);
+
     // The run took the first way to that step, which says nothing about the second.
     for second in ["print_slip", "again[print_slip]"] {
         let steps = format!(

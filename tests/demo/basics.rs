@@ -7,7 +7,8 @@ use std::process::{Command, Stdio};
 
 use raftlens_test_support::http::{Server, response};
 use raftlens_test_support::ports::reserved_address;
-use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::format::Format;
+use raftlens_tracer::internal::format;
 use raftlens_tracer::model::Status;
 
 use crate::shared_run::demo;
@@ -278,7 +279,7 @@ fn an_interrupted_demo_leaves_no_files() {
     let temporary = folder.path().join("tmp");
     fs::create_dir(&temporary).unwrap();
     let mut child = raftlens(&temporary)
-        .args(["demo", "--out", "out"])
+        .args(["demo", "--output", "out"])
         .current_dir(folder.path())
         .stderr(Stdio::piped())
         .spawn()
@@ -304,7 +305,7 @@ fn a_data_directory_with_other_files_is_rejected() {
     fs::create_dir_all(data.join("store-1")).unwrap();
     fs::write(data.join("store-1/CURRENT"), "not a store").unwrap();
     let output = raftlens(folder.path())
-        .args(["demo", "--data", "data", "--out", "out"])
+        .args(["demo", "--data", "data", "--output", "out"])
         .current_dir(folder.path())
         .output()
         .unwrap();
@@ -321,7 +322,7 @@ fn traces_are_drawn_when_the_collector_is_unreachable_long_test() {
     let address = reserved_address();
     let folder = tempfile::tempdir().unwrap();
     let output = raftlens(folder.path())
-        .args(["demo", "--out", "out", "--jaeger", &format!("http://{address}")])
+        .args(["demo", "--output", "out", "--jaeger", &format!("http://{address}")])
         .current_dir(folder.path())
         .output()
         .unwrap();
@@ -340,7 +341,7 @@ fn failed_reads_are_sent_with_the_tag_that_finds_them_long_test() {
     });
     let folder = tempfile::tempdir().unwrap();
     let mut command = raftlens(folder.path());
-    command.args(["demo", "--out", "out", "--jaeger", &server.url]).current_dir(folder.path());
+    command.args(["demo", "--output", "out", "--jaeger", &server.url]).current_dir(folder.path());
     let output = command.output().unwrap();
     assert!(output.status.success(), "{}", text(&output.stderr));
 

@@ -13,7 +13,7 @@ fn inject(cause: &str, folder: &Path) -> Value {
     let mut found = Value::Null;
     for _ in 0..5 {
         let written =
-            program::json(folder, &["sim", "--plant", cause, "--real", "--seeds", "1", "-o", "."]);
+            program::json(folder, &["sim", "--inject", cause, "--real", "--seeds", "1", "-o", "."]);
         assert_eq!(written["runs"], 1);
 
         found = program::json(folder, &["slow", ".", "--top", "100"]);
@@ -57,7 +57,7 @@ fn a_cause_that_is_planted_is_among_those_named() {
 #[ignore = "long: runs two real clusters"]
 fn runs_follow_one_another_in_one_process_long_test() {
     let folder = tempfile::tempdir().unwrap();
-    let arguments = ["sim", "--plant", "none", "--real", "--seeds", "1..2", "-o", "."];
+    let arguments = ["sim", "--inject", "none", "--real", "--seeds", "1..2", "-o", "."];
     assert_eq!(program::json(folder.path(), &arguments)["runs"], 2);
     let truth = std::fs::read(folder.path().join("truth.json")).unwrap();
     let truth: Value = serde_json::from_slice(&truth).unwrap();
@@ -74,12 +74,12 @@ fn runs_follow_one_another_in_one_process_long_test() {
 fn what_cannot_be_planted_for_real_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     for cause in ["engine_snapshot", "deadline,new_leader", "nonsense"] {
-        let output = program::run(folder.path(), &["sim", "--plant", cause, "--real", "-o", "."]);
+        let output = program::run(folder.path(), &["sim", "--inject", cause, "--real", "-o", "."]);
         assert_eq!(output.status.code(), Some(2), "{cause}");
         let told = String::from_utf8_lossy(&output.stderr);
         assert!(told.contains("read_index_late"), "{told}");
         assert!(!folder.path().join("truth.json").exists());
     }
     let alone = program::run(folder.path(), &["sim", "--real"]);
-    assert_eq!(alone.status.code(), Some(2), "--real needs --plant");
+    assert_eq!(alone.status.code(), Some(2), "--real needs --inject");
 }

@@ -4,9 +4,9 @@ use std::process::Command;
 use std::sync::Arc;
 
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::from_source::recipe::Recipe;
-use raftlens_viz::internal::draw_with_geometry;
-use raftlens_viz::{CallFlow, CallFlowOptions, Chart, FlowGraph, SpanSource};
+use raftlens_viz::internal::recipe::Recipe;
+use raftlens_viz::internal::{Chart, draw_with_geometry};
+use raftlens_viz::{CallFlow, CallFlowOptions, FlowGraph, SpanSource};
 
 use crate::stage_charts::{CORE, DEMO_SPANS, from_source};
 

@@ -24,7 +24,7 @@ pub(crate) fn demo() -> &'static Demo {
         let output = program::command(".")
             .env("TMPDIR", temporary)
             .env_remove("OTEL_EXPORTER_OTLP_ENDPOINT")
-            .args(["demo", "-v", "--out"])
+            .args(["demo", "-v", "--output"])
             .arg(folder.path().join("out"))
             .output()
             .unwrap();

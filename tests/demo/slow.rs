@@ -25,7 +25,7 @@ fn the_slow_reads_of_the_demonstration_say_why_long_test() {
     let trace = "traces.otlp.jsonl";
     let found =
         json_of(&program::run(folder.path(), &["slow", trace, "--threshold", "2ms", "--json"]));
-    let alone = ["slow", trace, "--threshold", "2ms", "--json", "--threads", "1"];
+    let alone = ["slow", trace, "--threshold", "2ms", "--json", "--jobs", "1"];
     assert_eq!(json_of(&program::run(folder.path(), &alone)), found);
     // All of it is the work of stores, so there is no second report.
     assert!(found["requests"].is_null(), "{}", found["operations"]);
@@ -167,13 +167,12 @@ fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts_long_test() {
     copy_demo_output(folder.path());
     let trace = "traces.otlp.jsonl";
     let whole = json_of(&program::run(folder.path(), &["slow", trace, "--json"]));
-    let output = program::run(folder.path(), &["slow", trace, "--json", "--window-bytes", "1"]);
+    let output = program::run(folder.path(), &["slow", trace, "--json", "--window", "1"]);
     let narrow = json_of(&output);
     assert_eq!(narrow["spans"], whole["spans"]);
     assert_eq!(narrow["reads"], whole["reads"]);
     assert!(narrow["judged"].as_u64().unwrap() > 0);
-    let drawn =
-        program::run(folder.path(), &["slow", trace, "--window-bytes", "1", "-o", "charts"]);
+    let drawn = program::run(folder.path(), &["slow", trace, "--window", "1", "-o", "charts"]);
     warnings(&drawn);
     assert!(fs::read_dir(folder.path().join("charts")).unwrap().count() > 0);
 }

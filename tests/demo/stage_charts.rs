@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock};
 
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
-use raftlens_viz::from_source::recipe::{self, Recipe};
+use raftlens_viz::internal::recipe::{self, Recipe};
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, SpanSource, draw};
 use serde_json::{Value, json};
 

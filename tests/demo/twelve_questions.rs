@@ -29,7 +29,7 @@ impl Planted {
     fn of_seed(cause: &str, seed: u64) -> Planted {
         let folder = tempfile::tempdir().unwrap();
         let seeds = seed.to_string();
-        program::json(folder.path(), &["sim", "--plant", cause, "--seeds", &seeds, "-o", "."]);
+        program::json(folder.path(), &["sim", "--inject", cause, "--seeds", &seeds, "-o", "."]);
         let truth = std::fs::read(folder.path().join("truth.json")).unwrap();
         let truth: Value = serde_json::from_slice(&truth).unwrap();
         let what = truth["runs"][0]["planted"][0].clone();
@@ -222,7 +222,9 @@ fn six_who_acknowledged_it_and_when_long_test() {
 #[test]
 #[ignore = "long: several simulated runs"]
 fn seven_the_wait_for_the_quorum_the_apply_loop_and_the_line_long_test() {
-    let nanoseconds = |text: &str| raftlens_tracer::parse_duration(&text.replace(' ', "")).unwrap();
+    let nanoseconds = |text: &str| {
+        raftlens_tracer::internal::model::duration::parse_duration(&text.replace(' ', "")).unwrap()
+    };
     for (cause, larger) in [("quorum_network", 0), ("apply_lag_leader", 1), ("head_of_line", 2)] {
         let run = Planted::new(cause);
         let waits = run.answers(cause, "quorum, apply, head of line", Sweep::All);
@@ -259,7 +261,7 @@ fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again_long_test() {
 fn check_snapshot(sweep: Sweep) {
     let run = Planted::new("engine_snapshot");
     let strength = run.what["strength_ns"].as_u64().unwrap();
-    let shown = raftlens_tracer::write_duration(strength);
+    let shown = raftlens_tracer::internal::model::duration::write_duration(strength);
     all(&run.answers("engine_snapshot", "snapshot", sweep), &shown);
 }
 

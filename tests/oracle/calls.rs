@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use raftlens_core::sim::CallRecord;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Population, Retain, WaitState};
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::reader_view::ReaderView;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, draw};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
@@ -165,7 +165,7 @@ fn is_harmed(call: &CallRecord) -> bool {
 
 /// Returns the figures of the analysis and the rows in Jaeger that contradict the simulator.
 fn false_waits(truth: &Truth, traces: &TraceSet, analysis: &Analysis) -> Vec<String> {
-    let (operations, view) = (operations(traces), ReaderView::new(traces, analysis).traces);
+    let (operations, view) = (operations(traces), JaegerExport::new(traces, analysis).traces);
     let (mut wrong, mut rows_ns) = (Vec::new(), BTreeMap::new());
     for row in &view.spans {
         *rows_ns.entry((row.trace_id, &*row.name)).or_insert(0) += row.duration_ns();

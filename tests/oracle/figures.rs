@@ -2,7 +2,7 @@
 //! rank, and the voters of its quorums.
 
 use raftlens_tracer::analysis::{Confidence, Finding, Place};
-use raftlens_tracer::model::duration::parse_duration;
+use raftlens_tracer::internal::model::duration::parse_duration;
 
 use crate::properties::{family, is_at};
 use crate::run::{Issued, Run, describe};

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use raftlens_core::sim::AskRead;
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::model::duration::parse_duration;
+use raftlens_tracer::internal::model::duration::parse_duration;
 
 use crate::run::{HARMED_NS, Issued, Truth, operations, record};
 use crate::scenario::Scenario;

@@ -6,12 +6,12 @@ use std::ops::Range;
 use raftlens_core::Tracer;
 use raftlens_core::sim::script::play_with;
 use raftlens_core::sim::{
-    AskRead, Asked, CallRecord, Happening, OpId, OpResult, ReadQuorum, Watch,
+    AskRead, Asked, CallRecord, NodeEvent, OpId, OpResult, ReadQuorum, Watch,
 };
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Population, Retain};
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::internal::show::incident::Incident;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::{TraceId, TraceSet, Value};
-use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
 
@@ -91,16 +91,16 @@ impl Truth {
         let mut periods_ns = BTreeMap::new();
         for scene in &story.scenes {
             match &scene.what {
-                Happening::Called(op) => {
+                NodeEvent::Called(op) => {
                     periods_ns.insert(*op, scene.at_ns..watch.time.now_ns());
                 }
-                Happening::Answered(op, _) => periods_ns.get_mut(op).unwrap().end = scene.at_ns,
-                Happening::Leads { .. } => truth.elections.push(Election {
+                NodeEvent::Answered(op, _) => periods_ns.get_mut(op).unwrap().end = scene.at_ns,
+                NodeEvent::Leads { .. } => truth.elections.push(Election {
                     at_ns: scene.at_ns,
                     region: scene.region,
                     winner: scene.node.unwrap(),
                 }),
-                Happening::Received(message) => {
+                NodeEvent::Received(message) => {
                     truth.transits_ns.insert(scene.at_ns - message.sent_ns);
                 }
                 _ => {}
@@ -180,7 +180,7 @@ impl Run {
             }
         }
 
-        let view = ReaderView::new(&traces, &analysis).traces;
+        let view = JaegerExport::new(&traces, &analysis).traces;
         let [completing_acks, silent_voters] = ["ack completed the quorum", "no ack"].map(|name| {
             let rows = view.spans.iter().filter(|span| span.name == name);
             Vec::from_iter(rows.filter_map(|row| {

@@ -9,9 +9,9 @@ use std::error::Error;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 
-use raftlens_tracer::explain::Sketch;
 use raftlens_tracer::format::{FormatError, stream};
 use raftlens_tracer::model::ArcStr;
+use raftlens_tracer::model::sketch::Sketch;
 
 /// The aggregates over all spans.
 #[derive(Default)]

@@ -4,35 +4,6 @@
 //! This is one of the three parts of raftlens, beside the store (`raftlens-cluster`) and viz (`raftlens-viz`).
 //! `examples/cluster_to_cause.rs` in the repository uses all three.
 //!
-//! # Record spans for a chart
-//!
-//! `FlightRecorder` is a `tracing` subscriber that keeps spans in memory. `FlowGraph::call_flow` and
-//! `draw` of `raftlens-viz` turn them into SVG or DOT.
-//!
-//! ```
-//! # #[cfg(not(feature = "recorder"))]
-//! # fn main() {}
-//! # #[cfg(feature = "recorder")]
-//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! use raftlens_tracer::recorder::FlightRecorder;
-//!
-//! let recorder = FlightRecorder::builder().build();
-//! recorder.keep_all_for(std::time::Duration::MAX);
-//! tracing::subscriber::set_global_default(recorder.clone())?;
-//!
-//! tracing::info_span!("checkout").in_scope(|| tracing::info_span!("pay").in_scope(|| {}));
-//! let spans = recorder.kept();
-//! # assert_eq!(spans.spans.len(), 2);
-//! # Ok(())
-//! # }
-//! ```
-//!
-//! If that is all you need, depend on `raftlens-record` with the feature `recorder`, and on
-//! `raftlens-graph`. They have the same items, and compile neither the analysis nor the readers.
-//! `raftlens-chart` does all of this in one line.
-//!
-//! # Analyze, print, draw
-//!
 //! [`analyze`] reads files and directories in any supported format, in bounded memory. The
 //! [`Analysis`](analysis::Analysis) says where the time went and why, and displays as the report of
 //! `raftlens slow`. The module [`analysis`] has all types that this takes.
@@ -50,67 +21,14 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The crate `raftlens-viz` draws it. It depends on this one, so this line is tested there.
-//!
-//! ```ignore
-//! std::fs::write("flow.svg", raftlens_viz::call_flow(&analysis)?)?;
-//! ```
-//!
-//! # Record with OpenTelemetry
-//!
-//! `init` records every `tracing` span, to memory, a file or a collector. In production, use the
-//! flight recorder in `recorder`, which keeps only slow and failed traces.
-//!
-//! ```
-//! # #[cfg(not(feature = "otel"))]
-//! # fn main() {}
-//! # #[cfg(feature = "otel")]
-//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! use raftlens_tracer::{TraceContext, format::Format, init};
-//! # let directory = tempfile::tempdir()?;
-//! # let path = directory.path().join("read.jaeger.json");
-//!
-//! let guard = init().service_name("store-1").file(path, Format::JaegerJson).install()?;
-//! let read = tracing::info_span!("read", key = "k1");
-//! let context = TraceContext::of(&read).ok_or("spans are disabled")?;
-//! // The response arrives in a callback after `read` has returned: a handoff, not a child.
-//! let callback = tracing::info_span!(parent: None, "callback");
-//! TraceContext::follow(&callback, context, "callback");
-//! drop((read, callback));
-//! assert_eq!(guard.shutdown()?.ended, 2);
-//! # Ok(())
-//! # }
-//! ```
-//!
-//! # Concepts
-//!
-//! - A **[span](model::Span)** is one operation, with timestamps in nanoseconds. A
-//!   [`TraceSet`](model::TraceSet) holds the spans of any number of traces. Every reader produces
-//!   one, and every writer, analysis and chart consumes one, however the spans were collected.
-//! - An asynchronous **handoff** (queue, callback, batch, message) is a span link with a
-//!   `link.kind`, never a child span: see [`TraceContext`]. [`conventions`] lists the names that
-//!   place a span in a chart.
-//! - The **[file formats](mod@format)** are OTLP, Jaeger JSON, Chrome trace events and Zipkin (read
-//!   only). A format is detected from the content, a truncated file is read as far as it is intact,
-//!   and writes are atomic. A table lists what each format cannot represent.
-//! - **[`explain`]** has the single steps of the analysis, for the programs that call them.
-//! - **[The reader's view](reader_view)** redraws a trace for a [viewer] such as the Jaeger UI.
-//! - **[Views](view)** give the analysis uniform access to any span representation.
-//! - **[Redaction](redact)** removes credentials and SQL literals before a report is shared.
-//! - **[Assembly](assemble)** builds span trees; **[the golden form](normalize)** compares runs.
-//!
-//! # Crates
-//!
-//! This crate is a facade. Of these crates, only `raftlens-record` is for direct use.
-//!
-//! | crate | contents | depends on |
-//! |---|---|---|
-//! | `raftlens-model` | spans, assembly, redaction | |
-//! | `raftlens-formats` | trace files and store logs | model |
-//! | `raftlens-analysis` | critical paths, wait states, causes; traces prepared for viewers | formats |
-//! | `raftlens-record` | flight recorder, OpenTelemetry setup | the OTLP writer; analysis, except for the recorder alone |
-//! | `raftlens-net` | backends, OTLP receiver, forwarder | analysis |
-//! | `raftlens-http` | the HTTP and TLS client of `record` and `net` | |
+//! | to | use |
+//! |---|---|
+//! | keep slow and failed traces in production | `recorder::FlightRecorder`, a `tracing` subscriber |
+//! | export every span through OpenTelemetry | `init` |
+//! | mark a handoff through a queue, a callback or a message | [`TraceContext`]; [`conventions`] has the names that place a span in a chart |
+//! | read and write trace files | [`mod@format`], whose readers give a [`TraceSet`](model::TraceSet) |
+//! | remove secrets | [`redact`] |
+//! | draw | the crate `raftlens-viz` |
 //!
 //! # When a span ends
 //!
@@ -120,42 +38,42 @@
 //!
 //! # Features
 //!
-//! - `otel` (default): recording through `tracing-opentelemetry`. The model, formats and analysis
-//!   need neither `tracing` nor OpenTelemetry.
-//! - `recorder` (default): the flight recorder. Needs `tracing`, but not OpenTelemetry.
-//! - `simulated`: recording of simulations. Needs only `tracing`.
-//! - `tower`: layers for axum and tonic that trace requests and propagate W3C Trace Context.
-//! - `otlp`: OTLP/HTTP export to a collector or Jaeger. Off by default, because its HTTP
-//!   client more than doubles the build time of the crate and its dependencies.
-//! - `otlp-grpc`: OTLP/gRPC export.
-//! - `live`: queries to a running Jaeger.
-//! - `clickhouse`: queries to ClickHouse, including counts of the stored data.
-//! - `receiver`: an OTLP/gRPC and OTLP/HTTP receiver that writes files.
+//! | feature | default | adds |
+//! |---|---|---|
+//! | `otel` | yes | recording through `tracing-opentelemetry` |
+//! | `recorder` | yes | the flight recorder, which needs no OpenTelemetry |
+//! | `logs` | yes | the logs of etcd, Kubernetes, TiDB, TiKV, Vault, Nomad and NATS; it links `metrics` and `vendors` too |
+//! | `metrics` | yes | Prometheus metrics, which describe the nodes of `logs` |
+//! | `services` | yes | findings on requests other than Raft reads and writes |
+//! | `vendors` | yes | vendor formats, CSV, YAML and mappings |
+//! | `simulated` | no | recording with the clock of a simulation |
+//! | `tower` | no | layers for axum and tonic that propagate W3C Trace Context |
+//! | `otlp`, `otlp-grpc` | no | export to a collector or Jaeger; the HTTP client more than doubles the build time |
+//!
+//! `backends`, `live` and `receiver` serve the `raftlens` command.
 //!
 //! # Guarantees
 //!
 //! Recording never blocks the program on a file or a receiver and never makes it fail. Data that
 //! does not fit the buffers is dropped and counted (`Guard::counts`). No input makes a reader panic.
 
-pub use raftlens_analysis::analysis::{self, analyze};
-pub use raftlens_analysis::explain;
 #[doc(hidden)]
-pub use raftlens_analysis::show::{document, incident, span_tree, text, waits, waterfall};
-pub use raftlens_analysis::show::{reader_view, selection, sequence, viewer};
-pub use raftlens_formats::format;
-pub use raftlens_formats::logs;
+pub mod internal;
+
+// A contrib crate registers itself, but only a crate that is named gets linked.
+#[cfg(feature = "logs")]
+use raftlens_logs as _;
+#[cfg(feature = "services")]
+use raftlens_services as _;
+#[cfg(feature = "vendors")]
+use raftlens_vendors as _;
+
+pub use raftlens_analysis as analysis;
+pub use raftlens_analysis::analyze;
+pub use raftlens_formats as format;
 pub use raftlens_model as model;
-pub use raftlens_model::duration::{parse_duration, write_duration};
-#[doc(hidden)]
-pub use raftlens_model::sorting;
-pub use raftlens_model::threads::Threads;
-pub use raftlens_model::{assemble, conventions, normalize, operation_names, redact, view};
-#[cfg(feature = "clickhouse")]
-pub use raftlens_net::database;
-#[cfg(feature = "live")]
-pub use raftlens_net::live;
-#[cfg(feature = "receiver")]
-pub use raftlens_net::{forward, receiver};
+pub use raftlens_model::Threads;
+pub use raftlens_model::{conventions, redact};
 #[cfg(feature = "otlp")]
 pub use raftlens_record::Destination;
 #[cfg(any(feature = "recorder", feature = "simulated"))]

@@ -1,9 +1,8 @@
 //! Writes the shapes and text of timelines and sequence diagrams as SVG, in a light and a dark theme.
 
 use raftlens_graph::internal::{
-    BACKGROUND, Color, FONT_STACK, Line, Markup, SECONDARY_TEXT, TEXT, number, wrap,
+    BACKGROUND, Color, FONT_STACK, Line, Markup, Point, Rect, SECONDARY_TEXT, TEXT, number, wrap,
 };
-use raftlens_graph::{Point, Rect};
 
 /// A colour and the name of its CSS variable.
 #[derive(Clone, Copy)]

@@ -1,7 +1,6 @@
 //! Lays out the text around a timeline, a sequence diagram or a waterfall: heading, legend and notes.
 
-use raftlens_graph::internal::Line;
-use raftlens_graph::{Point, Rect};
+use raftlens_graph::internal::{Line, Point, Rect};
 
 use crate::canvas::{Anchor, Font, INK, Paint, QUIET, SMALL, Svg, WIDTH, with_arrows};
 

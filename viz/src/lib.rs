@@ -35,11 +35,8 @@
 //! fields and SVG classes, `box` means node, `arrow` means edge, and `fold` means collapsed group.
 //!
 //! A graph is built from spans ([`FlowGraph::call_flow`], or [`FlowGraph::from_trace`] for one node per
-//! operation), from hand-written DOT
-//! ([`FlowGraph::from_dot`]) or from a reference chart ([`Chart`]), and [`draw`] renders it. A
-//! [`Layout`] sees only sizes, so engines are interchangeable: [`Embedded`] (a Sugiyama layout) and
-//! [`Lanes`] (swimlanes, for timelines) are built in, and [`Graphviz`] runs an installed `dot`.
-//! [`FlowGraph::add_node`] and [`FlowGraph::add_edge`] build a graph by hand.
+//! operation), from hand-written DOT ([`FlowGraph::from_dot`]), or with [`FlowGraph::add_node`] and
+//! [`FlowGraph::add_edge`]. [`draw`] renders it with a built-in layout, or with an installed `dot` ([`Engine`]).
 //!
 //! [`call_flow`] draws an analysis of `raftlens-tracer`, with its first finding marked, and [`CallFlow`]
 //! does so with options.
@@ -72,9 +69,9 @@
 //! - `faint` for elements that a measured run never executed
 //! - `heat0` to `heat4` ([`Heat`])
 //! - `never-taken`, `silent`, `gone`, `undocumented`, `code-only` and, in a diff, `added`,
-//!   `removed`, `slower`, `faster` ([`Provenance`])
+//!   `removed`, `slower`, `faster`
 //!
-//! `data-seen` lists the views that contain an element ([`Presence`]). Every colour is a CSS variable
+//! `data-seen` lists the views that contain an element. Every colour is a CSS variable
 //! on `.raftlens-chart` that a page can override: `--ground`, `--ink`, `--quiet`, `--call`,
 //! `--data`, `--finding`, `--cluster-line`, `--cluster0` and so on, `--function-fill`, `--function-line` and so
 //! on for each kind, `--heat0-fill`, `--heat0-line` and so on. Nodes appear in the file, and
@@ -82,10 +79,12 @@
 
 #![forbid(unsafe_code)]
 
+#[doc(hidden)]
+pub mod internal;
+
 mod call_flow;
 mod canvas;
 mod captions;
-mod compat;
 mod incident;
 pub mod page;
 mod scale;
@@ -93,13 +92,7 @@ pub mod sequence;
 mod short_names;
 mod waterfall;
 
-#[doc(hidden)]
-pub use call_flow::ProgramFlow;
-#[doc(hidden)]
-pub use call_flow::read_budget::read_budget_chart;
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn, call_flow};
-pub use incident::{incident_svg, incident_timeline};
+pub use incident::incident_timeline;
 #[doc(inline)]
 pub use raftlens_graph::*;
-#[doc(hidden)]
-pub use waterfall::waterfall_svg;

@@ -6,11 +6,11 @@
 
 use std::ops::Range;
 
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::document::figures::{count, percent};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::waterfall::{Lane, Waterfall};
-use raftlens_tracer::write_duration;
+use raftlens_graph::internal::{Point, Rect};
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::document::figures::{count, percent};
+use raftlens_tracer::internal::show::waterfall::{Waterfall, WaterfallLane};
 
 use crate::canvas::{
     Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL,
@@ -153,7 +153,7 @@ fn axis(out: &mut Svg, scale: &Scale, y: f64, bottom: f64) {
     out.0.close("g");
 }
 
-fn indent(lane: &Lane) -> f64 {
+fn indent(lane: &WaterfallLane) -> f64 {
     MARGIN + INDENT * lane.row.is_last.len().min(MAX_INDENT) as f64
 }
 
@@ -230,7 +230,7 @@ fn rects<'a>(
     rects
 }
 
-fn bars(out: &mut Svg, lane: &Lane, scale: &Scale, middle: f64) {
+fn bars(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
     for rect in rects(lane.bars.iter().map(|bar| &bar.time_ns), scale, middle, BAR_HEIGHT) {
         out.rect(&rect, 2.0, WAIT);
     }
@@ -249,7 +249,7 @@ fn bars(out: &mut Svg, lane: &Lane, scale: &Scale, middle: f64) {
     }
 }
 
-fn marks(out: &mut Svg, lane: &Lane, scale: &Scale, middle: f64) {
+fn marks(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
     let mut styles: Vec<_> = lane.marks.iter().map(|mark| (mark.rank, mark.is_wait)).collect();
     styles.order();
     styles.dedup();

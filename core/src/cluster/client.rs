@@ -5,8 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
-use std::sync::PoisonError;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -74,7 +73,7 @@ pub struct Client {
     handles: StoreHandles,
     pd: Pd,
     deadline: Duration,
-    /// The released `Client` is unwind-safe, and a tracer has no state that a panic could break.
+    /// `Client` is unwind-safe, and a tracer has no state that a panic could break.
     tracer: Arc<AssertUnwindSafe<Tracer>>,
 }
 

@@ -21,8 +21,7 @@
 
 use std::collections::HashMap;
 
-use super::explain;
-use super::{History, Op, OpKind};
+use super::{History, Op, OpKind, explain};
 
 /// The result of [`check()`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,7 +72,7 @@ const NEVER: Timestamp = u64::MAX;
 
 /// The operations on one value of one key.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Cluster<'a> {
+pub(super) struct CheckCluster<'a> {
     /// The write; `None` for the initial, absent value.
     pub(super) write: Option<&'a Op>,
     /// When the write was invoked.
@@ -90,8 +89,8 @@ pub(super) struct Cluster<'a> {
 pub(super) enum Finding<'a> {
     NeverWritten(&'a Op),
     FromTheFuture { read: &'a Op, write: &'a Op },
-    TwoAtOnce(Cluster<'a>, Cluster<'a>),
-    NoRoom { inner: Cluster<'a>, outer: Cluster<'a> },
+    TwoAtOnce(CheckCluster<'a>, CheckCluster<'a>),
+    NoRoom { inner: CheckCluster<'a>, outer: CheckCluster<'a> },
     WrittenTwice(&'a Op, &'a Op),
     Backwards(&'a Op),
 }
@@ -147,7 +146,7 @@ fn check_key<'a>(ops: &[&'a Op]) -> Result<(), Finding<'a>> {
 
 /// The clusters of a key, indexed by value.
 struct Clusters<'a> {
-    list: Vec<Cluster<'a>>,
+    list: Vec<CheckCluster<'a>>,
     indexes: HashMap<&'a [u8], usize>,
 }
 
@@ -156,8 +155,12 @@ const MISSING: usize = 0;
 
 /// Creates a cluster for each write and one for the initial value.
 fn writes<'a>(ops: &[&'a Op]) -> Result<Clusters<'a>, Finding<'a>> {
-    let missing =
-        Cluster { first: BEFORE_ALL, last: BEFORE_ALL, written: BEFORE_ALL, ..Cluster::default() };
+    let missing = CheckCluster {
+        first: BEFORE_ALL,
+        last: BEFORE_ALL,
+        written: BEFORE_ALL,
+        ..CheckCluster::default()
+    };
     let mut clusters = Clusters { list: vec![missing], indexes: HashMap::new() };
     for &op in ops {
         let (called, returned) = timestamps(op)?;
@@ -167,7 +170,7 @@ fn writes<'a>(ops: &[&'a Op]) -> Result<Clusters<'a>, Finding<'a>> {
             let twice = clusters.list[earlier].write.unwrap_or(op);
             return Err(Finding::WrittenTwice(twice, op));
         }
-        clusters.list.push(Cluster {
+        clusters.list.push(CheckCluster {
             write: Some(op),
             written: called,
             first: returned,

@@ -1,6 +1,6 @@
 //! Renders a linearizability violation as text that names the operations involved.
 
-use super::check::{Cluster, Finding, Verdict, ViolationKind};
+use super::check::{CheckCluster, Finding, Verdict, ViolationKind};
 use super::{Op, OpKind};
 
 /// The verdict for a key with a violation.
@@ -52,7 +52,7 @@ pub(super) fn verdict(key: &[u8], finding: &Finding<'_>) -> Verdict {
 }
 
 /// Explains a forward zone: why a value was current throughout an interval.
-fn explain_forward_zone(zone: &Cluster<'_>) -> String {
+fn explain_forward_zone(zone: &CheckCluster<'_>) -> String {
     let value = value(zone);
     let last = zone.last_op.map_or(String::new(), describe);
     match zone.first_op {
@@ -72,7 +72,7 @@ fn explain_forward_zone(zone: &Cluster<'_>) -> String {
 }
 
 /// Explains a backward zone: why a value was current at some instant of an interval.
-fn explain_backward_zone(zone: &Cluster<'_>) -> String {
+fn explain_backward_zone(zone: &CheckCluster<'_>) -> String {
     let value = value(zone);
     let first = zone.first_op.map_or(String::new(), describe);
     let last = zone.last_op.map_or(String::new(), describe);
@@ -84,7 +84,7 @@ fn explain_backward_zone(zone: &Cluster<'_>) -> String {
     )
 }
 
-fn value(zone: &Cluster<'_>) -> String {
+fn value(zone: &CheckCluster<'_>) -> String {
     zone.write.and_then(Op::value).map_or("no value".to_owned(), quoted)
 }
 

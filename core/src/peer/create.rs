@@ -10,7 +10,7 @@ use crate::ids::StoreId;
 use crate::peer::context::{PeerCreation, PollContext};
 use crate::peer::{Installing, Merging, Peer, PeerFsm, Resident};
 use crate::peer_storage::{PeerStorage, RegionState, load_region_state};
-use crate::rules::{Rule, RuleId};
+use crate::rules::Rule;
 
 /// Loads this store's peer of a region; `None` if it was destroyed or is on another store.
 ///
@@ -80,7 +80,7 @@ pub(crate) fn create_peer<E: Engine>(
 
     // The parent's leader may not have applied the split, and then still serves these keys under
     // its lease. That lease began before the split was committed (rules L11, M10).
-    if !creation.campaigns && ctx.rules.holds(RuleId::M10) {
+    if !creation.campaigns && ctx.rules.holds(Rule::M10) {
         fsm.peer.election_waits.campaign_ticks = ctx.config.election_ticks;
     }
     Ok(Some(fsm))

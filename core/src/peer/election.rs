@@ -16,7 +16,7 @@ use raft::{CAMPAIGN_TRANSFER, INVALID_ID};
 use crate::engine::Engine;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
-use crate::rules::{Rule, RuleId};
+use crate::rules::Rule;
 
 /// The waits of a peer on which a lease may rely, in ticks.
 #[derive(Debug, Default)]
@@ -50,7 +50,7 @@ impl<E: Engine> Peer<E> {
 
         // Simulates raft-rs alone, where a transfer ends the promise.
         let is_transfer = kind == MessageType::MsgTimeoutNow || is_transfer_vote(message);
-        if is_transfer && !self.rules.holds(RuleId::L18) {
+        if is_transfer && !self.rules.holds(Rule::L18) {
             self.election_waits.vote_ticks = 0;
         }
     }
@@ -97,7 +97,7 @@ impl<E: Engine> Peer<E> {
         // A leader appends nothing during a transfer. A later entry means that the transfer was
         // abandoned, and that entry may have renewed the lease (rule L19).
         let is_overtaken = self.raft_group.raft.raft_log.last_index() > message.index;
-        is_overtaken && self.rules.holds(RuleId::L19)
+        is_overtaken && self.rules.holds(Rule::L19)
     }
 
     /// Whether the log allows a campaign, and so a tick, which may start one.
@@ -130,7 +130,7 @@ impl<E: Engine> Peer<E> {
 
         // raft-rs would elect a learner, and let it confirm reads alone if there is one voter (rule
         // L20).
-        let is_voter = raft.promotable() || !self.rules.holds(RuleId::L20);
+        let is_voter = raft.promotable() || !self.rules.holds(Rule::L20);
         if !is_voter || !self.is_initialized() || !self.is_log_ready_for_election() {
             return false;
         }

@@ -77,7 +77,7 @@ pub(crate) trait EffectSink<E: Engine> {
 /// The progress of a round.
 #[derive(Debug, Default)]
 pub(crate) struct Round {
-    next: Step,
+    next: RoundStep,
     readies: usize,
     /// Whether any region had a Ready in this iteration.
     any: bool,
@@ -85,7 +85,7 @@ pub(crate) struct Round {
 
 /// The next step of a round.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Step {
+enum RoundStep {
     #[default]
     Collect,
     /// The writes of the Readies are persisted.
@@ -104,17 +104,17 @@ impl Round {
     ) -> Result<Option<Durability>, Error> {
         loop {
             match self.next {
-                Step::Collect if self.readies == READIES_MAX => return Ok(None),
-                Step::Collect => {
+                RoundStep::Collect if self.readies == READIES_MAX => return Ok(None),
+                RoundStep::Collect => {
                     self.readies += 1;
                     self.any = false;
                     store.each(&mut |fsm, is_ready| {
                         *is_ready = PeerFsmDelegate { fsm, ctx }.collect_ready();
                         self.any |= *is_ready;
                     });
-                    self.next = Step::Persisted;
+                    self.next = RoundStep::Persisted;
                 }
-                Step::Persisted => {
+                RoundStep::Persisted => {
                     dispatch_after_write(ctx, store)?;
                     if !self.any {
                         return Ok(None);
@@ -124,11 +124,11 @@ impl Round {
                             PeerFsmDelegate { fsm, ctx }.post_persist();
                         }
                     });
-                    self.next = Step::Finished;
+                    self.next = RoundStep::Finished;
                 }
-                Step::Finished => {
+                RoundStep::Finished => {
                     dispatch_after_write(ctx, store)?;
-                    self.next = Step::Collect;
+                    self.next = RoundStep::Collect;
                     continue;
                 }
             }

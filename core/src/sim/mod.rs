@@ -63,26 +63,12 @@ pub use self::move_region::{MovedRegion, move_region};
 pub use self::operators::{operate_in, operators_config};
 pub use self::oracle::{Invariant, Violation};
 pub use self::world::World;
-#[doc(hidden)]
 pub use self::world::calls::CallRecord;
 pub use self::world::control::{ReplicaView, StoppedRead};
 pub use self::world::network::{MessagePattern, NetworkCounts, UnknownMessage};
-#[doc(hidden)]
 pub use self::world::read_quorums::ReadQuorum;
 pub use self::world::requests::{AskRead, OpId, OpResult};
 pub use self::world::run::{Report, RunConfig, prepare, run, run_in};
 pub use self::world::steer::{RunPath, Situation, Steering, Turn, prepare_path, run_path};
-pub use self::world::story::{Asked, Happening, Message, Operation, ReplicaState, Scene, Story};
+pub use self::world::story::{Asked, Message, NodeEvent, Operation, ReplicaState, Scene, Story};
 pub use self::world::tally::Tally;
-
-/// The former name of [`known_causes`].
-#[deprecated = "use `sim::known_causes`"]
-pub mod plant {
-    pub use super::known_causes::*;
-}
-
-/// The former name of [`script`].
-#[deprecated = "use `sim::script`"]
-pub mod play {
-    pub use super::script::*;
-}

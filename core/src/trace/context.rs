@@ -108,7 +108,6 @@ pub trait Propagator: Send + Sync + 'static {
     fn follow(&self, span: &Span, from: TraceContext, kind: HandOver);
 
     /// The simulator is about to kill the process of a store, with the spans that it has not exported.
-    #[doc(hidden)]
     fn on_crash(&self, _store: u64) {}
 }
 
@@ -141,7 +140,6 @@ impl Tracer {
     }
 
     /// Sends the store's spans and events to `subscriber`, from its own threads and from its callers'.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_subscriber(self, subscriber: Dispatch) -> Self {
         Tracer { subscriber: Some(subscriber), ..self }

@@ -49,7 +49,7 @@ impl MessageFilter {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FilterId(u64);
 
-struct Active {
+struct LocalActive {
     id: FilterId,
     filter: MessageFilter,
     action: Action,
@@ -58,7 +58,7 @@ struct Active {
 
 struct Inner<S> {
     stores: BTreeMap<StoreId, (Router<S>, MessageGate)>,
-    filters: Vec<Active>,
+    filters: Vec<LocalActive>,
     next_id: u64,
     /// The links that have had a delay, by sending and receiving store.
     delayed: BTreeMap<(StoreId, StoreId), DelayedLink>,
@@ -117,7 +117,7 @@ impl<S> LocalNetwork<S> {
         let mut inner = self.lock();
         let id = FilterId(inner.next_id);
         inner.next_id += 1;
-        inner.filters.push(Active { id, filter, action, held: Vec::new() });
+        inner.filters.push(LocalActive { id, filter, action, held: Vec::new() });
         id
     }
 
@@ -181,8 +181,8 @@ fn take_filter<S>(inner: &mut Inner<S>, id: FilterId) -> Vec<RaftMessage> {
 fn deliver<S>(inner: &mut Inner<S>, message: RaftMessage) {
     let hit = inner.filters.iter_mut().find(|active| active.filter.matches(&message));
     match hit {
-        Some(Active { action: Action::Drop, .. }) => {}
-        Some(Active { action: Action::Hold, held, .. }) => held.push(message),
+        Some(LocalActive { action: Action::Drop, .. }) => {}
+        Some(LocalActive { action: Action::Hold, held, .. }) => held.push(message),
         None => inner.pass(message),
     }
 }

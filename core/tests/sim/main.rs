@@ -21,7 +21,7 @@ use std::time::Duration;
 use raftlens_core::sim::{
     Fault, Invariant, OpResult, Report, RunConfig, SimConfig, SimError, World, run,
 };
-use raftlens_core::{Config, ConfigError, Consistency, Rule, RuleId, Rules};
+use raftlens_core::{Config, ConfigError, Consistency, Rule, Rules};
 
 fn seconds(seconds: u64) -> RunConfig {
     RunConfig { duration: Duration::from_secs(seconds), ..RunConfig::default() }
@@ -244,7 +244,7 @@ fn a_recorded_script_replays_holds_old_regions_and_reseeding() {
 #[test]
 fn every_rule_has_a_scenario_that_fails_only_without_it() {
     let mut wrong = Vec::new();
-    for rule in RuleId::ALL {
+    for rule in Rule::ALL {
         let scenarios = rules::for_rule(*rule);
         if scenarios.is_empty() && rules::scripts::for_rule(*rule).is_empty() {
             wrong.push(format!("{} has no scenario", rule.id()));

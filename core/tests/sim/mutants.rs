@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use raftlens_core::sim::{RunConfig, Violation, World, operate_in, operators_config, run};
-use raftlens_core::{Outcome, RuleId, Rules};
+use raftlens_core::{Outcome, Rule, Rules};
 
 use crate::folder::crate_folder;
 use crate::rules;
@@ -23,10 +23,9 @@ const OPERATORS_MAX: u64 = 2000;
 const REDUNDANT_SEEDS: u64 = 20;
 
 /// The rules that operator runs find sooner than runs with faults.
-const BY_OPERATORS: &[RuleId] = &[RuleId::M7, RuleId::F2, RuleId::F3];
+const BY_OPERATORS: &[Rule] = &[Rule::M7, Rule::F2, Rule::F3];
 /// The rules that the search finds too rarely for a test.
-const BY_SCENARIO: &[RuleId] =
-    &[RuleId::M6, RuleId::M8, RuleId::L19, RuleId::L20, RuleId::B6, RuleId::P14];
+const BY_SCENARIO: &[Rule] = &[Rule::M6, Rule::M8, Rule::L19, Rule::L20, Rule::B6, Rule::P14];
 
 /// The first violation of the run with faults and this seed.
 fn run_with_faults(seed: u64, rules: Rules) -> Option<Violation> {
@@ -43,7 +42,7 @@ fn run_with_operators(seed: u64, rules: Rules) -> Option<Violation> {
 /// The violation with the lowest seed, searching on all cores.
 fn first_violation(
     seeds: Range<u64>,
-    rule: RuleId,
+    rule: Rule,
     run: fn(u64, Rules) -> Option<Violation>,
 ) -> Option<Violation> {
     let (next, found) = (AtomicU64::new(seeds.start), Mutex::new(Vec::new()));
@@ -54,7 +53,7 @@ fn first_violation(
             if seed >= seeds.end {
                 return;
             }
-            let violation = run(seed, Rules::ALL_ON.without_id(rule));
+            let violation = run(seed, Rules::ALL_ON.without(rule));
             lock().extend(violation);
         }
     };
@@ -77,7 +76,7 @@ fn seeds(count: u64) -> Range<u64> {
 }
 
 /// The cells of a rule's row after its ID; `None` if the search does not find it.
-fn detection(rule: RuleId) -> Option<String> {
+fn detection(rule: Rule) -> Option<String> {
     if BY_SCENARIO.contains(&rule) {
         let script = rules::scripts::for_rule(rule).pop()?;
         return Some(format!("the scenario `{script}` | |"));
@@ -98,7 +97,7 @@ fn the_search_finds_every_disabled_rule() {
     let mut table =
         "| rule | found by | first failing seed | invariant |\n|---|---|--:|---|\n".to_owned();
     let mut missed = Vec::new();
-    for rule in RuleId::ALL.iter().filter(|rule| rule.outcome() != Outcome::Redundant) {
+    for rule in Rule::ALL.iter().filter(|rule| rule.outcome() != Outcome::Redundant) {
         let Some(cells) = detection(*rule) else {
             missed.push(rule.id());
             continue;
@@ -119,7 +118,7 @@ fn the_search_finds_every_disabled_rule() {
 #[test]
 #[ignore = "takes many minutes: `make mutants` runs it"]
 fn the_search_finds_no_redundant_rule() {
-    for rule in RuleId::ALL.iter().filter(|rule| rule.outcome() == Outcome::Redundant) {
+    for rule in Rule::ALL.iter().filter(|rule| rule.outcome() == Outcome::Redundant) {
         let found = first_violation(seeds(REDUNDANT_SEEDS), *rule, run_with_faults);
         assert_eq!(found, None, "{} is not redundant", rule.id());
     }

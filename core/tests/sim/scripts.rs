@@ -71,7 +71,7 @@ fn every_scenario_shows_what_it_says_of_a_missing_rule() {
     for (name, _, text) in scripts() {
         for Without { rules, words } in without(&text) {
             let played = play_with(&text, &[], |config| {
-                config.rules = rules.iter().fold(config.rules, |on, rule| on.without_id(*rule));
+                config.rules = rules.iter().fold(config.rules, |on, rule| on.without(*rule));
             })
             .expect("a script");
             let (with, without) = (count_outputs(&text, words), count_outputs(&played.text, words));

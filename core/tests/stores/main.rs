@@ -17,9 +17,6 @@ mod invalid_requests;
 mod linearizable;
 mod membership;
 mod read_path;
-#[cfg(all(feature = "rocksdb", feature = "sim"))]
-#[path = "../released_names/mod.rs"]
-mod released_names;
 #[cfg(feature = "rocksdb")]
 mod soak;
 #[cfg(feature = "rocksdb")]

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
-use raftlens_core::RuleId;
+use raftlens_core::Rule;
 
 use crate::folder::crate_folder;
 use crate::walk::{cells, walk, walk_faults};
@@ -78,7 +78,7 @@ fn cited(text: &str) -> impl Iterator<Item = (usize, &str)> {
 fn every_cited_rule_is_documented() {
     let page = page();
     let defined = defined(&page);
-    let mut faults: Vec<String> = RuleId::ALL
+    let mut faults: Vec<String> = Rule::ALL
         .iter()
         .filter(|rule| !defined.contains(rule.id()))
         .map(|rule| format!("src/rules.rs: {}", rule.id()))

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 /// The times of one thread, since its start or between two readings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct ThreadUsage {
     /// The time on a CPU.
     pub cpu: Duration,
@@ -41,7 +40,6 @@ impl ThreadUsage {
 
 /// The counters of the thread that opened them, which alone may read them. The default counts only CPU time.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct ThreadCounters {
     /// The thread's `schedstat`, which only Linux has.
     schedstat: Option<File>,

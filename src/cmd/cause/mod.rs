@@ -8,9 +8,9 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
-use raftlens_tracer::analysis::catalog::{self, Advice, Entry};
-use raftlens_tracer::document::Align::Left;
-use raftlens_tracer::document::{Document, Table};
+use raftlens_tracer::internal::analysis::catalog::{self, Advice, Entry};
+use raftlens_tracer::internal::show::document::Align::Left;
+use raftlens_tracer::internal::show::document::{Document, Table};
 use serde_json::{Value, json};
 
 use crate::args::help;

@@ -4,8 +4,8 @@
 
 use std::path::Path;
 
-use raftlens_tracer::analysis::catalog::{self, Advice, Entry};
-use raftlens_tracer::analysis::figures::CauseId;
+use raftlens_tracer::internal::analysis::catalog::{self, Advice, Entry};
+use raftlens_tracer::internal::analysis::figures::Cause;
 
 const PAGE: &str = "docs/causes.md";
 const RAFT_PAGE: &str = "docs/raft-causes.md";
@@ -25,7 +25,7 @@ These are the causes that raftlens finds in the spans of Raft reads and writes. 
 ";
 
 /// The analysis of Raft spans. A cause that its code names is one that it can find.
-const RAFT_ANALYSIS: [&str; 2] = ["tracer/analysis/src/account", "tracer/analysis/src/detect"];
+const RAFT_ANALYSIS: [&str; 2] = ["tracer/analysis/src/attribution", "tracer/analysis/src/detect"];
 
 /// Escapes the characters that Markdown would interpret, except in code spans.
 fn escape(text: &str) -> String {
@@ -92,7 +92,7 @@ fn raft_page() -> String {
     for directory in RAFT_ANALYSIS {
         append_code(Path::new(directory), &mut code);
     }
-    let uses = code.split("CauseId::").skip(1);
+    let uses = code.split("Cause::").skip(1);
     let named =
         Vec::from_iter(uses.filter_map(|rest| rest.split(|c: char| !c.is_alphabetic()).next()));
 
@@ -100,7 +100,7 @@ fn raft_page() -> String {
     for group in catalog::groups() {
         let mut rows = String::new();
         for entry in &group.entries {
-            let Some(cause) = CauseId::parse(&entry.label) else { continue };
+            let Some(cause) = Cause::parse(&entry.label) else { continue };
             if !named.contains(&format!("{cause:?}").as_str()) {
                 continue;
             }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
-use raftlens_tracer::document::figures;
+use raftlens_tracer::internal::show::document::figures;
 use raftlens_viz::internal::ChartLanguage;
 
 use super::CheckArgs;

@@ -10,8 +10,8 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use raftlens_tracer::document::{Document, figures};
-use raftlens_viz::check::CheckOptions;
+use raftlens_tracer::internal::show::document::{Document, figures};
+use raftlens_viz::internal::check::CheckOptions;
 use serde_json::json;
 
 use crate::args::feature_args::FeatureArgs;
@@ -53,31 +53,31 @@ pub(crate) struct CheckArgs {
     #[arg(long)]
     allow_undrawn: bool,
     /// Fail on dependency cycles between modules, crates or files. Needs no chart.
-    #[arg(long = "deny-cycles", alias = "no-circles", value_name = "PART", num_args = 0..=1, default_missing_value = "module", require_equals = true)]
+    #[arg(long = "deny-cycles", value_name = "PART", num_args = 0..=1, default_missing_value = "module", require_equals = true)]
     deny_cycles: Option<PartArg>,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
     /// Output format. `markdown` is for tickets and pull requests.
     #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::OUTPUT)]
-    format: FormatArg,
+    format: CheckFormatArg,
     #[command(flatten)]
     report: ReportArgs,
     /// Update recipes and DOT files in place. A chart is changed only if it then passes.
-    #[arg(long, alias = "write")]
+    #[arg(long)]
     fix: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum FormatArg {
+enum CheckFormatArg {
     Text,
     Markdown,
     Json,
 }
 
 pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<ExitCode> {
-    let is_json = args.json || args.format == FormatArg::Json;
-    let report_options = args.report.options(args.format == FormatArg::Markdown);
+    let is_json = args.json || args.format == CheckFormatArg::Json;
+    let report_options = args.report.options(args.format == CheckFormatArg::Markdown);
     if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.deny_cycles) {
         return raft_spans::run(trace, input_options, (!is_json).then_some(report_options));
     }
@@ -130,7 +130,7 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
         let mut report =
             json!({ "charts": Vec::from_iter(outcomes.iter().flat_map(Outcome::to_json)) });
         if !recipes.is_empty() {
-            report["recipes"] = recipes.iter().map(recipes::Outcome::to_json).collect();
+            report["recipes"] = recipes.iter().map(recipes::RecipeOutcome::to_json).collect();
         }
         if parts.is_some() {
             report["circles"] = json!(cycles);

@@ -5,19 +5,18 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use raftlens_tracer::analysis::GapKind;
-use raftlens_tracer::analysis::inputs::defects::{self, Defect};
-use raftlens_tracer::analysis::inputs::{Capability, Coverage};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::{Document, DocumentOptions, Table, figures};
-use raftlens_tracer::text::caveats;
+use raftlens_tracer::internal::analysis::inputs::defects::{self, Defect};
+use raftlens_tracer::internal::analysis::inputs::{Capability, Coverage};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::{Document, DocumentOptions, Table, figures};
+use raftlens_tracer::internal::show::text::caveats;
 use serde_json::json;
 
 use crate::cmd::report_args::explain_command;
-use crate::input;
 use crate::input::input_options::InputOptions;
-use crate::output;
 use crate::output::repairs::RepairLog;
+use crate::{input, output};
 
 /// Prints the defects and the coverage of the span convention, as a report if `text` is given and
 /// otherwise as JSON. Fails if the input has no Raft reads.

@@ -3,17 +3,17 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
-use raftlens_tracer::document::{Document, figures};
-use raftlens_viz::from_source::recipe::{self, Change, ChangeKind};
+use raftlens_tracer::internal::show::document::{Document, figures};
+use raftlens_viz::internal::recipe::{self, Change, SnapshotChangeKind};
 use serde_json::{Value, json};
 
 use crate::cmd::source_charts::Loader;
 use crate::cmd::source_charts::page::Page;
-use crate::cmd::source_charts::published::{Chart, Files, dead_links, read_snapshot};
+use crate::cmd::source_charts::published::{Chart, PublishedFiles, dead_links, read_snapshot};
 use crate::output::error_chain;
 
 /// The result for one recipe.
-pub(super) struct Outcome {
+pub(super) struct RecipeOutcome {
     /// `FILE:LINE` of the recipe.
     place: String,
     picture: Option<PathBuf>,
@@ -25,12 +25,16 @@ pub(super) struct Outcome {
 
 /// Checks the recipes of a page. With `fix`, it renames and redraws those that then pass, and leaves the
 /// others as they are.
-pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Result<Vec<Outcome>> {
-    let (mut outcomes, mut files) = (Vec::new(), Files::default());
+pub(super) fn check(
+    loader: &mut Loader<'_>,
+    mut page: Page,
+    fix: bool,
+) -> Result<Vec<RecipeOutcome>> {
+    let (mut outcomes, mut files) = (Vec::new(), PublishedFiles::default());
     let saved = page.text.clone();
     for index in 0..page.blocks.len() {
         let block = &page.blocks[index];
-        let mut outcome = Outcome {
+        let mut outcome = RecipeOutcome {
             place: page.place(block, 0),
             picture: page.picture(block),
             subject: "code",
@@ -40,8 +44,10 @@ pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Resul
         match outcome.compare(loader, &page, index, fix.then_some(&mut files)) {
             Ok(renamed) => page = renamed,
             Err(error) => {
-                let invalid =
-                    |line: &str| Change { kind: ChangeKind::Invalid, text: line.to_owned() };
+                let invalid = |line: &str| Change {
+                    kind: SnapshotChangeKind::Invalid,
+                    text: line.to_owned(),
+                };
                 outcome.changes.extend(error_chain(&error).lines().map(invalid));
             }
         }
@@ -57,7 +63,7 @@ pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Resul
     Ok(outcomes)
 }
 
-impl Outcome {
+impl RecipeOutcome {
     /// Lists the changes for recipe `index`, and adds its new picture to `fixed`. Returns the page with
     /// the new names.
     fn compare(
@@ -65,7 +71,7 @@ impl Outcome {
         loader: &mut Loader<'_>,
         page: &Page,
         index: usize,
-        fixed: Option<&mut Files>,
+        fixed: Option<&mut PublishedFiles>,
     ) -> Result<Page> {
         let block = &page.blocks[index];
         let recipe = page.recipe(block)?;
@@ -107,7 +113,7 @@ impl Outcome {
                 Some(_) => Some("has other nodes, notes or labels than the recipe now gives"),
             };
             self.changes.extend(reason.map(|reason| Change {
-                kind: ChangeKind::Outdated,
+                kind: SnapshotChangeKind::Outdated,
                 text: format!("{} {reason}", picture.display()),
             }));
         }
@@ -115,7 +121,7 @@ impl Outcome {
         // A picture may be older than the snapshots that record files, or its crate may have moved.
         if let Some(picture) = self.picture.as_ref().filter(|_| self.changes.is_empty()) {
             self.changes.extend(dead_links(picture).into_iter().map(|file| Change {
-                kind: ChangeKind::Moved,
+                kind: SnapshotChangeKind::Moved,
                 text: format!("{} links to {file}, which no longer exists", picture.display()),
             }));
         }
@@ -134,7 +140,7 @@ impl Outcome {
     pub(super) fn render(&self, report: &mut Document) {
         let place = &self.place;
         for Change { kind, text } in &self.changes {
-            report.line(if *kind == ChangeKind::Invalid {
+            report.line(if *kind == SnapshotChangeKind::Invalid {
                 text.clone()
             } else {
                 format!("{place}: {}: {text}", kind.name())
@@ -148,7 +154,9 @@ impl Outcome {
                 "all names are in the {}; `raftlens draw` adds a picture to compare its steps with",
                 self.subject
             ),
-            (Some(last), _) if last.kind == ChangeKind::Invalid => "needs a manual fix".to_owned(),
+            (Some(last), _) if last.kind == SnapshotChangeKind::Invalid => {
+                "needs a manual fix".to_owned()
+            }
             (Some(_), _) if self.is_fixed => {
                 format!("redrawn after {changes}; review the text around it")
             }

@@ -1,8 +1,8 @@
 //! Checks the hand-written charts of a file, fixes a DOT file, and reports the results.
 
 use anyhow::Result;
-use raftlens_tracer::document::{Document, figures};
-use raftlens_viz::check::{CheckOptions, Mismatch, fix};
+use raftlens_tracer::internal::show::document::{Document, figures};
+use raftlens_viz::internal::check::{CheckOptions, Mismatch, fix};
 use raftlens_viz::internal::{ChartLanguage, Evidence, Findings, Remark, WrittenChart};
 use serde_json::{Value, json};
 

@@ -1,11 +1,11 @@
 //! Counts what `convert` writes, what the format loses of it, and what a viewer will not show.
 
-use raftlens_tracer::analysis::inputs::TraceIds;
-use raftlens_tracer::document::figures;
-use raftlens_tracer::format::{self, Detail, Loss, Losses};
+use raftlens_tracer::internal::analysis::inputs::TraceIds;
+use raftlens_tracer::internal::format::{self, Detail, Loss, Losses};
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
+use raftlens_tracer::internal::show::viewer::{self, DisplayError, Fault, Parents};
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::viewer::{self, DisplayError, Fault, Parents};
 
 use crate::cmd::convert::shift::Shift;
 use crate::cmd::convert::target::Target;
@@ -22,7 +22,7 @@ pub(crate) struct Converted {
     pub(crate) waited_with: usize,
     /// The normal requests that are included for comparison.
     pub(crate) typical: Vec<TraceId>,
-    /// The numbers of reads and of other requests in the reader view, if that is used.
+    /// The numbers of reads and of other requests in the Jaeger export, if that is used.
     in_view: Option<(usize, usize)>,
     /// Problems that keep a trace viewer from showing spans.
     pub(crate) unshown: Vec<DisplayError>,
@@ -36,7 +36,7 @@ impl Converted {
     pub(super) fn add(
         &mut self,
         recorded: TraceSet,
-        view: Option<ReaderView>,
+        view: Option<JaegerExport>,
         target: Target<'_>,
     ) -> TraceSet {
         self.recorded_spans += recorded.spans.len();
@@ -51,7 +51,7 @@ impl Converted {
         if let Some(view) = view.filter(|view| view.reads + view.requests > 0) {
             drop(recorded);
             // Hiding embeds more spans, which must be shifted by then.
-            let view = ReaderView { traces: shifted(view.traces), ..view }.without_background();
+            let view = JaegerExport { traces: shifted(view.traces), ..view }.without_background();
             let (reads, requests) = self.in_view.unwrap_or_default();
             self.in_view = Some((reads + view.reads, requests + view.requests));
             written = view.traces;

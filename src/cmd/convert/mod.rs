@@ -11,19 +11,20 @@ use std::time::SystemTime;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
-use raftlens_tracer::analysis::inputs::Origin;
-use raftlens_tracer::analysis::spans::is_store_span;
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::document::figures;
-use raftlens_tracer::format::enclosed::Embedding;
-use raftlens_tracer::format::{self, Format, Loss, Warning};
-use raftlens_tracer::live::gather::Purpose;
+use raftlens_tracer::format::{Format, Warning};
+use raftlens_tracer::internal::analysis::inputs::Origin;
+use raftlens_tracer::internal::analysis::spans::is_store_span;
+use raftlens_tracer::internal::format::enclosed::Embedding;
+use raftlens_tracer::internal::format::{self, Loss};
+use raftlens_tracer::internal::live::gather::Purpose;
+use raftlens_tracer::internal::model::duration::parse_duration;
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
+use raftlens_tracer::internal::show::selection::{Selection, Slow, typical_traces};
+use raftlens_tracer::internal::show::viewer::{DisplayError, Fault};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
-use raftlens_tracer::parse_duration;
-use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::redact::{self, Redaction};
-use raftlens_tracer::selection::{Selection, Slow, typical_traces};
-use raftlens_tracer::viewer::{DisplayError, Fault};
 use serde_json::json;
 
 use crate::args::help;
@@ -31,12 +32,9 @@ use crate::cmd::convert::converted::Converted;
 use crate::cmd::convert::shift::Shift;
 use crate::cmd::convert::target::{Target, write};
 use crate::cmd::send::JaegerSender;
-use crate::input;
 use crate::input::backend::{gather, has_traces};
 use crate::input::input_options::{InputOptions, ParseArgs};
-use crate::input::large_input;
-use crate::input::selection;
-use crate::input::trace_id;
+use crate::input::{self, large_input, selection, trace_id};
 use crate::output::input_names::{source_name, source_names};
 use crate::output::note;
 use crate::output::redaction::{self, RedactionArgs};
@@ -45,11 +43,8 @@ use crate::output::redaction::{self, RedactionArgs};
 #[derive(Debug, Args)]
 pub(crate) struct ConvertArgs {
     /// Traces, logs or a backend URL, as for `raftlens slow`.
-    #[arg(required_unless_present = "from", value_name = "INPUT")]
+    #[arg(required = true, value_name = "INPUT")]
     inputs: Vec<String>,
-    /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
-    from: Option<String>,
     /// Output file; `-` for standard output. The extension selects the format: .otlp.jsonl,
     /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json.
     #[arg(short, long, value_name = "FILE", default_value = "-", help_heading = help::OUTPUT)]
@@ -100,7 +95,7 @@ pub(crate) struct ConvertArgs {
 
 impl ConvertArgs {
     fn inputs(&self) -> &[String] {
-        if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
+        &self.inputs
     }
 
     /// Returns the name of the destination for messages, without credentials.
@@ -117,7 +112,7 @@ impl ConvertArgs {
         Redaction::NONE
     }
 
-    /// Whether `traces` are written in the reader view.
+    /// Whether `traces` are written in the Jaeger export.
     fn has_view(&self, target: Target<'_>, traces: &TraceSet) -> bool {
         target.is_for_jaeger() && !self.full_record && traces.spans.iter().any(is_store_span)
     }
@@ -258,24 +253,24 @@ fn export_whole(
     Ok(Some(sender))
 }
 
-/// Builds the reader view. The spans that it embeds are what raftlens reads back from Jaeger, so they get
+/// Builds the Jaeger export. The spans that it embeds are what raftlens reads back from Jaeger, so they get
 /// the `shift` that [`Converted::add`] applies to the others.
 fn view(
     recorded: &TraceSet,
     analysis: &Analysis,
     target: Target<'_>,
     shift: Option<Shift>,
-) -> ReaderView {
-    let Target::Jaeger(_) = target else { return ReaderView::new(recorded, analysis) };
+) -> JaegerExport {
+    let Target::Jaeger(_) = target else { return JaegerExport::new(recorded, analysis) };
     let edit = |span: &mut Span| {
         if let Some(shift) = shift {
             shift.apply(span);
         }
     };
-    ReaderView::with_embedding(recorded, analysis, Embedding::fast(&edit))
+    JaegerExport::with_embedding(recorded, analysis, Embedding::fast(&edit))
 }
 
-/// Applies the filters and, for Jaeger output, builds the reader view. Returns the spans to write.
+/// Applies the filters and, for Jaeger output, builds the Jaeger export. Returns the spans to write.
 fn convert(
     args: &ConvertArgs,
     mut traces: TraceSet,
@@ -283,7 +278,7 @@ fn convert(
     target: Target<'_>,
     converted: &mut Converted,
 ) -> Result<TraceSet> {
-    raftlens_tracer::logs::strip_details(&mut traces);
+    input::logs::strip_details(&mut traces);
     args.redaction(target).apply(&mut traces);
 
     let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));
@@ -314,7 +309,7 @@ fn convert(
     let analysis = analysis.filter(|_| has_view);
     let view = analysis.map(|analysis| view(&traces, &analysis, target, converted.shift));
     let only = |traces: TraceSet| if selection.is_all() { traces } else { selected.only(traces) };
-    let view = view.map(|view| ReaderView { traces: only(view.traces), ..view });
+    let view = view.map(|view| JaegerExport { traces: only(view.traces), ..view });
     Ok(converted.add(only(traces), view, target))
 }
 

@@ -1,16 +1,15 @@
 //! Converts an input that exceeds the window in two passes: the analysis, and then chunks of traces.
 
-use std::io;
-use std::mem;
 use std::ops::ControlFlow;
+use std::{io, mem};
 
 use anyhow::{Result, bail};
-use raftlens_tracer::analysis::inputs::{Replayed, TraceIds, Wanted};
-use raftlens_tracer::analysis::spans::{is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::format::ChunkWriter;
+use raftlens_tracer::internal::analysis::inputs::{Replayed, TraceIds, Wanted};
+use raftlens_tracer::internal::analysis::spans::{is_read, is_write};
+use raftlens_tracer::internal::format::ChunkWriter;
+use raftlens_tracer::internal::show::selection::Selected;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::selection::Selected;
 
 use crate::cmd::convert::converted::Converted;
 use crate::cmd::convert::shift::Shift;
@@ -75,7 +74,7 @@ pub(super) fn export(
     let mut annotator =
         selected.as_ref().map(|slow| selection.annotator(slow, analysis, redaction::selected()));
     let mut convert = |mut chunk: TraceSet| {
-        raftlens_tracer::logs::strip_details(&mut chunk);
+        crate::input::logs::strip_details(&mut chunk);
         if let Some(annotator) = &mut annotator {
             annotator.annotate(&mut chunk);
         }
@@ -115,7 +114,7 @@ fn end_ns(analysis: &Analysis) -> u64 {
     retained.chain(all).max().unwrap_or_default()
 }
 
-/// The latest chunk with a request, and those without one around it. The reader view embeds the
+/// The latest chunk with a request, and those without one around it. The Jaeger export embeds the
 /// background work of an idle store in a request, and would otherwise show it as traces.
 #[derive(Default)]
 struct HeldChunk {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::format::Format;
-use raftlens_tracer::live::OtlpSender;
+use raftlens_tracer::internal::live::OtlpSender;
 
 use crate::cmd::Usage;
 use crate::cmd::convert::ConvertArgs;

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId};
-use raftlens_tracer::analysis::figures::CauseId;
+use raftlens_tracer::internal::analysis::figures::Cause;
 
 use crate::cmd::demo::faults::Fault;
 use crate::cmd::demo::{Progress, conditions, incident};
@@ -33,7 +33,7 @@ pub(crate) struct Plan {
 }
 
 /// How a run ended, once its cluster had started.
-pub(crate) enum Outcome {
+pub(crate) enum DriveOutcome {
     Finished(Vec<Fault>),
     /// A scenario did not reach its expected state, as after an election that a stall caused.
     Spoiled(anyhow::Error),
@@ -63,7 +63,7 @@ impl Driver {
         plan: Plan,
         progress: &Progress,
         interrupted: impl Future<Output = ()>,
-    ) -> Result<Outcome> {
+    ) -> Result<DriveOutcome> {
         progress.step("starting three stores");
         let mut config = ClusterConfig::new(data.to_owned(), vec![b"m".to_vec(), b"t".to_vec()]);
         config.config = Config::fast();
@@ -77,9 +77,9 @@ impl Driver {
         let outcome = match driver.start_all_stores() {
             Ok(()) => Ok(tokio::select! {
                 driven = driver.drive(plan, progress) => {
-                    driven.map_or_else(Outcome::Spoiled, Outcome::Finished)
+                    driven.map_or_else(DriveOutcome::Spoiled, DriveOutcome::Finished)
                 }
-                () = interrupted => Outcome::Interrupted,
+                () = interrupted => DriveOutcome::Interrupted,
             }),
             Err(error) => Err(error),
         };
@@ -120,7 +120,7 @@ impl Driver {
         use conditions::{disk, lag, leader, lease, refused};
         type Scenario<'a> = std::pin::Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
         let first_leader = self.leader().await?;
-        let scenarios: [(&str, &[CauseId], Scenario<'_>); 8] = [
+        let scenarios: [(&str, &[Cause], Scenario<'_>); 8] = [
             (
                 "slow fsync on the leader",
                 &[incident::CAUSE],
@@ -128,33 +128,29 @@ impl Driver {
             ),
             (
                 "heartbeat acks delayed until the lease expires",
-                &[CauseId::QuorumNetwork],
+                &[Cause::QuorumNetwork],
                 Box::pin(lease::expired(self)),
             ),
-            ("leader transfer stuck", &[CauseId::LeaseSuspect], Box::pin(lease::suspect(self))),
+            ("leader transfer stuck", &[Cause::LeaseSuspect], Box::pin(lease::suspect(self))),
             (
                 "apply paused on the leader",
-                &[CauseId::ApplyLagLeader],
+                &[Cause::ApplyLagLeader],
                 Box::pin(lag::leader_behind(self)),
             ),
             (
                 "apply paused on a follower",
-                &[CauseId::ApplyLagReplica],
+                &[Cause::ApplyLagReplica],
                 Box::pin(lag::replica_behind(self)),
             ),
             (
                 "new leader cannot commit its first entry",
-                &[CauseId::NewLeader],
+                &[Cause::NewLeader],
                 Box::pin(leader::uncommitted_no_op(self)),
             ),
-            (
-                "follower partitioned",
-                &[CauseId::Partition],
-                Box::pin(leader::no_known_leader(self)),
-            ),
+            ("follower partitioned", &[Cause::Partition], Box::pin(leader::no_known_leader(self))),
             (
                 "requests with a wrong store, epoch or term",
-                &[CauseId::Refused, CauseId::EpochChange],
+                &[Cause::Refused, Cause::EpochChange],
                 Box::pin(async {
                     refused::invalid_context(self).await?;
                     refused::flashback(self).await

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftlens_core::StoreId;
-use raftlens_tracer::analysis::figures::CauseId;
 use raftlens_tracer::analysis::{Analysis, Population};
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::figures::{count, duration};
-use raftlens_tracer::document::{Document, Table};
+use raftlens_tracer::internal::analysis::figures::Cause;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::figures::{count, duration};
+use raftlens_tracer::internal::show::document::{Document, Table};
 use serde::Serialize;
 
 /// One injected fault.
@@ -19,7 +19,7 @@ use serde::Serialize;
 pub(crate) struct Fault {
     pub(crate) what: &'static str,
     /// The causes that name it.
-    pub(crate) causes: &'static [CauseId],
+    pub(crate) causes: &'static [Cause],
     /// When it was active, in nanoseconds since the Unix epoch.
     pub(crate) active_ns: Range<u64>,
     /// The store that led when the first fault began.
@@ -39,7 +39,7 @@ pub(crate) struct Found {
 
 impl Fault {
     /// Whether it accounts for a request that started at `start_ns` and has this cause.
-    pub(crate) fn explains(&self, start_ns: u64, cause: CauseId) -> bool {
+    pub(crate) fn explains(&self, start_ns: u64, cause: Cause) -> bool {
         self.causes.contains(&cause) && self.active_ns.contains(&start_ns)
     }
 
@@ -50,7 +50,7 @@ impl Fault {
             let finding =
                 request.findings.first().and_then(|at| analysis.report().findings.get(*at));
             let Some(label) = finding.map(|finding| finding.label) else { continue };
-            if !CauseId::parse(label).is_some_and(|cause| self.explains(request.start_ns, cause)) {
+            if !Cause::parse(label).is_some_and(|cause| self.explains(request.start_ns, cause)) {
                 continue;
             }
 
@@ -173,9 +173,9 @@ mod tests {
             Fault { what: "", causes, active_ns, first_leader: StoreId(1) }.find(&analysis)
         };
         let found = [
-            find(&[CauseId::NoLeader], 10..20),
-            find(&[CauseId::NoLeader], 16..20),
-            find(&[CauseId::LeaseSuspect], 10..20),
+            find(&[Cause::NoLeader], 10..20),
+            find(&[Cause::NoLeader], 16..20),
+            find(&[Cause::LeaseSuspect], 10..20),
         ];
         assert_eq!(found.each_ref().map(|it| it.reads), [1, 0, 0]);
         assert_eq!(missed(&found).len(), 2);

@@ -4,19 +4,21 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::figures::CauseId;
 use raftlens_tracer::analysis::{Analysis, Finding, Population, Request};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::read_stages::StageRole::{self, ApplyReads, Inspect, Propose, Route};
+use raftlens_tracer::internal::analysis::figures::Cause;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::read_stages::StageRole::{
+    self, ApplyReads, Inspect, Propose, Route,
+};
+use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
-use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::sequence::Sequence;
 use raftlens_viz::{CallFlow, CallFlowOptions};
 
 use super::faults::Fault;
 
 /// The cause that the analysis must find for the incident's fault.
-pub(super) const CAUSE: CauseId = CauseId::DiskSync;
+pub(super) const CAUSE: Cause = Cause::DiskSync;
 
 /// What the analysis found of the incident.
 pub(super) struct Incident<'a> {

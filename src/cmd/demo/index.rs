@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use raftlens_tracer::analysis::spans::wait_label;
 use raftlens_tracer::analysis::{Analysis, Population, Request};
-use raftlens_tracer::document::figures::{count, duration};
-use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::internal::analysis::spans::wait_label;
+use raftlens_tracer::internal::show::document::figures::{count, duration};
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_viz::internal::Markup;
 
 use super::conditions::disk::FSYNC_DELAY;
@@ -22,7 +22,7 @@ const SLOW_READ: &str = r#"<a href="slow_read.svg"><img src="slow_read.svg" alt=
 /// What the page shows of a run.
 pub(super) struct Index<'a> {
     pub(super) analysis: &'a Analysis,
-    pub(super) view: &'a ReaderView,
+    pub(super) view: &'a JaegerExport,
     pub(super) faults: &'a [Fault],
     /// `None` if the analysis missed it.
     pub(super) incident: Option<&'a Incident<'a>>,

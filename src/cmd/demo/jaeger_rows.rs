@@ -1,11 +1,11 @@
 //! Draws the spans that Jaeger gets of one read, as rows with bars on one time axis.
 
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::figures::duration;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::show::document::figures::duration;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_viz::internal::Markup;
 
-/// Returns an HTML table of a trace in the reader view; empty if that lacks the trace.
+/// Returns an HTML table of a trace in the Jaeger export; empty if that lacks the trace.
 pub(super) fn table(view: &TraceSet, id: TraceId) -> String {
     let spans = view.spans.iter().filter(|span| span.trace_id == id).cloned().collect();
     let trace = TraceSet { resources: view.resources.clone(), spans };

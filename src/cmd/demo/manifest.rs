@@ -18,7 +18,7 @@ pub(super) fn check(directory: &Path, names: &[String]) -> Result<()> {
         let entry = entry(&path)?;
         if !manifest.lines().any(|line| line == entry) {
             bail!(
-                "the demo would overwrite {}, which is not on its list of the files that it wrote; \
+                "the demo would overwrite {}, which is changed or is not on the list of its files; \
                  move that away, or pass another directory with -o",
                 path.display()
             );

@@ -21,9 +21,9 @@ use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_core::engine::IS_ON_DISK;
 use raftlens_tracer::Destination;
-use raftlens_tracer::document::figures;
-use raftlens_tracer::live::OtlpSender;
-use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::internal::live::OtlpSender;
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 
 use crate::args::help;
 use crate::cmd::demo::progress::Progress;
@@ -38,7 +38,7 @@ use crate::output::picture::LayoutArg;
 #[derive(Debug, Args)]
 pub(crate) struct DemoArgs {
     /// Directory for the page, charts and traces.
-    #[arg(short, long = "output", alias = "out", value_name = "DIR", default_value = "out", help_heading = help::OUTPUT)]
+    #[arg(short, long = "output", value_name = "DIR", default_value = "out", help_heading = help::OUTPUT)]
     out: PathBuf,
     /// Keep the stores' data in this directory, and reuse what is there.
     #[arg(long, value_name = "DIR")]
@@ -116,8 +116,8 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
 }
 
 /// Sends the requests of a run as `convert --jaeger` does.
-fn send(client: OtlpSender, view: ReaderView) -> Result<()> {
-    let ReaderView { traces, reads, requests, .. } = view.without_background();
+fn send(client: OtlpSender, view: JaegerExport) -> Result<()> {
+    let JaegerExport { traces, reads, requests, .. } = view.without_background();
     let mut sender = JaegerSender::new(client, Some(traces.spans.len()))?;
     crate::output::progress::start("sending");
     sender.send(traces)?;

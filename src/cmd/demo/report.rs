@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftlens_tracer::analysis::figures::Sketch;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::figures::{count, duration};
-use raftlens_tracer::document::{self, Document, DocumentOptions};
-use raftlens_tracer::model::read_stages::StageRole;
+use raftlens_tracer::internal::analysis::figures::Sketch;
+use raftlens_tracer::internal::model::read_stages::StageRole;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::figures::{count, duration};
+use raftlens_tracer::internal::show::document::{self, Document, DocumentOptions};
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 

@@ -1,5 +1,5 @@
-//! Writes the demo's output: a start page, an HTML report, charts, the raw traces, their reader view, and the
-//! reader view of only the slow reads.
+//! Writes the demo's output: a start page, an HTML report, charts, the raw traces, their Jaeger export, and the
+//! Jaeger export of only the slow reads.
 
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::format;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
+use raftlens_tracer::internal::show::selection::{Selection, Slow, typical_traces};
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::selection::{Selection, Slow, typical_traces};
-use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
 use raftlens_viz::sequence::{self, Sequence};
@@ -18,8 +18,7 @@ use raftlens_viz::sequence::{self, Sequence};
 use super::faults::Fault;
 use super::incident::Incident;
 use super::index::Index;
-use crate::output::redaction;
-use crate::output::{self, MAX_PAGE_BYTES};
+use crate::output::{self, MAX_PAGE_BYTES, redaction};
 
 /// File name of the page that links to all other files.
 pub(crate) const INDEX: &str = "index.html";
@@ -29,9 +28,9 @@ pub(crate) const PAGE: &str = "report.html";
 pub(crate) const SLOW_READ: &str = "slow_read.svg";
 /// File name of the recorded spans.
 pub(crate) const TRACES: &str = "traces.otlp.jsonl";
-/// File name of all requests, in the reader view.
+/// File name of all requests, in the Jaeger export.
 const REQUESTS: &str = "traces.jaeger.json";
-/// File name of the slow reads, in the reader view.
+/// File name of the slow reads, in the Jaeger export.
 pub(crate) const SLOW_READS: &str = "slow_reads.jaeger.json";
 /// Number of slowest reads that are always included.
 const SLOWEST_READS: usize = 50;
@@ -48,7 +47,7 @@ pub(crate) fn names() -> Result<Vec<String>> {
 pub(crate) fn write(
     traces: &TraceSet,
     analysis: Analysis,
-    view: &ReaderView,
+    view: &JaegerExport,
     faults: &[Fault],
     out: &Path,
     engine: Engine,
@@ -79,7 +78,7 @@ pub(crate) fn write(
     let mut exported = traces.clone();
     let selected =
         selection.for_export(&mut exported, Some(&analysis), &extra, redaction::selected());
-    let mut slow = selected.only(ReaderView::new(&exported, &analysis).traces);
+    let mut slow = selected.only(JaegerExport::new(&exported, &analysis).traces);
     for span in &mut slow.spans {
         span.links.retain(|link| selected.traces.contains(&link.trace_id));
     }

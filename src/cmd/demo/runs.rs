@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
-use raftlens_tracer::document::figures;
 use raftlens_tracer::init;
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::reader_view::ReaderView;
 use tokio::runtime::Builder;
 use tracing::level_filters::LevelFilter;
 
-use super::drive::{Driver, Outcome, Plan};
+use super::drive::{DriveOutcome, Driver, Plan};
 use super::faults::{self, Fault, Found};
 use super::progress::Progress;
 use crate::cmd::interrupt::Interrupt;
@@ -34,7 +34,7 @@ pub(super) struct Run {
     pub(super) traces: TraceSet,
     pub(super) faults: Vec<Fault>,
     pub(super) analysis: Analysis,
-    pub(super) view: ReaderView,
+    pub(super) view: JaegerExport,
 }
 
 impl Run {
@@ -42,7 +42,7 @@ impl Run {
         let mut options = Options::default();
         options.retain = Retain::Requests;
         let analysis = Analysis::from_traces(traces.clone(), &options);
-        let view = ReaderView::new(&traces, &analysis);
+        let view = JaegerExport::new(&traces, &analysis);
         Run { traces, faults, analysis, view }
     }
 
@@ -78,13 +78,13 @@ pub(super) fn record(data: Option<&Path>, seed: u64, progress: &Progress) -> Res
         let traces = guard.memory().take();
 
         let reason = match outcome {
-            Outcome::Interrupted => return Ok(None),
-            Outcome::Spoiled(error) => {
+            DriveOutcome::Interrupted => return Ok(None),
+            DriveOutcome::Spoiled(error) => {
                 let reason = format!("run {number} went wrong: {error:#}");
                 latest = latest.or(Err(error));
                 reason
             }
-            Outcome::Finished(faults) => {
+            DriveOutcome::Finished(faults) => {
                 progress.step("analyzing");
                 let run = Run::analyze(traces, faults);
                 let missed = run.missed();
@@ -118,7 +118,7 @@ fn drive(
     plan: Plan,
     progress: &Progress,
     interrupted: Pin<&mut impl Future<Output = ()>>,
-) -> Result<Outcome> {
+) -> Result<DriveOutcome> {
     let temporary;
     let data = match data {
         Some(data) => data,

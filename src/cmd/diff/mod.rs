@@ -11,19 +11,20 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
-use raftlens_tracer::analysis::figures::TwoRuns;
-use raftlens_tracer::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::figures::{self, duration};
-use raftlens_tracer::document::{Document, Table};
+use raftlens_tracer::internal::analysis::figures::TwoRuns;
+use raftlens_tracer::internal::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::figures::{self, duration};
+use raftlens_tracer::internal::show::document::{Document, Table};
+use raftlens_tracer::internal::show::text::findings;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::findings;
-use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
+use raftlens_viz::internal::Previous;
+use raftlens_viz::internal::diff::{ChangeKind, DiffChange, Difference, diff};
 use raftlens_viz::{
-    CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
-    SpanSource, draw,
+    CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, SpanSource,
+    draw,
 };
 use serde_json::{Value, json};
 
@@ -32,11 +33,9 @@ use crate::cmd::Usage;
 use crate::cmd::diff::two_reads::TwoReads;
 use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::cmd::slow::json;
-use crate::input;
 use crate::input::backend::jaeger;
-use crate::input::charts;
 use crate::input::input_options::InputOptions;
-
+use crate::input::{self, charts};
 use crate::output::input_names::{distinct_names, source_name, to_paste};
 use crate::output::picture::{self, AppearanceArgs, PictureArgs};
 use crate::output::{self, note};
@@ -72,7 +71,7 @@ pub(crate) struct DiffArgs {
     output: Option<String>,
     /// Format of the report, or of the chart of -o.
     #[arg(short, long, default_value = "text", help_heading = help::OUTPUT)]
-    format: FormatArg,
+    format: DiffFormatArg,
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
@@ -80,7 +79,7 @@ pub(crate) struct DiffArgs {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum FormatArg {
+enum DiffFormatArg {
     Text,
     Markdown,
     Json,
@@ -139,13 +138,13 @@ impl DiffArgs {
     /// Returns where and how to write the chart, if one is wanted. Standard output has the report.
     fn picture(&self) -> Result<Option<PictureArgs>> {
         let format = match self.format {
-            FormatArg::Text | FormatArg::Markdown | FormatArg::Json => None,
-            FormatArg::Svg => Some(picture::FormatArg::Svg),
-            FormatArg::Png => Some(picture::FormatArg::Png),
-            FormatArg::Pdf => Some(picture::FormatArg::Pdf),
-            FormatArg::Dot => Some(picture::FormatArg::Dot),
-            FormatArg::Mermaid => Some(picture::FormatArg::Mermaid),
-            FormatArg::LayoutJson => Some(picture::FormatArg::LayoutJson),
+            DiffFormatArg::Text | DiffFormatArg::Markdown | DiffFormatArg::Json => None,
+            DiffFormatArg::Svg => Some(picture::FormatArg::Svg),
+            DiffFormatArg::Png => Some(picture::FormatArg::Png),
+            DiffFormatArg::Pdf => Some(picture::FormatArg::Pdf),
+            DiffFormatArg::Dot => Some(picture::FormatArg::Dot),
+            DiffFormatArg::Mermaid => Some(picture::FormatArg::Mermaid),
+            DiffFormatArg::LayoutJson => Some(picture::FormatArg::LayoutJson),
         };
         let Some(output) = self.output.clone().filter(|output| output != "-") else {
             if format.is_some() {
@@ -192,7 +191,7 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
     }
 
     difference.changes.order_by_key(|change| Reverse(extra_ns(change)));
-    if args.json || args.format == FormatArg::Json {
+    if args.json || args.format == DiffFormatArg::Json {
         output::pretty_json(&as_json(&difference, &compared));
     } else {
         output::document(&as_text(args, &difference, &compared));
@@ -206,7 +205,7 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
 }
 
 fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) -> Document {
-    let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
+    let mut document = Document::new(args.report.options(args.format == DiffFormatArg::Markdown));
     document.explain = Some(explain_command(
         &[args.after()],
         format!(" --baseline {}", to_paste(&[&args.before])),
@@ -418,7 +417,7 @@ fn render_requests(report: &mut Document, requests: &Comparison) {
 }
 
 /// Total time impact of a change, in nanoseconds: call count times the absolute change in p50.
-fn extra_ns(change: &Change) -> u128 {
+fn extra_ns(change: &DiffChange) -> u128 {
     let [before, after] = change.shift.map_or([0, 0], |shift| shift.p50_ns);
     u128::from(before.abs_diff(after)) * u128::from(change.counts[1].max(1))
 }
@@ -458,7 +457,7 @@ fn render_changes(report: &mut Document, difference: &Difference) {
 }
 
 /// Formats the p50, the p99 and the call count of a change, each as `before -> after`.
-fn measurements(change: &Change) -> [String; 3] {
+fn measurements(change: &DiffChange) -> [String; 3] {
     let is_shifted = matches!(change.how, ChangeKind::Slower | ChangeKind::Faster);
     let shift = change.shift.filter(|_| is_shifted);
     let times = |[before, after]: [u64; 2]| format!("{} -> {}", duration(before), duration(after));
@@ -476,7 +475,7 @@ fn measurements(change: &Change) -> [String; 3] {
 
 /// The changes as JSON, with durations in nanoseconds.
 fn as_json(difference: &Difference, compared: &Compared<'_>) -> Value {
-    let change = |change: &Change| {
+    let change = |change: &DiffChange| {
         let kind = change.kind.map(|kind| match kind {
             EdgeKind::Call => "call",
             EdgeKind::Data => "data",

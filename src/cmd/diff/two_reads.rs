@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use raftlens_tracer::analysis::{Analysis, Population, Request, WaitState};
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::{Document, Table};
-use raftlens_tracer::reader_view::wait_label;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::{Document, Table};
+use raftlens_tracer::internal::show::jaeger_export::wait_label;
 use serde_json::{Value, json};
 
 use crate::cmd::slow;

@@ -1,10 +1,10 @@
 //! Compares two runs in one table: how many requests took each path, and where their time went.
 
 use raftlens_tracer::analysis::Population;
-use raftlens_tracer::analysis::figures::{Pair, TwoRuns};
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::Table;
-use raftlens_tracer::document::figures::duration;
+use raftlens_tracer::internal::analysis::figures::{Pair, TwoRuns};
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::Table;
+use raftlens_tracer::internal::show::document::figures::duration;
 
 /// The paths and the steps of one population that get a row without `--verbose`, so that it fits a screen.
 const BRIEF_ROWS: usize = 5;

@@ -5,17 +5,18 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::figures::ReadBranch;
 use raftlens_tracer::analysis::{self, Analysis};
-use raftlens_tracer::document::figures;
-use raftlens_tracer::logs::as_functions;
+use raftlens_tracer::internal::analysis::figures::ReadBranch;
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
+use raftlens_tracer::internal::show::document::figures;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::view::{Key, SpanView as _};
-use raftlens_tracer::write_duration;
-use raftlens_viz::{Chart, FlowGraph, Heat};
+use raftlens_viz::internal::Chart;
+use raftlens_viz::{FlowGraph, Heat};
 
 use super::DrawArgs;
+use crate::input::logs::as_functions;
 use crate::output::{note, redaction};
 
 /// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
@@ -58,7 +59,7 @@ pub(super) fn draw(
 /// Merges the calls that a log reports into the documented charts.
 fn merged_log(title: &str, charts: &[Chart], log: &FlowGraph) -> Result<FlowGraph> {
     #[cfg(feature = "source")]
-    return Ok(raftlens_viz::merge::merge_log(title, charts, log));
+    return Ok(raftlens_viz::internal::merge::merge_log(title, charts, log));
     #[cfg(not(feature = "source"))]
     Err(crate::args::without::missing("source"))
 }
@@ -73,7 +74,7 @@ fn annotate(graph: &mut FlowGraph, branch: &ReadBranch) {
     let text = parts.join(", ") + &reasons.unwrap_or_default();
 
     #[cfg(feature = "source")]
-    let is_drawn = raftlens_viz::merge::annotate(graph, branch.function, &text);
+    let is_drawn = raftlens_viz::internal::merge::annotate(graph, branch.function, &text);
     #[cfg(not(feature = "source"))]
     let is_drawn = false;
     match is_drawn {

@@ -6,15 +6,14 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::ValueEnum;
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{CallFlowError, Collapsed};
+use raftlens_viz::internal::recipe::Recipe;
 use raftlens_viz::{FlowGraph, SpanSource};
 
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
 pub(super) use crate::cmd::source_charts::parts::PartArg;
-use crate::cmd::source_charts::source_fit;
-use crate::cmd::source_charts::{Loader, choice_name};
+use crate::cmd::source_charts::{Loader, choice_name, source_fit};
 use crate::input::input_options::InputOptions;
 use crate::output::picture::LayoutArg;
 use crate::output::{self, note};

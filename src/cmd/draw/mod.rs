@@ -17,26 +17,22 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
-use raftlens_tracer::analysis::inputs::Wanted;
-use raftlens_tracer::analysis::inputs::defects;
 use raftlens_tracer::analysis::{self, Analysis, Retain};
-use raftlens_tracer::document::figures;
-use raftlens_tracer::logs::join;
+use raftlens_tracer::internal::analysis::inputs::{Wanted, defects};
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::internal::show::selection::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::selection::Selection;
-use raftlens_viz::{CallFlowOptions, Chart, FlowGraph, Heat, Options, Previous, SpanSource};
+use raftlens_viz::internal::{Chart, Previous};
+use raftlens_viz::{CallFlowOptions, FlowGraph, Heat, Options, SpanSource};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
 use crate::cmd::Usage;
 use crate::input::chart_spans::{self, ChartSpans, Streamed};
-use crate::input::charts;
 use crate::input::input_options::InputOptions;
-use crate::input::large_input;
-use crate::input::read_all;
-use crate::input::selection;
-use crate::input::trace_id;
-use crate::output::input_names::{short_name, source_name, source_names, to_paste};
+use crate::input::logs::join;
+use crate::input::{charts, large_input, read_all, selection, trace_id};
+use crate::output::input_names::{short_name, source_names, to_paste};
 use crate::output::picture::{HeatArg, PictureArgs};
 use crate::output::{file, note, redaction};
 
@@ -51,11 +47,8 @@ const MAX_DOT_NODES: usize = 400;
 pub(crate) struct DrawArgs {
     /// Traces, logs, a backend URL, one DOT chart, or chart recipes. Recipes are in TOML files, in
     /// Markdown files, or in a directory of those.
-    #[arg(required_unless_present_any = ["from", "source", "trace"], value_name = "INPUT")]
+    #[arg(required_unless_present_any = ["source", "trace"], value_name = "INPUT")]
     inputs: Vec<String>,
-    /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
-    from: Option<String>,
     /// Rust source: a crate, a directory of crates, or a file. With a trace, it adds types, doc comments,
     /// conditions and queues. Alone, its calls are drawn. It may be repeated.
     #[arg(long, value_name = "PATH", help_heading = help::IN_BOTH)]
@@ -69,11 +62,11 @@ pub(crate) struct DrawArgs {
     depth: Option<usize>,
     /// Maximum number of nodes. The default is as many as are legible for a trace, 32 for a source with --root or --to,
     /// otherwise 150. The rest is collapsed and counted. A DOT file with over 400 nodes is collapsed to 40.
-    #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
+    #[arg(long = "max-nodes", value_name = "N", help_heading = help::IN_BOTH)]
     max_nodes: Option<usize>,
     /// Show what is collapsed; may be repeated. For a trace: a service, a module, or a node with its callees. For a
     /// source: a function with its callees, or getters, conversions, logging, metrics, errors, test-doubles or wrappers.
-    #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
+    #[arg(long = "expand", value_name = "NAME", help_heading = help::IN_BOTH)]
     expand: Vec<String>,
     /// Draw only these steps, and how they are reached. Names are separated by commas, or the option is repeated.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', help_heading = help::IN_BOTH)]
@@ -151,7 +144,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
     /// Add the counts and times of this trace to the source or the charts.
-    #[arg(long, value_name = "INPUT", conflicts_with_all = ["inputs", "from"], help_heading = help::IN_TRACE)]
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", help_heading = help::IN_TRACE)]
     trace: Option<String>,
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::APPEARANCE)]
@@ -165,7 +158,7 @@ pub(crate) struct DrawArgs {
 
 impl DrawArgs {
     fn inputs(&self) -> &[String] {
-        if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
+        &self.inputs
     }
 
     /// Returns the first input; empty if there is none.
@@ -234,7 +227,7 @@ impl DrawArgs {
             return Ok(traces);
         }
         let filter = Selection { services: self.service.clone(), ..Selection::default() };
-        let selected = filter.of(&traces);
+        let selected = filter.apply(&traces, None);
         ensure!(
             !selected.traces.is_empty(),
             "--service: {}",
@@ -318,7 +311,9 @@ fn draw_spans(args: &DrawArgs, charts: &[Chart], input_options: &InputOptions) -
 
     let spans = args.span_options(trace_id);
     if !charts.is_empty() && !args.picture.is_dir() {
-        return draw_documented(args, charts, &traces, spans);
+        let mut traces = traces;
+        traces.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
+        return written::draw_with(args, &traces);
     }
     if source.is_none() {
         source = from_source::span_source(args, Some(&traces), input_options)?;
@@ -385,32 +380,6 @@ fn draw_call_flow(
         return operations::draw_each(args, spans, options);
     }
     write_chart(args, &operations::call_flow(args, spans, options)?)
-}
-
-/// Draws the nodes of documented charts as the traces recorded them.
-fn draw_documented(
-    args: &DrawArgs,
-    charts: &[Chart],
-    traces: &TraceSet,
-    spans: Options,
-) -> Result<ExitCode> {
-    let title = args.picture.appearance.title.clone().unwrap_or_else(|| match charts {
-        [chart] => chart.title.clone(),
-        _ => spans.title.clone(),
-    });
-    let boxes = Some(charts.iter().flat_map(charts::node_ids).collect());
-    let options = Options { title, boxes, ..spans };
-    let reference = match &args.chart[..] {
-        [name] => charts::reference(name)?,
-        _ => None,
-    };
-    let graph = match reference {
-        Some(reference) => FlowGraph::from_documented(traces, &reference, &options)
-            .map(|graph| graph.with_phases(&reference)),
-        None => FlowGraph::from_trace(traces, &options),
-    };
-    let graph = graph.with_context(|| source_name(args.input()))?;
-    write_chart(args, &collapse(graph, &args.call_flow_options(options, None))?)
 }
 
 /// Collapses a graph as far as `options` ask, and reports what was collapsed.

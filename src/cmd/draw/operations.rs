@@ -4,10 +4,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::document::figures;
-use raftlens_viz::{
-    CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph, RootOperation, root_operations,
-};
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_viz::internal::{RootOperation, root_operations};
+use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph};
 
 use super::{DrawArgs, note_collapsed};
 use crate::cmd::Usage;

@@ -4,10 +4,11 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use raftlens_tracer::analysis::Retain;
-use raftlens_tracer::analysis::spans::is_read;
-use raftlens_tracer::document::terminal;
-use raftlens_tracer::format::tell_nodes_apart;
-use raftlens_viz::{CallFlowOptions, ProgramFlow};
+use raftlens_tracer::internal::analysis::spans::is_read;
+use raftlens_tracer::internal::format::tell_nodes_apart;
+use raftlens_tracer::internal::show::document::terminal;
+use raftlens_viz::CallFlowOptions;
+use raftlens_viz::internal::ProgramFlow;
 
 use super::{DrawArgs, from_source, operations};
 use crate::input::chart_spans::{self, Streamed};

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use raftlens_tracer::document::{figures, terminal};
-use raftlens_viz::from_source::recipe::Recipe;
+use raftlens_tracer::internal::show::document::{figures, terminal};
+use raftlens_viz::internal::recipe::Recipe;
 
 use super::{DrawArgs, from_source};
 use crate::cmd::Usage;
 use crate::cmd::source_charts::page::{self, Page};
-use crate::cmd::source_charts::published::{Chart, Failures, Files};
+use crate::cmd::source_charts::published::{Chart, Failures, PublishedFiles};
 use crate::cmd::source_charts::{Loader, paths};
 use crate::input::input_options::InputOptions;
 use crate::output::{self, note};
@@ -44,7 +44,7 @@ pub(super) fn draw_pages(
 
     let mut loader = Loader::new(input_options, args.verbose);
     if !args.outline {
-        draw(args, &mut loader, &pages, Files::default())?;
+        draw(args, &mut loader, &pages, PublishedFiles::default())?;
         return Ok(Some(ExitCode::SUCCESS));
     }
 
@@ -81,7 +81,12 @@ fn reject_options(args: &DrawArgs) -> Result<()> {
 }
 
 /// Draws all charts, and then writes them together with `files`.
-fn draw(args: &DrawArgs, loader: &mut Loader<'_>, pages: &[Page], mut files: Files) -> Result<()> {
+fn draw(
+    args: &DrawArgs,
+    loader: &mut Loader<'_>,
+    pages: &[Page],
+    mut files: PublishedFiles,
+) -> Result<()> {
     let picture = &args.picture;
     let blocks: Vec<_> =
         pages.iter().flat_map(|page| page.blocks.iter().map(move |block| (page, block))).collect();
@@ -148,7 +153,7 @@ pub(super) fn save(
 
     paths::rebase(&mut recipe, Path::new("."), paths::directory(path));
     let page = Page::new(path, recipe.to_toml()?);
-    let mut files = Files::default();
+    let mut files = PublishedFiles::default();
     files.add_page(page.clone());
     draw(args, loader, &[page], files)
 }

@@ -4,15 +4,13 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::live::gather::Purpose;
+use raftlens_tracer::internal::live::gather::Purpose;
 use raftlens_tracer::model::TraceId;
 use raftlens_viz::sequence::Sequence;
 
 use super::DrawArgs;
 use crate::input::input_options::InputOptions;
-use crate::input::large_input;
-use crate::input::read_with_context;
-use crate::input::trace_id;
+use crate::input::{large_input, read_with_context, trace_id};
 use crate::output::input_names::source_name;
 
 pub(super) fn draw(args: &DrawArgs, options: &InputOptions) -> Result<ExitCode> {

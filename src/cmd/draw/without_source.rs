@@ -18,6 +18,10 @@ pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
     Err(crate::args::without::missing("source"))
 }
 
+pub(super) fn draw_with(_: &DrawArgs, _: &TraceSet) -> Result<ExitCode> {
+    Err(crate::args::without::missing("source"))
+}
+
 pub(super) fn span_source(
     _: &DrawArgs,
     _: Option<&TraceSet>,

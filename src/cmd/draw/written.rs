@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Result, bail, ensure};
-use raftlens_tracer::document::figures;
-use raftlens_viz::check::CheckOptions;
+use anyhow::{Context as _, Result, bail, ensure};
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::model::TraceSet;
 use raftlens_viz::internal::ChartLanguage;
-use raftlens_viz::merge::merge_checked;
+use raftlens_viz::internal::check::CheckOptions;
+use raftlens_viz::internal::merge::merge_checked;
 use raftlens_viz::{FlowGraph, Heat};
 
 use super::{DrawArgs, from_source, previous};
@@ -16,10 +17,11 @@ use crate::cmd::check::written::{Outcome, Wording};
 use crate::input::charts;
 use crate::input::input_options::InputOptions;
 use crate::input::written_charts::{EvidenceArgs, Inputs, NamedFile};
+use crate::output::input_names::source_names;
 use crate::output::picture::FormatArg;
 use crate::output::{self, file, note};
 
-/// Whether the command draws charts themselves. With a trace as its input, a DOT chart only selects its nodes.
+/// Whether the command reads its evidence itself. An input beside DOT charts may also be a log.
 pub(super) fn is_asked(args: &DrawArgs) -> bool {
     !args.chart.is_empty()
         && (!args.source.is_empty() || args.trace.is_some() || is_beyond_dot(args))
@@ -44,7 +46,28 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
         traces: if args.trace.is_some() { args.trace.as_slice() } else { args.inputs() },
         verbose: args.verbose,
     };
-    let inputs = Inputs::read(&evidence_args, input_options)?;
+    draw_files(args, files, &Inputs::read(&evidence_args, input_options)?, is_text)
+}
+
+/// Draws the charts with the figures of `traces`, which are the input of the command.
+pub(super) fn draw_with(args: &DrawArgs, traces: &TraceSet) -> Result<ExitCode> {
+    if !args.root.is_empty() {
+        bail!(Usage("--root: --chart selects the nodes".to_owned()));
+    }
+
+    let files = read_files(args)?;
+    let is_text = is_own_language(args, &files)?;
+    let inputs = Inputs::of_traces(traces).with_context(|| source_names(args.inputs()))?;
+    draw_files(args, files, &inputs, is_text)
+}
+
+/// Checks the charts, and writes a picture of them or, if `is_text`, their own text with the figures.
+fn draw_files(
+    args: &DrawArgs,
+    files: Vec<NamedFile>,
+    inputs: &Inputs,
+    is_text: bool,
+) -> Result<ExitCode> {
     let evidence = inputs.evidence();
     let outcomes = Vec::from_iter(
         files.into_iter().map(|it| Outcome::new(it, &evidence, CheckOptions::default())),

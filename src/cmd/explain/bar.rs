@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::internal::model::sorting::Order as _;
 
 /// The cells of a whole request, so that a row fits 100 columns.
 const WIDTH: usize = 20;

@@ -16,18 +16,17 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
-use others::Choice;
-use raftlens_tracer::analysis::catalog::{self, Entry};
-use raftlens_tracer::analysis::spans::{MainRequest, assemble, critical_path, is_store_span};
 use raftlens_tracer::analysis::{Analysis, GapKind, Options, Request, Retain};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::Document;
-use raftlens_tracer::live::gather::Purpose;
-use raftlens_tracer::logs::join;
+use raftlens_tracer::internal::analysis::catalog::{self, Entry};
+use raftlens_tracer::internal::analysis::spans::{
+    MainRequest, assemble, critical_path, is_store_span,
+};
+use raftlens_tracer::internal::live::gather::Purpose;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::document::Document;
+use raftlens_tracer::internal::show::text::caveats;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::caveats;
-use request::Requests;
 use serde_json::{Value, json};
 
 use crate::args::help;
@@ -36,18 +35,19 @@ use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::input::analysis_args::{AnalysisArgs, check_selection};
 use crate::input::backend::is_live;
 use crate::input::input_options::InputOptions;
-use crate::input::large_input;
-use crate::input::trace_id;
-use crate::input::{WithContext, read_with_context};
+use crate::input::logs::join;
+use crate::input::{WithContext, large_input, read_with_context, trace_id};
 use crate::output::input_names::source_names;
 use crate::output::picture::{FormatArg as PictureFormat, PictureArgs};
 use crate::output::repairs::RepairLog;
 use crate::output::{self, note};
+use others::Choice;
+use request::Requests;
 
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// Traces, logs or a Jaeger link, and optionally a trace or audit ID or its first digits, first or last. The
+    /// Traces, logs or a Jaeger link, and optionally a trace or audit ID or its first digits, before or after those. The
     /// default is the example of the first finding, or a request that alone lost more time; else the slowest.
     #[arg(required = true, value_name = "INPUT")]
     arguments: Vec<String>,
@@ -65,17 +65,17 @@ pub(crate) struct ExplainArgs {
     /// The picture to draw. The default is the waterfall for a trace within one service, and otherwise the
     /// sequence diagram.
     #[arg(long, value_name = "KIND", help_heading = help::OUTPUT)]
-    picture: Option<picture::Kind>,
+    picture: Option<picture::PictureKind>,
     /// Output format. `markdown` is for tickets and pull requests; a picture format prints the
     /// diagram instead of the report.
     #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::OUTPUT)]
-    format: FormatArg,
+    format: ExplainFormatArg,
     #[command(flatten)]
     report: ReportArgs,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum FormatArg {
+enum ExplainFormatArg {
     Text,
     Markdown,
     Json,
@@ -88,17 +88,17 @@ enum FormatArg {
 
 impl ExplainArgs {
     fn is_json(&self) -> bool {
-        self.json || self.format == FormatArg::Json
+        self.json || self.format == ExplainFormatArg::Json
     }
 
     /// Returns where and how to write the picture, if one is wanted.
     fn picture(&self) -> Result<Option<PictureArgs>> {
         let format = match self.format {
-            FormatArg::Text | FormatArg::Markdown | FormatArg::Json => None,
-            FormatArg::Svg => Some(PictureFormat::Svg),
-            FormatArg::Png => Some(PictureFormat::Png),
-            FormatArg::Pdf => Some(PictureFormat::Pdf),
-            FormatArg::Mermaid => Some(PictureFormat::Mermaid),
+            ExplainFormatArg::Text | ExplainFormatArg::Markdown | ExplainFormatArg::Json => None,
+            ExplainFormatArg::Svg => Some(PictureFormat::Svg),
+            ExplainFormatArg::Png => Some(PictureFormat::Png),
+            ExplainFormatArg::Pdf => Some(PictureFormat::Pdf),
+            ExplainFormatArg::Mermaid => Some(PictureFormat::Mermaid),
         };
         let Some(output) = self.output.as_deref().or(format.map(|_| "-")) else {
             if self.picture.is_some() {
@@ -252,7 +252,8 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
         return Ok(ExitCode::SUCCESS);
     }
 
-    let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
+    let mut document =
+        Document::new(args.report.options(args.format == ExplainFormatArg::Markdown));
     document.explain = Some(explain_command(inputs, args.analysis.to_paste(&[])));
     let mut has_cause = trace.is_none();
     match trace {

@@ -4,15 +4,14 @@ use std::collections::HashSet;
 
 use anyhow::{Result, bail};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::inputs::TraceSummary;
-use raftlens_tracer::analysis::spans::{ChosenTrace, WhyChosen};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::Document;
-use raftlens_tracer::document::Table;
-use raftlens_tracer::document::figures::{duration, short_id};
+use raftlens_tracer::internal::analysis::inputs::TraceSummary;
+use raftlens_tracer::internal::analysis::spans::{ChosenTrace, WhyChosen};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::read_stages::StageRole;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::figures::{duration, short_id};
+use raftlens_tracer::internal::show::document::{Document, Table};
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::model::read_stages::StageRole;
 use serde_json::{Value, json};
 
 /// Maximum number of other traces listed.

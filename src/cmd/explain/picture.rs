@@ -3,8 +3,8 @@
 use anyhow::{Result, bail};
 use clap::ValueEnum;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::waterfall::Waterfall;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::show::waterfall::Waterfall;
 use raftlens_viz::sequence::Sequence;
 
 use super::others::Choice;
@@ -13,7 +13,7 @@ use crate::output::picture::{FormatArg, PictureArgs};
 
 /// The pictures of one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Kind {
+pub(super) enum PictureKind {
     /// The spans on a time axis, with the critical path and the largest rows marked.
     Waterfall,
     /// The calls and messages between services or stores.
@@ -21,9 +21,9 @@ pub(super) enum Kind {
 }
 
 /// Rejects a picture that the file format cannot hold, before any input is read.
-pub(super) fn check(output: &PictureArgs, kind: Option<Kind>) -> Result<()> {
+pub(super) fn check(output: &PictureArgs, kind: Option<PictureKind>) -> Result<()> {
     output.check_sequence()?;
-    if kind == Some(Kind::Waterfall) && output.picture_format()? == FormatArg::Mermaid {
+    if kind == Some(PictureKind::Waterfall) && output.picture_format()? == FormatArg::Mermaid {
         bail!(Usage("a waterfall is written as .svg, .png or .pdf".into()));
     }
     Ok(())
@@ -32,14 +32,14 @@ pub(super) fn check(output: &PictureArgs, kind: Option<Kind>) -> Result<()> {
 /// Writes the picture of the chosen trace. Returns whether there was anything to draw.
 pub(super) fn write(
     output: &PictureArgs,
-    kind: Option<Kind>,
+    kind: Option<PictureKind>,
     (analysis, assembly): (&Analysis, &Assembly<'_>),
     choice: &Choice,
 ) -> Result<bool> {
     // Within one service there are no messages, and lifelines would be invented.
     let is_mermaid = output.picture_format()? == FormatArg::Mermaid;
     let is_waterfall = match kind {
-        Some(kind) => kind == Kind::Waterfall,
+        Some(kind) => kind == PictureKind::Waterfall,
         None => {
             !is_mermaid && choice.trace.is_some_and(|id| Waterfall::suits(analysis, assembly, id))
         }
@@ -56,7 +56,7 @@ pub(super) fn write(
 
         // The reason for the choice follows the request and its ID, since the end of a subtitle may be cut.
         waterfall.subtitle.splice(2..2, choice.describe());
-        output.write_svg("a waterfall", raftlens_viz::waterfall_svg(&waterfall))?;
+        output.write_svg("a waterfall", raftlens_viz::internal::waterfall_svg(&waterfall))?;
         return Ok(true);
     }
 

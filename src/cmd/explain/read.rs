@@ -3,21 +3,21 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_tracer::analysis::spans::{
-    Attribution, ProblemKind, ThreadActivity, critical_path, problems,
-};
 use raftlens_tracer::analysis::{
     Analysis, Confidence, Explanation, Population, Request, WaitState,
 };
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::figures::{count, short_id, time_range};
-use raftlens_tracer::document::{Document, Table};
+use raftlens_tracer::internal::analysis::spans::{
+    Attribution, ProblemKind, ThreadActivity, critical_path, problems,
+};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::figures::{count, short_id, time_range};
+use raftlens_tracer::internal::show::document::{Document, Table};
+use raftlens_tracer::internal::show::jaeger_export::{JaegerExport, wait_label};
+use raftlens_tracer::internal::show::waits::{self, add_statement_rows};
 use raftlens_tracer::model::ArcStr;
-use raftlens_tracer::reader_view::{ReaderView, wait_label};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::waits::add_statement_rows;
-use raftlens_tracer::{waits, write_duration};
 use serde_json::{Value, json};
 
 use super::{findings, request, tree};
@@ -35,7 +35,7 @@ pub(super) fn render_all(
 ) {
     let Some(first) = reads.first() else { return };
     let mut view =
-        ReaderView::from_retained(&analysis.spans_around(first.trace_id), analysis).traces;
+        JaegerExport::from_retained(&analysis.spans_around(first.trace_id), analysis).traces;
     for span in view.spans.iter_mut().filter(|span| analysis.store_request(span).is_some()) {
         // That view has one name for the reads of any store, and one for their writes.
         if let Some(at) = assembly.find(span.trace_id, span.span_id) {

@@ -4,18 +4,18 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::spans::{
+use raftlens_tracer::internal::analysis::spans::{
     CriticalPath, RequestReasons, Step, StepKind, TimeRow, TimeTable, last_end_ns, problems,
     sum_of_rows,
 };
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::figures::{count, duration, short_id, time_range};
-use raftlens_tracer::document::{Document, Table};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::view::SpanView as _;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::figures::{count, duration, short_id, time_range};
+use raftlens_tracer::internal::show::document::{Document, Table};
+use raftlens_tracer::internal::show::text::caveats;
 use raftlens_tracer::model::Span;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::caveats;
-use raftlens_tracer::view::SpanView as _;
 use serde_json::{Value, json};
 
 use super::{rows, tree};
@@ -243,8 +243,6 @@ impl<'a> Requests<'a> {
                 "class": known.map(|request| request.class),
                 "p50_ns": known.and_then(|request| request.p50_ns),
                 "rows": reasons.time.rows,
-                // A released field, which is always null.
-                "rows_with_async_work": null,
                 "reasons": reasons.own,
                 "critical_path": steps_as_json(self.assembly, path, &reasons.time.rows),
             })

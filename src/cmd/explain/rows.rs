@@ -1,9 +1,11 @@
 //! The largest rows of a request's ledger, as a table.
 
-use raftlens_tracer::analysis::spans::TimeRow;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::Table;
-use raftlens_tracer::document::figures::{count, duration, percents, whole_percent};
+use raftlens_tracer::internal::analysis::spans::TimeRow;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::Table;
+use raftlens_tracer::internal::show::document::figures::{
+    count, duration, percents, whole_percent,
+};
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::output::columns::{truncate, truncate_among};

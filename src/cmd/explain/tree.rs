@@ -1,13 +1,13 @@
 //! The span tree of one request as a table, with a bar on the request's time axis.
 
-use raftlens_tracer::analysis::spans::CriticalPath;
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::Table;
-use raftlens_tracer::document::figures::duration;
+use raftlens_tracer::internal::analysis::spans::CriticalPath;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::view::SpanView as _;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::Table;
+use raftlens_tracer::internal::show::document::figures::duration;
+use raftlens_tracer::internal::show::span_tree::{TreeOptions, TreeRow, span_tree};
 use raftlens_tracer::model::Span;
-use raftlens_tracer::span_tree::{TreeOptions, TreeRow, span_tree};
-use raftlens_tracer::view::SpanView as _;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::bar::bar;

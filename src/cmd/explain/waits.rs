@@ -1,10 +1,10 @@
 //! The waits of one read or write, as a table that adds up to its latency.
 
-use raftlens_tracer::analysis::spans::Attribution;
-use raftlens_tracer::document::Align::{Left, Right};
-use raftlens_tracer::document::Table;
-use raftlens_tracer::document::figures::duration;
-use raftlens_tracer::waits::{Wait, waits};
+use raftlens_tracer::internal::analysis::spans::Attribution;
+use raftlens_tracer::internal::show::document::Align::{Left, Right};
+use raftlens_tracer::internal::show::document::Table;
+use raftlens_tracer::internal::show::document::figures::duration;
+use raftlens_tracer::internal::show::waits::{Wait, waits};
 
 use super::bar::bar;
 

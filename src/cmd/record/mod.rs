@@ -18,9 +18,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_tracer::forward::{ForwardCounts, Forwarding, Keep, KeepError, Relay};
-use raftlens_tracer::parse_duration;
-use raftlens_tracer::receiver::{Counts, Listen, Receiver, Settings};
+use raftlens_backends::forward::{ForwardCounts, Forwarding, Keep, KeepError, Relay};
+use raftlens_tracer::internal::model::duration::parse_duration;
+use raftlens_tracer::internal::receiver::{Counts, Listen, Receiver, Settings};
 
 use crate::args::byte_size::ByteSize;
 use crate::args::help;
@@ -87,7 +87,7 @@ pub(crate) struct RecordArgs {
     #[arg(long, requires = "forward")]
     explain: bool,
     /// Run this command when a cause of slow requests starts or ends. It is in RAFTLENS_CAUSE.
-    #[arg(long, alias = "tell", value_name = "COMMAND", requires = "explain")]
+    #[arg(long, value_name = "COMMAND", requires = "explain")]
     on_change: Option<String>,
     /// Print the counts at the end as JSON.
     #[arg(long, help_heading = help::OUTPUT)]

@@ -3,9 +3,9 @@
 use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
-use raftlens_tracer::document::terminal;
-use raftlens_tracer::forward::{ForwardCounts, Forwarder, Ongoing, Signal, SignalCounts};
-use raftlens_tracer::receiver::{Counts, Receiver};
+use raftlens_backends::forward::{ForwardCounts, Forwarder, Ongoing, Signal, SignalCounts};
+use raftlens_tracer::internal::receiver::{Counts, Receiver};
+use raftlens_tracer::internal::show::document::terminal;
 
 use super::hook;
 use super::summary::other_signals;

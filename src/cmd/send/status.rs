@@ -1,11 +1,10 @@
 //! Tells the user how far a send is: on the progress line, at its first retry, and if it ends early.
 
-use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::{process, thread};
+use std::{io, process, thread};
 
-use raftlens_tracer::document::figures;
-use raftlens_tracer::live::SendProgress;
+use raftlens_tracer::internal::live::SendProgress;
+use raftlens_tracer::internal::show::document::figures;
 use tokio::runtime::Builder;
 
 use crate::cmd::interrupt::Interrupt;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_core::sim::script::shrink;
-use raftlens_core::sim::{Happening, OpId, Report, RunPath, Story, Violation, World};
+use raftlens_core::sim::{NodeEvent, OpId, Report, RunPath, Story, Violation, World};
 use raftlens_core::{HandOver, Propagator, TraceContext, Tracer};
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
@@ -117,7 +117,7 @@ pub(crate) fn watched(world: &World, traces: TraceSet, violation: &Violation) ->
         let since_ns = violation.at_ns.saturating_sub(AROUND_NS);
         let recent = story.scenes.iter().filter(|scene| scene.at_ns >= since_ns);
         traced.extend(recent.filter_map(|scene| match &scene.what {
-            Happening::Called(op) => Some(*op),
+            NodeEvent::Called(op) => Some(*op),
             _ => None,
         }));
     }

@@ -21,7 +21,7 @@ use super::propagation::RecordedPropagator;
 use crate::output;
 
 /// One run: its injected faults and its traces.
-pub(crate) struct Run {
+pub(crate) struct InjectionRun {
     pub(crate) planted: Vec<Planted>,
     pub(crate) traces: TraceSet,
     /// An object with further fields of its ground truth.
@@ -29,13 +29,13 @@ pub(crate) struct Run {
 }
 
 /// Runs a seed in a simulated cluster.
-pub(crate) fn simulate(seed: u64, plant: &Plant) -> Result<Run> {
+pub(crate) fn simulate(seed: u64, plant: &Plant) -> Result<InjectionRun> {
     let watch = Watch::default();
     let time = watch.time.clone();
     let recorder = Recorder::with_level(move || time.now_ns(), RECORDED_NS, LevelFilter::INFO);
     let tracer = Tracer::new(RecordedPropagator);
     let planted = recorder.record(|| run_planted(seed, plant, tracer, watch))?;
-    Ok(Run { planted, traces: recorder.take("raftlens sim"), details: json!({}) })
+    Ok(InjectionRun { planted, traces: recorder.take("raftlens sim"), details: json!({}) })
 }
 
 /// The seeds to run, with concurrency, cancellation and progress reporting.
@@ -54,7 +54,7 @@ pub(crate) struct Seeds<'a> {
 pub(crate) fn write(
     seeds: &Seeds<'_>,
     directory: &Path,
-    run: &(dyn Fn(u64) -> Result<Run> + Sync),
+    run: &(dyn Fn(u64) -> Result<InjectionRun> + Sync),
 ) -> Result<u64> {
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create {}", directory.display()))?;
@@ -103,7 +103,7 @@ pub(crate) fn write(
 }
 
 /// The ground truth of a run whose traces are in the file `name`.
-fn truth(seed: u64, run: &Run, name: &str) -> Value {
+fn truth(seed: u64, run: &InjectionRun, name: &str) -> Value {
     let planted = |fault: &Planted| {
         json!({
             "cause": fault.ailment.as_str(), "store": fault.node, "region": fault.region,

@@ -5,7 +5,7 @@ use raftlens_core::sim::known_causes::{Cause, Plant, run_planted_in_stores};
 use raftlens_tracer::{Guard, init};
 use tracing::level_filters::LevelFilter;
 
-use crate::cmd::sim::injection::Run;
+use crate::cmd::sim::injection::InjectionRun;
 
 /// Span capacity per run: a few thousand requests with their heartbeat rounds and messages.
 const SPANS_MAX: usize = 1_000_000;
@@ -48,14 +48,14 @@ pub(crate) fn record() -> Result<Guard> {
 }
 
 /// Runs a seed. Nothing else may record spans concurrently.
-pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<Run> {
+pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<InjectionRun> {
     let data = tempfile::tempdir().context("cannot create a temporary directory")?;
     let (memory, tracer) = (recording.memory(), raftlens_cluster::tracer());
     let mut on_start = || drop(memory.take());
     let ran = run_planted_in_stores(seed, plant, data.path(), tracer, &mut on_start)?;
     let lost = memory.dropped();
     ensure!(lost == 0, "the limit of {SPANS_MAX} spans was exceeded by {lost}");
-    Ok(Run {
+    Ok(InjectionRun {
         planted: ran.planted,
         traces: memory.take(),
         details: serde_json::json!({ "driver": "real", "hop_ns": ran.longest_way.as_nanos() as u64 }),

@@ -2,7 +2,7 @@
 
 use raftlens_core::history::{Op, OpKind};
 use raftlens_core::sim::{AskRead, Asked, OpResult, Operation, ReplicaState};
-use raftlens_core::{LeaseState, RuleId};
+use raftlens_core::{LeaseState, Rule};
 
 /// Formats a duration with three decimals: `3.204 ms`.
 pub(crate) fn ms(span_ns: i64) -> String {
@@ -12,7 +12,7 @@ pub(crate) fn ms(span_ns: i64) -> String {
 }
 
 /// Formats a diagram title with the disabled rules.
-pub(crate) fn titled(what: &str, rules_off: &[RuleId]) -> String {
+pub(crate) fn titled(what: &str, rules_off: &[Rule]) -> String {
     match rules_off {
         [] => what.to_owned(),
         [rule] => format!("{what}. Without rule {}: {}", rule.id(), rule.says().replace('`', "")),

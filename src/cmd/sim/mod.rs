@@ -41,13 +41,15 @@ use indicatif::{ProgressBar, ProgressStyle};
 use raftlens_core::engine::IS_ON_DISK;
 use raftlens_core::sim::known_causes::Plant;
 use raftlens_core::sim::{Fault, Invariant, SimError, Violation};
-use raftlens_core::{Consistency, RuleId, Rules};
-use raftlens_tracer::document::figures::count;
+use raftlens_core::{Consistency, Rule, Rules};
+use raftlens_tracer::internal::show::document::figures::count;
 use raftlens_viz::DrawOptions;
 
 use crate::args::help;
 use crate::cmd::interrupt::Interrupt;
-use crate::cmd::sim::search::{FaultRuns, Found, Members, SearchOptions, Workload, search};
+use crate::cmd::sim::search::{
+    FaultRuns, FoundViolation, Members, SearchOptions, Workload, search,
+};
 use crate::cmd::sim::summary::Explained;
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::output::picture::write_dot_and_svg;
@@ -72,7 +74,7 @@ pub(crate) struct SimArgs {
     #[arg(long, value_name = "TIME", default_value = "10s")]
     time: String,
     /// Disable a safety rule to see what it prevents. May be repeated.
-    #[arg(long = "disable-rule", alias = "rule-off", value_name = "ID")]
+    #[arg(long = "disable-rule", value_name = "ID")]
     rule_off: Vec<String>,
     /// Consistency between leader and replica reads. By default most seeds are strict, and the
     /// others read only from leaders, as in TiKV.
@@ -91,15 +93,15 @@ pub(crate) struct SimArgs {
     #[arg(long)]
     first: bool,
     /// Coverage-guided search: every other run heads for rarely covered states.
-    #[arg(long = "guided", alias = "steer")]
+    #[arg(long = "guided")]
     steer: bool,
     /// Reseed the random generator at these times. A violation under --guided prints them, as
     /// 3204117ns:17, separated by commas.
-    #[arg(long = "reseed", alias = "turns", value_name = "AT:SEED", conflicts_with = "steer")]
+    #[arg(long = "reseed", value_name = "AT:SEED", conflicts_with = "steer")]
     turns: Option<String>,
     /// Directory for the explanation of a violation. With several seeds, each gets a subdirectory
     /// sim-SEED. The default is out/sim-SEED.
-    #[arg(short, long = "output", alias = "out", value_name = "DIR", help_heading = help::OUTPUT)]
+    #[arg(short, long = "output", value_name = "DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// Draw the answer to a question of dot/QUESTIONS.md instead of running seeds.
     #[arg(long, value_name = "NAME|all", conflicts_with_all = ["seeds", "faults", "time", "rule_off"], help_heading = help::FAULTS)]
@@ -107,7 +109,7 @@ pub(crate) struct SimArgs {
     /// Inject causes of slow reads: random, none, or one or two causes. The output directory
     /// (out/planted by default) gets the traces of each seed and truth.json for `raftlens slow
     /// --score`.
-    #[arg(long = "inject", alias = "plant", value_name = "CAUSE|random", conflicts_with_all = ["faults", "time", "rule_off", "consistency", "question", "script", "first", "voters", "learners"], help_heading = help::FAULTS)]
+    #[arg(long = "inject", value_name = "CAUSE|random", conflicts_with_all = ["faults", "time", "rule_off", "consistency", "question", "script", "first", "voters", "learners"], help_heading = help::FAULTS)]
     plant: Option<String>,
     /// Inject into real in-process clusters instead of simulated ones. They use threads, RocksDB
     /// and the system clock, run sequentially and are not deterministic. Not every cause is
@@ -168,7 +170,7 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     let total = seeds.iter().map(parse::count).sum();
     let started = Instant::now();
     let (stop, bar) = (stop_when_interrupted()?, progress(total, !args.json));
-    let done = |found: &Found| {
+    let done = |found: &FoundViolation| {
         bar.set_position(found.seeds);
         if !found.violated.is_empty() {
             bar.set_message(format!("{} with violations", found.violated.len()));
@@ -309,9 +311,9 @@ fn play(script: &Path, args: &SimArgs) -> Result<ExitCode> {
     Ok(if played.violations.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn rules_off(args: &SimArgs) -> Result<Vec<RuleId>> {
+fn rules_off(args: &SimArgs) -> Result<Vec<Rule>> {
     let parse = |id: &String| {
-        let rule: Result<RuleId, _> = id.parse();
+        let rule: Result<Rule, _> = id.parse();
         rule.map_err(|error| Usage(format!("--disable-rule: {error}")).into())
     };
     args.rule_off.iter().map(parse).collect()
@@ -328,7 +330,7 @@ fn refused(error: SimError) -> anyhow::Error {
 }
 
 fn workload(args: &SimArgs) -> Result<Workload> {
-    let rules = rules_off(args)?.into_iter().fold(Rules::ALL_ON, Rules::without_id);
+    let rules = rules_off(args)?.into_iter().fold(Rules::ALL_ON, Rules::without);
     if args.operators {
         return Ok(Workload::Operators(rules));
     }
@@ -353,7 +355,7 @@ fn workload(args: &SimArgs) -> Result<Workload> {
 /// Explains the violations of the first failing seeds.
 fn explain_all(
     args: &SimArgs,
-    found: &Found,
+    found: &FoundViolation,
     workload: &Workload,
     is_single: bool,
     stop: &AtomicBool,
@@ -400,7 +402,7 @@ fn explain_all(
 }
 
 /// Diagram title: the violation and any disabled rules.
-fn title(violation: &Violation, rules_off: &[RuleId]) -> String {
+fn title(violation: &Violation, rules_off: &[Rule]) -> String {
     let what = match (proof::proof(&violation.operations), violation.invariant) {
         (Some(proof), _) => format!("A stale read of {}", labels::text(&proof.stale.key)),
         (None, Invariant::Linearizability) if violation.needs_no_witness() => {

@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_core::LeaseState;
-use raftlens_core::sim::{Asked, Happening, Message, OpId, Scene, Story};
-use raftlens_viz::{ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
+use raftlens_core::sim::{Asked, Message, NodeEvent, OpId, Scene, Story};
+use raftlens_viz::internal::{ChartKind, Tone};
+use raftlens_viz::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 
 use super::labels;
 
@@ -75,12 +76,12 @@ impl<'a> Picture<'a> {
 
     /// Orders an event among simultaneous ones by its scene's position.
     fn rank(&mut self, id: MomentId, scene: &Scene) {
-        let is_lease = matches!(scene.what, Happening::Lease { .. });
+        let is_lease = matches!(scene.what, NodeEvent::Lease { .. });
         let place = self.story.scenes.iter().position(|other| {
             // The simulator observes a lease after a step, but within the step the lease changes
             // before any message is sent (rule L6).
             let is_same_step = (other.at_ns, other.node) == (scene.at_ns, scene.node)
-                && matches!(other.what, Happening::Sent(_));
+                && matches!(other.what, NodeEvent::Sent(_));
             std::ptr::eq(other, scene) || (is_lease && is_same_step)
         });
         self.moments[id.0].rank = place.unwrap_or(usize::MAX);
@@ -121,25 +122,25 @@ impl<'a> Picture<'a> {
     pub(crate) fn scene(&mut self, scene: &Scene) -> Option<MomentId> {
         let (at_ns, node) = (scene.at_ns, scene.node.unwrap_or(0));
         let (title, kind) = match &scene.what {
-            Happening::Leads { term } => (format!("leads in term {term}"), NodeKind::Case),
-            Happening::StepsDown { term } => {
+            NodeEvent::Leads { term } => (format!("leads in term {term}"), NodeKind::Case),
+            NodeEvent::StepsDown { term } => {
                 (format!("steps down: there is term {term}"), NodeKind::Case)
             }
-            Happening::Lease { state, left_ns, by } => {
+            NodeEvent::Lease { state, left_ns, by } => {
                 (lease(*state, *left_ns, by.as_str()), NodeKind::Case)
             }
-            Happening::Fault(words) => (words.clone(), NodeKind::Variable),
-            Happening::Remark(words) => (words.clone(), NodeKind::Variable),
-            Happening::Crashed => ("crashes".to_owned(), NodeKind::Variable),
-            Happening::Started => ("starts again".to_owned(), NodeKind::Variable),
-            Happening::Applied { index } => (format!("has applied up to {index}"), NodeKind::Case),
-            Happening::Sent(message) => {
+            NodeEvent::Fault(words) => (words.clone(), NodeKind::Variable),
+            NodeEvent::Remark(words) => (words.clone(), NodeKind::Variable),
+            NodeEvent::Crashed => ("crashes".to_owned(), NodeKind::Variable),
+            NodeEvent::Started => ("starts again".to_owned(), NodeKind::Variable),
+            NodeEvent::Applied { index } => (format!("has applied up to {index}"), NodeKind::Case),
+            NodeEvent::Sent(message) => {
                 (format!("sends {}", message.kind.as_str()), NodeKind::Function)
             }
-            Happening::Received(message) => {
+            NodeEvent::Received(message) => {
                 (format!("receives {}", message.kind.as_str()), NodeKind::Function)
             }
-            Happening::Called(_) | Happening::Answered(..) => return None,
+            NodeEvent::Called(_) | NodeEvent::Answered(..) => return None,
         };
         let title = match self.has_regions && scene.region != 0 {
             true => format!("region {}: {title}", scene.region),
@@ -162,9 +163,9 @@ impl<'a> Picture<'a> {
         self.letters += usize::from(!is_order);
         let (asked, result) = (labels::asked(operation), labels::result(&operation.result));
         let of_op = |scene: &&Scene| match &scene.what {
-            Happening::Called(called) => *called == op,
+            NodeEvent::Called(called) => *called == op,
             // Omit the response to a transfer or change: its effects appear as other events.
-            Happening::Answered(answered, _) => *answered == op && !is_order,
+            NodeEvent::Answered(answered, _) => *answered == op && !is_order,
             _ => false,
         };
         let scenes: Vec<&Scene> = story.scenes.iter().filter(of_op).collect();
@@ -172,7 +173,7 @@ impl<'a> Picture<'a> {
         for scene in scenes {
             let node = scene.node.unwrap_or(operation.node);
             match &scene.what {
-                Happening::Answered(_, state) => {
+                NodeEvent::Answered(_, state) => {
                     let title = match is_at_once {
                         true => format!("{who} {asked}: {result}"),
                         false => format!("{who}: {result}"),
@@ -201,7 +202,7 @@ impl<'a> Picture<'a> {
             .scenes
             .iter()
             .filter_map(|scene| match &scene.what {
-                Happening::Received(message) => Some(message.number),
+                NodeEvent::Received(message) => Some(message.number),
                 _ => None,
             })
             .collect();
@@ -209,7 +210,7 @@ impl<'a> Picture<'a> {
         let mut boxes: BTreeMap<(u64, u64, String), MomentId> = BTreeMap::new();
         for scene in &story.scenes {
             match &scene.what {
-                Happening::Sent(message) if wanted(message) => {
+                NodeEvent::Sent(message) if wanted(message) => {
                     let lost = match received.contains(&message.number) {
                         true => "",
                         false => ", where it never arrives",
@@ -219,7 +220,7 @@ impl<'a> Picture<'a> {
                     let id = self.message_box(&mut boxes, scene, message.from, title, other);
                     sent.insert(message.number, id);
                 }
-                Happening::Received(message) if wanted(message) => {
+                NodeEvent::Received(message) if wanted(message) => {
                     let Some(from) = sent.get(&message.number).copied() else { continue };
                     let title = format!("hears {} of", said(message));
                     let other = format!("n{}", message.from);

@@ -6,7 +6,7 @@ use raftlens_core::sim::known_causes::{Cause, Plant, Planted};
 use raftlens_sim::{Choice, Condition, Fault, FaultKind, LOADED_NS, UnknownCondition};
 use serde_json::json;
 
-use super::injection::Run;
+use super::injection::InjectionRun;
 
 /// An invalid combination of `--conditions` and `--inject`.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub(super) fn choice(conditions: &str, plant: &Plant) -> Result<Choice, ChoiceEr
 }
 
 /// Runs a seed.
-pub(super) fn simulate(seed: u64, choice: &Choice) -> Result<Run> {
+pub(super) fn simulate(seed: u64, choice: &Choice) -> Result<InjectionRun> {
     let run = raftlens_sim::simulate(seed, choice)?;
 
     let fault = run.fault.as_ref();
@@ -56,7 +56,11 @@ pub(super) fn simulate(seed: u64, choice: &Choice) -> Result<Run> {
         "p99_without_fault_ns": run.p99_without_fault_ns,
     });
 
-    Ok(Run { planted: Vec::from_iter(fault.and_then(planted)), traces: run.traces, details })
+    Ok(InjectionRun {
+        planted: Vec::from_iter(fault.and_then(planted)),
+        traces: run.traces,
+        details,
+    })
 }
 
 /// The cause that a report should give for a kind of fault.

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use raftlens_core::LeaseState;
-use raftlens_core::sim::{Happening, OpId, Scene, Story, World};
+use raftlens_core::sim::{NodeEvent, OpId, Scene, Story, World};
 
 use super::picture::Picture;
 use super::proof;
@@ -22,9 +22,9 @@ pub(crate) fn diagram<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> 
     }
     for scene in &story.scenes {
         let is_shown = match &scene.what {
-            Happening::Leads { .. } | Happening::StepsDown { .. } => true,
-            Happening::Lease { state, .. } => *state == LeaseState::Suspect,
-            Happening::Remark(_) | Happening::Crashed => true,
+            NodeEvent::Leads { .. } | NodeEvent::StepsDown { .. } => true,
+            NodeEvent::Lease { state, .. } => *state == LeaseState::Suspect,
+            NodeEvent::Remark(_) | NodeEvent::Crashed => true,
             _ => false,
         };
         if is_shown {
@@ -54,7 +54,7 @@ pub(crate) fn diagram<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> 
 /// Returns the request that a scene submits.
 pub(super) fn called(scene: &Scene) -> Option<OpId> {
     match &scene.what {
-        Happening::Called(op) => Some(*op),
+        NodeEvent::Called(op) => Some(*op),
         _ => None,
     }
 }

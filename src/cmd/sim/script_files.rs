@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use raftlens_core::sim::World;
-use raftlens_tracer::analysis::inputs::{Replayed, TraceIds, Wanted};
 use raftlens_tracer::analysis::{Analysis, Class, Options, analyze};
 use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::internal::analysis::inputs::{Replayed, TraceIds, Wanted};
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::reader_view::ReaderView;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Heat};
 
 use super::script_diagram::{Shown, called, diagram};
@@ -48,7 +48,7 @@ pub(super) fn write(run: &ScriptRun<'_>, directory: &Path) -> Result<Vec<PathBuf
     let mut written = write_dot_and_svg(&graph, &options, &directory.join("script"))?;
 
     let path = directory.join("script.jaeger.json");
-    let view = ReaderView::new(&exported, &analysis).without_background();
+    let view = JaegerExport::new(&exported, &analysis).without_background();
     file::write_traces(&path, &view.traces, Format::JaegerJson)?;
     if run.is_large {
         note!(

@@ -10,9 +10,9 @@ use raftlens_core::sim::script::{
     Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests, play_keeping,
 };
 use raftlens_core::sim::{Violation, Watch};
-use raftlens_core::{RuleId, Tracer};
-use raftlens_tracer::document::figures::count;
+use raftlens_core::{Rule, Tracer};
 use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::internal::show::document::figures::count;
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
 
@@ -33,7 +33,7 @@ const MAX_EXPLAINED_EVENTS: u64 = 100_000;
 /// A script with the options of its run.
 struct Script<'a> {
     text: String,
-    rules_off: &'a [RuleId],
+    rules_off: &'a [Rule],
     /// Whether it has too many requests to record each function, or to keep its story.
     is_large: bool,
 }
@@ -42,7 +42,7 @@ struct Script<'a> {
 /// writes that violation's trace, log and diagram.
 pub(crate) fn run(
     path: &Path,
-    rules_off: &[RuleId],
+    rules_off: &[Rule],
     directory: &Path,
 ) -> Result<(Played, Vec<PathBuf>)> {
     let name = path.display();
@@ -102,8 +102,7 @@ fn read(path: &Path) -> Result<String> {
 impl Script<'_> {
     fn play(&self, watch: &Watch, keep: Keep, tracer: &Tracer) -> Result<Played, PlayError> {
         play_keeping(&self.text, keep, |config| {
-            config.rules =
-                self.rules_off.iter().fold(config.rules, |on, rule| on.without_id(*rule));
+            config.rules = self.rules_off.iter().fold(config.rules, |on, rule| on.without(*rule));
             config.tracer = tracer.clone();
             config.watch = Some(watch.clone());
         })

@@ -14,7 +14,7 @@ use raftlens_core::{Consistency, Rules, Tracer};
 
 /// Aggregated results of all seeds.
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct FoundViolation {
     /// Number of seeds run.
     pub(crate) seeds: u64,
     /// Total simulated time, in nanoseconds.
@@ -31,7 +31,7 @@ pub(crate) struct Found {
     pub(crate) is_interrupted: bool,
 }
 
-impl Found {
+impl FoundViolation {
     fn add(&mut self, seed: u64, path: RunPath, mut report: Report) {
         self.seeds += 1;
         self.simulated_ns += u128::from(report.simulated_ns);
@@ -139,8 +139,8 @@ pub(crate) fn search(
     workload: &Workload,
     how: SearchOptions,
     stop: &AtomicBool,
-    done: &dyn Fn(&Found),
-) -> Result<Found, SimError> {
+    done: &dyn Fn(&FoundViolation),
+) -> Result<FoundViolation, SimError> {
     let found_one = AtomicBool::new(false);
     let next = Mutex::new(seeds.iter().cloned().flatten());
     let steering = Mutex::new(Steering::default());
@@ -155,7 +155,7 @@ pub(crate) fn search(
         Some((seed, path))
     };
     let (sender, reports) = mpsc::channel();
-    let mut found = Found::default();
+    let mut found = FoundViolation::default();
     std::thread::scope(|scope| {
         for _ in 0..how.jobs {
             let sender = sender.clone();

@@ -7,7 +7,7 @@ use std::ops::Range;
 use raftlens_core::LeaseState;
 use raftlens_core::history::Op;
 use raftlens_core::sim::{
-    AskRead, Asked, Happening, Invariant, OpId, OpResult, Operation, Scene, Story, Violation,
+    AskRead, Asked, Invariant, NodeEvent, OpId, OpResult, Operation, Scene, Story, Violation,
 };
 use raftlens_viz::{FlowGraph, NodeKind};
 
@@ -148,13 +148,13 @@ fn leaders(story: &Story, region: u64, at_ns: u64) -> Vec<(u64, Scene)> {
     for scene in scenes {
         let Some(node) = scene.node else { continue };
         match &scene.what {
-            Happening::Leads { .. } if scene.region == region => {
+            NodeEvent::Leads { .. } if scene.region == region => {
                 leading.push((node, scene.clone()))
             }
-            Happening::StepsDown { .. } if scene.region == region => {
+            NodeEvent::StepsDown { .. } if scene.region == region => {
                 leading.retain(|(other, _)| *other != node);
             }
-            Happening::Crashed => leading.retain(|(other, _)| *other != node),
+            NodeEvent::Crashed => leading.retain(|(other, _)| *other != node),
             _ => {}
         }
     }
@@ -178,13 +178,13 @@ impl Context<'_> {
     fn leaders(&self, picture: &mut Picture<'_>, accused: Option<u64>) {
         for scene in self.scenes() {
             match &scene.what {
-                Happening::Leads { term } => {
+                NodeEvent::Leads { term } => {
                     let leads = picture.scene(scene);
                     if let (Some(leads), Some(node)) = (leads, scene.node) {
                         self.votes(picture, leads, node, *term, accused);
                     }
                 }
-                Happening::StepsDown { .. } | Happening::Started | Happening::Crashed => {
+                NodeEvent::StepsDown { .. } | NodeEvent::Started | NodeEvent::Crashed => {
                     picture.scene(scene);
                 }
                 _ => {}
@@ -208,7 +208,7 @@ impl Context<'_> {
     ) {
         let mut elected = None;
         for scene in self.scenes().filter(|scene| scene.node == Some(node)) {
-            let Happening::Received(message) = &scene.what else { continue };
+            let NodeEvent::Received(message) = &scene.what else { continue };
             let is_vote = message.kind.as_str() == "MsgRequestVoteResponse";
             if is_vote && message.term == term && !message.rejects {
                 elected = Some(message.clone());
@@ -222,7 +222,7 @@ impl Context<'_> {
         let Some(old) = accused.filter(|old| *old != vote.from && *old != node) else { return };
         let heard = self.scenes().filter(|scene| scene.at_ns <= vote.sent_ns).filter(|scene| {
             scene.node == Some(vote.from)
-                && matches!(&scene.what, Happening::Received(message) if message.from == old)
+                && matches!(&scene.what, NodeEvent::Received(message) if message.from == old)
         });
         if let Some(scene) = heard.last() {
             let title = format!("hears n{old} for the last time");
@@ -233,7 +233,7 @@ impl Context<'_> {
     /// Adds leader transfers and region changes, and their effects.
     fn orders(&self, picture: &mut Picture<'_>) {
         let asked = self.scenes().filter_map(|scene| match &scene.what {
-            Happening::Called(op) => Some((op, self.story.operations.get(op)?)),
+            NodeEvent::Called(op) => Some((op, self.story.operations.get(op)?)),
             _ => None,
         });
         let orders: Vec<OpId> = asked
@@ -252,7 +252,7 @@ impl Context<'_> {
     fn faults(&self, picture: &mut Picture<'_>) {
         let begun = self.scenes().filter(|scene| match &scene.what {
             // A transfer is an operation.
-            Happening::Fault(words) => scene.node.is_some() && !words.starts_with("transfer"),
+            NodeEvent::Fault(words) => scene.node.is_some() && !words.starts_with("transfer"),
             _ => false,
         });
         let begun: Vec<&Scene> = begun.collect();
@@ -265,7 +265,7 @@ impl Context<'_> {
     fn lease(&self, picture: &mut Picture<'_>, node: u64) {
         let of_node = self.scenes().filter(|scene| scene.node == Some(node));
         let leases = of_node.filter_map(|scene| match &scene.what {
-            Happening::Lease { state, .. } => Some((*state, scene)),
+            NodeEvent::Lease { state, .. } => Some((*state, scene)),
             _ => None,
         });
         let (mut renewed, mut suspected) = (None, Vec::new());
@@ -284,7 +284,7 @@ impl Context<'_> {
     /// Adds the messages exchanged for a read before its response.
     fn read_of(&self, picture: &mut Picture<'_>, op: OpId) {
         let Some(operation) = self.story.operations.get(&op) else { return };
-        let is_of_op = |scene: &&Scene| matches!(scene.what, Happening::Called(it) if it == op);
+        let is_of_op = |scene: &&Scene| matches!(scene.what, NodeEvent::Called(it) if it == op);
         let Some(called_ns) = self.scenes().find(is_of_op).map(|scene| scene.at_ns) else { return };
         let is_replica = match (&operation.result, &operation.asked) {
             (OpResult::Value { mode, .. }, _) => mode.as_str().starts_with("replica"),
@@ -295,7 +295,7 @@ impl Context<'_> {
         let end_ns = self.end_ns;
         let mut shown = Vec::new();
         for scene in self.scenes() {
-            let Happening::Sent(message) = &scene.what else { continue };
+            let NodeEvent::Sent(message) = &scene.what else { continue };
             let is_read_index = message.kind.as_str().starts_with("MsgReadIndex");
             if message.is_for_read
                 && (message.from == node || message.to == node)

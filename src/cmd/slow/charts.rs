@@ -6,11 +6,11 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::inputs::SLOWEST_PER_GROUP;
-use raftlens_tracer::document::figures;
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::internal::analysis::inputs::SLOWEST_PER_GROUP;
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
+use raftlens_tracer::internal::show::document::figures;
+use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::picture::{self, Kind};
 use crate::output::picture::file_name;

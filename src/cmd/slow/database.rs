@@ -3,14 +3,14 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_backends::database::{self, Asked, PreliminaryResult};
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::database::{self, Asked, PreliminaryResult};
 
 use crate::args::usage::Usage;
 use crate::input::analysis_args::is_unrestricted;
-use crate::input::backend::{clickhouse, clickhouse_error, is_database, tempo};
-use crate::output::redaction;
-use crate::output::{self, note};
+use crate::input::backend::is_database;
+use crate::input::databases::{clickhouse, clickhouse_error, tempo};
+use crate::output::{self, note, redaction};
 
 /// Analyzes the inputs. A single backend counts its requests itself, if the options allow that.
 pub(crate) fn analyze(inputs: &[&str], options: &Options) -> Result<Analysis> {
@@ -25,7 +25,7 @@ pub(crate) fn analyze(inputs: &[&str], options: &Options) -> Result<Analysis> {
     }
 
     let Some(query) = tempo(input) else { return read() };
-    match database::explain_tempo(&query, &options.into(), &mut |preliminary| {
+    match database::explain_tempo(&query, options, &mut |preliminary| {
         report_preliminary("Tempo", preliminary)
     }) {
         Ok(Some(asked)) if has_store(&asked) => read(),
@@ -72,11 +72,10 @@ fn report_fetched(name: &str, result: &Asked) {
 /// the traces of a Raft cluster, which must be fetched with its context.
 pub(crate) fn ask(input: &str, options: &Options) -> Result<Option<Asked>> {
     let query = clickhouse(input)?;
-    let mut asked =
-        database::explain_with_preliminary(&query, &options.into(), &mut |preliminary| {
-            report_preliminary("ClickHouse", preliminary)
-        })
-        .map_err(clickhouse_error)?;
+    let mut asked = database::explain_with_preliminary(&query, options, &mut |preliminary| {
+        report_preliminary("ClickHouse", preliminary)
+    })
+    .map_err(clickhouse_error)?;
     let is_part = query.is_restricted() || !asked.is_counted || asked.fetched < asked.requests;
     if is_part && has_store(&asked) {
         return Ok(None);
@@ -100,7 +99,7 @@ pub(crate) fn dry_run(inputs: &[&str], options: &Options) -> Result<ExitCode> {
             return Err(Usage(usage).into());
         }
         let query = clickhouse(input)?;
-        let queries = database::queries(&query, &options.into()).map_err(clickhouse_error)?;
+        let queries = database::queries(&query, options).map_err(clickhouse_error)?;
         output::text(&(queries.join("\n\n") + "\n"));
     }
     Ok(ExitCode::SUCCESS)

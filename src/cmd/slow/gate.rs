@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use raftlens_tracer::analysis::figures::WorseThan;
-use raftlens_tracer::analysis::{Analysis, Report};
-use raftlens_tracer::document::figures::duration;
-use raftlens_tracer::incident::IncidentList;
+use raftlens_tracer::analysis::{Analysis, GapKind, Report};
+use raftlens_tracer::internal::analysis::figures::WorseThan;
+use raftlens_tracer::internal::show::document::figures::duration;
+use raftlens_tracer::internal::show::incident::IncidentList;
 
 use crate::output::note;
 
@@ -44,6 +44,13 @@ pub(crate) fn check(analysis: &Analysis, tolerance: f64, inputs: &[String]) -> R
     let (Some(before), [_, ..]) = (&analysis.options().baseline, inputs) else {
         return Ok(ExitCode::SUCCESS);
     };
+
+    // The slow requests may be in the part that is missing.
+    let mut gaps = analysis.report().gaps.iter().chain(&before.report().gaps);
+    if let Some(gap) = gaps.find(|gap| gap.kind == GapKind::Damaged) {
+        bail!("--fail-if-slower-than: {}; {}", gap.description, gap.help);
+    }
+
     let found = analysis.worse_than(before, tolerance);
     let baseline = inputs.join(", ");
 

@@ -1,11 +1,11 @@
 //! JSON output of `raftlens slow`.
 
-use raftlens_tracer::analysis::figures::{
-    Breakdown, ClockPair, Difference, Operation, Outcome, Sketch, SlowGroup, SlowRequest,
-    StateTotal,
-};
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Request};
-use raftlens_tracer::incident::{IncidentList, Listed};
+use raftlens_tracer::internal::analysis::figures::{
+    Breakdown, ClockPair, Difference, Operation, Sketch, SlowGroup, SlowRequest, StateTotal,
+    WhatIfOutcome,
+};
+use raftlens_tracer::internal::show::incident::{IncidentList, Listed};
 use serde_json::{Map, Value, json};
 
 /// The verdict on a normal request.
@@ -260,7 +260,7 @@ fn with_times(mut object: Value, times: &Sketch) -> Value {
     object
 }
 
-fn outcome(it: &Outcome) -> Value {
+fn outcome(it: &WhatIfOutcome) -> Value {
     let times = |times: &Sketch| with_times(json!({}), times);
     json!({
         "what": it.what_if.to_string(),

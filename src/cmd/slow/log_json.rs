@@ -1,8 +1,7 @@
 //! The JSON report on store logs and metrics.
 
-use raftlens_tracer::analysis::figures::{
-    Breakdown, Diagnosis, DigestTotals, LogFinding, LogReport, LogSource, Occurrence, SlowGroup,
-    WarningGroup,
+use raftlens_tracer::internal::analysis::figures::{
+    Breakdown, DigestTotals, LogFinding, LogReport, LogSource, Occurrence, SlowGroup, WarningGroup,
 };
 use serde_json::{Value, json};
 
@@ -55,19 +54,13 @@ pub(crate) fn as_json(
     report
 }
 
-/// Adds the confidence and the alternatives to each group that is named after a cause.
+/// Adds the confidence to each group that is named after a cause.
 fn add_confidence(objects: &mut Value, groups: &[SlowGroup]) {
     for (object, group) in objects.as_array_mut().into_iter().flatten().zip(groups) {
         if let Some(diagnosis) = &group.diagnosis {
             object["confidence"] = diagnosis.confidence.as_str().into();
-            object["alternatives"] = alternatives(diagnosis);
         }
     }
-}
-
-fn alternatives(diagnosis: &Diagnosis) -> Value {
-    let alternatives = diagnosis.alternatives.iter();
-    alternatives.map(|other| json!({"cause": other.cause.as_str(), "check": other.check})).collect()
 }
 
 fn finding(finding: &LogFinding, top: usize) -> Value {
@@ -75,7 +68,6 @@ fn finding(finding: &LogFinding, top: usize) -> Value {
     json!({
         "cause": diagnosis.id.counted_as().as_str(),
         "confidence": diagnosis.confidence,
-        "alternatives": alternatives(diagnosis),
         "summary": diagnosis.summary,
         "count": finding.count,
         "time_ns": finding.time_ns,

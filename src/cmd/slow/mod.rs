@@ -4,6 +4,7 @@
 //! JSON and the charts.
 
 pub(crate) mod charts;
+#[cfg_attr(not(feature = "backends"), path = "without_backends.rs")]
 pub(crate) mod database;
 mod gate;
 pub(crate) mod json;
@@ -17,21 +18,21 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use raftlens_tracer::analysis::figures::{self, WhatIf};
-use raftlens_tracer::analysis::inputs::Wanted;
 use raftlens_tracer::analysis::{
     Analysis, Basis, Finding, Options, Predicate, ReasonKind, Retain, Test,
 };
-use raftlens_tracer::document::{Document, terminal};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::text::{Text, caveats};
+use raftlens_tracer::internal::analysis::figures::{self, WhatIf};
+use raftlens_tracer::internal::analysis::inputs::Wanted;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::document::{Document, terminal};
+use raftlens_tracer::internal::show::text::{Text, caveats};
 
 use crate::args::help;
 use crate::cmd::Usage;
 use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::input::analysis_args::{AnalysisArgs, check_selection};
+use crate::input::backend::with_scheme;
 use crate::input::input_options::InputOptions;
-use crate::input::prometheus::with_scheme;
 use crate::output::{self, note};
 
 /// The arguments of `raftlens slow`.
@@ -41,11 +42,8 @@ pub(crate) struct SlowArgs {
     /// standard input, Prometheus is HOST:9090, one member is HOST:2381/metrics, and Jaeger is a link from its UI or
     /// jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
     /// compression are detected, and several inputs are merged by time. With --score, the directory of runs with injected faults.
-    #[arg(required_unless_present = "from", value_name = "INPUT", value_parser = with_scheme)]
+    #[arg(required = true, value_name = "INPUT", value_parser = with_scheme)]
     inputs: Vec<String>,
-    /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
-    from: Option<String>,
     #[command(flatten)]
     analysis: AnalysisArgs,
     /// Like --baseline, but exit with status 3 on a regression. That is a significant rise in p50,
@@ -87,12 +85,12 @@ pub(crate) struct SlowArgs {
     /// Output format. `markdown` is for tickets and pull requests, and embeds the picture of -o; `folded` prints critical paths
     /// as folded stacks in microseconds, for flame graph tools.
     #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::OUTPUT)]
-    format: FormatArg,
+    format: SlowFormatArg,
     #[command(flatten)]
     report: ReportArgs,
     /// Draw the finding (.svg, .png, .pdf, .dot, .mmd), or save the report (text, Markdown, JSON or
     /// folded stacks), by extension. A directory gets one chart per cause.
-    #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
+    #[arg(short, long = "output", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// The picture that -o draws. The default is the timeline for a Raft cluster, a stall or a finding
     /// with a start time, and otherwise the call flow.
@@ -102,12 +100,12 @@ pub(crate) struct SlowArgs {
     #[arg(
         long,
         value_name = "truth.json",
-        conflicts_with_all = ["from", "out", "group_by", "totals", "what_if", "baseline", "since", "until", "service", "operation", "conditions"], help_heading = help::FAULTS)]
+        conflicts_with_all = ["out", "group_by", "totals", "what_if", "baseline", "since", "until", "service", "operation", "conditions"], help_heading = help::FAULTS)]
     score: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum FormatArg {
+enum SlowFormatArg {
     Text,
     Markdown,
     Json,
@@ -125,28 +123,25 @@ enum GroupBy {
 
 impl SlowArgs {
     fn inputs(&self) -> Vec<&str> {
-        match &self.from {
-            Some(input) => vec![input],
-            None => self.inputs.iter().map(String::as_str).collect(),
-        }
+        self.inputs.iter().map(String::as_str).collect()
     }
 
-    fn format(&self) -> FormatArg {
+    fn format(&self) -> SlowFormatArg {
         match self.format {
-            _ if self.json => FormatArg::Json,
-            FormatArg::Text => self.format_of_file().unwrap_or(FormatArg::Text),
+            _ if self.json => SlowFormatArg::Json,
+            SlowFormatArg::Text => self.format_of_file().unwrap_or(SlowFormatArg::Text),
             format => format,
         }
     }
 
     /// The format that the extension of `-o` stands for, if it is that of a report.
-    fn format_of_file(&self) -> Option<FormatArg> {
+    fn format_of_file(&self) -> Option<SlowFormatArg> {
         let path = self.out.as_deref().filter(|path| !path.is_dir())?;
         match path.extension()?.to_str()? {
-            "txt" => Some(FormatArg::Text),
-            "md" | "markdown" => Some(FormatArg::Markdown),
-            "json" => Some(FormatArg::Json),
-            "folded" => Some(FormatArg::Folded),
+            "txt" => Some(SlowFormatArg::Text),
+            "md" | "markdown" => Some(SlowFormatArg::Markdown),
+            "json" => Some(SlowFormatArg::Json),
+            "folded" => Some(SlowFormatArg::Folded),
             _ => None,
         }
     }
@@ -161,7 +156,7 @@ impl SlowArgs {
         let is_image = |path: &&Path| {
             path.extension().is_some_and(|extension| extension == "svg" || extension == "png")
         };
-        self.out.as_deref().filter(is_image).filter(|_| self.format() == FormatArg::Markdown)
+        self.out.as_deref().filter(is_image).filter(|_| self.format() == SlowFormatArg::Markdown)
     }
 
     fn options(&self, input: &InputOptions) -> Result<Options> {
@@ -179,7 +174,7 @@ impl SlowArgs {
         options.wanted = draws.then(Wanted::default);
         options.top = self.top;
         options.what_if.clone_from(&self.what_if);
-        options.keeps_stacks = self.format() == FormatArg::Folded;
+        options.keeps_stacks = self.format() == SlowFormatArg::Folded;
         options.group_by = match self.group_by {
             GroupBy::Cause | GroupBy::Digest => figures::GroupBy::Cause,
             GroupBy::Region => figures::GroupBy::Region,
@@ -208,6 +203,12 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
         crate::input::large_input::make_repeatable(&inputs, &options)?;
     }
     let mut analysis = database::analyze(&inputs, &options)?;
+
+    // An empty report would pass for an input without slow requests.
+    #[cfg(not(feature = "services"))]
+    if analysis.report().budgets.is_empty() && analysis.logs().is_none() {
+        return Err(crate::args::without::missing("services"));
+    }
     check_selection(&analysis)?;
     warn(args, &analysis);
 
@@ -231,7 +232,7 @@ fn warn(args: &SlowArgs, analysis: &Analysis) {
     }
 
     // A text report has the repairs itself.
-    if matches!(args.format(), FormatArg::Json | FormatArg::Folded) {
+    if matches!(args.format(), SlowFormatArg::Json | SlowFormatArg::Folded) {
         for line in caveats::repair_notes(analysis.repairs().clone()) {
             note!("{line}");
         }
@@ -244,17 +245,17 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
     let is_by_digest = args.group_by == GroupBy::Digest;
     let text = match args.format() {
         // Stack frame names have no control characters, and stacks must not be truncated.
-        FormatArg::Folded if file.is_none() => {
+        SlowFormatArg::Folded if file.is_none() => {
             analysis.each_stack(&mut |line| output::text(&format!("{line}\n")));
             return Ok(());
         }
-        FormatArg::Folded => sorted_stacks(analysis),
-        FormatArg::Json => {
+        SlowFormatArg::Folded => sorted_stacks(analysis),
+        SlowFormatArg::Json => {
             terminal::json(&format!("{:#}", json::report(analysis, is_by_digest))) + "\n"
         }
-        FormatArg::Text | FormatArg::Markdown => {
+        SlowFormatArg::Text | SlowFormatArg::Markdown => {
             let mut document =
-                Document::new(args.report.options(args.format() == FormatArg::Markdown));
+                Document::new(args.report.options(args.format() == SlowFormatArg::Markdown));
             document.explain = Some(explain_command(
                 &args.inputs(),
                 args.analysis.to_paste(&args.fail_if_slower_than),
@@ -309,19 +310,19 @@ fn draw(args: &SlowArgs, analysis: &mut Analysis) -> Result<()> {
 
 /// The causes to score: those of slow or failed reads, most frequent first, or else the findings on
 /// other requests, strongest first.
-fn found_causes(analysis: &Analysis) -> Vec<score::Found> {
+fn found_causes(analysis: &Analysis) -> Vec<score::FoundCause> {
     let reads = &analysis.breakdown().reads;
     if reads.records.all == 0 {
         // The description of a lone trace does not claim that anything is wrong.
         let findings = analysis.report().findings.iter();
         return findings
             .filter(|found| found.basis != Basis::OneTrace)
-            .map(|found| score::Found::new(score_label(found)))
+            .map(|found| score::FoundCause::new(score_label(found)))
             .collect();
     }
 
     let groups = reads.groups.iter();
-    // Truth files name released causes.
+    // Truth files name base causes.
     let counted =
         groups.filter_map(|group| Some((group.slowest.first()?.cause.nearest(), group.count)));
     let mut causes: Vec<_> = counted.collect();
@@ -331,7 +332,7 @@ fn found_causes(analysis: &Analysis) -> Vec<score::Found> {
     for (cause, _) in causes {
         let findings = analysis.report().findings.iter().filter(|it| it.cause == Some(cause));
         let chain = findings.flat_map(|finding| finding.chain.iter().cloned()).collect();
-        found.push(score::Found { label: cause.as_str().to_owned(), chain });
+        found.push(score::FoundCause { label: cause.as_str().to_owned(), chain });
     }
     found
 }

@@ -4,12 +4,13 @@ use std::borrow::Cow;
 use std::path::Path;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::internal::analysis::inputs::TraceIds;
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
+use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::view::{Key, SpanView as _};
-use raftlens_viz::{CallFlow, CallFlowOptions, Heat, read_budget_chart};
+use raftlens_viz::internal::read_budget_chart;
+use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 
 use crate::args::usage::Usage;
 use crate::output::input_names::short_name;

@@ -12,8 +12,8 @@ use std::path::{Component, Path};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
+use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
 
 use crate::input::input_options::InputOptions;
@@ -24,21 +24,21 @@ use crate::output::{self, say};
 const NO_CAUSE: &str = "nothing";
 
 /// One run of the ground truth.
-struct Run<'a> {
+struct ScoreRun<'a> {
     trace: &'a str,
     causes: Vec<&'a str>,
 }
 
 /// One cause that the analysis found.
-pub(crate) struct Found {
+pub(crate) struct FoundCause {
     pub(crate) label: String,
     /// The labels of its consequences. Some injected causes are made by a fault with another name.
     pub(crate) chain: Vec<String>,
 }
 
-impl Found {
-    pub(crate) fn new(label: String) -> Found {
-        Found { label, chain: Vec::new() }
+impl FoundCause {
+    pub(crate) fn new(label: String) -> FoundCause {
+        FoundCause { label, chain: Vec::new() }
     }
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn run(
     truth: &Path,
     json: bool,
     options: &InputOptions,
-    causes_of: impl Fn(&TraceSet) -> Vec<Found>,
+    causes_of: impl Fn(&TraceSet) -> Vec<FoundCause>,
 ) -> Result<ExitCode> {
     let name = truth.display().to_string();
     let text = std::fs::read(truth).with_context(|| format!("cannot open {name}"))?;
@@ -78,7 +78,7 @@ pub(crate) fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-fn parse(content: &Value) -> Result<Vec<Run<'_>>> {
+fn parse(content: &Value) -> Result<Vec<ScoreRun<'_>>> {
     let Some(runs) = content.get("runs").and_then(Value::as_array) else {
         bail!("missing array `runs`: write truth.json with `raftlens sim --inject`");
     };
@@ -88,7 +88,7 @@ fn parse(content: &Value) -> Result<Vec<Run<'_>>> {
         .collect()
 }
 
-fn parse_run(run: &Value) -> Result<Run<'_>> {
+fn parse_run(run: &Value) -> Result<ScoreRun<'_>> {
     let trace = run.get("trace").and_then(Value::as_str).context("missing string `trace`")?;
     let stays = Path::new(trace).components().all(|part| matches!(part, Component::Normal(_)));
     if !stays || trace.is_empty() {
@@ -96,11 +96,11 @@ fn parse_run(run: &Value) -> Result<Run<'_>> {
     }
     let causes = run.get("causes").and_then(Value::as_array).context("missing array `causes`")?;
     let name = |cause| Value::as_str(cause).context("a cause is not a string");
-    Ok(Run { trace, causes: causes.iter().map(name).collect::<Result<_>>()? })
+    Ok(ScoreRun { trace, causes: causes.iter().map(name).collect::<Result<_>>()? })
 }
 
 impl Score {
-    fn add(&mut self, run: &Run<'_>, found: &[Found]) {
+    fn add(&mut self, run: &ScoreRun<'_>, found: &[FoundCause]) {
         let names = |causes: &mut Vec<&str>| {
             causes.order();
             causes.dedup();
@@ -159,11 +159,11 @@ mod tests {
     #[test]
     fn run_is_correct_if_top_causes_match_injected_faults() {
         let mut score = Score::default();
-        let run = |causes: &[&'static str]| Run { trace: "t", causes: causes.to_vec() };
-        let mut add = |run: &Run<'_>, found: &[&str]| {
+        let run = |causes: &[&'static str]| ScoreRun { trace: "t", causes: causes.to_vec() };
+        let mut add = |run: &ScoreRun<'_>, found: &[&str]| {
             score.add(
                 run,
-                &found.iter().map(|cause| Found::new((*cause).to_owned())).collect::<Vec<_>>(),
+                &found.iter().map(|cause| FoundCause::new((*cause).to_owned())).collect::<Vec<_>>(),
             );
         };
         add(&run(&["engine"]), &["engine", "unknown"]);
@@ -186,10 +186,10 @@ mod tests {
 
     #[test]
     fn a_cause_in_the_chain_is_accepted() {
-        let found = [Found { label: "disk_sync".into(), chain: vec!["leader_change".into()] }];
+        let found = [FoundCause { label: "disk_sync".into(), chain: vec!["leader_change".into()] }];
         let mut score = Score::default();
         for cause in ["disk_sync", "leader_change", "deadline"] {
-            score.add(&Run { trace: "t", causes: vec![cause] }, &found);
+            score.add(&ScoreRun { trace: "t", causes: vec![cause] }, &found);
         }
         assert_eq!((score.runs, score.correct), (3, 2));
     }

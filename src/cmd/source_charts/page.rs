@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow};
-use raftlens_tracer::model::text::with_line_feeds;
-use raftlens_viz::from_source::recipe::{self, Block, Recipe};
+use raftlens_tracer::internal::model::text::with_line_feeds;
+use raftlens_viz::internal::recipe::{self, Block, Recipe};
 
 use super::paths;
 use crate::input::text_file::{self, TextFormat};

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftlens_viz::from_source::recipe::Recipe;
+use raftlens_viz::internal::recipe::Recipe;
 
 pub(crate) use crate::output::paths::{real, relative};
 

@@ -7,7 +7,7 @@ use std::{fs, io};
 use anyhow::{Context as _, Result, anyhow, bail};
 use percent_encoding::percent_decode_str;
 use raftlens_viz::from_source::CallFlowError;
-use raftlens_viz::from_source::recipe::{self, Block, Recipe, Snapshot};
+use raftlens_viz::internal::recipe::{self, Block, Recipe, Snapshot};
 use raftlens_viz::{FlowGraph, Heat};
 
 use super::page::Page;
@@ -242,12 +242,12 @@ impl Failures {
 
 /// Files that are written only once all of them are ready.
 #[derive(Default)]
-pub(crate) struct Files {
+pub(crate) struct PublishedFiles {
     pictures: Vec<(PathBuf, Vec<u8>)>,
     pages: Vec<Page>,
 }
 
-impl Files {
+impl PublishedFiles {
     /// Draws the picture of a recipe.
     pub(crate) fn add_picture(
         &mut self,

@@ -12,9 +12,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::SpanMapping;
 use raftlens_tracer::format;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::receiver::{Listen, Receiver, Settings};
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::receiver::{Listen, Receiver, Settings};
-use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::page::Live;
 use tempfile::TempDir;
 
@@ -22,8 +22,7 @@ use super::open_traces::OpenTraces;
 use super::serve::Shared;
 use super::settled_traces::Updated;
 use crate::cmd::record::watch::tls_hint;
-use crate::output::note;
-use crate::output::redaction;
+use crate::output::{note, redaction};
 
 /// Rotation interval of the receiver's file.
 const ROTATION_INTERVAL: Duration = Duration::from_secs(1);

@@ -18,10 +18,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_tracer::analysis::inputs::Wanted;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
-use raftlens_tracer::live::gather::Purpose;
-use raftlens_tracer::receiver::Listen;
+use raftlens_tracer::internal::analysis::inputs::Wanted;
+use raftlens_tracer::internal::live::gather::Purpose;
+use raftlens_tracer::internal::receiver::Listen;
 use raftlens_viz::page::{CountedRequests, MetricsPage, Page};
 
 use crate::args::help;
@@ -30,14 +30,12 @@ use crate::cmd::slow::database;
 use crate::cmd::view::metrics::MetricsSource;
 use crate::cmd::view::serve::ServeOptions;
 use crate::input::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
-use crate::input::backend::is_database;
+use crate::input::backend::{is_database, with_scheme};
 use crate::input::input_options::InputOptions;
-use crate::input::large_input;
-use crate::input::prometheus::{is_open_ended, is_prometheus, with_scheme};
-use crate::input::read_with_context;
+use crate::input::prometheus::{is_open_ended, is_prometheus};
+use crate::input::{large_input, read_with_context};
 use crate::output::input_names::short_name;
-use crate::output::progress;
-use crate::output::{self, MAX_PAGE_BYTES};
+use crate::output::{self, MAX_PAGE_BYTES, progress};
 
 /// Arguments of `raftlens view`.
 #[derive(Debug, Args)]

@@ -5,8 +5,8 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::{Resource, Span, TraceId, TraceSet};
-use raftlens_tracer::sorting::Order as _;
 
 use super::settled_traces::{Admission, SettledTraces, Updated};
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, RwLock};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::SpanMapping;
-use raftlens_tracer::receiver::Listen;
+use raftlens_tracer::internal::receiver::Listen;
 use raftlens_viz::page::Page;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;

@@ -176,7 +176,7 @@ fn the_tables_of_jaeger_and_signoz_are_read() {
             reasons(&server.input(&format!("{PERIOD}&table={table}&{SAMPLED}&service=halls")));
         assert!(has_opera(&halls), "{halls:#?}");
         let id = found["reasons"][0]["traces"][0].as_str().unwrap();
-        let query: raftlens_tracer::live::ClickHouseQuery =
+        let query: raftlens_backends::clickhouse::ClickHouseQuery =
             server.input(&format!("table={table}")).parse().unwrap();
         let spans = query.with_id_prefix(&id[..12]).fetch().unwrap().report.traces.spans;
         let event = &spans[0].events[0];

@@ -9,14 +9,16 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftlens_tracer::format::Format;
+use raftlens_tracer::internal::format;
+use raftlens_tracer::internal::live::{Api, Fetched, JaegerQuery, LiveError};
+use raftlens_tracer::internal::receiver::{Receiver, Settings};
+use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
+use raftlens_tracer::internal::show::viewer;
+use raftlens_tracer::model::{Span, TraceId, TraceSet};
+
 use crate::program;
 use crate::spans::{assert_same, read};
-use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::live::{Api, Fetched, JaegerQuery, LiveError};
-use raftlens_tracer::model::{Span, TraceId, TraceSet};
-use raftlens_tracer::reader_view::reader_view;
-use raftlens_tracer::receiver::{Receiver, Settings};
-use raftlens_tracer::viewer;
 use server::Jaeger;
 
 /// A limit above the number of traces in the demo.
@@ -39,7 +41,7 @@ fn demonstrate(folder: &Path, protocol: &str, endpoint: &str) -> PathBuf {
     let mut command = raftlens(folder);
     command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint);
     command.env("OTEL_EXPORTER_OTLP_PROTOCOL", protocol);
-    succeed(command.args(["demo", "--out", "out"]).current_dir(folder));
+    succeed(command.args(["demo", "--output", "out"]).current_dir(folder));
     folder.join("out/traces.otlp.jsonl")
 }
 
@@ -136,7 +138,7 @@ fn what_people_open_has_a_root_and_the_waits() {
     let jaeger = Jaeger::start();
     let folder = tempfile::tempdir().unwrap();
     let url = jaeger.otlp_http();
-    let arguments = ["demo", "--out", "out", "--jaeger", &url];
+    let arguments = ["demo", "--output", "out", "--jaeger", &url];
     let output =
         raftlens(folder.path()).args(arguments).current_dir(folder.path()).output().unwrap();
     let message = String::from_utf8_lossy(&output.stderr);
@@ -234,7 +236,7 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
     let found = fetch_all(&jaeger, &format!("tags=read.mode={mode}"));
     assert_eq!(ids(found.spans.iter().collect()), expected);
     // Search by span name, which contains the cause.
-    let shown = reader_view(&truth).traces;
+    let shown = jaeger_export(&truth).traces;
     let slow = shown.spans.iter().find(|span| span.text("cause").is_some()).unwrap();
     let found = fetch_all(&jaeger, &format!("operation={}", slow.name));
     assert!(ids(found.spans.iter().collect()).contains(&slow.trace_id), "{}", slow.name);

@@ -10,7 +10,7 @@ use std::time::Duration;
 use raftlens_test_support::http::Server;
 use raftlens_test_support::ports::reserved_address;
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::live::{JaegerQuery, LiveError};
+use raftlens_tracer::internal::live::{JaegerQuery, LiveError};
 use raftlens_tracer::model::TraceSet;
 
 /// A running Jaeger.

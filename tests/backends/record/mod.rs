@@ -13,18 +13,19 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
-use raftlens_tracer::format::{self, Format};
-use recorder::{Recorder, ids, post, raftlens};
+use raftlens_tracer::format::Format;
+use raftlens_tracer::internal::format;
 
 use crate::program;
 use crate::spans::{assert_same, read};
+use recorder::{Recorder, ids, post, raftlens};
 
 /// Runs the demo with a file and a network exporter.
 fn demonstrate(folder: &Path, protocol: &str, address: SocketAddr) {
     let mut command = raftlens(folder);
     command.env("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{address}"));
     command.env("OTEL_EXPORTER_OTLP_PROTOCOL", protocol);
-    program::succeed(command.args(["demo", "--out", "demo"]));
+    program::succeed(command.args(["demo", "--output", "demo"]));
 }
 
 fn records_what_is_sent(protocol: &str, address: fn(&Recorder) -> SocketAddr) {

@@ -9,8 +9,8 @@ use raftlens_test_support::Sweep;
 use raftlens_test_support::runner::config;
 use raftlens_test_support::workload::{MS, workloads};
 use raftlens_tracer::format::Format;
+use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
 use raftlens_tracer::model::{Attribute, TraceId, TraceSet, Value as Attr};
-use raftlens_tracer::reader_view::reader_view;
 use serde_json::{Value, json};
 
 use super::command::Sandbox;
@@ -98,7 +98,7 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
         assert_eq!(sandbox.json(&["explain", "input", id])["reads"][0]["cause"], **cause, "{id}");
     }
 
-    let view = reader_view(&sandbox.read("input")).traces;
+    let view = jaeger_export(&sandbox.read("input")).traces;
     let flagged = view.spans.iter().filter(|span| {
         span.attribute("slow") == Some(&Attr::Bool(true))
             || span.attribute("slow").is_some() && span.attribute("error.type").is_some()

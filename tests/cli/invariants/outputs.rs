@@ -19,7 +19,7 @@ const LOG: &str = "serve:load: close time.busy=9ms time.idle=0ns\n\
 
 /// A command, and the extension that its output needs. `OUT` is that output, and `<` marks each input.
 #[rustfmt::skip]
-const COMMANDS: [(&str, &str); 22] = [
+const COMMANDS: [(&str, &str); 23] = [
     ("slow <run.json --baseline <old.json -o OUT", "json"),
     ("slow <run.json --fail-if-slower-than <old.json -o OUT", "svg"),
     ("slow runs <:runs/one.json -o OUT", "json"),
@@ -36,7 +36,8 @@ const COMMANDS: [(&str, &str); 22] = [
     ("draw <run.json --sequence -o OUT", "mmd"),
     ("draw <main.dot <:part.dot -o OUT", "dot"),
     ("draw <chart.dot --previous <layout.json -o OUT", "svg"),
-    ("draw <calls.log --chart <chart.dot -o OUT", "dot"),
+    ("draw <calls.log --chart chart.dot -o OUT", "dot"),
+    ("draw <calls.log --chart <chart.dot --title New -o OUT", "dot"),
     ("draw --chart <chart.mmd --trace <calls.log --title New -o OUT", "mmd"),
     ("draw --chart main.dot <:part.dot --trace <calls.log -o OUT", "svg"),
     ("draw --chart chart.mmd --trace <calls.log -o OUT", "mmd"),

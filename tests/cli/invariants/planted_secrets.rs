@@ -3,8 +3,8 @@
 use raftlens_test_support::workload::{Fault, Workload, text};
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
 use raftlens_tracer::model::{Status, TraceSet};
-use raftlens_tracer::reader_view::reader_view;
 use raftlens_viz::FlowGraph;
 
 use super::command::Sandbox;
@@ -166,7 +166,7 @@ fn the_library_redacts_its_reports_and_pictures_by_default() {
     let svg = |graph| raftlens_viz::draw(&graph, &Default::default()).unwrap();
 
     let mut export = Vec::new();
-    let view = reader_view(&reads(&Sandbox::new()));
+    let view = jaeger_export(&reads(&Sandbox::new()));
     format::write(&view.traces, &mut export, Format::JaegerJson).unwrap();
 
     for (name, output) in [
@@ -174,7 +174,7 @@ fn the_library_redacts_its_reports_and_pictures_by_default() {
         ("its call flow", raftlens_viz::call_flow(&analysis).unwrap()),
         ("call_flow", svg(FlowGraph::call_flow(&traces, &Default::default()).unwrap())),
         ("from_trace", svg(FlowGraph::from_trace(&traces, &Default::default()).unwrap())),
-        ("reader_view", format!("{:?}", format::read(&export[..]).unwrap().traces)),
+        ("jaeger_export", format!("{:?}", format::read(&export[..]).unwrap().traces)),
     ] {
         assert!(!output.contains(MARK) && output.contains("REDACTED"), "{name}");
     }

@@ -8,8 +8,8 @@ use super::{LOAN, Project, stderr};
 const INCOMPLETE: &str = "graph LR\n  a[POST /loans]\n  check_card\n";
 
 /// A DOT chart that lacks the call of `weigh_flour`, and the same with that edge.
-const UNFIXED: &str = "digraph {\n  // Café\n  bake -> mix;\n  weigh_flour;\n}\n";
-const FIXED: &str = "digraph {\n  // Café\n  bake -> mix;\n  mix -> weigh_flour [class=\"call\"];\n  weigh_flour;\n}\n";
+const UNFIXED: &str = "digraph {\n  // Café\n  bake -> mix; // Agreed\n  weigh_flour;\n}\n";
+const FIXED: &str = "digraph {\n  // Café\n  bake -> mix; // Agreed\n  mix -> weigh_flour [class=\"call\"];\n  weigh_flour;\n}\n";
 
 fn with_margin(margin: &str, text: &str) -> String {
     text.lines().flat_map(|line| [margin, line, "\n"]).collect()

@@ -1,10 +1,10 @@
 //! The invariants of the reader of hand-written charts for arbitrary bytes. Shared by the fuzz target and the
 //! `fuzz_seeds` test, which needs no fuzzer.
 
-use raftlens_graph::check::CheckOptions;
+use raftlens_graph::internal::check::CheckOptions;
 use raftlens_graph::internal::{ChartFile, Evidence, Run};
 use raftlens_graph::{DotOptions, FlowGraph, FlowNode};
-use raftlens_model::text::with_line_feeds;
+use raftlens_model::internal::text::with_line_feeds;
 
 /// The name of the target, and of its directory of seeds.
 pub const TARGET: &str = "chart";

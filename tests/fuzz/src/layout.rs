@@ -1,10 +1,10 @@
 //! The invariant of the embedded layout: any graph gives a typed error or a layout without
 //! violations. Shared by the fuzz target and the `fuzz_layout` test.
 
-use raftlens_graph::{
-    Direction, EdgeHints, Embedded, Hints, Layout, LayoutError, Outline, Placed, Point, RankKind,
-    Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
-    layout_violations,
+use raftlens_graph::Direction;
+use raftlens_graph::internal::{
+    EdgeHints, Embedded, Hints, Layout, LayoutError, Outline, Placed, Point, RankKind, Rect, Side,
+    Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines, layout_violations,
 };
 
 /// Maximum nodes per graph. Verification takes quadratic time.

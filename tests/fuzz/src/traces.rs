@@ -1,7 +1,10 @@
 //! The invariants of the readers for any input. The fuzz targets check them, and so does the test
 //! `fuzz_seeds`, which needs no fuzzer.
 
-use raftlens_formats::format::{Format, FormatError, ReadReport, read_as, read_partial, write};
+use raftlens_formats::internal::format::read_as;
+use raftlens_formats::{Format, FormatError, ReadReport, read_partial, write};
+// Linking it registers the readers of logs, metrics and vendor formats.
+use raftlens_logs as _;
 use raftlens_model::{Span, TraceSet, Value};
 
 /// A fuzz target.

@@ -1,7 +1,7 @@
 //! Compares a chart with the chart of the same name in the notes. The table of differences must
 //! explain every mismatch.
 
-use raftlens_viz::{Chart, ChartNode};
+use raftlens_viz::internal::{Chart, ChartNode};
 
 use super::notes::NotesChart;
 use super::tables::{Difference, Element};

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use raftlens_viz::{Chart, EdgeKind, FlowGraph};
+use raftlens_viz::internal::Chart;
+use raftlens_viz::{EdgeKind, FlowGraph};
 
 use super::recorded::Recorded;
 

@@ -17,9 +17,11 @@ use std::io::BufReader;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use raftlens_viz::internal::{Chart, ChartNode};
+use raftlens_viz::{FlowGraph, NodeKind, Options};
+
 use compare::compare;
 use coverage::{Call, coverage, documented, is_enough, measured};
-use raftlens_viz::{Chart, ChartNode, FlowGraph, NodeKind, Options};
 use recorded::{Recorded, core_records};
 use tables::{Difference, Element, differences, in_no_chart, names_in_code};
 
@@ -305,7 +307,7 @@ fn a_node_in_the_wrong_cluster_is_detected() {
 fn demo_calls() -> BTreeSet<Call> {
     let out = tempfile::tempdir().unwrap();
     let status = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .args(["demo", "--out"])
+        .args(["demo", "--output"])
         .arg(out.path())
         .stdout(Stdio::null())
         .status()

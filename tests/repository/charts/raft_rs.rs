@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use raft::storage::MemStorage;
-use raftlens_viz::check::{CheckOptions, Mismatch, check};
 use raftlens_viz::from_source::SourceGraph;
+use raftlens_viz::internal::check::{CheckOptions, Mismatch, check};
 
 use super::{Named, all_charts, assert_none};
 
@@ -103,6 +103,6 @@ fn a_wrong_raft_rs_node_is_detected() {
 
     let mut wrong = chart.clone();
     let call = wrong.arrows.iter().find(|edge| edge.to == advance).unwrap().clone();
-    wrong.arrows.push(raftlens_viz::ChartEdge { from: recv_ack, ..call });
+    wrong.arrows.push(raftlens_viz::internal::ChartEdge { from: recv_ack, ..call });
     assert!(matches!(&errors(wrong)[..], [Mismatch::NoCall { .. }]));
 }

@@ -71,9 +71,9 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
     let modules: BTreeSet<Module> = files.iter().map(|(name, _)| module(name)).collect();
     let mut edges: BTreeMap<Module, BTreeSet<Module>> = BTreeMap::new();
     for (name, text) in files {
-        // Tests may import anything, and the registration of plugins imports what uses it.
+        // Tests may import anything, and the registration of extensions imports what uses it.
         let from = module(name);
-        if from.iter().any(|segment| segment == "tests" || segment == "plugins") {
+        if from.iter().any(|segment| segment == "tests" || segment == "extensions") {
             continue;
         }
         for to in paths(&format!(" {text}")).iter().map(|path| resolve(path, &from, &modules)) {

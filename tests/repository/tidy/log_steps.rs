@@ -3,7 +3,7 @@
 use super::imports::paths;
 use super::{assert_none, rust_files};
 
-const LOGS: &str = "tracer/formats/src/logs/";
+const LOGS: &str = "tracer/contrib/logs/src/readers/";
 
 /// Each may import only those before it.
 const STEPS: [&str; 10] = [

@@ -3,7 +3,7 @@
 //!
 //! Each rule is a function from text to violations, and has a test in which it fails.
 
-mod homes;
+mod contrib;
 mod imports;
 mod log_steps;
 mod long_tests;
@@ -376,12 +376,15 @@ const ONE_PLACE: [(&[&str], &[&str]); 6] = [
         &["opentelemetry", "tracing_opentelemetry"],
         &["tracer/record/src/otel/", "tracer/record/src/otel_ids.rs"],
     ),
-    (&["opentelemetry_proto"], &["tracer/net/src/receiver/", "tracer/net/src/forward/"]),
+    (
+        &["opentelemetry_proto"],
+        &["tracer/net/src/receiver/", "tracer/contrib/backends/src/forward/"],
+    ),
     (
         &["tonic"],
         &[
             "tracer/net/src/receiver/",
-            "tracer/net/src/forward/",
+            "tracer/contrib/backends/src/forward/",
             "tracer/net/src/otlp/grpc.rs",
             "tracer/record/src/otel/otlp_grpc.rs",
         ],
@@ -490,9 +493,7 @@ fn rule_faults(name: &str, text: &str) -> Vec<String> {
         && name != "core/src/rules.rs";
     let takes_away = |line: &str| {
         let others = line.replace("Rules::ALL_ON", "");
-        others.contains("Rules::")
-            || others.contains(".without(Rule")
-            || others.contains(".without_id(")
+        others.contains("Rules::") || others.contains(".without(Rule")
     };
     let lines = (1..).zip(text.lines()).filter(|(_, line)| is_store && takes_away(line));
     lines.map(|(number, line)| format!("{name}:{number}: {}", line.trim())).collect()
@@ -519,7 +520,8 @@ fn a_store_without_a_rule_is_noticed() {
 #[test]
 fn each_documented_stage_of_the_analysis_names_a_file() {
     let page = fs::read_to_string(root().join("docs/internals.md")).unwrap();
-    let rows = page.lines().filter(|line| line.starts_with('|'));
+    let phases = page.split("\n## viz").next().unwrap();
+    let rows = phases.lines().filter(|line| line.starts_with('|'));
     let files: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
 
     assert_eq!(files.len(), 10);

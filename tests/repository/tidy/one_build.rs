@@ -43,17 +43,12 @@ fn the_documented_test_commands_share_the_builds_of_cargo_test_long_test() {
 }
 
 #[test]
-fn cargo_test_reuses_the_store_and_the_analysis_of_the_demo() {
+fn cargo_test_reuses_the_analysis_of_the_demo() {
     let package = |build: &String| build.split(' ').take(2).collect::<Vec<_>>().join(" ");
-    let alone = builds(&[
-        "--no-default-features",
-        "--edges=normal",
-        "--package=raftlens-store",
-        "--package=raftlens-analysis",
-    ]);
+    let alone = builds(&["--no-default-features", "--edges=normal", "--package=raftlens-analysis"]);
     let reused: BTreeSet<String> = alone.iter().map(package).collect();
 
-    let demo = builds(&["--no-default-features", "--edges=normal", "--features=sim,source"]);
+    let demo = builds(&["--no-default-features", "--edges=normal"]);
     let mut others = &demo - &builds(&[]);
     others.retain(|build| reused.contains(&package(build)));
     assert!(others.is_empty(), "`cargo test` enables more features of {others:#?}");

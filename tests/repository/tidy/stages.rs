@@ -1,23 +1,22 @@
-//! The stages of the analysis import in one direction, renderers call no detector, and only released
-//! programs use `compat/`.
+//! The stages of the analysis import in one direction, and renderers call no detector.
 
 use super::imports::paths;
 use super::{assert_none, rust_files};
 
 const ANALYSIS: &str = "tracer/analysis/src/";
 
-/// The top-level modules of the analysis. Each may import only those before it, and `plugins`. `homes.rs`
-/// checks which re-exports may name the three other inputs.
-const STAGES: [&str; 15] = [
-    "tuning", "stats", "results", "prepare", "account", "requests", "detect", "report", "analysis",
-    "show", "services", "metrics", "logs", "plugins", "compat",
+/// The top-level modules of the analysis. Each may import only those before it, and `extensions`.
+#[rustfmt::skip]
+const STAGES: [&str; 12] = [
+    "tuning", "stats", "results", "prepare", "attribution", "requests", "detect", "report", "analysis",
+    "show", "extensions", "internal",
 ];
 
 /// The code that turns an analysis into an output.
 const RENDERERS: [&str; 6] = [
-    "tracer/analysis/src/logs/show/",
+    "tracer/contrib/logs/src/rules/show/",
     "tracer/analysis/src/show/",
-    "tracer/net/src/forward/",
+    "tracer/contrib/backends/src/forward/",
     "tracer/record/src/",
     "viz/src/",
     "src/",
@@ -30,16 +29,15 @@ const BACKEND: &str = "analysis/backend.rs";
 
 /// The code that may use `analysis::backend`: it runs the analysis on a sample, and renders nothing.
 const BACKENDS: [&str; 3] = [
-    "tracer/net/src/database/",
-    "tracer/net/src/forward/causes/analysis.rs",
-    "tracer/net/src/live/prometheus/fetch.rs",
+    "tracer/contrib/backends/src/database/",
+    "tracer/contrib/backends/src/forward/causes/analysis.rs",
+    "tracer/contrib/metrics/src/prometheus/fetch.rs",
 ];
 
 /// The steps of the analysis that a renderer could reach through a type or a module that it may name.
-const STEPS: [&str; 9] = [
+const STEPS: [&str; 8] = [
     "attribution::attribute",
     "clocks::correct",
-    "Logs::from_traces",
     "LogReport::new",
     ".diagnose(",
     ".log_report(",
@@ -48,25 +46,11 @@ const STEPS: [&str; 9] = [
     ".set_findings(",
 ];
 
-/// The methods that `compat` adds to current types.
-const RELEASED_METHODS: [&str; 6] = [
-    "CallFlow::of_difference(",
-    "CallFlow::new(",
-    "Sequence::from_trace(",
-    "Sequence::from_first_finding(",
-    "Totals::from_traces(",
-    "verdict.label(",
-];
-
 /// Returns the rules that a file breaks.
 fn faults(name: &str, text: &str) -> Vec<String> {
     let is_product =
         name.starts_with("src/") || name.starts_with("examples/") || name.contains("/src/");
-    if !is_product
-        || name.contains("tests")
-        || name.contains("/compat")
-        || name.ends_with("/lib.rs")
-    {
+    if !is_product || name.contains("tests") || name.ends_with("/lib.rs") {
         return Vec::new();
     }
 
@@ -75,7 +59,7 @@ fn faults(name: &str, text: &str) -> Vec<String> {
         code.lines().map(|line| line.split("//").next().unwrap_or(line).trim()).collect();
     let paths = paths(&format!(" {text}"));
 
-    let mut forbidden = RELEASED_METHODS.to_vec();
+    let mut forbidden = Vec::new();
     if RENDERERS.iter().any(|directory| name.starts_with(directory)) {
         forbidden.extend(STEPS);
     }
@@ -108,11 +92,8 @@ fn may_import(name: &str, path: &str) -> bool {
     }
 
     let Some(file) = name.strip_prefix(ANALYSIS) else {
-        // The released functions that query a backend take `Settings`.
-        let is_released =
-            path.starts_with("raftlens_") && path.split("::").nth(1) == Some("explain");
-        return !is_released
-            || name.starts_with("tracer/net/src/database/") && path.ends_with("::Settings");
+        // Only an extension or a backend works with the detectors.
+        return name.starts_with("tracer/contrib/") || !path.contains("internal::detect");
     };
 
     // A relative path that leaves its stage would escape this check.
@@ -124,7 +105,7 @@ fn may_import(name: &str, path: &str) -> bool {
     let Some(target) = path.strip_prefix("crate::").and_then(|rest| rest.split("::").next()) else {
         return true;
     };
-    if target == "plugins" || file == BACKEND && ["services", "metrics"].contains(&target) {
+    if target == "extensions" {
         return true;
     }
 
@@ -144,24 +125,22 @@ fn stages_import_in_one_direction_and_outputs_only_render() {
 #[test]
 fn each_kind_of_violation_is_noticed() {
     for (name, text) in [
-        ("tracer/analysis/src/account/x.rs", "use crate::detect::raft::verdict::ReadBaseline;"),
-        ("tracer/analysis/src/account/mod.rs", "use super::detect::raft;"),
+        ("tracer/analysis/src/attribution/x.rs", "use crate::detect::raft::verdict::ReadBaseline;"),
+        ("tracer/analysis/src/attribution/mod.rs", "use super::detect::raft;"),
         ("tracer/analysis/src/show/x.rs", "use crate::detect::raft::verdict::explain_traced;"),
         (
             "tracer/analysis/src/show/x.rs",
-            "use crate::account::raft::attribution::{Share, attribute};",
+            "use crate::attribution::raft::attribution::{Share, attribute};",
         ),
-        ("tracer/analysis/src/analysis/x.rs", "fn f() { crate::explain::judge(read, context); }"),
         ("tracer/analysis/src/analysis/figures.rs", "pub use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/analysis/breakdown.rs", "use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/analysis/mod.rs", "pub(crate) use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/show/x.rs", "use crate::analysis::backend::Totals;"),
         ("src/cmd/slow/x.rs", "use raftlens_tracer::analysis::{Analysis, backend::Totals};"),
-        ("viz/src/page/x.rs", "use raftlens_tracer::explain::{Explainer, judge};"),
+        ("viz/src/page/x.rs", "use raftlens_tracer::internal::detect::totals::Totals;"),
         ("src/cmd/slow/x.rs", "fn f() { LogReport::new(reads, writes); }"),
-        ("examples/x.rs", "fn f() { CallFlow::new(&traces, &[], &options); }"),
     ] {
         assert!(!faults(name, text).is_empty(), "{name}: {text}");
     }
-    assert_none(&faults("tracer/analysis/src/detect/x.rs", "use crate::account::SpanKey;"));
+    assert_none(&faults("tracer/analysis/src/detect/x.rs", "use crate::attribution::SpanKey;"));
 }

@@ -1,6 +1,6 @@
 //! Generates trace sets of every shape that the model allows, mostly edge cases, from a seed.
 
-use raftlens_formats::format::{Format, write};
+use raftlens_formats::{Format, write};
 use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
     TraceSet, Value,

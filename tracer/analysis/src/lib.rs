@@ -1,37 +1,51 @@
-//! Finds out why requests and Raft reads were slow ([`analysis`]), and renders that ([`show`]).
+//! Finds out why requests were slow: [`analyze`] reads inputs, and returns one [`Analysis`].
 //!
 //! ```
-//! use raftlens_analysis::analysis::{Analysis, Options};
+//! use raftlens_analysis::{Analysis, Options};
 //! # let file = "checkout:pay: close time.busy=9ms time.idle=0ns\n\
 //! #     checkout: close time.busy=10ms time.idle=0ns\n".as_bytes();
 //!
-//! let spans = raftlens_formats::format::read(file)?.traces;
+//! let spans = raftlens_formats::read(file)?.traces;
 //! let analysis = Analysis::from_traces(spans, &Options::default());
 //!
 //! println!("{analysis}");
-//! assert_eq!(analysis.report().budgets[0].rows[0].name, "pay");
+//! assert_eq!(analysis.traces().map(|it| it.spans.len()), Some(2));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
-//! may change in any release.
+//! The analysis is computed once, from one [`Options`]. It has the [`Report`], with a time [`Budget`]
+//! for each population of requests and the ranked [`Finding`]s, and each retained [`Request`]. Every
+//! output renders this value and decides nothing, so all of them agree.
+//!
+//! This crate is the module `analysis` of `raftlens-tracer`.
 
-mod account;
-pub mod analysis;
-mod compat;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod analysis;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod attribution;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod detect;
-mod plugins;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod extensions;
+#[doc(hidden)]
+pub mod internal;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod prepare;
 mod report;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod requests;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod results;
-pub mod show;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod show;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod stats;
 mod tuning;
 
-// The inputs other than traced Raft reads. Only `plugins`, re-exports and these themselves import them.
-mod logs;
-mod metrics;
-mod services;
-
-pub use compat::explain;
+pub use analysis::{
+    Analysis, Basis, Budget, BudgetRow, Cause, CauseRow, CauseTable, Change, Class, Component,
+    ComponentPart, Confidence, Counts, Estimate, Explanation, Filter, Finding, Gap, GapKind, Input,
+    InputError, LongestRequest, Moment, Novelty, OperationLatency, Options, Pattern, Place,
+    Population, Predicate, ReasonKind, Report, Request, RequestRate, Retain, Section, ShareOf,
+    SpanMapping, StepOperations, Test, Unit, WaitState, analyze,
+};

@@ -27,159 +27,159 @@
 const MS: f64 = 1e6;
 
 /// The thresholds of the request analysis.
-pub(crate) struct Tuning {
+pub struct Tuning {
     /// Family-wise significance level, divided among all tests of a kind (Bonferroni).
-    pub(crate) alpha: f64,
+    pub alpha: f64,
     /// Significance level for a finding to be `confirmed`, and for tests whose observations are
     /// correlated in time (change points, missing calls).
-    pub(crate) strict_alpha: f64,
+    pub strict_alpha: f64,
     /// Fewest requests behind a finding or a baseline median: one or two are an anecdote.
-    pub(crate) min_requests: usize,
+    pub min_requests: usize,
     /// Least excess time per affected request, in nanoseconds.
-    pub(crate) min_excess_ns: f64,
+    pub min_excess_ns: f64,
     /// Added to durations before taking ratios, in nanoseconds, so that timer noise is no ratio.
-    pub(crate) noise_floor_ns: f64,
+    pub noise_floor_ns: f64,
     /// Quantile at which durations are winsorized before their mean is taken.
-    pub(crate) winsor_quantile: f64,
+    pub winsor_quantile: f64,
     /// Largest ratio to the reference's maximum that counts as evidence in the tail test.
-    pub(crate) max_tail_ratio: f64,
+    pub max_tail_ratio: f64,
 
     /// Least ratio of a component's time to its baseline in a regression (generator).
-    pub(crate) regression_ratio: f64,
+    pub regression_ratio: f64,
     /// Least slowdown of the requests that a finding affects; also the default of `--tolerance`.
-    pub(crate) min_slowdown: f64,
+    pub min_slowdown: f64,
     /// Least slowdown that is reported without naming a service: load, mix or everything slower.
-    pub(crate) diffuse_slowdown: f64,
+    pub diffuse_slowdown: f64,
     /// Least ratio for a split that was searched for, in attributes or in time (generator).
-    pub(crate) split_ratio: f64,
+    pub split_ratio: f64,
     /// Least share of the time of all requests, or of their count for failures (generator).
-    pub(crate) min_share: f64,
+    pub min_share: f64,
     /// Slowdown at which a few requests are a finding whatever their share.
-    pub(crate) extreme_slowdown: f64,
+    pub extreme_slowdown: f64,
     /// Least slowdown for outliers and for bursts, which noise also produces.
-    pub(crate) outlier_slowdown: f64,
+    pub outlier_slowdown: f64,
     /// Most observations in the valley between two modes, relative to each mode.
-    pub(crate) max_valley: f64,
+    pub max_valley: f64,
     /// Fewest requests on each side of a change point.
-    pub(crate) min_window_requests: usize,
+    pub min_window_requests: usize,
     /// Shortest incident that has ended, in nanoseconds. Shorter ones are pauses or outliers.
-    pub(crate) min_window_ns: u64,
+    pub min_window_ns: u64,
     /// An incident that ends sooner is a burst, not a regression, in nanoseconds.
     pub(crate) max_burst_ns: u64,
     /// Least ratio of a rate to its baseline for something to be new.
-    pub(crate) novelty_ratio: f64,
+    pub novelty_ratio: f64,
     /// Least ratio of call counts or request rates that is reported as a change in traffic.
-    pub(crate) volume_ratio: f64,
+    pub volume_ratio: f64,
     /// Probability of superiority (AUC) from which a split is `likely` (generator).
-    pub(crate) likely_auc: f64,
+    pub likely_auc: f64,
     /// The same for `confirmed` (generator).
-    pub(crate) confirmed_auc: f64,
+    pub confirmed_auc: f64,
     /// The rank of a failed request, in multiples of the mean request duration.
-    pub(crate) failure_cost: f64,
+    pub failure_cost: f64,
 
     /// A request is slow from this multiple of its operation's median; a straggler likewise.
-    pub(crate) slow_ratio: f64,
+    pub slow_ratio: f64,
     /// Fewest requests of an operation for its median to define what is slow.
-    pub(crate) min_median_requests: usize,
+    pub min_median_requests: usize,
 
     /// Least share of the excess time of slow requests for a component to be a finding by that alone.
     /// The largest component of recorded fault-free services has 16% to 32%.
-    pub(crate) excess_share: f64,
+    pub excess_share: f64,
     /// Fewest services that must be slower for "everything" to be.
-    pub(crate) min_global_services: usize,
+    pub min_global_services: usize,
 
     /// Least share of a request's time for a wait to be labelled.
-    pub(crate) label_share: f64,
+    pub label_share: f64,
     /// Least share of a request's time that a finding must add to count it as affected.
-    pub(crate) noticeable_share: f64,
+    pub noticeable_share: f64,
     /// Least share of one request's time for the self time of a span to be its reason.
-    pub(crate) self_time_share: f64,
+    pub self_time_share: f64,
     /// Least share of an operation's requests for a pattern to be its usual behaviour.
-    pub(crate) prevalent_share: f64,
+    pub prevalent_share: f64,
     /// Least ratio of a wait to the rest of its requests' time, for a finding without a comparison.
     /// At 0.5 the wait is a third of the whole.
-    pub(crate) dominant_ratio: f64,
+    pub dominant_ratio: f64,
     /// Least share of their requests' time for an N+1 or a concurrency limit, which are measured
     /// and not inferred; the same as for one request in `explain`.
-    pub(crate) measured_share: f64,
+    pub measured_share: f64,
     /// Shortest median of a dominant wait, in nanoseconds: two scheduler time slices.
-    pub(crate) min_dominant_wait_ns: u64,
+    pub min_dominant_wait_ns: u64,
     /// Shortest wait of a Raft request that stands out from the latency tail, in nanoseconds.
     pub(crate) min_store_wait_ns: u64,
     /// Quantile up to which the calls of a contended component count as not having waited.
-    pub(crate) uncontended_quantile: f64,
+    pub uncontended_quantile: f64,
     /// Least ratio of the median of its other calls to that of the uncontended ones.
-    pub(crate) contention_ratio: f64,
+    pub contention_ratio: f64,
     /// Least share of all time that a component could explain, for it to be searched for a split.
-    pub(crate) min_potential_share: f64,
+    pub min_potential_share: f64,
     /// Least share of outliers among the calls with an attribute, for it to explain them.
-    pub(crate) outlier_share: f64,
+    pub outlier_share: f64,
     /// Least median slowdown of all components, as a ratio, for everything to be slower alike.
-    pub(crate) uniform_ratio: f64,
+    pub uniform_ratio: f64,
 
     /// Least share of a candidate's time that stronger ones claim, for it to be merged into one.
-    pub(crate) duplicate_share: f64,
+    pub duplicate_share: f64,
     /// Least impact of a merged candidate relative to the stronger one, to remain a facet of it.
-    pub(crate) facet_ratio: f64,
+    pub facet_ratio: f64,
     /// A change point within this many first requests is the filling of a queue, not a regression.
-    pub(crate) max_ramp_up_requests: usize,
+    pub max_ramp_up_requests: usize,
     /// Least share of its requests that a finding further down explains, for an outcome to repeat it.
-    pub(crate) echo_share: f64,
+    pub echo_share: f64,
     /// Least share of a finding's time that one label must have to describe it.
-    pub(crate) common_label_share: f64,
+    pub common_label_share: f64,
     /// Most callers outside a split, relative to its reference, for it to select just the callers.
-    pub(crate) max_unaffected_ratio: f64,
+    pub max_unaffected_ratio: f64,
     /// Largest share of the earlier calls that a version may have and still be a deployment.
-    pub(crate) max_early_version_share: f64,
+    pub max_early_version_share: f64,
 
     /// Largest fraction of the baseline's calls with an outcome, for that outcome to be new.
-    pub(crate) max_baseline_rate: f64,
+    pub max_baseline_rate: f64,
     /// Least rise of the median seriality of child calls: 0 is parallel, and 1 sequential.
-    pub(crate) min_seriality_rise: f64,
+    pub min_seriality_rise: f64,
     /// Most time that those calls may have gained, relative to the time lost to their order.
-    pub(crate) max_added_time_ratio: f64,
+    pub max_added_time_ratio: f64,
     /// Least number of parallel runs of the same calls, relative to the sequential ones.
-    pub(crate) parallel_share: f64,
+    pub parallel_share: f64,
     /// Most growth of all calls, relative to that of one callee's, for traffic to be rerouted.
-    pub(crate) max_rerouted_growth: f64,
+    pub max_rerouted_growth: f64,
 
     /// Shortest stall, in nanoseconds: one scheduler time slice or a young-generation GC is shorter.
-    pub(crate) min_stall_ns: u64,
+    pub min_stall_ns: u64,
     /// Most time lost in transit, relative to that inside a service, for requests to have entered a stall.
-    pub(crate) max_transit_ratio: f64,
+    pub max_transit_ratio: f64,
     /// Shortest wait for a lock, and shortest transaction that holds one, in nanoseconds.
-    pub(crate) min_lock_wait_ns: u64,
+    pub min_lock_wait_ns: u64,
     /// Least share of a statement's wait time that must end with a holder's commit.
-    pub(crate) blocked_share: f64,
+    pub blocked_share: f64,
     /// Least share of the calls that were due when a slot became free and started then.
-    pub(crate) handoff_share: f64,
+    pub handoff_share: f64,
     /// A handoff follows within this fraction of the mean time between free slots.
-    pub(crate) handoff_fraction: f64,
+    pub handoff_fraction: f64,
     /// Largest share of queueing behind unusually long calls, which are a pause and not a limit.
-    pub(crate) max_paused_share: f64,
+    pub max_paused_share: f64,
     /// Least share of queueing behind the request's own calls, for the limit to be self-inflicted.
-    pub(crate) self_inflicted_share: f64,
+    pub self_inflicted_share: f64,
 
     /// Fewest sequential calls of an N+1.
-    pub(crate) min_repeats: usize,
+    pub min_repeats: usize,
     /// Fewest parallel calls among which one is a straggler, and fewest waits behind a stall or lock.
-    pub(crate) min_peers: usize,
+    pub min_peers: usize,
     /// Fewest calls that must have waited for a concurrency limit: enough for a sign test.
-    pub(crate) min_queued: usize,
+    pub min_queued: usize,
     /// Least ratio of a first call to the later ones.
-    pub(crate) first_call_ratio: u64,
+    pub first_call_ratio: u64,
     /// Least fraction of events that must agree with a detector's explanation.
-    pub(crate) agreement: f64,
+    pub agreement: f64,
     /// Tolerance for two events to count as simultaneous, in nanoseconds: a thread's wake-up.
-    pub(crate) simultaneous_ns: u64,
+    pub simultaneous_ns: u64,
     /// Requests resume within this fraction of a stall's length after it.
-    pub(crate) resume_fraction: f64,
+    pub resume_fraction: f64,
     /// A lock wait ends within this fraction of its length of the holder's commit.
-    pub(crate) release_fraction: f64,
+    pub release_fraction: f64,
 }
 
 /// The thresholds in use.
-pub(crate) const TUNING: Tuning = Tuning {
+pub const TUNING: Tuning = Tuning {
     alpha: 0.001,
     strict_alpha: 1e-6,
     min_requests: 3,

@@ -17,7 +17,6 @@ pub(crate) fn print(measured: &Measured, as_json: bool) {
             Variant::Tee,
             Variant::Layer,
             Variant::Calls,
-            Variant::Marks,
         ];
         for ours in others {
             row(measured, ours, Variant::OpenTelemetry, setting, as_json);

@@ -45,12 +45,10 @@ pub(crate) enum Variant {
     Layer,
     /// The recorder's own calls, without `tracing`.
     Calls,
-    /// The recorder's stage marks: a root, and six stages without fields.
-    Marks,
 }
 
 impl Variant {
-    pub(crate) const ALL: [Variant; 12] = [
+    pub(crate) const ALL: [Variant; 11] = [
         Variant::Nothing,
         Variant::Floor,
         Variant::OpenTelemetry,
@@ -62,7 +60,6 @@ impl Variant {
         Variant::Tee,
         Variant::Layer,
         Variant::Calls,
-        Variant::Marks,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -78,7 +75,6 @@ impl Variant {
             Variant::Tee => "recorder-tee",
             Variant::Layer => "recorder-layer",
             Variant::Calls => "recorder-calls",
-            Variant::Marks => "recorder-marks",
         }
     }
 
@@ -118,7 +114,7 @@ impl Variant {
             Variant::Fastrace => {
                 fastrace::set_reporter(NoopReporter, fastrace::collector::Config::default());
             }
-            Variant::Nothing | Variant::Floor | Variant::Calls | Variant::Marks => {}
+            Variant::Nothing | Variant::Floor | Variant::Calls => {}
         }
         Recording { recorder, lines: Lines::default(), _provider: provider }
     }
@@ -130,7 +126,6 @@ impl Variant {
             Variant::Floor => recording.lines.read(),
             Variant::Fastrace => fastrace_read(),
             Variant::Calls => calls_read(&recording.recorder),
-            Variant::Marks => marks_read(&recording.recorder),
             _ => traced_read(),
         }
     }
@@ -299,26 +294,6 @@ fn calls_read(recorder: &FlightRecorder) {
         }};
     }
     stages!(rooted);
-}
-
-#[inline(never)]
-fn marks_read(recorder: &FlightRecorder) {
-    macro_rules! marked {
-        ($name:literal $(, $rest:literal)*) => {{
-            static KIND: Kind = kind!($name, "region", "term", "mode");
-            let mut root = recorder.start(&KIND, |values| {
-                values.unsigned(0, work(7)).int(1, 5).text(2, "read_index")
-            });
-            work(1);
-            $({
-                static STAGE: Kind = kind!($rest);
-                root.mark(&STAGE);
-                work(7);
-                work(1);
-            })*
-        }};
-    }
-    stages!(marked);
 }
 
 /// A 1 MiB ring of cache lines, the storage of a minimal recorder.

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftlens_analysis::show::reader_view::reader_view;
+use raftlens_analysis::internal::show::jaeger_export::jaeger_export;
 use raftlens_record::model::TraceSet;
 use raftlens_record::{Destination, ExportError, InitError};
 
@@ -23,7 +23,7 @@ impl Export {
 
     /// Sends each request with its stages, waits and cause.
     pub(crate) fn send(self, traces: &TraceSet) -> Result<(), ExportError> {
-        let view = reader_view(traces).without_background();
+        let view = jaeger_export(traces).without_background();
         let Err(mut error) = self.destination.send(&view.traces) else { return Ok(()) };
 
         let outcome = match crate::save(traces, &self.fallback) {

@@ -49,7 +49,7 @@ pub use raftlens_core as store;
 #[doc(no_inline)]
 pub use raftlens_core::{Cluster, ClusterConfig, ReadFrom, StoreId};
 #[doc(no_inline)]
-pub use raftlens_formats::export::write_otlp_protobuf;
+pub use raftlens_formats::internal::export::write_otlp_protobuf;
 #[doc(no_inline)]
 pub use raftlens_record::model::TraceSet;
 #[cfg(feature = "otlp")]

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use raftlens_core::ClusterConfig;
-use raftlens_record::recorder::RollingOptions;
+use raftlens_record::internal::RollingOptions;
 
 /// The directory of the recording, beside those of the stores.
 const DIRECTORY: &str = "recording";

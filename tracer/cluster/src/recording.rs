@@ -4,8 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use raftlens_core::Tracer;
+use raftlens_record::internal::{RollingOptions, RollingWriter};
 use raftlens_record::model::TraceSet;
-use raftlens_record::recorder::{FlightRecorder, RollingOptions, RollingWriter};
+use raftlens_record::recorder::FlightRecorder;
 use tracing::dispatcher::{Dispatch, get_default};
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::NoSubscriber;

@@ -14,9 +14,9 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use raftlens_analysis::analysis::{Analysis, Options, Place, Population, analyze};
+use raftlens_analysis::{Analysis, Options, Place, Population, analyze};
 use raftlens_cluster::{ClusterConfig, StoreId, TracedCluster};
-use raftlens_record::model::view::recorded::Dropped;
+use raftlens_record::model::internal::view::recorded::Dropped;
 use signal_hook::consts::{SIGINT, SIGKILL, SIGTERM};
 use tempfile::TempDir;
 
@@ -214,7 +214,7 @@ fn a_flood_keeps_the_size_limit_and_is_counted() {
     let (mut written, mut dropped) = (0, 0);
     for (path, _) in files.into_iter().filter(|(path, _)| !path.ends_with(".partial")) {
         let file = fs::read(path).unwrap();
-        for span in raftlens_formats::format::read(&*file).unwrap().traces.spans {
+        for span in raftlens_formats::read(&*file).unwrap().traces.spans {
             written += usize::from(&*span.name == "flood");
             dropped += Dropped::of(&span).traces as usize;
         }

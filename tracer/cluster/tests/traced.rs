@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use raftlens_analysis::analysis::inputs::defects;
-use raftlens_analysis::analysis::{Analysis, Cause, Finding, Options, Place, Population};
+use raftlens_analysis::internal::analysis::inputs::defects;
+use raftlens_analysis::{Analysis, Cause, Finding, Options, Place, Population};
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
 use raftlens_record::recorder::FlightRecorder;
 #[cfg(feature = "otlp")]
@@ -209,10 +209,8 @@ async fn a_recording_that_is_not_delivered_is_returned_and_saved() {
     assert!(error.to_string().contains("unsent.otlp.pb"), "{error}");
     assert_whole_reads(&traces, 3);
 
-    let saved = raftlens_analysis::analysis::analyze(
-        [data.path().join("unsent.otlp.pb")],
-        &Options::default(),
-    );
+    let saved =
+        raftlens_analysis::analyze([data.path().join("unsent.otlp.pb")], &Options::default());
     assert_whole_reads(saved.unwrap().traces().unwrap(), 3);
 }
 

@@ -25,8 +25,7 @@ fn it_saves_a_hundred_reads_that_found_the_lease_expired() {
     std::env::set_current_dir(&directory).unwrap();
     main().unwrap();
 
-    let analysis =
-        raftlens_analysis::analysis::analyze(["reads.otlp.pb"], &Default::default()).unwrap();
+    let analysis = raftlens_analysis::analyze(["reads.otlp.pb"], &Default::default()).unwrap();
     let spans = &analysis.traces().unwrap().spans;
     let count = |name: &str| spans.iter().filter(|span| &*span.name == name).count();
     assert_eq!(count("async_snapshot"), 100);

@@ -17,7 +17,7 @@ pub(crate) fn days_since_epoch(year: i64, month: i64, day: i64) -> Option<i64> {
 }
 
 /// Returns the UTC year of a timestamp in nanoseconds since the Unix epoch.
-pub(crate) fn year_of(ns: u64) -> Option<u64> {
+pub fn year_of(ns: u64) -> Option<u64> {
     let timestamp = Timestamp::from_nanosecond(ns.into()).ok()?;
     Offset::UTC.to_datetime(timestamp).year().try_into().ok()
 }

@@ -6,17 +6,17 @@ use std::collections::BTreeMap;
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
 /// Supported cell separators.
-pub(crate) const SEPARATORS: [u8; 4] = *b",;\t|";
+pub const SEPARATORS: [u8; 4] = *b",;\t|";
 
 /// Returns the cells of the first row and its length in bytes, or `None` if it has no line end yet.
-pub(crate) fn row(text: &[u8], separator: u8) -> Option<(Vec<String>, usize)> {
+pub fn row(text: &[u8], separator: u8) -> Option<(Vec<String>, usize)> {
     let (cells, line_end) = split(text, separator);
     let line_end = line_end?;
     Some((cells, line_end + if text[line_end..].starts_with(b"\r\n") { 2 } else { 1 }))
 }
 
 /// Returns the cells of the first row, which need not be complete.
-pub(crate) fn cells(text: &[u8], separator: u8) -> Vec<String> {
+pub fn cells(text: &[u8], separator: u8) -> Vec<String> {
     split(text, separator).0
 }
 

@@ -1,4 +1,4 @@
-//! Reads and writes trace files ([`mod@format`]), and reads the logs of stores as spans ([`logs`]).
+//! Reads and writes trace files: OTLP, Jaeger, Zipkin, Chrome and the logs of `tracing`.
 //!
 //! ```
 //! # #[cfg(feature = "full")] {
@@ -6,31 +6,29 @@
 //!     "timestamp": 1790000000000000, "duration": 250}]"#;
 //!
 //! // The format is detected.
-//! let traces = raftlens_formats::format::read(zipkin.as_bytes())?.traces;
+//! let traces = raftlens_formats::read(zipkin.as_bytes())?.traces;
 //! assert_eq!(traces.spans[0].duration_ns(), 250_000);
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
-//! may change in any release.
+//! This crate is part of `raftlens-tracer`, whose features add further readers.
 
 #[cfg(feature = "full")]
 mod calendar;
 #[cfg(feature = "full")]
 mod delimited;
+mod export;
+#[cfg(feature = "full")]
+mod extensions;
+#[cfg(feature = "full")]
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod format;
 #[doc(hidden)]
-pub mod export;
-#[cfg(feature = "full")]
-pub mod format;
-#[cfg(feature = "full")]
-mod plugins;
+pub mod internal;
 
-// The inputs other than standard traces. Only `plugins` and these themselves import them.
 #[cfg(feature = "full")]
-pub mod logs;
-#[cfg(feature = "full")]
-#[doc(hidden)]
-pub mod metrics;
-#[cfg(feature = "full")]
-mod vendors;
+pub use format::{
+    Format, FormatError, InputFormat, ReadOptions, ReadReport, SpanStream, Warning, WriteFileError,
+    read, read_partial, stream, write, write_file,
+};

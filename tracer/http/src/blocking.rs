@@ -93,7 +93,6 @@ impl BlockingClient {
     }
 
     /// Makes a redirect to another host an error.
-    #[doc(hidden)]
     #[must_use]
     pub fn staying_on_host(self) -> BlockingClient {
         BlockingClient { stays_on_host: true, ..self }
@@ -199,7 +198,6 @@ pub struct Body {
 
 impl Body {
     /// Returns the trailers, once the body has been read to its end.
-    #[doc(hidden)]
     pub fn trailers(&self) -> &HeaderMap {
         &self.trailers
     }

@@ -15,7 +15,6 @@ mod blocking;
 mod client;
 mod connector;
 mod headers;
-#[doc(hidden)]
 pub mod otlp;
 mod tls;
 

@@ -8,7 +8,7 @@
 //!   call.
 //! - A cycle of parents is broken at its first span.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::hash::BuildHasher as _;
 use std::sync::OnceLock;
 
@@ -32,7 +32,6 @@ pub struct HandOver<'a> {
 }
 
 /// A parent that only the times suggest. Both spans are indices into the span set.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InferredParent {
     pub span: usize,
@@ -50,17 +49,6 @@ pub enum Place {
     Orphan,
     /// The span is its own ancestor, and the cycle was broken here.
     Ring,
-}
-
-/// A span and its descendants.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SpanTree {
-    /// The index into [`TraceSet::spans`].
-    pub span: usize,
-    /// The span's position. An orphan, or the span at which a cycle was broken, also heads a tree.
-    pub place: Place,
-    /// The children, by start time.
-    pub children: Vec<SpanTree>,
 }
 
 /// The parent and link graph of a set of spans.
@@ -248,7 +236,6 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
 
     /// Gives spans other parents than those that they name. The caller must not create a cycle. Of two
     /// parents for one span, the later one wins.
-    #[doc(hidden)]
     pub fn set_inferred_parents(&mut self, parents: &[InferredParent]) {
         if parents.is_empty() {
             return;
@@ -265,7 +252,6 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     }
 
     /// Whether the parent of `span` was inferred, and not recorded.
-    #[doc(hidden)]
     pub fn has_inferred_parent(&self, span: usize) -> bool {
         self.inferred.binary_search(&span).is_ok()
     }
@@ -273,7 +259,6 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     /// Whether `span` is a task that its parent started and did not wait for: its end did not wake that
     /// parent, or it goes on long after the parent has ended well. A call to another process may instead have
     /// been abandoned after a timeout.
-    #[doc(hidden)]
     pub fn is_spawned(&self, span: usize) -> bool {
         /// The least time after the parent, in nanoseconds: one tick of the coarsest clocks of SDKs.
         const MIN_LATE_NS: u64 = 1_000_000;
@@ -305,13 +290,11 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     }
 
     /// Returns the children that `span` may have waited for, by start time.
-    #[doc(hidden)]
     pub fn awaited_children(&self, span: usize) -> impl Iterator<Item = usize> {
         self.children(span).iter().copied().filter(|child| !self.is_spawned(*child))
     }
 
     /// Returns the self time of `span`: the nanoseconds of it that no awaited child covers.
-    #[doc(hidden)]
     pub fn self_ns(&self, span: usize) -> u64 {
         let Some(view) = self.traces.view(span) else { return 0 };
         let children = self.awaited_children(span).filter_map(|child| self.traces.view(child));
@@ -334,7 +317,6 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     /// Exporters resend unacknowledged batches, so of two copies with equal timestamps the later one
     /// is redundant. The flight recorder exports a long trace while it is open and again when it
     /// ends, so the spans of such a snapshot are redundant if a later version differs.
-    #[doc(hidden)]
     pub fn sent_again(&self) -> impl Iterator<Item = usize> + '_ {
         self.by_id.duplicates.iter().filter_map(|(later, first)| {
             let (later, first) = (*later as usize, *first as usize);
@@ -420,7 +402,6 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     }
 
     /// Whether any span links to another of the set.
-    #[doc(hidden)]
     pub fn has_links(&self) -> bool {
         !self.followers.items.is_empty()
     }
@@ -440,32 +421,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         }
         found
     }
-
-    /// Returns the tree of each of the [`tops`](Self::tops).
-    pub fn trees(&self) -> Vec<SpanTree> {
-        self.tops().iter().map(|top| self.tree(*top)).collect()
-    }
-
-    /// Builds a tree bottom-up, because recursion could overflow the stack on deeply nested input.
-    fn tree(&self, top: usize) -> SpanTree {
-        let mut finished: HashMap<usize, SpanTree> = HashMap::new();
-        for span in self.descendants(top).into_iter().rev() {
-            let children = self.children(span).iter();
-            let children = children.filter_map(|child| finished.remove(child)).collect();
-            finished.insert(span, SpanTree { span, place: self.places[span], children });
-        }
-        let leaf = || SpanTree { span: top, place: self.places[top], children: Vec::new() };
-        finished.remove(&top).unwrap_or_else(leaf)
-    }
-}
-
-/// The trees of all traces; see [`Assembly`] for the links between them.
-pub fn trees(traces: &TraceSet) -> Vec<SpanTree> {
-    Assembly::new(traces).trees()
 }
 
 /// Removes the flight recorder's snapshots of open traces where a later version follows.
-#[doc(hidden)]
 pub fn remove_superseded(traces: &mut TraceSet) {
     /// Each pass removes one version, and a trace is exported whenever its age doubles.
     const MAX_VERSIONS: usize = 32;

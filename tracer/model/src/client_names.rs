@@ -110,7 +110,6 @@ fn contains_ignore_case(words: &[&str], word: &str) -> bool {
 }
 
 /// Returns the HTTP method if `name` consists of nothing else.
-#[doc(hidden)]
 pub fn http_method(name: &str) -> Option<&'static str> {
     let name = name.strip_prefix("HTTP ").or(name.strip_prefix("http.")).unwrap_or(name);
     METHODS.iter().find(|method| method.eq_ignore_ascii_case(name)).copied()
@@ -135,7 +134,6 @@ fn host_and_path(url: &str) -> Option<String> {
 }
 
 /// Returns the first table of an SQL statement.
-#[doc(hidden)]
 pub fn first_table(statement: &str) -> Option<&str> {
     next_word(statement).filter(|(verb, _)| contains_ignore_case(&SQL_VERBS, verb))?;
 

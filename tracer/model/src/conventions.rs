@@ -56,7 +56,6 @@ pub const LINK_KIND: &str = "link.kind";
 pub const SERVICE_NAME: &str = "service.name";
 
 /// Resource attribute: the origin of the spans; `log` if they were derived from a log.
-#[doc(hidden)]
 pub const SOURCE: &str = "raftlens.source";
 
 /// Whether the spans of a resource were derived from a node's log.
@@ -66,7 +65,6 @@ pub fn is_of_log(resource: &Resource) -> bool {
 
 /// Returns the clusters that a span states. Without a function name, `owner` is just an argument that
 /// `#[instrument]` recorded.
-#[doc(hidden)]
 pub fn owner_of(span: &Span) -> Option<&str> {
     span.text(OWNER).filter(|_| span.attribute(FUNCTION).is_some())
 }

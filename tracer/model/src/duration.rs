@@ -20,7 +20,7 @@ const UNITS: [(&str, u64); 8] = [
 /// Returns `None` if the text is malformed or out of range.
 ///
 /// ```
-/// # use raftlens_model::duration::parse_duration;
+/// # use raftlens_model::internal::duration::parse_duration;
 /// assert_eq!(parse_duration("1.5ms").map(|time| time.as_micros()), Some(1_500));
 /// assert_eq!(parse_duration("90"), None);
 /// ```
@@ -36,7 +36,7 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
 /// Formats nanoseconds with three significant digits: `850 ns`, `12.3 µs`, `1.04 ms`.
 ///
 /// ```
-/// # use raftlens_model::duration::write_duration;
+/// # use raftlens_model::internal::duration::write_duration;
 /// assert_eq!(write_duration(12_345), "12.3 µs");
 /// ```
 pub fn write_duration(nanoseconds: u64) -> String {
@@ -56,6 +56,29 @@ pub fn write_duration(nanoseconds: u64) -> String {
         0
     };
     format!("{number:.digits$} {unit}")
+}
+
+/// Parses a duration as PromQL writes it, such as `1h30m` or `1w`.
+pub fn parse_lookback(mut text: &str) -> Option<Duration> {
+    const DAYS: [(&str, u32); 3] = [("d", 1), ("w", 7), ("y", 365)];
+
+    let mut total = None;
+    while !text.is_empty() {
+        let unit_at = text.find(char::is_alphabetic)?;
+        let end = text[unit_at..]
+            .find(|next: char| next.is_ascii_digit())
+            .map_or(text.len(), |at| unit_at + at);
+        let (part, rest) = text.split_at(end);
+
+        let length = match DAYS.iter().find(|(unit, _)| *unit == &part[unit_at..]) {
+            Some((_, days)) => {
+                parse_duration(&format!("{}h", &part[..unit_at]))?.checked_mul(24 * days)?
+            }
+            None => parse_duration(part)?,
+        };
+        (total, text) = (Some(length.checked_add(total.unwrap_or_default())?), rest);
+    }
+    total
 }
 
 #[cfg(test)]

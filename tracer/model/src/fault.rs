@@ -9,7 +9,6 @@ pub type Parsed<T> = Result<T, Box<Fault>>;
 
 /// A parse error.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Fault {
     /// The byte offset at which parsing stopped.
     pub at: usize,
@@ -18,7 +17,6 @@ pub struct Fault {
 
 /// The category of a parse error.
 #[derive(Debug)]
-#[doc(hidden)]
 pub enum FaultKind {
     /// The chunk ended. More bytes may follow in the input.
     Cut,

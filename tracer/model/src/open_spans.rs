@@ -11,12 +11,10 @@ pub const OPEN: &str = "raftlens.open";
 
 /// The attribute of a span that looks cancelled, before later calls have proven or refuted that. Its value is the
 /// number of its callsite. No file has it.
-#[doc(hidden)]
 pub const UNPROVEN_CANCELLATION: &str = "raftlens.unproven_cancellation";
 
 /// What a running chart has not recorded.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct Unrecorded {
     /// The number of root spans.
     pub requests: u64,
@@ -31,7 +29,6 @@ pub type SpanIds = HashSet<SpanId, RandomState>;
 
 /// The state of a span ID in a recorder.
 #[derive(Debug)]
-#[doc(hidden)]
 pub enum SpanState {
     /// It has not been delivered yet. These are the spans that will come with it, as they are now.
     Open(Vec<Span>),

@@ -175,7 +175,6 @@ fn is_compound_word(word: &[u8]) -> bool {
 }
 
 /// Whether a name has one of some lower-case words, in any of the usual cases of identifiers.
-#[doc(hidden)]
 pub fn has_word(name: &str, wanted: &[&str]) -> bool {
     words(name).any(|word| wanted.iter().any(|known| word.eq_ignore_ascii_case(known.as_bytes())))
 }

@@ -8,13 +8,11 @@ use crate::union_find::UnionFind;
 use crate::{Span, SpanId, TraceId, TraceSet};
 
 /// Truncates nanoseconds to microseconds, the resolution of viewers.
-#[doc(hidden)]
 pub fn truncate_to_us(ns: u64) -> u64 {
     ns / 1_000
 }
 
 /// Groups span indices by trace, preserving their order.
-#[doc(hidden)]
 pub fn by_trace(traces: &TraceSet) -> Vec<Vec<usize>> {
     let mut places: HashMap<TraceId, usize, RandomState> = HashMap::default();
     let mut groups: Vec<Vec<usize>> = Vec::new();
@@ -31,10 +29,8 @@ pub fn by_trace(traces: &TraceSet) -> Vec<Vec<usize>> {
 }
 
 /// The span indices of one trace, by span id. The first of duplicate ids wins.
-#[doc(hidden)]
 pub type Places = HashMap<SpanId, usize, RandomState>;
 
-#[doc(hidden)]
 pub fn places(traces: &TraceSet, trace: &[usize]) -> Places {
     let mut places = Places::default();
     for at in trace {
@@ -49,7 +45,7 @@ pub fn places(traces: &TraceSet, trace: &[usize]) -> Places {
 /// after its child.
 ///
 /// ```
-/// # use raftlens_model::{TraceSet, parents::Parents};
+/// # use raftlens_model::{TraceSet, internal::parents::Parents};
 /// # let traces = TraceSet::default();
 /// let parents = Parents::of(&traces);
 /// for (at, span) in traces.spans.iter().enumerate() {

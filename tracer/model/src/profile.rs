@@ -99,7 +99,7 @@ pub fn inferred_link(source: (TraceId, SpanId)) -> Link {
     }
 }
 
-/// Joins the root spans of a program as the [module](self) describes, and returns the awaited workers.
+/// Joins the root spans of a program as the module describes, and returns the awaited workers.
 /// Any other spans stay as they are. Unless they are the whole input, only awaited workers are moved.
 pub fn join(traces: &mut TraceSet, is_whole_input: bool) -> Vec<Awaited> {
     if !has_only_threads(traces) {

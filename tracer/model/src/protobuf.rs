@@ -44,7 +44,6 @@ const MAX_DEPTH: usize = 128;
 
 /// A field number and wire type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Tag {
     pub field: u32,
     pub wire_type: u32,

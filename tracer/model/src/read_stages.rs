@@ -7,7 +7,6 @@ use StageRole::*;
 
 /// What a stage does for its read. Only [`Call`] may have several rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[doc(hidden)]
 pub enum StageRole {
     /// The root span, from the request to its response.
     Request,
@@ -36,7 +35,6 @@ pub enum StageRole {
 
 /// One stage of a read.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Stage {
     /// The name of its span.
     pub name: &'static str,

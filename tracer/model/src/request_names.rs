@@ -13,13 +13,10 @@ use crate::operation_names::{has_word, shape, words};
 use crate::{Span, SpanKind};
 
 /// From the one-line chart: the method and the route template of the span of HTTP middleware.
-#[doc(hidden)]
 pub const ROUTE: &str = "raftlens.route";
 /// The attributes that hold the method: in the semantic conventions, and in tower-http.
-#[doc(hidden)]
 pub const METHOD_KEYS: [&str; 3] = ["http.request.method", "http.method", "method"];
 /// The attributes that hold the route template: in the semantic conventions, and in examples of axum.
-#[doc(hidden)]
 pub const ROUTE_KEYS: [&str; 3] = ["http.route", "route", "matched_path"];
 /// The attributes that hold the path or the URL, most exact first.
 const URL_KEYS: [&str; 7] =

@@ -14,7 +14,6 @@ const MIN_REQUESTS: u64 = 8;
 
 /// An operation with which requests begin.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct RequestCount<'a> {
     /// Its service.
     pub service: &'a str,

@@ -30,7 +30,6 @@ impl Sketch {
     }
 
     /// Records a duration in nanoseconds `count` times.
-    #[doc(hidden)]
     #[inline]
     pub fn add_many(&mut self, ns: u64, count: u64) {
         self.least_ns = if self.count == 0 { ns } else { self.least_ns.min(ns) };
@@ -87,7 +86,6 @@ impl Sketch {
 
     /// Returns the number of durations above `ns` nanoseconds. Exact for up to 64 values; beyond
     /// that, it may omit durations that exceed `ns` by at most 1/64.
-    #[doc(hidden)]
     pub fn count_above(&self, ns: u64) -> u64 {
         let few = self.few.iter().filter(|value| **value > ns).count() as u64;
         let limit = Histogram::<PRECISION_BITS>::bucket(ns);
@@ -111,7 +109,6 @@ impl Sketch {
     }
 
     /// Iterates over the non-empty buckets with their counts, in ascending order.
-    #[doc(hidden)]
     pub fn buckets(&self) -> impl Iterator<Item = (usize, u64)> {
         let bucket = Histogram::<PRECISION_BITS>::bucket;
         let few = self.few.chunk_by(move |one, other| bucket(*one) == bucket(*other));

@@ -100,16 +100,13 @@ crate::enum_table! {
     }
 
     /// All kinds.
-    #[doc(hidden)]
     pub const ALL;
     /// Returns the name in Jaeger and Chrome files; empty if unspecified.
-    #[doc(hidden)]
     pub fn name = 0;
 }
 
 impl SpanKind {
     /// Parses a name such as `server`, in any case.
-    #[doc(hidden)]
     pub fn from_name(name: &str) -> Option<SpanKind> {
         let mut named = SpanKind::ALL.into_iter().filter(|kind| *kind != SpanKind::Unspecified);
         named.find(|kind| name.eq_ignore_ascii_case(kind.name()))

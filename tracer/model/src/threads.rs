@@ -36,20 +36,6 @@ impl Threads {
         Threads { idle: Arc::new(AtomicIsize::new(others as isize)), section_bytes: None }
     }
 
-    /// Overrides the size of the input sections that are parsed in parallel, in bytes, so that tests
-    /// cross many section boundaries with small inputs.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_section_bytes(self, bytes: usize) -> Self {
-        Threads { section_bytes: Some(bytes.max(1)), ..self }
-    }
-
-    /// Returns the size of a section in bytes: `default`, unless it was overridden.
-    #[doc(hidden)]
-    pub fn section_bytes(&self, default: usize) -> usize {
-        self.section_bytes.unwrap_or(default)
-    }
-
     /// Creates a budget of one thread per available CPU.
     pub fn available() -> Self {
         Threads::new(thread::available_parallelism().unwrap_or(NonZeroUsize::MIN))
@@ -72,92 +58,6 @@ impl Threads {
             });
             (one(), worker.map_or_else(other, |thread| self.wait(|| thread.join())))
         })
-    }
-
-    /// Whether a thread is idle.
-    #[doc(hidden)]
-    pub fn has_idle(&self) -> bool {
-        self.idle.load(Relaxed) > 0
-    }
-
-    /// Returns a batch size for [`map`](Self::map): `each` items per available thread. If no thread
-    /// is idle it is 1, so that the result is still in the CPU cache when it is used.
-    #[doc(hidden)]
-    pub fn items_at_once(&self, each: usize) -> usize {
-        match usize::try_from(self.idle.load(Relaxed)) {
-            Ok(idle @ 1..) => (idle + 1) * each,
-            _ => 1,
-        }
-    }
-
-    /// Maps `items` in parallel, preserving their order.
-    #[doc(hidden)]
-    pub fn map<'a, T: Sync, R: Send>(
-        &self,
-        items: &'a [T],
-        work: impl Fn(&'a T) -> R + Sync,
-    ) -> Vec<R> {
-        let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
-        self.for_each(items.len(), &|at| *lock(&results[at]) = Some(work(&items[at])));
-        results.iter().filter_map(|result| lock(result).take()).collect()
-    }
-
-    /// Like [`map`](Self::map), for work that changes its item.
-    #[doc(hidden)]
-    pub fn map_mut<T: Send, R: Send>(
-        &self,
-        items: &mut [T],
-        work: impl Fn(&mut T) -> R + Sync,
-    ) -> Vec<R> {
-        let items: Vec<Mutex<&mut T>> = items.iter_mut().map(Mutex::new).collect();
-        self.map(&items, |item| work(&mut lock(item)))
-    }
-
-    /// Maps `items` in parallel, and passes the results to `consume` in order until it returns false.
-    ///
-    /// This is flat combining (Hendler et al., 2010): a thread whose result is early leaves it, and
-    /// the one whose turn it is consumes all that are ready. Sleeping until its turn would often
-    /// cost a thread more than an item takes.
-    #[doc(hidden)]
-    pub fn map_into<'a, T: Sync, R: Send>(
-        &self,
-        items: &'a [T],
-        work: impl Fn(&'a T) -> R + Sync,
-        consume: impl FnMut(R) -> bool + Send,
-    ) {
-        let results = items.iter().map(|_| None).collect();
-        let (shared, consume) =
-            (Mutex::new(ReorderBuffer { results, turn: 0 }), Mutex::new(consume));
-
-        self.for_each(items.len(), &|at| {
-            let result = work(&items[at]);
-            let mut ready = lock(&shared).insert(at, result);
-            while ready.is_some_and(|result| lock(&consume)(result)) {
-                ready = lock(&shared).advance();
-            }
-        });
-    }
-
-    /// Lazily yields each item with its result, computing at most `each` items per thread ahead.
-    #[doc(hidden)]
-    pub fn map_ahead<'a, T: Sync, R: Send>(
-        &self,
-        mut items: &'a [T],
-        each: usize,
-        work: impl Fn(&'a T) -> R + Sync,
-    ) -> impl Iterator<Item = (&'a T, R)> {
-        let next = move || {
-            let now = items.split_off(..self.items_at_once(each).min(items.len()))?;
-            (!now.is_empty()).then(|| now.iter().zip(self.map(now, &work)))
-        };
-        std::iter::from_fn(next).flatten()
-    }
-
-    /// Runs each job once, in parallel on idle threads. Jobs start in order.
-    #[doc(hidden)]
-    pub fn side_by_side(&self, jobs: &mut [&mut (dyn FnMut() + Send)]) {
-        let jobs: Vec<_> = jobs.iter_mut().map(Mutex::new).collect();
-        self.for_each(jobs.len(), &|at| lock(&jobs[at])());
     }
 
     fn for_each(&self, count: usize, work: &(dyn Fn(usize) + Sync)) {
@@ -190,18 +90,112 @@ impl Threads {
         taken.ok().map(|_| Permit(self.clone()))
     }
 
+    /// Joins a thread, and passes its panic on.
+    fn wait<T>(&self, join: impl FnOnce() -> thread::Result<T>) -> T {
+        self.while_blocked(join).unwrap_or_else(|panic| resume_unwind(panic))
+    }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl Threads {
+    /// Overrides the size of the input sections that are parsed in parallel, in bytes, so that tests
+    /// cross many section boundaries with small inputs.
+    #[must_use]
+    pub fn with_section_bytes(self, bytes: usize) -> Self {
+        Threads { section_bytes: Some(bytes.max(1)), ..self }
+    }
+
+    /// Returns the size of a section in bytes: `default`, unless it was overridden.
+    pub fn section_bytes(&self, default: usize) -> usize {
+        self.section_bytes.unwrap_or(default)
+    }
+
+    /// Whether a thread is idle.
+    pub fn has_idle(&self) -> bool {
+        self.idle.load(Relaxed) > 0
+    }
+
+    /// Returns a batch size for [`map`](Self::map): `each` items per available thread. If no thread
+    /// is idle it is 1, so that the result is still in the CPU cache when it is used.
+    pub fn items_at_once(&self, each: usize) -> usize {
+        match usize::try_from(self.idle.load(Relaxed)) {
+            Ok(idle @ 1..) => (idle + 1) * each,
+            _ => 1,
+        }
+    }
+
+    /// Maps `items` in parallel, preserving their order.
+    pub fn map<'a, T: Sync, R: Send>(
+        &self,
+        items: &'a [T],
+        work: impl Fn(&'a T) -> R + Sync,
+    ) -> Vec<R> {
+        let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
+        self.for_each(items.len(), &|at| *lock(&results[at]) = Some(work(&items[at])));
+        results.iter().filter_map(|result| lock(result).take()).collect()
+    }
+
+    /// Like [`map`](Self::map), for work that changes its item.
+    pub fn map_mut<T: Send, R: Send>(
+        &self,
+        items: &mut [T],
+        work: impl Fn(&mut T) -> R + Sync,
+    ) -> Vec<R> {
+        let items: Vec<Mutex<&mut T>> = items.iter_mut().map(Mutex::new).collect();
+        self.map(&items, |item| work(&mut lock(item)))
+    }
+
+    /// Maps `items` in parallel, and passes the results to `consume` in order until it returns false.
+    ///
+    /// This is flat combining (Hendler et al., 2010): a thread whose result is early leaves it, and
+    /// the one whose turn it is consumes all that are ready. Sleeping until its turn would often
+    /// cost a thread more than an item takes.
+    pub fn map_into<'a, T: Sync, R: Send>(
+        &self,
+        items: &'a [T],
+        work: impl Fn(&'a T) -> R + Sync,
+        consume: impl FnMut(R) -> bool + Send,
+    ) {
+        let results = items.iter().map(|_| None).collect();
+        let (shared, consume) =
+            (Mutex::new(ReorderBuffer { results, turn: 0 }), Mutex::new(consume));
+
+        self.for_each(items.len(), &|at| {
+            let result = work(&items[at]);
+            let mut ready = lock(&shared).insert(at, result);
+            while ready.is_some_and(|result| lock(&consume)(result)) {
+                ready = lock(&shared).advance();
+            }
+        });
+    }
+
+    /// Lazily yields each item with its result, computing at most `each` items per thread ahead.
+    pub fn map_ahead<'a, T: Sync, R: Send>(
+        &self,
+        mut items: &'a [T],
+        each: usize,
+        work: impl Fn(&'a T) -> R + Sync,
+    ) -> impl Iterator<Item = (&'a T, R)> {
+        let next = move || {
+            let now = items.split_off(..self.items_at_once(each).min(items.len()))?;
+            (!now.is_empty()).then(|| now.iter().zip(self.map(now, &work)))
+        };
+        std::iter::from_fn(next).flatten()
+    }
+
+    /// Runs each job once, in parallel on idle threads. Jobs start in order.
+    pub fn side_by_side(&self, jobs: &mut [&mut (dyn FnMut() + Send)]) {
+        let jobs: Vec<_> = jobs.iter_mut().map(Mutex::new).collect();
+        self.for_each(jobs.len(), &|at| lock(&jobs[at])());
+    }
+
     /// Runs a call that blocks, and lends the caller's share of the budget meanwhile.
-    #[doc(hidden)]
     pub fn while_blocked<T>(&self, block: impl FnOnce() -> T) -> T {
         self.idle.fetch_add(1, Relaxed);
         let result = block();
         self.idle.fetch_sub(1, Relaxed);
         result
-    }
-
-    /// Joins a thread, and passes its panic on.
-    fn wait<T>(&self, join: impl FnOnce() -> thread::Result<T>) -> T {
-        self.while_blocked(join).unwrap_or_else(|panic| resume_unwind(panic))
     }
 }
 
@@ -227,32 +221,27 @@ impl<R> ReorderBuffer<R> {
 }
 
 /// Locks a mutex, ignoring poisoning: the panic propagates when its thread is joined.
-#[doc(hidden)]
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A value that a background thread may update until it is accessed.
-#[doc(hidden)]
 pub struct Background<T> {
     value: Arc<Mutex<T>>,
     running: Option<(AssertUnwindSafe<JoinHandle<()>>, Threads)>,
 }
 
 impl<T: Send + 'static> Background<T> {
-    #[doc(hidden)]
     pub fn new(value: T) -> Self {
         Background { value: Arc::new(Mutex::new(value)), running: None }
     }
 
     /// Whether a background thread is still running.
-    #[doc(hidden)]
     pub fn is_busy(&self) -> bool {
         self.running.as_ref().is_some_and(|(thread, _)| !thread.is_finished())
     }
 
     /// Waits for pending work and returns the value.
-    #[doc(hidden)]
     pub fn get(&mut self) -> MutexGuard<'_, T> {
         if let Some((AssertUnwindSafe(thread), threads)) = self.running.take() {
             threads.wait(|| thread.join());
@@ -261,7 +250,6 @@ impl<T: Send + 'static> Background<T> {
     }
 
     /// Runs `work` on the value and `input`, after all earlier work has finished.
-    #[doc(hidden)]
     pub fn start<I: Send + 'static>(
         &mut self,
         threads: &Threads,

@@ -1,35 +1,16 @@
-//! Traces over the network: queries to backends, an OTLP receiver, and a forwarder.
+//! The network of the `raftlens` command: queries to Jaeger (feature `live`), the sender of finished traces,
+//! and the OTLP receiver (feature `receiver`).
 //!
-//! ```
-//! use raftlens_net::receiver::{Receiver, Settings};
-//!
-//! # let directory = tempfile::tempdir()?;
-//! # let file = directory.path().join("out.otlp.jsonl");
-//! let runtime = tokio::runtime::Runtime::new()?;
-//! let receiver = runtime.block_on(Receiver::start(Settings::new("127.0.0.1:0,0".parse()?, file)))?;
-//! println!("send OTLP to {:?}", receiver.http());
-//!
-//! let counts = runtime.block_on(receiver.stop())?;
-//! println!("the file has {} spans", counts.spans);
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! | module | feature | purpose |
-//! |---|---|---|
-//! | `live` | `live` | fetches traces from Jaeger, Tempo and ClickHouse |
-//! | `database` | `clickhouse` | analyses a sample, and has the backend count each finding over all requests |
-//! | `receiver` | `receiver` | receives OTLP over gRPC and HTTP into files |
-//! | `forward` | `receiver` | sends received spans on, through a queue on disk |
-//!
-//! This crate is part of `raftlens-tracer`.
+//! It has no API for users.
 
-#[cfg(feature = "clickhouse")]
-pub mod database;
-#[cfg(feature = "receiver")]
-pub mod forward;
+#[doc(hidden)]
+pub mod internal;
 #[cfg(feature = "live")]
-pub mod live;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod live;
 #[cfg(any(feature = "live", feature = "receiver"))]
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod otlp;
 #[cfg(feature = "receiver")]
-pub mod receiver;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod receiver;

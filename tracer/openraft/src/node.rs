@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftlens_record::TraceContext;
+use raftlens_record::internal::stall::DEFAULT_THRESHOLD;
+use raftlens_record::internal::stopwatch::Stopwatch;
 use raftlens_record::recorder::FlightRecorder;
-use raftlens_record::stall::DEFAULT_THRESHOLD;
-use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 

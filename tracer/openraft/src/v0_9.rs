@@ -12,8 +12,8 @@ use openraft::{
     RaftTypeConfig,
 };
 use raftlens_record::TimeSource;
-use raftlens_record::stall::record_stalls_on;
-use raftlens_record::stopwatch::Stopwatch;
+use raftlens_record::internal::stall::record_stalls;
+use raftlens_record::internal::stopwatch::Stopwatch;
 use tracing::Span;
 
 use crate::node::{Append, Node, apply_wait_span};
@@ -232,7 +232,7 @@ impl Tracer {
     /// Records a span `raft.stall` whenever a timer fires late. Spawn it on the runtime that runs
     /// Raft; it never returns.
     pub fn watch_runtime<C: RaftTypeConfig>(&self) -> impl Future<Output = ()> + use<C> {
-        record_stalls_on(
+        record_stalls(
             self.0.clock.clone(),
             self.0.store_id,
             self.0.stall_threshold,

@@ -11,8 +11,8 @@ use std::ops::Range;
 use std::time::Instant;
 
 use raftlens_record::TraceContext;
-use raftlens_record::recorder::current_span;
-use raftlens_record::stopwatch::Stopwatch;
+use raftlens_record::internal::current_span;
+use raftlens_record::internal::stopwatch::Stopwatch;
 use tracing::{Span, info_span};
 
 use crate::attribute;

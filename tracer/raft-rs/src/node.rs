@@ -8,19 +8,17 @@ use std::time::{Duration, Instant};
 use foldhash::fast::RandomState;
 use raft::eraftpb::{Message, MessageType};
 use raft::{INVALID_ID, LightReady, RawNode, Ready, StateRole, Storage};
+use raftlens_record::internal::stall::{DEFAULT_THRESHOLD, record_stall, record_stalls};
+use raftlens_record::internal::stopwatch::Stopwatch;
 use raftlens_record::recorder::FlightRecorder;
-use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall, record_stalls_on};
-use raftlens_record::stopwatch::Stopwatch;
 use raftlens_record::{TimeSource, TraceContext};
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
-use crate::attribute;
 use crate::envelope::{Envelope, is_heartbeat, is_of_write, request_context};
 use crate::fsync::FsyncTracer;
 use crate::group_facts::{GroupFacts, election_reason, tick_reason};
-use crate::id_attribute;
 use crate::local_stores::Registration;
 use crate::quorum::{CommittedBy, Quorum, Voters, for_each_completed_round};
 use crate::read::{ContextPrefix, ReadAttempt};
@@ -28,6 +26,7 @@ use crate::stall::{self, StallDetector};
 use crate::state_spans::{OpenSpans, StateSpans, record_quorum};
 use crate::view::{MessageView, Observed};
 use crate::write::{WriteAttempt, Writes};
+use crate::{attribute, id_attribute};
 
 crate::__raft_view!(raft);
 
@@ -202,7 +201,7 @@ impl<T: Storage> TracedNode<T> {
         &self,
         sleep: S,
     ) -> impl Future<Output = ()> + use<T, F, S> {
-        record_stalls_on(self.clock.clone(), self.store_id(), self.stall_threshold, sleep)
+        record_stalls(self.clock.clone(), self.store_id(), self.stall_threshold, sleep)
     }
 
     /// Returns the tracer for the code that applies entries. From then on, reads and writes record

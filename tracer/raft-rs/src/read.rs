@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use raftlens_record::recorder::current_span;
-use raftlens_record::stopwatch::Stopwatch;
+use raftlens_record::internal::current_span;
+use raftlens_record::internal::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 

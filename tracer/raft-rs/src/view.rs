@@ -13,7 +13,6 @@ pub(crate) type StoreIds = dyn Fn(u64) -> u64 + Send + Sync;
 
 /// The state of a node that any call can change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct NodeStatus {
     /// Its Raft ID.
     pub id: u64,
@@ -31,7 +30,6 @@ pub struct NodeStatus {
 
 /// A ReadIndex request that waits for its quorum on the leader.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct PendingRound<'a> {
     /// Its request context.
     pub context: &'a [u8],
@@ -69,7 +67,6 @@ pub trait RaftView {
 
 /// The types of message that the adapter tells apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum MessageKind {
     /// `MsgHeartbeat`.
     Heartbeat,
@@ -106,7 +103,6 @@ impl MessageKind {
 
 /// A received message.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct MessageView<'a> {
     /// Its type.
     pub kind: MessageKind,

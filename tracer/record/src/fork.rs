@@ -88,7 +88,6 @@ impl<T> Drop for ProcessLocal<T> {
 /// A mutex that never deadlocks a forked child, and ignores poisoning. The child inherits the value,
 /// unless it was locked during the fork.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct ForkMutex<T>(ProcessLocal<Mutex<T>>);
 
 impl<T> ForkMutex<T> {

@@ -40,17 +40,18 @@
 //! | `otlp`, `otlp-grpc` | export to a collector, over HTTP or gRPC; imply `otel` |
 //! | `simulated` | recording with an injected clock |
 
-#[cfg(any(feature = "otel", feature = "recorder"))]
 #[doc(hidden)]
-pub mod background;
+pub mod internal;
+
+#[cfg(any(feature = "otel", feature = "recorder"))]
+mod background;
 #[cfg(any(feature = "recorder", feature = "simulated"))]
 pub(crate) mod clock;
 mod context;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod context_of_span;
 #[cfg(any(feature = "otel", feature = "recorder"))]
-#[doc(hidden)]
-pub mod fork;
+mod fork;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 pub(crate) mod level;
 #[cfg(feature = "otel")]
@@ -59,7 +60,6 @@ pub(crate) mod otel;
 mod otel_ids;
 #[cfg(feature = "recorder")]
 pub mod recorder;
-mod renamed;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod resource_variables;
 #[cfg(feature = "simulated")]
@@ -67,11 +67,9 @@ pub mod simulated;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod source_path;
 #[cfg(feature = "recorder")]
-#[doc(hidden)]
-pub mod stall;
+mod stall;
 #[cfg(feature = "recorder")]
-#[doc(hidden)]
-pub mod stopwatch;
+mod stopwatch;
 #[cfg(feature = "tower")]
 pub mod tower;
 #[cfg(any(feature = "otel", feature = "recorder"))]
@@ -88,7 +86,7 @@ pub use otel::{
 };
 #[cfg(all(feature = "otel", feature = "recorder"))]
 pub use otel::{InitRecorder, ToExporter, ToProcessor};
-pub use raftlens_formats::export::WriteFileError;
 #[cfg(feature = "formats")]
-pub use raftlens_formats::format::Format;
+pub use raftlens_formats::Format;
+pub use raftlens_formats::internal::export::WriteFileError;
 pub use raftlens_model as model;

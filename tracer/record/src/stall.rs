@@ -19,17 +19,8 @@ const MARKER_INTERVAL: Duration = Duration::from_secs(10);
 const MIN_STALL_TO_KEEP_ALL: Duration = Duration::from_millis(50);
 const MAX_KEEP_AFTER_STALL: Duration = Duration::from_millis(100);
 
-/// Records a span `raft.stall` whenever `sleep` returns `threshold` late. It never returns.
+/// Records a span `raft.stall` whenever `sleep` returns `threshold` late by `clock`. It never returns.
 pub async fn record_stalls<F: Future>(
-    store_id: i64,
-    threshold: Duration,
-    sleep: impl Fn(Duration) -> F,
-) {
-    record_stalls_on(Stopwatch::default(), store_id, threshold, sleep).await;
-}
-
-/// Like [`record_stalls`], on any clock.
-pub async fn record_stalls_on<F: Future>(
     clock: Stopwatch,
     store_id: i64,
     threshold: Duration,

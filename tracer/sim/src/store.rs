@@ -6,13 +6,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use raft::Result;
 use raft::eraftpb::Message;
 use raft::storage::MemStorage;
-use raft::{Config, RawNode, Ready};
+use raft::{Config, RawNode, Ready, Result};
 use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode, WriteAttempt};
+use raftlens_record::internal::stall::{DEFAULT_THRESHOLD, record_stall};
 use raftlens_record::recorder::FlightRecorder;
-use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall};
 use tracing::{Span, info_span};
 
 use crate::MS;

@@ -6,8 +6,10 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use raftlens_test_support::workload::workloads;
 use raftlens_tracer::Threads;
-use raftlens_tracer::explain::{Explainer, Settings};
-use raftlens_tracer::format::{Format, Notice, Warning};
+use raftlens_tracer::analysis::Options;
+use raftlens_tracer::format::{Format, Warning};
+use raftlens_tracer::internal::analysis::pipeline::Pipeline;
+use raftlens_tracer::internal::format::Notice;
 use raftlens_tracer::model::{SpanId, TraceSet};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
@@ -133,12 +135,14 @@ proptest! {
     ) {
         let mut traces = workload.traces();
         traces.spans.shuffle(&mut SmallRng::seed_from_u64(workload.seed));
-        let mut explainer = Explainer::new(Settings { window_bytes, ..Settings::default() })
-            .with_threads(Threads::new(NonZeroUsize::new(threads).unwrap()));
+let mut options = Options::embedded();
+options.window_bytes = window_bytes;
+        let mut pipeline = Pipeline::new(&options);
+    pipeline.threads = Threads::new(NonZeroUsize::new(threads).unwrap());
         for spans in traces.spans.chunks(16) {
-            explainer.add(TraceSet { resources: traces.resources.clone(), spans: spans.to_vec() });
+            pipeline.add(TraceSet { resources: traces.resources.clone(), spans: spans.to_vec() });
         }
-        let explained = explainer.finish();
+        let explained = pipeline.finish();
         prop_assert_eq!(explained.spans, traces.spans.len() as u64);
         let counted = explained.paths.durations().count() as usize - explained.paths.without_root();
         let dropped = (explained.unfit.late_spans + explained.unfit.left_out_spans) as usize;

@@ -4,10 +4,11 @@ use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
 use raftlens_test_support::workload::{MS, TENANT, Workload, text, workloads};
-use raftlens_tracer::Threads;
-use raftlens_tracer::explain::{Explained, Explainer, Settings};
-use raftlens_tracer::format;
+use raftlens_tracer::analysis::Options;
+use raftlens_tracer::internal::analysis::pipeline::Pipeline;
+use raftlens_tracer::internal::detect::totals::Totals;
 use raftlens_tracer::model::{Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_tracer::{Threads, format};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
@@ -17,7 +18,7 @@ use crate::encoding::export_lines;
 
 /// The figures that hold for every request, whatever is considered slow.
 #[derive(Debug, PartialEq)]
-struct Totals {
+struct Sums {
     requests: u64,
     total_ns: u128,
     p50_p99_ns: [Option<u64>; 2],
@@ -26,27 +27,28 @@ struct Totals {
 /// The part of a report that must not change.
 #[derive(Debug, PartialEq)]
 struct Summary {
-    totals: Totals,
+    totals: Sums,
     slow: u64,
     first_finding: Option<String>,
 }
 
 fn explain(
     batches: impl IntoIterator<Item = TraceSet>,
-    settings: Settings,
+    settings: Options,
     threads: usize,
-) -> Explained {
+) -> Totals {
     let threads = Threads::new(NonZeroUsize::new(threads).unwrap());
-    let mut explainer = Explainer::new(settings).with_threads(threads);
-    batches.into_iter().for_each(|batch| explainer.add(batch));
-    explainer.finish()
+    let mut pipeline = Pipeline::new(&settings);
+    pipeline.threads = threads;
+    batches.into_iter().for_each(|batch| pipeline.add(batch));
+    pipeline.finish()
 }
 
-fn summarize(explained: &Explained) -> Summary {
+fn summarize(explained: &Totals) -> Summary {
     let (durations, reasons) = (explained.paths.durations(), explained.paths.reasons());
     let first = reasons.reasons.first();
     Summary {
-        totals: Totals {
+        totals: Sums {
             requests: durations.count(),
             total_ns: durations.sum_ns(),
             p50_p99_ns: [0.5, 0.99].map(|quantile| durations.quantile_ns(quantile)),
@@ -57,7 +59,7 @@ fn summarize(explained: &Explained) -> Summary {
 }
 
 fn summary(traces: TraceSet) -> Summary {
-    summarize(&explain([traces], Settings::default(), 1))
+    summarize(&explain([traces], Options::embedded(), 1))
 }
 
 /// Parses each of `files` groups of lines on its own.
@@ -88,7 +90,7 @@ proptest! {
         threads in 1..=3_usize,
     ) {
         let batches = read_files(&shuffled_lines(&workload), files);
-        let actual = summarize(&explain(batches, Settings::default(), threads));
+        let actual = summarize(&explain(batches, Options::embedded(), threads));
         prop_assert_eq!(actual.totals.requests, workload.requests as u64);
         prop_assert_eq!(actual, summary(workload.traces()));
     }
@@ -103,7 +105,9 @@ proptest! {
         let batch = |spans: &[Span]| {
             TraceSet { resources: traces.resources.clone(), spans: spans.to_vec() }
         };
-        let settings = Settings { window_bytes, ..Settings::default() };
+let mut options = Options::embedded();
+options.window_bytes = window_bytes;
+        let settings = options;
         let actual = summarize(&explain(traces.spans.chunks(10).map(batch), settings, threads));
         prop_assert_eq!(actual, summary(traces));
     }
@@ -159,7 +163,7 @@ proptest! {
             ..Span::default()
         };
         traces.spans.insert(position.index(traces.spans.len()), read);
-        let explained = explain([traces], Settings::default(), 1);
+        let explained = explain([traces], Options::embedded(), 1);
         prop_assert_eq!(explained.reads.count(), 1);
         prop_assert_eq!(summarize(&explained), expected);
     }

@@ -6,8 +6,10 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use raftlens_test_support::edge_case_traces::Maker;
 use raftlens_test_support::workload::{MS, Workload, workloads};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{CriticalPath, Explainer, Settings, critical_path};
+use raftlens_tracer::analysis::Options;
+use raftlens_tracer::internal::analysis::pipeline::Pipeline;
+use raftlens_tracer::internal::attribution::critical_path::{CriticalPath, critical_path};
+use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;
@@ -64,9 +66,9 @@ proptest! {
     fn steps_sum_to_the_duration(workload in workloads(1..20), rounding in roundings()) {
         let traces = recorded(workload.traces(), rounding, 0);
         check_coverage(&traces)?;
-        let mut explainer = Explainer::new(Settings::default());
-        explainer.add(traces);
-        let totals = explainer.finish().paths;
+        let mut pipeline = Pipeline::new(&Options::embedded());
+        pipeline.add(traces);
+        let totals = pipeline.finish().paths;
         let operations = totals.operations();
         let self_ns: u128 = operations.iter().map(|operation| operation.on_path.sum_ns()).sum();
         prop_assert_eq!(self_ns, totals.durations().sum_ns());

@@ -4,8 +4,9 @@
 use std::io::BufReader;
 
 use proptest::prelude::*;
-use raftlens_tracer::format::{self, Notice, ReadOptions};
-use raftlens_tracer::logs::{Deduplicator, name_file};
+use raftlens_logs::readers::{Deduplicator, name_file};
+use raftlens_tracer::format::ReadOptions;
+use raftlens_tracer::internal::format::{self, Notice};
 use raftlens_tracer::model::{Span, TraceSet};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;

@@ -7,6 +7,7 @@
 mod accounting;
 mod analysis;
 mod archives;
+mod catalog;
 mod critical_path;
 mod encoding;
 mod envelopes;

@@ -4,7 +4,8 @@
 use std::io::BufReader;
 
 use proptest::prelude::*;
-use raftlens_tracer::format::{self, Notice, ReadOptions};
+use raftlens_tracer::format::ReadOptions;
+use raftlens_tracer::internal::format::{self, Notice};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
 use rand::{Rng as _, SeedableRng as _};

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use raftlens_record::background;
+use raftlens_record::internal::background;
 
 use crate::shared::{Chart, Ending};
 use crate::{owner, warnings};

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use raftlens_formats::export::write_otlp_protobuf_parts;
+use raftlens_formats::internal::export::write_otlp_protobuf_parts;
 
 use crate::output::{Job, Version};
 use crate::shared::Chart;

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use raftlens_record::recorder::{Builder, FlightRecorder, Overload};
+use raftlens_record::internal::Overload;
+use raftlens_record::recorder::{Builder, FlightRecorder};
 use tracing::level_filters::LevelFilter;
 use tracing::{Level, Metadata, Subscriber};
 

@@ -6,8 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use raftlens_record::background;
-use raftlens_record::recorder::ChartProgress;
+use raftlens_record::internal::{ChartProgress, background};
 
 use crate::schedule::Schedule;
 use crate::warnings::Warnings;

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftlens_record::recorder::ChartProgress;
+use raftlens_record::internal::ChartProgress;
 
 /// The time until the first version, and between the first two: less than it takes to press Ctrl-C.
 const FIRST_INTERVAL: Duration = Duration::from_millis(100);

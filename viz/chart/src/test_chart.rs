@@ -9,10 +9,10 @@ use raftlens_record::recorder::FlightRecorder;
 use tracing::Dispatch;
 use tracing::subscriber::{DefaultGuard, NoSubscriber};
 
-use crate::file::Kind;
+use crate::file::{self, Kind};
 use crate::options::{Options, Use, keeping_all};
 use crate::stored::{self, CallList, embedded};
-use crate::{file, tree};
+use crate::tree;
 
 /// The environment variable that lets a test write its file.
 const UPDATE: &str = "RAFTLENS_UPDATE";
@@ -98,16 +98,10 @@ impl TestChart {
             _ => embedded::read(&old),
         };
 
-        // A PNG or PDF of up to version 0.1.5 has only its picture, which is indented.
         let Some(text) = text else {
-            let earlier = [tree::with_span_names, tree::released];
-            let earlier = earlier.into_iter().map(|version| version(recording.spans.clone()));
-            for tree in [Some(tree)].into_iter().chain(earlier) {
-                if is_released_picture(&old, &without_times(tree)?, path) {
-                    return Ok(());
-                }
-            }
-            return Err(format!("the picture has changed; {advice}"));
+            return Err(format!(
+                "the picture has only pixels, and no list of calls; {advice} again"
+            ));
         };
 
         let mut changes = stored::changes(&text, &recording.spans);
@@ -129,10 +123,4 @@ fn without_times(tree: Option<ContextTree>) -> Result<ContextTree, String> {
 fn render(tree: &ContextTree, calls: &CallList, path: &Path) -> Result<Vec<u8>, String> {
     let graph = tree.default_chart(&Default::default()).map_err(|_| NO_SPAN)?;
     file::render_with_calls(&graph, calls, path).map_err(|error| error.to_string())
-}
-
-/// Whether a file has the indented chart of a tree.
-fn is_released_picture(stored: &[u8], tree: &ContextTree, path: &Path) -> bool {
-    let picture = tree.indented_chart().and_then(|graph| file::render(&graph, path).ok());
-    picture.is_some_and(|picture| stored::is_same_picture(stored, &picture))
 }

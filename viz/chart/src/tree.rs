@@ -2,13 +2,11 @@
 
 use std::any::Any;
 
-use raftlens_graph::internal::{ContextTree, RunningTree, Scope};
-use raftlens_record::model::assemble::Assembly;
-use raftlens_record::model::open_spans::{OpenSpans, UNPROVEN_CANCELLATION};
+use raftlens_graph::internal::{ContextTree, RunningTree};
+use raftlens_record::internal::{SinkSnapshot, SpanSink};
+use raftlens_record::model::internal::open_spans::OpenSpans;
 use raftlens_record::model::redact::Redaction;
-use raftlens_record::model::request_names::ROUTE;
 use raftlens_record::model::{Span, TraceSet};
-use raftlens_record::recorder::{SinkSnapshot, SpanSink};
 
 /// The tree that a recorder feeds.
 #[derive(Clone, Default)]
@@ -65,28 +63,6 @@ pub(crate) fn finish(snapshot: SinkSnapshot) -> Recording {
         current: tree.current.finish(&*recorder, unrecorded),
         spans: tree.spans.unwrap_or_default(),
     }
-}
-
-/// Returns the tree that version 0.1.5 had for the spans of a test.
-pub(crate) fn with_span_names(spans: Vec<Span>) -> Option<ContextTree> {
-    let traces = TraceSet { resources: vec![Default::default()], spans };
-
-    let mut tree = ContextTree::default();
-    tree.keep_span_names();
-    tree.add(&Assembly::new(&traces), &Scope::new(&traces, &Default::default(), |_| true).ok()?);
-    Some(tree)
-}
-
-/// Returns the tree that version 0.1.4 had for the spans of a test.
-pub(crate) fn released(mut spans: Vec<Span>) -> Option<ContextTree> {
-    for span in &mut spans {
-        span.attributes
-            .retain(|attribute| !matches!(&*attribute.key, ROUTE | UNPROVEN_CANCELLATION));
-    }
-
-    let mut tree = with_span_names(spans)?;
-    tree.use_released_words();
-    Some(tree)
 }
 
 #[cfg(test)]

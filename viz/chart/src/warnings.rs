@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use raftlens_record::background;
+use raftlens_record::internal::background;
 
 /// The longest wait for stderr at the end of a program. A write that is not blocked takes microseconds.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(1);

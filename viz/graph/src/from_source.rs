@@ -39,8 +39,6 @@
 //!   one build.
 
 pub use crate::input::from_source::*;
-#[doc(hidden)]
-pub use crate::source_chart::recipe;
 pub use crate::source_chart::{
     CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel, Style,
 };

@@ -1,26 +1,58 @@
 //! What `raftlens-viz` needs beyond the public API. It may change in any release.
 
+pub use crate::change::collapse::{
+    CollapseOptions, CollapsedGroup, DEFAULT_MAX_NODES, ExpandError, GroupMember,
+};
+pub use crate::change::diff;
 pub use crate::change::diff::change_between;
+pub use crate::dot::DotErrorKind;
 pub use crate::graph::annotations::Mark;
+pub use crate::graph::authored::{
+    Align, ArrowHead, AuthoredCluster, AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank,
+    AuthoredStyle, Cell, DotAttribute, GridCell, Rgba, Shape, TextLine,
+};
 pub use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
 pub use crate::graph::emphasis::ReportSummary;
+pub use crate::graph::flow_graph::{ChartKind, Cluster, Omitted, Tone};
+pub use crate::graph::latency::Latency;
+pub use crate::graph::provenance::{Presence, Provenance};
 pub use crate::graph::route_map::{MapCell, MapColumn, MapRow, RouteMap, Track};
 pub use crate::graph::span_source::DrawnWords;
 pub use crate::graph::style::{BACKGROUND, Color, FONT_STACK, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 pub use crate::graph::text::{Line, printable, wrap};
 pub use crate::graph::units;
+pub use crate::graph::units::duration;
 pub use crate::graph::units::pluralize;
+pub use crate::input::chart::{Chart, ChartEdge, ChartError, ChartNode};
 pub use crate::input::from_dot::encoding::declares_latin1;
 pub use crate::input::from_dot::included_files;
 pub use crate::input::from_trace::{
     NodeMap, RootOperationSum, Scope, apply_node_filter, graph_of_scope, span_to_node,
 };
+pub use crate::input::from_trace::{RootOperation, root_operations};
+pub use crate::input::previous::{Previous, PreviousError};
+pub use crate::layout::{
+    EdgeHints, Embedded, Graphviz, Hints, Lanes, Layout, LayoutError, Outline, Placed, PlacedEdge,
+    Point, Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
+    SizedPort, Splines, layout_json, layout_violations, quality,
+};
 pub use crate::output::draw::{Geometry, draw_with_geometry};
+pub use crate::output::draw::{draw_with, sized};
+pub use crate::output::interactive::interactive;
+pub use crate::output::legible::fitted_font_size;
 pub use crate::output::legible::is_legible;
+#[cfg(feature = "png")]
+pub use crate::output::picture::PictureFonts;
 pub use crate::output::svg::markup::{Markup, number};
+#[cfg(feature = "source")]
+pub use crate::source_chart::recipe;
 pub use crate::span_chart::{
     ContextId, ContextTree, Edits, Limits, RunningTree, StepError, TreeChart, is_tail_sampled,
 };
+#[cfg(feature = "source")]
+pub use crate::written_chart::check;
+#[cfg(feature = "source")]
+pub use crate::written_chart::merge;
 #[cfg(feature = "source")]
 pub use crate::written_chart::{
     ChartFile, ChartLanguage, Evidence, Findings, ReadChartError, Remark, Run, WrittenChart,

@@ -8,7 +8,7 @@
 //! # let file = "checkout:pay: close time.busy=9ms time.idle=0ns\n\
 //! #     checkout: close time.busy=10ms time.idle=0ns\n".as_bytes();
 //!
-//! let spans = raftlens_formats::format::read(file)?.traces;
+//! let spans = raftlens_formats::read(file)?.traces;
 //! let graph = FlowGraph::call_flow(&spans, &Default::default())?;
 //!
 //! let svg = draw(&graph, &DrawOptions::default())?;
@@ -29,7 +29,6 @@
 #![forbid(unsafe_code)]
 
 mod change;
-mod deprecated;
 mod dot;
 #[cfg(feature = "source")]
 mod fences;
@@ -44,47 +43,21 @@ mod layout;
 mod mermaid;
 mod output;
 #[cfg(feature = "source")]
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod source_chart;
 mod span_chart;
 #[cfg(feature = "source")]
 mod written_chart;
 
-pub use change::collapse::{
-    CollapseOptions, CollapsedGroup, DEFAULT_MAX_NODES, ExpandError, GroupMember,
-};
-pub use change::diff;
-pub use deprecated::*;
-pub use dot::{DotError, DotErrorKind};
-pub use graph::authored::{
-    Align, ArrowHead, AuthoredCluster, AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank,
-    AuthoredStyle, Cell, DotAttribute, GridCell, Rgba, Shape, TextLine,
-};
-pub use graph::flow_graph::{
-    ChartKind, Cluster, EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
-    Tone,
-};
+pub use dot::DotError;
+pub use graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 pub use graph::heat::Heat;
-pub use graph::latency::Latency;
-pub use graph::provenance::{Presence, Provenance};
 pub use graph::span_source::SpanSource;
-pub use graph::units::duration;
-pub use input::chart::{Chart, ChartEdge, ChartError, ChartNode};
 pub use input::from_dot::DotOptions;
-pub use input::from_trace::{FromTraceError, Options, RootOperation, root_operations};
-pub use input::previous::{Previous, PreviousError};
-pub use layout::{
-    Direction, EdgeHints, Embedded, Graphviz, Hints, Lanes, Layout, LayoutError, Outline, Placed,
-    PlacedEdge, Point, Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph,
-    SizedNode, SizedPort, Splines, layout_json, layout_violations, quality,
-};
-pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw, draw_with, sized};
-pub use output::interactive::interactive;
-pub use output::legible::fitted_font_size;
+pub use input::from_trace::{FromTraceError, Options};
+pub use layout::Direction;
+pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw};
 #[cfg(feature = "pdf")]
 pub use output::picture::pdf;
 #[cfg(feature = "png")]
-pub use output::picture::{Picture, PictureError, PictureFonts, PictureOptions, png};
-#[cfg(feature = "source")]
-pub use written_chart::check;
-#[cfg(feature = "source")]
-pub use written_chart::merge;
+pub use output::picture::{Picture, PictureError, PictureOptions, png};

@@ -9,7 +9,7 @@ import { file, leave, serve, visit } from "./visitor.ts";
 const MAX_CLICKS = 5;
 /** What `raftlens demo` writes. */
 const DEMO = process.env.DEMO ?? "../../out/traces.otlp.jsonl";
-const ETCD = "../../tracer/tests/store_logs/3.6-slow-disk";
+const ETCD = "../../tracer/contrib/logs/tests/store_logs/3.6-slow-disk";
 
 interface Expected {
   what: RegExp;

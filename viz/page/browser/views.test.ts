@@ -157,7 +157,7 @@ test("with a baseline, the headline and the metrics compare with it", async () =
 });
 
 test("a log has the count of slow, and no thresholds", async () => {
-  const logs = "../../tracer/tests/store_logs/3.5-disk-until-election";
+  const logs = "../../tracer/contrib/logs/tests/store_logs/3.5-disk-until-election";
   const { reads, writes } = slow(logs);
   const { page } = await visit(`${(await serve(logs)).url}#tab=requests`);
   assert.match(await text(page, ".counts"), new RegExp(` ${reads + writes} requests`));

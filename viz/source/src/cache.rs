@@ -16,7 +16,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::disk::{Disk, Observation, fingerprint};
 use super::read::{Source, is_large, read, read_from};

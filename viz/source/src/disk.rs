@@ -3,14 +3,13 @@
 
 use std::collections::HashSet;
 use std::ffi::OsString;
-use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+use std::{fs, io};
 
-use raftlens_model::sorting::Order as _;
-use raftlens_model::threads::lock;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::threads::lock;
 use serde::{Deserialize, Serialize};
 
 /// The type of a file.
@@ -34,7 +33,7 @@ impl From<fs::FileType> for Kind {
 
 /// What was asked about a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-enum Query {
+enum DiskQuery {
     Content,
     Kind,
     Entries,
@@ -44,7 +43,7 @@ enum Query {
 /// One query, and the fingerprint of its answer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Observation {
-    query: Query,
+    query: DiskQuery,
     path: PathBuf,
     answer: u64,
 }
@@ -57,12 +56,12 @@ pub(super) struct Disk {
 
 impl Disk {
     pub(super) fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.record(Query::Content, path, fs::read(path))
+        self.record(DiskQuery::Content, path, fs::read(path))
     }
 
     /// Returns the type of a file, following symlinks.
     pub(super) fn kind(&self, path: &Path) -> io::Result<Kind> {
-        self.record(Query::Kind, path, fs::metadata(path).map(|file| file.file_type().into()))
+        self.record(DiskQuery::Kind, path, fs::metadata(path).map(|file| file.file_type().into()))
     }
 
     pub(super) fn is_file(&self, path: &Path) -> bool {
@@ -71,12 +70,12 @@ impl Disk {
 
     /// Lists the entries of a directory that may hold Rust. A chart that is saved there changes nothing.
     pub(super) fn entries(&self, dir: &Path) -> io::Result<Vec<(OsString, Kind)>> {
-        self.record(Query::Entries, dir, list(dir))
+        self.record(DiskQuery::Entries, dir, list(dir))
     }
 
     /// Returns the canonical path, or else the path itself.
     pub(super) fn real_path(&self, path: &Path) -> PathBuf {
-        let real = self.record(Query::RealPath, path, fs::canonicalize(path));
+        let real = self.record(DiskQuery::RealPath, path, fs::canonicalize(path));
         real.unwrap_or_else(|_| path.to_owned())
     }
 
@@ -85,7 +84,12 @@ impl Disk {
         lock(&self.seen).iter().cloned().collect()
     }
 
-    fn record<T: Hash>(&self, query: Query, path: &Path, result: io::Result<T>) -> io::Result<T> {
+    fn record<T: Hash>(
+        &self,
+        query: DiskQuery,
+        path: &Path,
+        result: io::Result<T>,
+    ) -> io::Result<T> {
         let answer = fingerprint(result.as_ref().map_err(io::Error::to_string));
         lock(&self.seen).insert(Observation { query, path: path.to_owned(), answer });
         result
@@ -97,10 +101,10 @@ impl Observation {
     pub(super) fn holds(&self) -> bool {
         let disk = Disk::default();
         match self.query {
-            Query::Content => drop(disk.read(&self.path)),
-            Query::Kind => drop(disk.kind(&self.path)),
-            Query::Entries => drop(disk.entries(&self.path)),
-            Query::RealPath => drop(disk.real_path(&self.path)),
+            DiskQuery::Content => drop(disk.read(&self.path)),
+            DiskQuery::Kind => drop(disk.kind(&self.path)),
+            DiskQuery::Entries => drop(disk.entries(&self.path)),
+            DiskQuery::RealPath => drop(disk.real_path(&self.path)),
         }
         lock(&disk.seen).contains(self)
     }

@@ -1,7 +1,7 @@
 //! The order in which the steps of an outline run, which differs from their order in the source
 //! where a closure is involved.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::outline::{BlockKind, Outline, StepKind};
 

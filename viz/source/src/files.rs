@@ -7,17 +7,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use proc_macro2::{TokenStream, TokenTree};
+use raftlens_model::internal::sorting::Order as _;
 use syn::{Item, ItemMod};
 
-use raftlens_model::sorting::Order as _;
-
-use super::cfg;
 use super::disk::{Disk, Kind};
 use super::features::{self, Features};
 use super::manifest::Manifest;
 use super::skeleton::{self, Bodies};
-use super::{SkippedSource, SourceError};
-use super::{item_macros, parse};
+use super::{SkippedSource, SourceError, cfg, item_macros, parse};
 
 /// Directories next to a crate's source that are not part of it.
 const IGNORED_DIRS: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];

@@ -29,13 +29,11 @@ pub struct Function {
 
 impl Function {
     /// Returns the name without its type: `step`.
-    #[doc(hidden)]
     pub fn short_name(&self) -> &str {
         self.name.rsplit("::").next().unwrap_or(&self.name)
     }
 
     /// Returns the name with the type arguments of its impl: `RawNode<Leader>::step`.
-    #[doc(hidden)]
     pub fn typed_name(&self) -> String {
         let arguments = self.owner.last().and_then(|owner| Some(&owner[owner.find('<')?..]));
         self.name.replacen("::", &format!("{}::", arguments.unwrap_or("")), 1)

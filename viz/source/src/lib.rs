@@ -1,7 +1,7 @@
 //! Reads Rust source, and resolves its calls with types inferred from syntax. Nothing is compiled.
 //!
 //! ```
-//! let source = raftlens_source::read(&["src".into()], &Default::default())?;
+//! let source = raftlens_source::internal::read(&["src".into()], &Default::default())?;
 //! assert!(!source.functions.is_empty() && !source.calls.is_empty());
 //! # Ok::<(), raftlens_source::SourceError>(())
 //! ```
@@ -11,23 +11,24 @@
 //! from these docs serve `raftlens-graph`, and may change in any release.
 
 #[doc(hidden)]
-pub mod aliases;
+pub mod internal;
+
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod aliases;
 mod alternatives;
 mod bodies;
 mod cache;
-#[doc(hidden)]
-pub mod cfg;
+mod cfg;
 mod collect;
-#[doc(hidden)]
-pub mod data_flow;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod data_flow;
 mod declare;
 mod disk;
-#[doc(hidden)]
-pub mod execution_order;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod execution_order;
 mod features;
 mod files;
-#[doc(hidden)]
-pub mod generators;
+mod generators;
 mod item_macros;
 mod items;
 mod keywords;
@@ -37,32 +38,25 @@ mod lower;
 mod macro_rules;
 mod manifest;
 mod matching;
-#[doc(hidden)]
-pub mod naming;
-#[doc(hidden)]
-pub mod outline;
+mod naming;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod outline;
 mod parse;
 mod possible_callees;
 mod read;
 mod resolve;
 mod signatures;
 mod skeleton;
-#[doc(hidden)]
-pub mod std_names;
-#[doc(hidden)]
-pub mod std_types;
+mod std_names;
+mod std_types;
 mod tables;
 mod target_os;
 mod ty;
 mod walk;
 
-#[doc(hidden)]
-pub use cache::Cache;
 pub use features::Features;
 pub use items::{
     Call, CallKind, External, Function, Mention, Name, NameKind, SkippedSource, SourceError,
     Unresolved, UnresolvedReason,
 };
-#[doc(hidden)]
-pub use read::{Source, read};
 pub use target_os::TargetOs;

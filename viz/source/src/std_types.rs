@@ -18,7 +18,7 @@ const MAX_CLOSURE_INPUTS: usize = 3;
 
 /// The kind of a container type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum StdTypeKind {
     Option,
     Result,
     List,
@@ -30,31 +30,31 @@ enum Kind {
     Other,
 }
 
-fn kind(name: &str) -> Kind {
+fn kind(name: &str) -> StdTypeKind {
     match name {
-        "Option" => Kind::Option,
-        "Result" => Kind::Result,
+        "Option" => StdTypeKind::Option,
+        "Result" => StdTypeKind::Result,
         "Vec" | "VecDeque" | "BTreeSet" | "HashSet" | "BinaryHeap" | "LinkedList" | "IndexSet"
-        | "SmallVec" | "ArrayVec" | "Punctuated" => Kind::List,
+        | "SmallVec" | "ArrayVec" | "Punctuated" => StdTypeKind::List,
         "HashMap" | "BTreeMap" | "IndexMap" | "LruCache" | "DashMap" | "FxHashMap" | "AHashMap"
-        | "StringMap" => Kind::Map,
+        | "StringMap" => StdTypeKind::Map,
         "Iterator" | "Peekable" | "Enumerate" | "Range" | "RangeInclusive" | "Chars" | "Iter"
-        | "IterMut" | "IntoIter" | "Drain" => Kind::Iterator,
-        "Mutex" | "RwLock" | "ReentrantMutex" | "FairMutex" => Kind::Lock,
-        "RefCell" | "Cell" | "UnsafeCell" | "OnceLock" | "OnceCell" => Kind::Cell,
-        "Future" | "JoinHandle" => Kind::Future,
-        _ => Kind::Other,
+        | "IterMut" | "IntoIter" | "Drain" => StdTypeKind::Iterator,
+        "Mutex" | "RwLock" | "ReentrantMutex" | "FairMutex" => StdTypeKind::Lock,
+        "RefCell" | "Cell" | "UnsafeCell" | "OnceLock" | "OnceCell" => StdTypeKind::Cell,
+        "Future" | "JoinHandle" => StdTypeKind::Future,
+        _ => StdTypeKind::Other,
     }
 }
 
 /// Whether the methods of this type are all outside of the source.
 pub(super) fn is_known(name: &str) -> bool {
-    kind(name) != Kind::Other
+    kind(name) != StdTypeKind::Other
 }
 
 /// Whether this type guards one value, which its methods give access to: a cell or a lock.
 pub(super) fn is_cell_or_lock(ty: &Ty) -> bool {
-    matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), Kind::Cell | Kind::Lock))
+    matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), StdTypeKind::Cell | StdTypeKind::Lock))
 }
 
 /// Whether a wrapper has this method itself, regardless of its contents.
@@ -84,8 +84,11 @@ pub(super) fn has_method(wrapper: &str, name: &str) -> bool {
 pub(super) fn item_type(ty: &Ty) -> Ty {
     match ty {
         Ty::Foreign(name, args) => match kind(name) {
-            Kind::Map => Ty::Tuple(args.clone()),
-            Kind::List | Kind::Iterator | Kind::Option | Kind::Result => ty.argument(0),
+            StdTypeKind::Map => Ty::Tuple(args.clone()),
+            StdTypeKind::List
+            | StdTypeKind::Iterator
+            | StdTypeKind::Option
+            | StdTypeKind::Result => ty.argument(0),
             _ if super::lookup::is_wrapper(name) => item_type(&ty.argument(0)),
             _ if matches!(&**name, "Receiver" | "IterMut" | "Iter") => ty.argument(0),
             _ if ty.is_opaque() => ty.external_part(),
@@ -132,7 +135,7 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
             }
             // An adapter such as `BufWriter<File>` returns what it wraps, never itself.
             (_, "get_ref" | "get_mut" | "into_inner")
-                if kind(name) == Kind::Other
+                if kind(name) == StdTypeKind::Other
                     && !super::lookup::is_wrapper(name)
                     && !receiver.is_unnamed()
                     && &**name != "OccupiedEntry" =>
@@ -199,7 +202,7 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
     {
         return match (receiver, method) {
             (Ty::Foreign(name, _), "into_inner" | "get_mut" | "borrow" | "borrow_mut")
-                if matches!(kind(name), Kind::Lock | Kind::Cell) =>
+                if matches!(kind(name), StdTypeKind::Lock | StdTypeKind::Cell) =>
             {
                 receiver.argument(0)
             }
@@ -208,13 +211,13 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
     }
     let Ty::Foreign(name, _) = receiver else { return Ty::Unknown };
     let known = match kind(name) {
-        Kind::Option => option_method_type(receiver, method, args),
-        Kind::Result => result_method_type(receiver, method, args),
-        Kind::List => list_method_type(receiver, method, args),
-        Kind::Map => map_method_type(receiver, method),
-        Kind::Iterator => iterator_method_type(receiver, method, args),
-        Kind::Lock => acquires_lock(method).then(|| lock_result(receiver)),
-        Kind::Cell => match method {
+        StdTypeKind::Option => option_method_type(receiver, method, args),
+        StdTypeKind::Result => result_method_type(receiver, method, args),
+        StdTypeKind::List => list_method_type(receiver, method, args),
+        StdTypeKind::Map => map_method_type(receiver, method),
+        StdTypeKind::Iterator => iterator_method_type(receiver, method, args),
+        StdTypeKind::Lock => acquires_lock(method).then(|| lock_result(receiver)),
+        StdTypeKind::Cell => match method {
             "take" | "replace" | "replace_with" | "get_or_init" => Some(receiver.argument(0)),
             "try_borrow" | "try_borrow_mut" | "get_or_try_init" => {
                 Some(Ty::foreign("Result", [receiver.argument(0), Ty::opaque()]))
@@ -223,15 +226,15 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
             "get" => Some(Ty::option(receiver.argument(0))),
             _ => None,
         },
-        Kind::Future => {
+        StdTypeKind::Future => {
             (method == "join").then(|| Ty::foreign("Result", [receiver.argument(0), Ty::opaque()]))
         }
-        Kind::Other => other_method_type(name, receiver, method, args),
+        StdTypeKind::Other => other_method_type(name, receiver, method, args),
     };
     // An unknown wrapper may return its contents: `raft.store()`.
     known.unwrap_or_else(|| match receiver {
         _ if receiver.is_opaque() => opaque_method_result(receiver, method, args),
-        Ty::Foreign(name, args) if kind(name) == Kind::Other => {
+        Ty::Foreign(name, args) if kind(name) == StdTypeKind::Other => {
             Ty::Foreign("?".into(), args.clone())
         }
         _ => Ty::Unknown,
@@ -302,7 +305,7 @@ pub fn is_builder_setter(owner: &str, method: &str) -> bool {
 
 /// Whether this is an indexed container, whose `get_mut` returns an element.
 pub(super) fn is_indexed(ty: &Ty) -> bool {
-    matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), Kind::List | Kind::Map))
+    matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), StdTypeKind::List | StdTypeKind::Map))
 }
 
 fn other_method_type(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
@@ -408,7 +411,7 @@ fn list_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     Some(match method {
         "iter" | "iter_mut" | "into_iter" | "drain" | "range" | "union" | "intersection"
         | "difference" | "extract_if" | "into_sorted_vec" | "splice" => Ty::iterator(inner()),
-        "get" | "get_mut" if matches!(args.first(), Some(Ty::Foreign(name, _)) if kind(name) == Kind::Iterator) => {
+        "get" | "get_mut" if matches!(args.first(), Some(Ty::Foreign(name, _)) if kind(name) == StdTypeKind::Iterator) => {
             Ty::option(receiver.clone())
         }
         "get" | "get_mut" | "first" | "last" | "first_mut" | "last_mut" | "front" | "back"
@@ -498,24 +501,24 @@ pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> 
     let Ty::Foreign(name, args) = receiver else { return Vec::new() };
     let inner = || receiver.argument(0);
     match kind(name) {
-        Kind::Option | Kind::Result => match method {
+        StdTypeKind::Option | StdTypeKind::Result => match method {
             "map_err" | "or_else" | "unwrap_or_else" | "inspect_err" => vec![receiver.argument(1)],
             "map_or_else" if at == 0 => vec![receiver.argument(1)],
             _ => vec![inner()],
         },
-        Kind::List | Kind::Iterator => match method {
+        StdTypeKind::List | StdTypeKind::Iterator => match method {
             "fold" | "try_fold" | "scan" => vec![Ty::Unknown, inner()],
             "sort_by" | "sort_unstable_by" | "min_by" | "max_by" | "dedup_by" | "reduce"
             | "is_sorted_by" | "chunk_by" => vec![inner(), inner()],
             _ => vec![inner()],
         },
-        Kind::Map => match method {
+        StdTypeKind::Map => match method {
             "retain" | "retain_mut" | "extract_if" => args.to_vec(),
             "get_or_insert" | "get_or_insert_mut" => Vec::new(),
             _ => vec![Ty::Tuple(args.clone())],
         },
-        Kind::Lock | Kind::Cell | Kind::Future => Vec::new(),
-        Kind::Other => match (&**name, method) {
+        StdTypeKind::Lock | StdTypeKind::Cell | StdTypeKind::Future => Vec::new(),
+        StdTypeKind::Other => match (&**name, method) {
             (LOCK_RESULT, _) if has_method(name, method) => {
                 closure_inputs(&Ty::Foreign("Result".into(), args.clone()), method, at)
             }
@@ -568,8 +571,10 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
             _ => Ty::foreign(name, [Ty::Unknown, Ty::Unknown]),
         },
         _ => match kind(name) {
-            Kind::Map => Ty::foreign(name, [Ty::Unknown, Ty::Unknown]),
-            Kind::List | Kind::Lock | Kind::Cell => Ty::foreign(name, [Ty::Unknown]),
+            StdTypeKind::Map => Ty::foreign(name, [Ty::Unknown, Ty::Unknown]),
+            StdTypeKind::List | StdTypeKind::Lock | StdTypeKind::Cell => {
+                Ty::foreign(name, [Ty::Unknown])
+            }
             _ if args.iter().all(Ty::is_opaque) => unknown_function_result(name, function),
             _ => Ty::Unknown,
         },

@@ -1,9 +1,9 @@
 //! The call flow of two runs: the chart of the later one, with what has changed and a finding.
 
 use raftlens_graph::internal::{Distribution, PlotKind, Scope};
-use raftlens_tracer::analysis::spans::{assemble, attribute, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::{assemble, attribute, is_read};
+use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
 use super::read_map::ReadMap;
@@ -14,9 +14,9 @@ use super::{
     retained_waits, slows_only_writes, store_requests,
 };
 
+#[doc(hidden)]
 impl CallFlow {
     /// Compares two `runs`, and marks a `finding` of `later`, the analysis of the second.
-    #[doc(hidden)]
     pub fn of_two_runs(
         runs: [&TraceSet; 2],
         later: &Analysis,

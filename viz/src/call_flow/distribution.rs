@@ -3,11 +3,11 @@
 use std::collections::HashSet;
 
 use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
-use raftlens_tracer::analysis::{Finding, Part, Predicate, Test};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::incident::{call_time_ns, plotted_part};
+use raftlens_tracer::analysis::{ComponentPart, Finding, Predicate, Test};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::view::SpanView as _;
+use raftlens_tracer::internal::show::incident::{call_time_ns, plotted_part};
 use raftlens_tracer::model::{Attribute, TraceId, Value, find};
-use raftlens_tracer::view::SpanView as _;
 
 /// Minimum number of calls for a plot; fewer have no distribution.
 const MIN_SAMPLES: usize = 10;
@@ -40,9 +40,9 @@ pub(super) fn split(
 pub(super) fn title(finding: &Finding) -> String {
     match (finding.component.to_string(), plotted_part(finding)) {
         (name, _) if name.is_empty() => "request latency".to_owned(),
-        (name, Part::Queue) => format!("queue wait before {name}"),
-        (name, Part::Transit) => format!("transit time of {name}"),
-        (name, Part::SelfTime) if finding.component.backend.is_none() => {
+        (name, ComponentPart::Queue) => format!("queue wait before {name}"),
+        (name, ComponentPart::Transit) => format!("transit time of {name}"),
+        (name, ComponentPart::SelfTime) if finding.component.backend.is_none() => {
             format!("self time of {name}")
         }
         (name, _) => format!("latency of {name}"),

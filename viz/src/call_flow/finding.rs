@@ -4,12 +4,14 @@ use std::collections::HashSet;
 
 use raftlens_graph::internal::{Distribution, ReportSummary, Scope};
 use raftlens_graph::{FlowGraph, NodeId};
-use raftlens_tracer::analysis::{Basis, Component, Confidence, Finding, Part, Pattern, Place};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::analysis::{
+    Basis, Component, ComponentPart, Confidence, Finding, Pattern, Place,
+};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::operation::operation_of;
+use raftlens_tracer::internal::model::operation_names::is_name_of;
+use raftlens_tracer::internal::model::routes::is_route_of;
 use raftlens_tracer::model::Span;
-use raftlens_tracer::model::operation::operation_of;
-use raftlens_tracer::model::routes::is_route_of;
-use raftlens_tracer::operation_names::is_name_of;
 
 use super::CallFlowOptions;
 
@@ -71,7 +73,7 @@ pub(super) fn named_spans(
         is_name_of(operation, &name) || is_route_of(operation, &name)
     };
     let calls_callee = |at: usize| {
-        let callee = callee.as_deref().filter(|_| *part == Part::Transit);
+        let callee = callee.as_deref().filter(|_| *part == ComponentPart::Transit);
         callee.is_none_or(|callee| callees(at).any(|child| service_of(child).starts_with(callee)))
     };
     let is_entry = |at: usize| assembly.parent(at).is_none_or(|parent| !is_in_service(parent));
@@ -126,8 +128,8 @@ pub(super) fn mark(
         }
     }
     let is_marked = |(_, from, to, _): &(_, NodeId, NodeId, _)| match finding.component.part {
-        Part::Transit => marked.contains(from),
-        Part::Queue => marked.contains(to),
+        ComponentPart::Transit => marked.contains(from),
+        ComponentPart::Queue => marked.contains(to),
         _ => false,
     };
     let edges: Vec<_> = graph.edges().filter(is_marked).map(|(id, _, to, _)| (id, to)).collect();

@@ -22,20 +22,21 @@ mod streamed;
 mod tests;
 
 pub use program::ProgramFlow;
-use raftlens_graph::internal::{ContextTree, Edits, Scope, StepError, apply_node_filter};
-use raftlens_graph::{
-    CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
-    RootOperation, SpanSource, root_operations,
+use raftlens_graph::internal::{
+    CollapseOptions, ContextTree, DEFAULT_MAX_NODES, Edits, ExpandError, RootOperation, Scope,
+    StepError, apply_node_filter, root_operations,
 };
-use raftlens_tracer::analysis::spans::{Attribution, assemble, is_read, is_write};
+use raftlens_graph::{FlowGraph, FromTraceError, Options, SpanSource};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::{Attribution, assemble, is_read, is_write};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::model::{Span, TraceSet};
-use raftlens_tracer::view::{Key, SpanView as _};
+use thiserror::Error;
+
 use read_calls::Reads;
 use read_map::ReadMap;
 use requests::RequestFlow;
-use thiserror::Error;
 
 /// Selects what a [`CallFlow`] shows.
 #[derive(Clone, Debug, Default)]
@@ -91,15 +92,12 @@ pub enum CallFlowError {
     Layout(String),
     /// The input cannot be read a second time, for this reason.
     #[error("{0}")]
-    #[doc(hidden)]
     Input(String),
     /// An author has hidden every step.
     #[error("every step is hidden; a name also matches a module or a service")]
-    #[doc(hidden)]
     AllHidden,
     /// A step that an author names cannot be drawn or hidden.
     #[error(transparent)]
-    #[doc(hidden)]
     Step(StepError),
 }
 
@@ -206,18 +204,6 @@ impl CallFlow {
         CallFlow::from_spans(analysis, traces, &analysis.report().findings, options)
     }
 
-    /// Builds the call flow of some spans of an analysis, and marks one of `findings`.
-    #[doc(hidden)]
-    pub fn from_spans(
-        analysis: &Analysis,
-        traces: &TraceSet,
-        findings: &[Finding],
-        options: &CallFlowOptions,
-    ) -> Result<CallFlow, CallFlowError> {
-        let is_normal = |span: &Span| is_normal(analysis, span);
-        CallFlow::build(traces, findings, &retained_waits(analysis), &is_normal, options)
-    }
-
     pub(crate) fn build(
         traces: &TraceSet,
         findings: &[Finding],
@@ -271,9 +257,23 @@ impl CallFlow {
         flow.add(&assembly, &scope);
         flow.finish(options, || if is_selection { Vec::new() } else { root_operations(traces) })
     }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl CallFlow {
+    /// Builds the call flow of some spans of an analysis, and marks one of `findings`.
+    pub fn from_spans(
+        analysis: &Analysis,
+        traces: &TraceSet,
+        findings: &[Finding],
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let is_normal = |span: &Span| is_normal(analysis, span);
+        CallFlow::build(traces, findings, &retained_waits(analysis), &is_normal, options)
+    }
 
     /// Links the node with this identity to `file`.
-    #[doc(hidden)]
     pub fn link(&mut self, identity: &str, file: String) {
         if let Some(id) = self.graph.find_identity(identity) {
             let node = self.graph.node_mut(id);
@@ -316,7 +316,7 @@ fn draws_reads(
     let is_request = |read: &&usize| {
         let caller = assembly.parent(**read).map(|parent| &spans[parent]);
         options.spans.root.is_some()
-            || caller.is_none_or(raftlens_tracer::analysis::spans::is_store_span)
+            || caller.is_none_or(raftlens_tracer::internal::analysis::spans::is_store_span)
     };
     let is_about_reads = finding.map_or_else(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),
@@ -325,6 +325,7 @@ fn draws_reads(
     !reads.is_empty() && is_about_reads
 }
 
+#[doc(hidden)]
 impl CallFlowOptions {
     /// Whether they name, limit or restyle steps. The map of reads has fixed ones.
     fn asks_for_calls(&self) -> bool {
@@ -355,7 +356,6 @@ impl CallFlowOptions {
     }
 
     /// Collapses a graph to the node limit or, without one, until it is legible.
-    #[doc(hidden)]
     pub fn collapse(&self, graph: &FlowGraph) -> Result<FlowGraph, ExpandError> {
         // An explicit chart is drawn with all of its nodes.
         let Options { root, trace_id, boxes, .. } = &self.spans;

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, HashSet};
 
 use foldhash::HashMap;
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::view::SpanView as _;
 
 use super::distribution::measure;
 

@@ -5,18 +5,18 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_graph::FromTraceError;
 use raftlens_graph::internal::{
-    ContextId, ContextTree, Limits, RootOperationSum, Scope, StepError, TreeChart,
-    apply_node_filter, graph_of_scope,
+    ContextId, ContextTree, Limits, RootOperation, RootOperationSum, Scope, StepError, TreeChart,
+    apply_node_filter, graph_of_scope, root_operations,
 };
-use raftlens_graph::{FromTraceError, RootOperation, root_operations};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::spans::{assemble, is_read};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::{assemble, is_read};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::operation_names::is_name_of;
+use raftlens_tracer::internal::model::read_stages::StageRole;
 use raftlens_tracer::model::conventions::FUNCTION;
-use raftlens_tracer::model::read_stages::StageRole;
 use raftlens_tracer::model::{Span, TraceSet};
-use raftlens_tracer::operation_names::is_name_of;
 
 use super::read_calls::Reads;
 use super::read_map::ReadMap;
@@ -24,9 +24,9 @@ use super::{
     CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, retained_waits, store_requests,
 };
 
+#[doc(hidden)]
 impl CallFlow {
     /// Builds the chart of `traces`. Raft reads get their map if there is an `analysis` of them.
-    #[doc(hidden)]
     pub fn of_program(
         traces: &TraceSet,
         analysis: Option<&Analysis>,

@@ -6,15 +6,14 @@
 use raftlens_graph::internal::{Mark, ReportSummary};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::figures::{ReadBudget, ReadStage, StageTime};
-use raftlens_tracer::document::figures::percent;
-use raftlens_tracer::write_duration;
+use raftlens_tracer::internal::analysis::figures::{ReadBudget, ReadStage, StageTime};
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::show::document::figures::percent;
 
 /// Maximum number of stores that the subtitle names.
 const MEMBERS_MAX: usize = 3;
 
 /// Returns the chart of the kind of read that a finding harmed most; `None` unless it is in TiKV's metrics.
-#[doc(hidden)]
 pub fn read_budget_chart(found: &Finding) -> Option<FlowGraph> {
     let budget = found.read_budgets().first()?;
     let is_scan = budget.requests.starts_with("coprocessor");
@@ -24,7 +23,7 @@ pub fn read_budget_chart(found: &Finding) -> Option<FlowGraph> {
         ("future_get", "PointGetter::get")
     };
 
-    let mut chart = Chart { graph: FlowGraph::new(""), budget };
+    let mut chart = ReadBudgetChart { graph: FlowGraph::new(""), budget };
     let request = chart.add_function(handler, "gRPC request, in total", "gRPC");
     chart.graph.node_mut(request).add_note(change(budget.before, budget.during));
 
@@ -47,12 +46,12 @@ pub fn read_budget_chart(found: &Finding) -> Option<FlowGraph> {
     Some(chart.graph)
 }
 
-struct Chart<'a> {
+struct ReadBudgetChart<'a> {
     graph: FlowGraph,
     budget: &'a ReadBudget,
 }
 
-impl Chart<'_> {
+impl ReadBudgetChart<'_> {
     /// Adds the ways through `async_snapshot`, and returns their last nodes. Before 6.5.4 it has no metrics
     /// of its own for them.
     fn add_branches(&mut self, snapshot: NodeId) -> Vec<NodeId> {

@@ -3,8 +3,8 @@
 
 use raftlens_graph::internal::{ContextId, Scope, StepError, TreeChart};
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::analysis::spans::{Attribution, wait_label};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::{Attribution, wait_label};
+use raftlens_tracer::internal::model::assemble::Assembly;
 
 use super::{CallFlowError, CallFlowOptions, ProgramFlow, Waits};
 

@@ -4,14 +4,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use raftlens_graph::internal::{
-    ContextId, Distribution, PlotKind, Scope, TreeChart, graph_of_scope,
+    ContextId, Distribution, PlotKind, RootOperation, Scope, TreeChart, graph_of_scope,
 };
-use raftlens_graph::{FlowGraph, Options, RootOperation};
-use raftlens_tracer::analysis::spans::{
+use raftlens_graph::{FlowGraph, Options};
+use raftlens_tracer::analysis::{ComponentPart, Finding};
+use raftlens_tracer::internal::analysis::spans::{
     StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path, wait_label,
 };
-use raftlens_tracer::analysis::{Finding, Part};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::model::assemble::Assembly;
 
 use super::own_nodes::own_nodes;
 use super::program::{ProgramFlow, finished};
@@ -171,7 +171,7 @@ impl<'a> RequestFlow<'a> {
         }
 
         // Time in transit lies on the edge to the server span.
-        if self.finding.is_some_and(|finding| finding.component.part == Part::Transit) {
+        if self.finding.is_some_and(|finding| finding.component.part == ComponentPart::Transit) {
             let largest =
                 |id: &ContextId| tree.callees_of(*id).max_by_key(|id| tree.total_time_ns(*id));
             pinned.extend(marked.iter().filter_map(largest));

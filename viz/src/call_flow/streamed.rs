@@ -4,12 +4,12 @@
 use std::ops::ControlFlow;
 
 use raftlens_graph::internal::Scope;
-use raftlens_tracer::analysis::figures::Breakdown;
-use raftlens_tracer::analysis::inputs::Replayed;
-use raftlens_tracer::analysis::spans::assemble;
 use raftlens_tracer::analysis::{Analysis, Input};
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::format::tell_nodes_apart;
+use raftlens_tracer::internal::analysis::figures::Breakdown;
+use raftlens_tracer::internal::analysis::inputs::Replayed;
+use raftlens_tracer::internal::analysis::spans::assemble;
+use raftlens_tracer::internal::format::tell_nodes_apart;
+use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
 use super::program::finished;
@@ -23,10 +23,10 @@ use super::{
 /// Opens the inputs of an analysis again, or returns the reason that this failed.
 type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
 
+#[doc(hidden)]
 impl CallFlow {
     /// Builds the chart of a streamed analysis that retained all slow requests, without a diagnosis. Of the
     /// options that select spans, only the root applies.
-    #[doc(hidden)]
     pub fn from_stream(
         analysis: &Analysis,
         reopen: Reopen<'_>,

@@ -1,16 +1,13 @@
 //! The call flow that carries a report: what it marks, what it keeps, and how it counts.
 
-use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::explain::{Explainer, Finding, Settings};
-use raftlens_tracer::model::profile::inferred_link;
+use raftlens_tracer::analysis::{self, Analysis, Finding};
+use raftlens_tracer::internal::model::profile::inferred_link;
 use raftlens_tracer::model::{
     Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 
-use crate::diff::diff;
 use crate::{
-    CallFlow, CallFlowOptions, DotOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options,
-    draw,
+    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, draw,
 };
 
 const START_NS: u64 = 1_700_000_000_000_000_000;
@@ -113,21 +110,30 @@ fn reads() -> TraceSet {
     TraceSet { resources: vec![service("store")], spans }
 }
 
+fn analysis_of(traces: &TraceSet) -> Analysis {
+    Analysis::from_traces(traces.clone(), &analysis::Options::default())
+}
+
 fn findings(traces: &TraceSet) -> Vec<Finding> {
-    let mut explainer = Explainer::new(Settings::default());
-    explainer.add(traces.clone());
-    explainer.finish().report().findings
+    analysis_of(traces).report().findings.clone()
+}
+
+fn without_findings(
+    traces: &TraceSet,
+    options: &CallFlowOptions,
+) -> Result<CallFlow, CallFlowError> {
+    CallFlow::from_spans(&analysis_of(traces), traces, &[], options)
 }
 
 fn flow(traces: &TraceSet, max_nodes: Option<usize>) -> FlowGraph {
     let options = CallFlowOptions { max_nodes, ..CallFlowOptions::default() };
-    CallFlow::new(traces, &findings(traces), &options).unwrap().graph
+    CallFlow::from_analysis(&analysis_of(traces), &options).unwrap().graph
 }
 
 /// Returns the chart of the calls of some reads, as a recipe draws it.
 fn calls(traces: &TraceSet) -> FlowGraph {
     let options = CallFlowOptions { draws_calls: true, ..CallFlowOptions::default() };
-    CallFlow::new(traces, &findings(traces), &options).unwrap().graph
+    CallFlow::from_analysis(&analysis_of(traces), &options).unwrap().graph
 }
 
 fn svg(graph: &FlowGraph) -> String {
@@ -362,7 +368,7 @@ fn a_stage_as_the_root_has_only_its_callees() {
     options.spans.root = Some("read_index".to_owned());
     let traces = reads();
 
-    let graph = CallFlow::new(&traces, &findings(&traces), &options).unwrap().graph;
+    let graph = CallFlow::from_analysis(&analysis_of(&traces), &options).unwrap().graph;
     assert_eq!((&*graph.title, titles(&graph)), ("read_index: 100 calls", vec!["read_index"]));
 }
 
@@ -460,12 +466,12 @@ fn the_calls_of_reads_are_their_stages_and_counts_add_up() {
 fn a_single_call_has_no_percentiles() {
     let mut options = CallFlowOptions::default();
     options.spans.trace_id = Some(TraceId(1));
-    let map = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
+    let map = svg(&without_findings(&reads(), &options).unwrap().graph);
     let columns = texts(&map, "columns").concat();
     assert!(columns.ends_with("|500 µs|100%") && !columns.contains("p99"), "{columns}");
 
     options.draws_calls = true;
-    let svg = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
+    let svg = svg(&without_findings(&reads(), &options).unwrap().graph);
     let nodes = texts(&svg, "box");
     assert!(nodes.iter().any(|text| text.starts_with("async_snapshot|500 µs")), "{nodes:?}");
     assert!(nodes.iter().all(|text| !text.contains(" / ")), "{nodes:?}");
@@ -483,11 +489,11 @@ fn spans_beyond_the_limits_of_the_tree_are_no_operation_long_test() {
 
     // As steps of one run, the late root has a caller.
     let mut traces = TraceSet { resources: vec![service("ci")], spans };
-    let run = svg(&CallFlow::new(&traces, &[], &CallFlowOptions::default()).unwrap().graph);
+    let run = svg(&without_findings(&traces, &CallFlowOptions::default()).unwrap().graph);
     assert!(!run.contains("largest share"), "{run}");
 
     traces.spans.iter_mut().for_each(|span| span.kind = SpanKind::Server);
-    let svg = svg(&CallFlow::new(&traces, &[], &CallFlowOptions::default()).unwrap().graph);
+    let svg = svg(&without_findings(&traces, &CallFlowOptions::default()).unwrap().graph);
     assert!(svg.contains("build: 1 request of 1.00 ms"), "{svg}");
     assert!(svg.contains(" and at least 299") && svg.contains(" other operations"), "{svg}");
     assert!(!svg.contains("largest share"), "{svg}");
@@ -496,35 +502,15 @@ fn spans_beyond_the_limits_of_the_tree_are_no_operation_long_test() {
 #[test]
 fn a_difference_has_the_finding_and_a_histogram_of_each_run() {
     let runs = [shop(2, false), shop(2, true)];
-    let [before, after] =
-        FlowGraph::from_two_runs(runs.each_ref(), &Options::default()).map(Result::unwrap);
-    let difference = diff("", &before, &after).graph;
     let finding = &findings(&runs[1])[0];
-    let flow =
-        CallFlow::of_difference(&difference, runs.each_ref(), finding, &CallFlowOptions::default());
+    let flow = CallFlow::of_two_runs(
+        runs.each_ref(),
+        &analysis_of(&runs[1]),
+        Some(finding),
+        &CallFlowOptions::default(),
+    );
     let svg = svg(&flow.unwrap().graph);
     assert!(texts(&svg, "finding")[0].starts_with("charge|"), "{svg}");
     let plot = texts(&svg, "plot").concat();
     assert!(plot.contains("before: 200×") && plot.contains("after: 200×"), "{plot}");
-}
-
-#[test]
-fn a_documented_chart_counts_its_own_calls_and_keeps_its_data_edges() {
-    let chart = "digraph { fire -> heat [penwidth=2.4]; fire -> cool; heat -> cool [class=data] }";
-    let reference = FlowGraph::from_dot(chart.as_bytes(), &DotOptions::default()).unwrap();
-    let spans = vec![
-        span(0, (1, 0), "fire", (0, 90)),
-        span(0, (2, 1), "heat", (10, 20)),
-        span(0, (3, 1), "cool", (30, 40)),
-        span(1, (1, 0), "dry", (0, 90)),
-        span(1, (2, 1), "heat", (10, 20)),
-    ];
-    let traces = TraceSet { resources: vec![service("kiln")], spans };
-    let graph = FlowGraph::from_documented(&traces, &reference, &Options::default()).unwrap();
-    assert!(graph.nodes().all(|(_, node)| node.calls == 1) && has_edge(&graph, "heat", "cool"));
-    let svg = svg(&graph);
-    assert!(
-        svg.contains("id=\"call-fire--heat\" class=\"arrow call main\"") && !svg.contains("faint"),
-        "{svg}"
-    );
 }

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use raftlens_graph::Point;
-use raftlens_tracer::incident::{MemberCurve, SignalPlot};
+use raftlens_graph::internal::Point;
+use raftlens_tracer::internal::show::incident::{MemberCurve, SignalPlot};
 
 use super::{SMALL, draw_cells};
 use crate::canvas::{Anchor, FAINT, FINDING, Font, INK, MEMBERS, Paint, QUIET, Svg};

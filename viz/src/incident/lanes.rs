@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use raftlens_graph::internal::{Line, units};
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::incident::{Incident, Lane, Mark, MarkKind};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
+use raftlens_graph::internal::{Line, Point, Rect, units};
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::incident::{Incident, Lane, Mark, MarkKind};
 
 use super::{COLUMN_ENDS, NAME, SMALL, TABLE_WIDTH, curves, draw_cells};
 use crate::canvas::{

@@ -3,15 +3,14 @@
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
-use raftlens_graph::Point;
-use raftlens_graph::internal::{number, units};
-use raftlens_tracer::incident::{Incident, Requests, SignalPlot};
+use raftlens_graph::internal::{Point, number, units};
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::show::incident::{Incident, Requests, SignalPlot};
+use raftlens_tracer::internal::show::sequence::Emphasis;
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::sequence::Emphasis;
-use raftlens_tracer::write_duration;
 
-use super::curves::Stroke;
-use super::{LATENCY_LABEL_WIDTH, SMALL, curves, draw_cells, draw_plot_name};
+use super::curves::{self, Stroke};
+use super::{LATENCY_LABEL_WIDTH, SMALL, draw_cells, draw_plot_name};
 use crate::canvas::{Anchor, FAILED, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
 use crate::scale::{Scale, round_duration};
 use crate::short_names::shorten;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::incident::{Incident, MarkKind};
-use raftlens_tracer::sequence::Emphasis;
+use raftlens_graph::internal::{Point, Rect};
+use raftlens_tracer::internal::show::incident::{Incident, MarkKind};
+use raftlens_tracer::internal::show::sequence::Emphasis;
 
 use super::lanes::{Style, draw_marks, unobserved};
 use super::{latency, overview};

@@ -9,11 +9,11 @@ mod latency;
 mod legend;
 mod overview;
 
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::analysis::figures::DateStyle;
+use raftlens_graph::internal::{Point, Rect};
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::document::figures::{time_of_day, time_of_day_ms};
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::internal::analysis::figures::DateStyle;
+use raftlens_tracer::internal::show::document::figures::{time_of_day, time_of_day_ms};
+use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::model::TraceId;
 
 use crate::canvas::{
@@ -70,7 +70,6 @@ pub fn incident_timeline(analysis: &Analysis) -> Option<String> {
 }
 
 /// Returns a timeline as an SVG document with its title, 880 pixels wide.
-#[doc(hidden)]
 pub fn incident_svg(incident: &Incident) -> String {
     draw(incident, &Frame { width: WIDTH, height: 560.0, margin: MARGIN, has_title: true }).svg
 }

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::incident::{Incident, Overview, OverviewPlot, SignalPlot};
+use raftlens_graph::internal::{Point, Rect};
+use raftlens_tracer::internal::show::incident::{Incident, Overview, OverviewPlot, SignalPlot};
 
 use super::curves::{self, Stroke};
 use super::latency::{self, Axis};

@@ -1,8 +1,8 @@
 //! The call flow of `raftlens draw`, with the position and the operations of each node.
 
-use raftlens_graph::internal::{Geometry, draw_with_geometry, number};
-use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, NodeId, Rect};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_graph::internal::{Geometry, Rect, draw_with_geometry, number};
+use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, NodeId};
+use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::Span;
 
 use super::content::Content;

@@ -8,7 +8,7 @@ use raftlens_tracer::Threads;
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Population};
 use raftlens_tracer::model::TraceId;
 
-use super::document::{BaselineLatency, Live, Reads, Threshold};
+use super::document::{BaselineLatency, DocumentReads, Live, Threshold};
 use super::operations::Operations;
 use super::requests::{self, Batch, Request};
 use super::{CountedRequests, findings};
@@ -190,12 +190,12 @@ impl Content {
     }
 
     /// Returns the counts of the reads, if the page has traced ones.
-    pub(super) fn reads(&self) -> Option<Reads> {
+    pub(super) fn reads(&self) -> Option<DocumentReads> {
         let budgets = self.budgets.iter().filter(|budget| budget.population == Population::Reads);
         let requests = budgets.clone().map(|budget| budget.requests as usize).sum();
         let slow = budgets.map(|budget| budget.slow as usize).sum();
         let is_traced = self.requests.iter().any(|request| !request.is_logged && request.is_raft);
-        (requests > 0 && is_traced).then_some(Reads { requests, slow })
+        (requests > 0 && is_traced).then_some(DocumentReads { requests, slow })
     }
 
     /// Returns the thread budget of the newest analysis.

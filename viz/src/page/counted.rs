@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::inputs::TraceSummary;
+use raftlens_tracer::internal::analysis::inputs::TraceSummary;
 
 use super::Page;
 use super::content::Content;
@@ -23,7 +23,6 @@ pub struct CountedRequests {
 
 impl Page {
     /// Shows the analysis of a sample of the requests counted in `all`.
-    #[doc(hidden)]
     pub fn show_counted(&mut self, sample: Analysis, all: Vec<CountedRequests>) {
         self.change().request_counts = all;
         self.show(sample);

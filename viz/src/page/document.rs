@@ -15,7 +15,7 @@ pub(super) struct Overview<'a> {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) streamed: bool,
     pub(super) every: usize,
-    pub(super) rows: Rows,
+    pub(super) rows: DocumentRows,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) all: Option<RequestCounts>,
     pub(super) ops: Vec<Op<'a>>,
@@ -23,7 +23,7 @@ pub(super) struct Overview<'a> {
     pub(super) sentences: Vec<&'a str>,
     pub(super) limits: Vec<Threshold>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) reads: Option<Reads>,
+    pub(super) reads: Option<DocumentReads>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) log_url: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -46,7 +46,7 @@ pub(super) struct RequestCounts {
 }
 
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Rows {
+pub(super) struct DocumentRows {
     pub(super) id: Vec<String>,
     pub(super) at: Vec<u64>,
     pub(super) took: Vec<u64>,
@@ -77,7 +77,7 @@ pub(super) struct CauseInfo<'a> {
 
 /// Counts of the requests that are reads of a store.
 #[derive(Debug, Serialize)]
-pub(super) struct Reads {
+pub(super) struct DocumentReads {
     pub(super) requests: usize,
     pub(super) slow: usize,
 }
@@ -204,7 +204,7 @@ pub(super) struct Work {
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Stacks {
-    pub(super) frames: Vec<Frame>,
+    pub(super) frames: Vec<DocumentFrame>,
     pub(super) start: Vec<u32>,
     pub(super) frame: Vec<u32>,
     pub(super) ns: Vec<u64>,
@@ -213,7 +213,7 @@ pub(super) struct Stacks {
 /// A stack as its parent stack (-1 for none), its operation, and the wait state if it is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(untagged)]
-pub(super) enum Frame {
+pub(super) enum DocumentFrame {
     Call(i32, u32),
     Wait(i32, u32, &'static str),
 }

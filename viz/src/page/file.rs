@@ -10,7 +10,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::internal::model::sorting::Order as _;
 use serde::Serialize;
 use thiserror::Error;
 

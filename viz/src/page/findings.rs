@@ -1,11 +1,11 @@
 //! The page's top-level findings: those of the report, with the requests that each finding affects.
 
 use foldhash::HashMap;
-use raftlens_tracer::analysis::figures::{Breakdown, Reason, RequestLimit};
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
-use raftlens_tracer::incident::summary;
+use raftlens_tracer::internal::analysis::figures::{Breakdown, Reason, RequestLimit};
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::incident::summary;
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::sorting::Order as _;
 
 use super::document::{BaselineLatency, Culprit, PageFinding, Threshold};
 use super::overview::Rows;

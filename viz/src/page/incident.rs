@@ -1,8 +1,8 @@
 //! The incident timeline of a finding, with what a click on its dots and lanes selects.
 
-use raftlens_graph::Rect;
+use raftlens_graph::internal::Rect;
 use raftlens_tracer::analysis::Place;
-use raftlens_tracer::incident::{Incident, Lane};
+use raftlens_tracer::internal::show::incident::{Incident, Lane};
 
 use super::content::Content;
 use super::document::{IncidentLane, IncidentPicture};

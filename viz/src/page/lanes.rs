@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 
 use foldhash::{HashMap, HashMapExt as _};
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::model::{Resource, Span, SpanId, SpanKind, Value};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::content::Content;
 use super::document::{Lane, LaneSpan};

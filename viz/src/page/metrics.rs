@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use raftlens_tracer::analysis::{Analysis, Place, Unit};
-use raftlens_tracer::incident::{ChangeRow, IncidentList, Listed, SignalPlot};
+use raftlens_tracer::internal::show::incident::{ChangeRow, IncidentList, Listed, SignalPlot};
 use serde::Serialize;
 
 /// The HTML of the page without data. When served, it fetches the data.
@@ -53,14 +53,14 @@ struct Incident {
     headline: String,
     confidence: &'static str,
     at_fault: Vec<String>,
-    rows: Vec<Row>,
+    rows: Vec<MetricRow>,
     notes: Vec<String>,
     help: Vec<String>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Row {
+struct MetricRow {
     cells: [String; 4],
     is_cause: bool,
     remark: Option<String>,
@@ -142,7 +142,7 @@ fn cluster(list: &IncidentList<'_>) -> Cluster {
 }
 
 fn incident(list: &IncidentList<'_>, listed: &Listed<'_>) -> Incident {
-    let row = |(row, own): (ChangeRow<'_>, Option<&SignalPlot>)| Row {
+    let row = |(row, own): (ChangeRow<'_>, Option<&SignalPlot>)| MetricRow {
         cells: row.cells,
         is_cause: row.change.is_cause,
         remark: row.change.remark.clone(),

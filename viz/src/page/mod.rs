@@ -42,11 +42,10 @@ mod values;
 mod waterfall;
 mod window;
 
-use std::ops::Range;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use raftlens_tracer::Threads;
-use raftlens_tracer::analysis::{Analysis, Moment, Options, Retain};
+use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::redact::Redaction;
 use serde::Serialize;
@@ -57,7 +56,6 @@ use self::window::Window;
 pub use counted::CountedRequests;
 pub use document::Live;
 pub use file::{FileError, SHELL};
-#[doc(hidden)]
 pub use metrics::{METRICS_SHELL, MetricsPage};
 
 /// The requests shown on the page.
@@ -101,7 +99,6 @@ impl Page {
     }
 
     /// Limits the threads that analyze the traces.
-    #[doc(hidden)]
     pub fn set_threads(&mut self, threads: Threads) {
         self.options.threads = threads;
     }
@@ -109,20 +106,6 @@ impl Page {
     /// Sets what is removed from the traces that are added: by default, their secrets.
     pub fn set_redaction(&mut self, redaction: Redaction) {
         self.options.redaction = redaction;
-    }
-
-    /// Restricts the analysis to requests that start in `period_ns` (nanoseconds since the Unix
-    /// epoch). Earlier requests are the baseline.
-    pub fn explain_only(&mut self, period_ns: Range<u64>) {
-        self.options.since = Some(Moment::At(period_ns.start));
-        self.options.until = Some(Moment::At(period_ns.end));
-    }
-
-    /// Compares the traces that are added afterwards with these, from a healthy period.
-    pub fn set_baseline(&mut self, traces: TraceSet) {
-        let mut baseline = Analysis::from_traces(traces, &self.options.for_baseline());
-        baseline.take_traces();
-        self.options.baseline = Some(Arc::new(baseline));
     }
 
     /// Updates the stream statistics.
@@ -238,7 +221,6 @@ impl Page {
     }
 
     /// The incident timeline of the finding with this index, or of the input if it has none, as JSON.
-    #[doc(hidden)]
     pub fn incident(&self, finding: usize) -> Option<String> {
         let rows = overview::Rows::select(self.content(), overview::MAX_ROWS);
         incident::incident(self.content(), &rows, finding).map(|incident| json(&incident))

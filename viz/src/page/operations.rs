@@ -1,9 +1,9 @@
 //! Numbers the operations: span names within a service, and the wait states of Raft requests.
 
 use foldhash::{HashMap, HashMapExt as _};
+use raftlens_tracer::internal::model::operation_names::is_name_of;
+use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::{ArcStr, Span, TraceSet};
-use raftlens_tracer::operation_names::is_name_of;
-use raftlens_tracer::view::SpanView as _;
 
 use super::stacks::Frames;
 

@@ -2,11 +2,13 @@
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::analysis::Place;
+use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::{TraceId, Value};
-use raftlens_tracer::sorting::Order as _;
 
 use super::content::Content;
-use super::document::{CauseInfo, Cell, Column, Op, Overview, Rows as Columns, Stacks, Work};
+use super::document::{
+    CauseInfo, Cell, Column, DocumentRows as Columns, Op, Overview, Stacks, Work,
+};
 use super::findings::to_page_findings;
 use super::reasons::Reason;
 use super::requests::Request;

@@ -1,10 +1,10 @@
 //! The text of the cause in the row of a slow or failed request.
 
-use raftlens_tracer::analysis::spans::{Lead, TimeReason, assemble, first_failure};
 use raftlens_tracer::analysis::{Class, Place, Request};
+use raftlens_tracer::internal::analysis::spans::{Lead, TimeReason, assemble, first_failure};
+use raftlens_tracer::internal::model::operation_names::shape;
+use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::{Span, Status};
-use raftlens_tracer::operation_names::shape;
-use raftlens_tracer::view::SpanView as _;
 
 use super::requests::Batch;
 

@@ -4,13 +4,13 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
-use raftlens_tracer::analysis::spans::{assemble, request_path};
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;
+use raftlens_tracer::internal::analysis::spans::{assemble, request_path};
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
+use raftlens_tracer::internal::show::sequence::NodeWork;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
-use raftlens_tracer::sequence::NodeWork;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::operations::Operations;
 use super::reasons::Reason;

@@ -2,9 +2,9 @@
 
 use foldhash::{HashMap, HashMapExt as _, HashSet, HashSetExt as _};
 use raftlens_tracer::analysis::Place;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, Status, TraceSet, Value};
-use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::sorting::Order as _;
 
 use super::content::Content;
 use super::document::{KeyIndex, Values};
@@ -41,7 +41,7 @@ pub(super) fn values(page: &Content, rows: &Rows<'_>) -> Values {
         // A read is displayed as its waits, which have their own names and values.
         if request.is_raft {
             let (indices, view) = views.entry(request.batch).or_insert_with(|| {
-                let view = ReaderView::from_retained(&batch.traces, &batch.analysis).traces;
+                let view = JaegerExport::from_retained(&batch.traces, &batch.analysis).traces;
                 (span_indices(&view), view)
             });
             for span in indices

@@ -1,10 +1,10 @@
 //! Critical paths as call stacks, for the flame graph. A Raft read has its wait states instead.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::analysis::spans::{Attribution, CriticalPath};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::{Attribution, CriticalPath};
+use raftlens_tracer::internal::model::assemble::Assembly;
 
-use super::document::Frame;
+use super::document::DocumentFrame;
 
 /// Maximum number of distinct stacks, and their depth; beyond these, time goes to the caller.
 const MAX_FRAMES: usize = 20_000;
@@ -13,17 +13,17 @@ const MAX_DEPTH: usize = 64;
 /// The distinct stacks of all requests. A parent comes before its children.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Frames {
-    pub(super) list: Vec<Frame>,
-    ids: HashMap<Frame, u32>,
+    pub(super) list: Vec<DocumentFrame>,
+    ids: HashMap<DocumentFrame, u32>,
 }
 
 impl Frames {
     /// Returns the number of a stack, or that of its parent if there are too many.
-    fn intern(&mut self, frame: Frame) -> u32 {
+    fn intern(&mut self, frame: DocumentFrame) -> u32 {
         if let Some(known) = self.ids.get(&frame) {
             return *known;
         }
-        let (Frame::Call(parent, _) | Frame::Wait(parent, ..)) = frame;
+        let (DocumentFrame::Call(parent, _) | DocumentFrame::Wait(parent, ..)) = frame;
         match u32::try_from(parent) {
             Ok(parent) if self.list.len() >= MAX_FRAMES => parent,
             _ => {
@@ -36,11 +36,14 @@ impl Frames {
 
     /// Returns the nanoseconds of a read in each wait state, below its `operation`.
     pub(super) fn add_read(&mut self, read: &Attribution, operation: u32) -> Vec<(u32, u64)> {
-        let root = self.intern(Frame::Call(-1, operation)) as i32;
+        let root = self.intern(DocumentFrame::Call(-1, operation)) as i32;
         let waits = read.by_state().filter(|(_, ns)| *ns > 0);
         waits
             .map(|(state, ns)| {
-                (self.intern(Frame::Wait(root, operation, read.facts.wait_label(state))), ns)
+                (
+                    self.intern(DocumentFrame::Wait(root, operation, read.facts.wait_label(state))),
+                    ns,
+                )
             })
             .collect()
     }
@@ -54,7 +57,7 @@ impl Frames {
         operations: &[u32],
     ) -> Vec<(u32, u64)> {
         let operation = |span: usize| operations.get(span).copied().unwrap_or_default();
-        let root = (self.intern(Frame::Call(-1, operation(path.root))), 0);
+        let root = (self.intern(DocumentFrame::Call(-1, operation(path.root))), 0);
         // The stack and depth of each span.
         let mut known: HashMap<usize, (u32, usize)> = HashMap::new();
         known.insert(path.root, root);
@@ -68,8 +71,10 @@ impl Frames {
                 parent.and_then(|span| known.get(&span).copied()).unwrap_or(root);
             for span in new.into_iter().rev() {
                 if depth < MAX_DEPTH {
-                    (frame, depth) =
-                        (self.intern(Frame::Call(frame as i32, operation(span))), depth + 1);
+                    (frame, depth) = (
+                        self.intern(DocumentFrame::Call(frame as i32, operation(span))),
+                        depth + 1,
+                    );
                 }
                 known.insert(span, (frame, depth));
             }

@@ -1,6 +1,7 @@
 //! Tests of the page data and the exported file, on small traces.
 
-use raftlens_tracer::explain::{Explainer, Settings};
+use raftlens_tracer::analysis::{Analysis, Options};
+use raftlens_tracer::internal::analysis::pipeline::Pipeline;
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
 use serde_json::Value as Json;
 
@@ -84,9 +85,9 @@ fn slow_requests_are_attributed_as_explain_does() {
 
 #[test]
 fn top_finding_matches_slow_and_lists_its_rows() {
-    let mut explainer = Explainer::new(Settings::default());
-    explainer.add(shop(100));
-    let explained = explainer.finish();
+    let mut pipeline = Pipeline::new(&Options::embedded());
+    pipeline.add(shop(100));
+    let explained = pipeline.finish();
     let expected = &explained.paths.reasons().reasons[0];
     let mut page = Page::new("shop");
     page.add(shop(100));
@@ -108,9 +109,9 @@ fn page_and_analysis_agree_on_slow_requests() {
                 span.end_ns = span.start_ns + took_ns - 2_000_000 * (number as u64 % 2);
             }
         }
-        let mut explainer = Explainer::new(Settings::default());
-        explainer.add(traces.clone());
-        let expected = explainer.finish().paths.reasons().clone();
+        let mut pipeline = Pipeline::new(&Options::embedded());
+        pipeline.add(traces.clone());
+        let expected = pipeline.finish().paths.reasons().clone();
         let mut page = Page::new("shop");
         page.add(traces);
         let overview = parse(&page.overview());
@@ -124,10 +125,10 @@ fn page_and_analysis_agree_on_slow_requests() {
 
 #[test]
 fn a_page_of_a_database_has_all_requests_and_some_traces() {
-    let mut explainer =
-        Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
-    explainer.keep_requests();
-    explainer.add(shop(100));
+    let mut options = Options::embedded();
+    options.window_bytes = usize::MAX / 2;
+    let mut pipeline = Pipeline::new(&options);
+    pipeline.add(shop(100));
     let mut page = Page::new("ClickHouse");
     // One group began before all that are here.
     let begin_ns: u64 = 1_699_999_999_000_000_000;
@@ -137,7 +138,10 @@ fn a_page_of_a_database_has_all_requests_and_some_traces() {
         took_ns,
         requests,
     };
-    page.add_counted(explainer.finish(), all.map(counted).to_vec());
+    page.show_counted(
+        Analysis::from_totals(pipeline.finish(), &Options::embedded()),
+        all.map(counted).to_vec(),
+    );
     let overview = parse(&page.overview());
     assert_eq!(overview["base_ns"], begin_ns.to_string());
     assert_eq!(overview["all"]["requests"], serde_json::json!([900, 100]));

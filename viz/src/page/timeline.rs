@@ -2,16 +2,16 @@
 //! latency.
 //!
 //! A Raft read is recorded as the functions that ran for it, a few microseconds each, with no spans
-//! for waits. It is therefore shown in the reader's view, with one bar per wait, and the recorded
+//! for waits. It is therefore shown in the Jaeger export, with one bar per wait, and the recorded
 //! spans are available alongside.
 
-use raftlens_tracer::analysis::spans::assemble;
 use raftlens_tracer::analysis::{Analysis, WaitState};
-use raftlens_tracer::assemble::{Assembly, HandOver};
 use raftlens_tracer::conventions::LINK_KIND;
+use raftlens_tracer::internal::analysis::spans::assemble;
+use raftlens_tracer::internal::model::assemble::{Assembly, HandOver};
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
+use raftlens_tracer::internal::show::sequence::Sequence;
 use raftlens_tracer::model::{Link, Value};
-use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::sequence::Sequence;
 
 use super::content::Content;
 use super::document::{Diagram, Timeline, Verdict, Waterfall};
@@ -49,13 +49,13 @@ pub(super) fn timeline<'a>(
     let read = batch.analysis.request(span).and_then(|request| request.waits());
     // A request taken from a log already consists of waits.
 
-    let reader_view_traces = if request.is_logged {
+    let jaeger_export_traces = if request.is_logged {
         None
     } else {
         wait_waterfall(&batch.analysis, &assembly, request, root)
     };
-    let (shown, recorded) = match reader_view_traces {
-        Some(reader_view_traces) => (reader_view_traces, Some(recorded)),
+    let (shown, recorded) = match jaeger_export_traces {
+        Some(jaeger_export_traces) => (jaeger_export_traces, Some(recorded)),
         None => (recorded, None),
     };
     let since = |ns: u64| ns as i64 - request.start_ns as i64;
@@ -116,7 +116,7 @@ pub(super) fn diagram(page: &Content, request: &Request) -> Option<Diagram> {
     Some(Diagram { title: drawn.title, svg, mermaid, strip })
 }
 
-/// Returns the request in the reader's view; `None` if that equals the recorded form.
+/// Returns the request in the Jaeger export; `None` if that equals the recorded form.
 fn wait_waterfall(
     analysis: &Analysis,
     recorded: &Assembly<'_>,
@@ -124,23 +124,24 @@ fn wait_waterfall(
     root: usize,
 ) -> Option<Waterfall> {
     let traces = recorded.traces();
-    let view = ReaderView::from_retained(traces, analysis);
+    let view = JaegerExport::from_retained(traces, analysis);
     if view.reads + view.requests == 0 {
         return None;
     }
     let recorded_root = traces.spans.get(root)?;
     let id = (recorded_root.trace_id, recorded_root.span_id);
-    let mut reader_view_traces = view.traces;
-    for span in reader_view_traces.spans.iter_mut().filter(|span| span.trace_id == request.trace_id)
+    let mut jaeger_export_traces = view.traces;
+    for span in
+        jaeger_export_traces.spans.iter_mut().filter(|span| span.trace_id == request.trace_id)
     {
         // The verdict is shown above, and the recorded spans alongside.
         span.attributes.retain(|attribute| !attribute.key.starts_with("cause"));
         span.events.clear();
     }
-    let assembly = Assembly::new(&reader_view_traces);
+    let assembly = Assembly::new(&jaeger_export_traces);
     let root = assembly.find(id.0, id.1)?;
     let follows = |at: usize| {
-        let links = reader_view_traces.spans.get(at).map_or(&[][..], |span| &span.links);
+        let links = jaeger_export_traces.spans.get(at).map_or(&[][..], |span| &span.links);
         let followed = |link: &Link| {
             let kind = link.attributes.iter().find(|attribute| *attribute.key == *LINK_KIND);
             let kind =

@@ -3,12 +3,12 @@
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::analysis::spans::request_path;
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::request_path;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::model::view::SpanView as _;
+use raftlens_tracer::internal::show::jaeger_export::wait_label;
 use raftlens_tracer::model::{Span, SpanEvent, Status, TraceSet};
-use raftlens_tracer::reader_view::wait_label;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::view::SpanView as _;
 
 use super::document::{OtherSpan, TimelineEvent, TimelineLink, TimelineSpan, Waterfall};
 use super::requests::Request;

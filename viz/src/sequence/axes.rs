@@ -5,10 +5,10 @@
 //! proportion to its time, or further if an arrow or a label needs the room. That is the longest
 //! path through a graph of minimum distances, and bisection finds the scale that fills the height.
 
-use raftlens_tracer::sequence::{
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::sequence::{
     Activation, ActivationKind, Emphasis, Message, MessageKind, Sequence,
 };
-use raftlens_tracer::sorting::Order as _;
 
 use super::labels::Text;
 use crate::canvas::{MARGIN, WIDTH};

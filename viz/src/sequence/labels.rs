@@ -4,9 +4,8 @@
 //! Shieber, 1995): the labels of the cause choose first, each from a list of positions in order of
 //! preference.
 
-use raftlens_graph::internal::Line;
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::sequence::{Emphasis, Label};
+use raftlens_graph::internal::{Line, Point, Rect};
+use raftlens_tracer::internal::show::sequence::{Emphasis, Label};
 
 use crate::canvas::{Anchor, BOLD_FACTOR, SMALL, wrap_within};
 

@@ -6,9 +6,9 @@
 use std::ops::Range;
 
 use raftlens_graph::internal::printable;
-use raftlens_tracer::sequence::{Emphasis, Label, MessageKind, Sequence};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::sequence::{Emphasis, Label, MessageKind, Sequence};
 
 const INFERRED: &str = "(inferred)";
 /// Maximum length of a line of text, in characters.

@@ -5,7 +5,9 @@
 //! # let file = include_bytes!("../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
 //!
 //! let traces = raftlens_tracer::format::read(&file[..])?.traces;
-//! let diagram = Sequence::from_trace(&traces, traces.spans[0].trace_id).ok_or("no such trace")?;
+//! let trace = traces.spans[0].trace_id;
+//! let analysis = raftlens_tracer::analysis::Analysis::from_traces(traces, &Default::default());
+//! let diagram = Sequence::new(&analysis, Some(trace)).ok_or("no such trace")?;
 //! assert!(sequence::svg(&diagram).starts_with("<svg"));
 //! assert!(sequence::mermaid(&diagram).starts_with("sequenceDiagram"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -27,6 +29,6 @@ mod strip;
 mod svg;
 
 pub use mermaid::mermaid;
-pub use raftlens_tracer::sequence::Sequence;
+pub use raftlens_tracer::internal::show::sequence::Sequence;
 pub(crate) use strip::strip;
 pub use svg::svg;

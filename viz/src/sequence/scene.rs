@@ -2,10 +2,11 @@
 
 use std::cmp::Reverse;
 
-use raftlens_graph::internal::Line;
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::sequence::{Activation, ActivationKind, Emphasis, MessageKind, Sequence};
-use raftlens_tracer::sorting::Order as _;
+use raftlens_graph::internal::{Line, Point, Rect};
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::sequence::{
+    Activation, ActivationKind, Emphasis, MessageKind, Sequence,
+};
 
 use super::axes::{AXIS_X, MIN_LABEL_WIDTH, TimeAxis, columns, prefers_left};
 use super::labels::{DETAIL_SIZE, Obstacles, Placed, Text, extent};
@@ -137,7 +138,7 @@ impl Scene {
     fn frame(
         &self,
         sequence: &Sequence,
-        repeated: &raftlens_tracer::sequence::Loop,
+        repeated: &raftlens_tracer::internal::show::sequence::Loop,
     ) -> Option<[Rect; 2]> {
         let message = sequence.messages.get(repeated.first)?;
         let (first, last) = (self.arrows.get(repeated.first)?.0, self.arrows.get(repeated.last)?.0);
@@ -314,6 +315,6 @@ fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
 }
 
 /// Returns the text in the frame of a loop.
-pub(super) fn loop_caption(repeated: &raftlens_tracer::sequence::Loop) -> String {
+pub(super) fn loop_caption(repeated: &raftlens_tracer::internal::show::sequence::Loop) -> String {
     format!("loop: {}", repeated.text)
 }

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::sequence::{Emphasis, Label, MessageKind, Sequence};
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
+use raftlens_graph::internal::{Point, Rect};
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::sequence::{Emphasis, Label, MessageKind, Sequence};
 
 use super::svg::paint_of;
 use crate::canvas::{Anchor, FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT};
@@ -30,7 +30,7 @@ struct Bar {
 }
 
 /// Bars of one lifeline or link that do not overlap.
-struct Row {
+struct StripRow {
     name: String,
     bars: Vec<Bar>,
 }
@@ -84,7 +84,7 @@ pub(crate) fn strip(sequence: &Sequence, typical_ns: Option<u64>, width: f64) ->
 }
 
 /// Returns the rows of a typical request, this one, its cause, and its other long bars.
-fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<Row> {
+fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<StripRow> {
     let start_ns = sequence.time_ns.start;
     let mut rows = Vec::new();
     for (name, ns) in
@@ -98,7 +98,7 @@ fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<Row> {
             is_inferred: false,
             text: write_duration(ns),
         };
-        rows.push(Row { name: name.to_owned(), bars: vec![bar] });
+        rows.push(StripRow { name: name.to_owned(), bars: vec![bar] });
     }
 
     let mut bars = bars(sequence);
@@ -109,7 +109,7 @@ fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<Row> {
         };
         match rows.iter_mut().find(|row| row.name == name && row.bars.iter().all(is_apart)) {
             Some(row) => row.bars.push(bar),
-            None => rows.push(Row { name, bars: vec![bar] }),
+            None => rows.push(StripRow { name, bars: vec![bar] }),
         }
     }
     rows
@@ -166,7 +166,7 @@ fn bars(sequence: &Sequence) -> Vec<(String, Bar)> {
     bars
 }
 
-fn draw_row(out: &mut Svg, row: &Row, scale: &Scale, y: f64) {
+fn draw_row(out: &mut Svg, row: &StripRow, scale: &Scale, y: f64) {
     let rect = |bar: &Bar| {
         let x = scale.x(bar.time_ns.start);
         Rect {

@@ -1,17 +1,15 @@
 //! Writes a sequence diagram as SVG, in a light and a dark theme and without scripts.
 
-use raftlens_graph::internal::Line;
-use raftlens_graph::{Point, Rect};
-use raftlens_tracer::sequence::{
+use raftlens_graph::internal::{Line, Point, Rect};
+use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::show::sequence::{
     Activation, ActivationKind, Emphasis, Label, Message, MessageKind, Sequence,
 };
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
 
 use super::axes::{AXIS_X, columns};
 use super::labels::{DETAIL_SIZE, LINE_HEIGHT, Placed};
-use super::scene::Scene;
-use super::scene::loop_caption;
+use super::scene::{Scene, loop_caption};
 use crate::canvas::{
     Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, Paint, QUIET, SMALL, Svg,
     WAIT, WIDTH, coordinates,

@@ -25,11 +25,11 @@ pub(crate) use usage::write_times;
 /// A handle to an open RocksDB, which closes when the last handle and snapshot are dropped.
 #[derive(Clone)]
 pub struct RocksEngine {
-    opened: Arc<Opened>,
+    opened: Arc<OpenedDatabase>,
 }
 
 /// The open database, and its path for error messages.
-struct Opened {
+struct OpenedDatabase {
     db: DB,
     path: PathBuf,
     is_in_memory: bool,
@@ -38,7 +38,7 @@ struct Opened {
 }
 
 /// A handle that does not keep the database open.
-pub(crate) struct WeakRocksEngine(Weak<Opened>);
+pub(crate) struct WeakRocksEngine(Weak<OpenedDatabase>);
 
 impl WeakRocksEngine {
     /// The database, if it is still open.
@@ -80,7 +80,7 @@ impl RocksEngine {
             .map_err(|error| convert_error(path, "opening it".to_owned(), error))?;
         let on_close = Mutex::default();
         let (path, is_in_memory) = (path.to_path_buf(), options.is_in_memory());
-        Ok(RocksEngine { opened: Arc::new(Opened { db, path, is_in_memory, on_close }) })
+        Ok(RocksEngine { opened: Arc::new(OpenedDatabase { db, path, is_in_memory, on_close }) })
     }
 
     /// Opens a store's data. The stores of one process share `cache`.
@@ -107,7 +107,7 @@ impl RocksEngine {
     }
 }
 
-impl Opened {
+impl OpenedDatabase {
     /// The column family handle. User data is in the default family and needs none, which saves a
     /// name lookup on the hot path.
     fn column(&self, family: Family) -> Option<&ColumnFamily> {
@@ -250,7 +250,7 @@ struct View<'a> {
 
 self_cell::self_cell!(
     struct Held {
-        owner: Arc<Opened>,
+        owner: Arc<OpenedDatabase>,
 
         #[covariant]
         dependent: View,

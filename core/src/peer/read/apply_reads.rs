@@ -9,7 +9,7 @@ use crate::peer::context::PollContext;
 use crate::peer::read::queue::{Confirmation, PENDING_READS, ReadIndexRequest};
 use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
-use crate::rules::{Rule, RuleId, fail_point};
+use crate::rules::{Rule, fail_point};
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::{enter_function, function_span, record, stage_span};
 
@@ -250,7 +250,7 @@ impl<E: Engine> Peer<E> {
         // The request may be from this peer's time as the leader, when later reads joined it (rule
         // T17).
         let read_index =
-            if self.rules.holds(RuleId::T17) { read.required_index() } else { read.read_index };
+            if self.rules.holds(Rule::T17) { read.required_index() } else { read.read_index };
         let applied_index = self.storage().applied_index();
         read_index.is_some_and(|index| applied_index >= index || !self.rules.holds(Rule::T6))
     }

@@ -16,7 +16,7 @@ use crate::ids::PeerId;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::router::message::Payload;
-use crate::rules::RuleId;
+use crate::rules::Rule;
 
 /// Limit on tracked requests, above what followers accumulate between two elections. Requests
 /// beyond it rely on the sender's retry.
@@ -51,7 +51,7 @@ impl<E: Engine> Peer<E> {
         ctx: &mut PollContext<E>,
         message: &Message,
     ) -> bool {
-        if !self.is_leader() || !self.is_merging() || !self.rules.holds(RuleId::M9) {
+        if !self.is_leader() || !self.is_merging() || !self.rules.holds(Rule::M9) {
             return false;
         }
 

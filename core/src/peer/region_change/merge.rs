@@ -34,7 +34,7 @@ use crate::region::{Region, RegionEpoch};
 use crate::request::admin::{AdminCommand, CommitMerge, RollbackMerge};
 use crate::request::{COMMIT_MERGE_CONTEXT, LogCommand};
 use crate::router::message::{CasualMessage, CatchUp, MergeRequest};
-use crate::rules::{Rule, RuleId};
+use crate::rules::Rule;
 use crate::trace::spans::enter_function;
 
 /// The merge state of a peer.
@@ -93,7 +93,7 @@ impl<E: Engine> Peer<E> {
         self.merging.inherited_index = 0;
         let log = &self.raft_group.raft.raft_log;
         let (from, last) = (self.storage().applied_index() + 1, log.last_index());
-        if !self.is_leader() || from > last || !self.rules.holds(RuleId::M9) {
+        if !self.is_leader() || from > last || !self.rules.holds(Rule::M9) {
             return;
         }
 

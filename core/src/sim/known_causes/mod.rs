@@ -46,8 +46,6 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 
 pub use self::cause::{Cause, UnknownCause};
-#[doc(hidden)]
-pub use self::cause::{Cause as Ailment, UnknownCause as UnknownAilment};
 pub use self::simulated::run_planted;
 pub use self::stores::{PlantedInStores, StoresError, run_planted_in_stores};
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The observed state of one peer.
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
+struct KnownApplied {
     peer: u64,
     incarnation: u32,
     applied: u64,
@@ -19,7 +19,7 @@ struct Known {
 
 /// Applied indices by node and region.
 #[derive(Debug, Default)]
-pub(in crate::sim) struct AppliedMonotonic(BTreeMap<(u64, u64), Known>);
+pub(in crate::sim) struct AppliedMonotonic(BTreeMap<(u64, u64), KnownApplied>);
 
 impl AppliedMonotonic {
     /// Observes the applied index of a peer on `node`.
@@ -33,7 +33,7 @@ impl AppliedMonotonic {
         let known = self.0.entry((node, region)).or_default();
         if known.peer != peer {
             // The previous peer was removed, and this one starts empty.
-            *known = Known { peer, incarnation, applied, synced: 0 };
+            *known = KnownApplied { peer, incarnation, applied, synced: 0 };
             return Ok(());
         }
         let (floor, why) = match known.incarnation == incarnation {

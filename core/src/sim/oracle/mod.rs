@@ -98,14 +98,14 @@ impl Violation {
     }
 
     /// Violations of one kind repeat each other.
-    pub(super) fn kind(&self) -> ViolationKind {
-        ViolationKind { invariant: self.invariant, needs_no_witness: self.needs_no_witness() }
+    pub(super) fn kind(&self) -> OracleViolationKind {
+        OracleViolationKind { invariant: self.invariant, needs_no_witness: self.needs_no_witness() }
     }
 }
 
 /// The check that found a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct ViolationKind {
+pub(super) struct OracleViolationKind {
     invariant: Invariant,
     needs_no_witness: bool,
 }

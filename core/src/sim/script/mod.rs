@@ -41,7 +41,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use self::setup::Setup;
 pub use self::shrink::shrink;
-#[doc(hidden)]
 pub use self::size::{MAX_DETAILED_REQUESTS, count_requests};
 use self::stage::{Output, Stage};
 use crate::rules::Rule;
@@ -90,7 +89,6 @@ pub fn play_with(
 }
 
 /// What [`play_keeping`] keeps of a run, besides its results.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum Keep {
     /// The story without routine lease renewals, and with only these types of message.
@@ -103,7 +101,6 @@ pub enum Keep {
 ///
 /// # Errors
 /// [`PlayError`].
-#[doc(hidden)]
 pub fn play_keeping(
     script: &str,
     keep: Keep,

@@ -111,7 +111,7 @@ pub(super) fn parse(words: &mut Words<'_>) -> Result<Setup, Mistake> {
             "advance-ts" => calls.advance_ts = interval(value)?,
             "rules-off" => {
                 for id in value.split(',') {
-                    config.rules = config.rules.without_id(id.parse()?);
+                    config.rules = config.rules.without(id.parse()?);
                 }
             }
             _ => return Err(unknown(key, "option", OPTIONS)),

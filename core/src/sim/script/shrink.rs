@@ -21,12 +21,12 @@ const RESEEDS: u64 = 4;
 
 /// A command and its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Step {
+struct ShrinkStep {
     at_ns: Option<u64>,
     command: String,
 }
 
-impl Step {
+impl ShrinkStep {
     /// Whether the command has one of these names.
     fn is_one_of(&self, names: &[&str]) -> bool {
         let Line::Command { mut words, .. } = Line::parse(&self.command) else { return false };
@@ -50,7 +50,7 @@ impl Search<'_> {
     }
 
     /// Whether these steps still violate the same invariant.
-    fn reproduces(&mut self, steps: &[Step]) -> bool {
+    fn reproduces(&mut self, steps: &[ShrinkStep]) -> bool {
         if self.is_over() {
             return false;
         }
@@ -64,7 +64,11 @@ impl Search<'_> {
 
     /// Removes the reads, and then the writes, from before the last moments. They are most of a
     /// recorded script, and few matter. `until_ns` is the time of the violation.
-    fn remove_old_requests(&mut self, mut steps: Vec<Step>, until_ns: u64) -> Vec<Step> {
+    fn remove_old_requests(
+        &mut self,
+        mut steps: Vec<ShrinkStep>,
+        until_ns: u64,
+    ) -> Vec<ShrinkStep> {
         for names in [&["read", "batch"][..], &["write"]] {
             for kept_ns in KEPT_NS {
                 let since_ns = until_ns.saturating_sub(kept_ns);
@@ -80,11 +84,11 @@ impl Search<'_> {
     /// The steps without the commands of these names up to `since_ns`, if the violation remains.
     fn without_requests_before(
         &mut self,
-        steps: &[Step],
+        steps: &[ShrinkStep],
         names: &[&str],
         since_ns: u64,
-    ) -> Option<Vec<Step>> {
-        let is_old = |step: &Step| step.at_ns.is_some_and(|at_ns| at_ns <= since_ns);
+    ) -> Option<Vec<ShrinkStep>> {
+        let is_old = |step: &ShrinkStep| step.at_ns.is_some_and(|at_ns| at_ns <= since_ns);
         let mut fewer = steps.to_vec();
         fewer.retain(|step| !is_old(step) || !step.is_one_of(names));
         if fewer.len() == steps.len() {
@@ -95,7 +99,7 @@ impl Search<'_> {
         }
 
         // Every removed request shifts all later latencies and election timeouts, so try others.
-        fewer.insert(0, Step { at_ns: None, command: String::new() });
+        fewer.insert(0, ShrinkStep { at_ns: None, command: String::new() });
         for seed in 1..=RESEEDS {
             fewer[0].command = format!("reseed {seed}");
             if self.reproduces(&fewer) {
@@ -106,7 +110,7 @@ impl Search<'_> {
     }
 
     /// Removes ever smaller runs of steps until every step is needed.
-    fn shorten(&mut self, mut steps: Vec<Step>) -> Vec<Step> {
+    fn shorten(&mut self, mut steps: Vec<ShrinkStep>) -> Vec<ShrinkStep> {
         let mut size = steps.len().div_ceil(2);
         while size > 0 && !self.is_over() {
             let (mut end, mut has_shrunk) = (steps.len(), false);
@@ -130,7 +134,7 @@ impl Search<'_> {
     }
 
     /// Rounds each time up to the coarsest unit that keeps the violation.
-    fn round(&mut self, mut steps: Vec<Step>) -> Vec<Step> {
+    fn round(&mut self, mut steps: Vec<ShrinkStep>) -> Vec<ShrinkStep> {
         for unit_ns in [10_000_000, 1_000_000, 100_000, 1_000] {
             let rounded = |at_ns: u64| at_ns.next_multiple_of(unit_ns);
             let mut all = steps.clone();
@@ -172,8 +176,8 @@ pub fn shrink(
     // First drop everything after the violation.
     let until_ns = violation.operations.iter().filter_map(|op| op.returned_ns).max();
     let until_ns = until_ns.unwrap_or(violation.at_ns);
-    let is_before = |step: &&Step| step.at_ns.is_some_and(|at_ns| at_ns <= until_ns);
-    let before: Vec<Step> = steps.iter().filter(is_before).cloned().collect();
+    let is_before = |step: &&ShrinkStep| step.at_ns.is_some_and(|at_ns| at_ns <= until_ns);
+    let before: Vec<ShrinkStep> = steps.iter().filter(is_before).cloned().collect();
     if before.len() < steps.len() && search.reproduces(&before) {
         steps = before;
     }
@@ -187,7 +191,7 @@ pub fn shrink(
 }
 
 /// Splits a script into its `world` line and its commands.
-fn steps(text: &str) -> Option<(String, Vec<Step>)> {
+fn steps(text: &str) -> Option<(String, Vec<ShrinkStep>)> {
     let is_command = |line: &&str| matches!(Line::parse(line), Line::Command { .. });
     let mut commands = text.lines().map(str::trim).filter(is_command);
     let world = commands.next()?.to_owned();
@@ -196,15 +200,15 @@ fn steps(text: &str) -> Option<(String, Vec<Step>)> {
         match command.strip_prefix("at ").map(span) {
             Some(Ok(at)) => at_ns = u64::try_from(at.as_nanos()).ok(),
             _ if command == "check" => {}
-            _ => steps.push(Step { at_ns, command: command.to_owned() }),
+            _ => steps.push(ShrinkStep { at_ns, command: command.to_owned() }),
         }
     }
     Some((world, steps))
 }
 
-fn script(world: &str, steps: &[Step]) -> String {
+fn script(world: &str, steps: &[ShrinkStep]) -> String {
     let (mut text, mut last) = (format!("{world}\n"), None);
-    for Step { at_ns, command } in steps {
+    for ShrinkStep { at_ns, command } in steps {
         if let Some(at) = at_ns.filter(|at_ns| last != Some(*at_ns)) {
             text.push_str(&format!("at {}\n", format_duration(Duration::from_nanos(at))));
             last = Some(at);

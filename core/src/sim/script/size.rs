@@ -14,14 +14,12 @@ const MAX_TIME: Duration = Duration::from_secs(86_400);
 
 /// A script with more requests is large. With every function, a follower read has some 100 spans, so this
 /// many have 200,000.
-#[doc(hidden)]
 pub const MAX_DETAILED_REQUESTS: u64 = 2_000;
 
 /// Returns the number of reads and writes in a script.
 ///
 /// # Errors
 /// [`PlayError`] at the `repeat` that is malformed, or at the line that exceeds a limit.
-#[doc(hidden)]
 pub fn count_requests(script: &str) -> Result<u64, PlayError> {
     check_time(script)?;
 

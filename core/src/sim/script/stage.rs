@@ -6,7 +6,7 @@ use crate::region::Region;
 use crate::sim::command::Known;
 use crate::sim::command::mistake::Mistake;
 use crate::sim::command::words::Words;
-use crate::sim::oracle::ViolationKind;
+use crate::sim::oracle::OracleViolationKind;
 use crate::sim::script::changes::Change;
 use crate::sim::world::World;
 use crate::sim::world::control::StoppedRead;
@@ -41,7 +41,7 @@ pub(super) struct Stage {
     /// The last log index of each peer at the last `mark`.
     pub(super) marked: BTreeMap<(u64, u64), u64>,
     /// The kinds of violations that have been printed.
-    pub(super) reported: BTreeSet<ViolationKind>,
+    pub(super) reported: BTreeSet<OracleViolationKind>,
     pub(super) has_panicked: bool,
     /// Whether the world has TiKV's timing, which needs longer default waits.
     pub(super) is_tikv: bool,

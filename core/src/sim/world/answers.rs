@@ -12,7 +12,7 @@ use crate::sim::oracle::{Invariant, not_hung};
 use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
-use crate::sim::world::waiting::{Answer, Found, Receiver, Response};
+use crate::sim::world::waiting::{Found, Response, WaitingAnswer, WaitingReceiver};
 
 /// Election timeouts without faults after which a read that is still pending counts as lost.
 const HUNG_TIMEOUTS: u64 = 5;
@@ -65,8 +65,8 @@ impl World {
         }
     }
 
-    fn on_answer(&mut self, op: OpId, answer: Answer) {
-        let Answer { result, term, mode } = answer;
+    fn on_answer(&mut self, op: OpId, answer: WaitingAnswer) {
+        let WaitingAnswer { result, term, mode } = answer;
         let mode = mode.unwrap_or(ReadMode::ReadIndex);
         let value = match result {
             Ok(Found::Written) => return self.finish(op, OpResult::Written),
@@ -153,14 +153,14 @@ impl World {
         }
         let waited = request.deadline.unwrap_or(self.config.core.deadline);
         let response = RaftKv::<Disk>::timeout_response(RegionId(request.region), waited);
-        if let Some(Receiver::Read(_, span)) = self.waiting.take(op) {
+        if let Some(WaitingReceiver::Read(_, span)) = self.waiting.take(op) {
             RaftKv::<Disk>::record_response(&self.config.tracer, &span, &response, Attempt::Only);
         }
         if let Err(words) = self.oracles.one_answer.answered(op, false) {
             let operations = self.operation(op);
             self.violate(Invariant::OneAnswer, words, operations);
         }
-        self.on_answer(op, Answer::from_read(response));
+        self.on_answer(op, WaitingAnswer::from_read(response));
     }
 
     /// A client stops waiting. The request may still take effect.

@@ -20,7 +20,7 @@ use crate::sim::world::World;
 use crate::sim::world::holds::RandomHold;
 use crate::sim::world::queue::Event;
 use crate::sim::world::schedule::{FaultSchedule, PlannedFault, random_delay_ns};
-use crate::sim::world::story::Happening;
+use crate::sim::world::story::NodeEvent;
 
 /// Maximum number of regions.
 const REGIONS_MAX: usize = 5;
@@ -166,7 +166,7 @@ impl World {
         self.nemesis.calm_since_ns = self.nemesis.calm_since_ns.and(Some(self.now_ns()));
         let begun = self.begin(fault, node);
         let words = describe_fault(fault, node, begun.as_ref());
-        self.record_event(Some(node), 0, Happening::Fault(words));
+        self.record_event(Some(node), 0, NodeEvent::Fault(words));
         if let Some(active) = begun {
             self.nemesis.calm_since_ns = None;
             self.nemesis.count += 1;
@@ -483,7 +483,7 @@ impl World {
         let Active { fault, cuts, ends, end_description } = active;
         let now_ns = self.now_ns();
         self.log.note(now_ns, None, "fault-ends", &end_description);
-        self.record_event(None, 0, Happening::Fault(end_description));
+        self.record_event(None, 0, NodeEvent::Fault(end_description));
         for (from, to) in cuts.into_iter().filter(|link| !self.is_cut(link)).collect::<Vec<_>>() {
             self.execute_random(Command::Mend { edges: Edges::one(from, to) });
         }

@@ -70,7 +70,7 @@ use crate::sim::world::queue::{Event, EventQueue};
 use crate::sim::world::recording::Recording;
 use crate::sim::world::requests::Request;
 use crate::sim::world::steer::Situation;
-use crate::sim::world::story::{Happening, Timeline};
+use crate::sim::world::story::{NodeEvent, Timeline};
 use crate::sim::world::waiting::Waiting;
 
 /// The oracles that check the world while it runs.
@@ -255,7 +255,7 @@ impl World {
         self.queue.push(now_ns + first_tick, Event::Tick { node: id, incarnation });
         self.log.note(now_ns, Some(id), "start", &format_args!("incarnation={incarnation}"));
         if incarnation > 1 {
-            self.record_event(Some(id), 0, Happening::Started);
+            self.record_event(Some(id), 0, NodeEvent::Started);
             self.maybe_follow_with_fault(id);
         }
         self.observe(id);
@@ -269,7 +269,7 @@ impl World {
         let World { nodes, rng, .. } = self;
         nodes[id as usize - 1].crash(rng);
         self.log.note(now_ns, Some(id), "crash", &"");
-        self.record_event(Some(id), 0, Happening::Crashed);
+        self.record_event(Some(id), 0, NodeEvent::Crashed);
         self.fail_attempts_on(id);
         self.take_answers();
     }

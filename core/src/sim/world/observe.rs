@@ -6,7 +6,7 @@ use crate::history::{History, Op};
 use crate::sim::oracle::{Invariant, Violation};
 use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, RequestBody};
-use crate::sim::world::story::Happening;
+use crate::sim::world::story::NodeEvent;
 
 /// How long before an operation a region change counts as a possible cause, in nanoseconds.
 const CAUSES_NS: u64 = 300_000_000;
@@ -142,7 +142,7 @@ impl World {
             self.reshaped
                 .push((at_ns, format!("n{node} apply region={region} index={index}{changes}")));
         }
-        self.record_event(Some(node), region, Happening::Applied { index });
+        self.record_event(Some(node), region, NodeEvent::Applied { index });
     }
 
     pub(in crate::sim) fn note_request(&mut self, op: OpId) {

@@ -14,7 +14,7 @@ use crate::sim::disk::{Disk, DiskSnapshot, ReadCost};
 use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::requests::{OpId, Request};
-use crate::sim::world::waiting::{Answer, Receiver};
+use crate::sim::world::waiting::{WaitingAnswer, WaitingReceiver};
 
 impl World {
     /// The cost of a read that passes a node's Raft thread, or is part of a batch.
@@ -112,17 +112,17 @@ impl World {
         op: OpId,
         response: ReadResponse<DiskSnapshot>,
         span: &tracing::Span,
-    ) -> Option<Answer> {
+    ) -> Option<WaitingAnswer> {
         RaftKv::<Disk>::record_response(&self.config.tracer, span, &response, Attempt::Only);
         let node = self.request(op).node;
         if self.routed_read_cost(node) == ReadCost::default() {
-            return Some(Answer::from_read(response));
+            return Some(WaitingAnswer::from_read(response));
         }
 
         let (answer, blocked_until) = self
             .on_reader_thread(node, |world| world.read_snapshot(world.request(op), response, span));
         let Some(at_ns) = blocked_until else { return Some(answer) };
-        self.waiting.add(op, Receiver::Answered(Box::new(answer), at_ns, span.clone()));
+        self.waiting.add(op, WaitingReceiver::Answered(Box::new(answer), at_ns, span.clone()));
         None
     }
 
@@ -132,9 +132,9 @@ impl World {
         request: &Request,
         response: ReadResponse<DiskSnapshot>,
         span: &tracing::Span,
-    ) -> Answer {
+    ) -> WaitingAnswer {
         let node = self.node(request.node);
-        let Some(running) = &node.running else { return Answer::from_read(response) };
+        let Some(running) = &node.running else { return WaitingAnswer::from_read(response) };
 
         let range = if request.what.is_scan() {
             ScanRange::all()
@@ -143,8 +143,8 @@ impl World {
             node.disk.set_read_cost(ReadCost { tombstones: 0, ..node.read_cost });
             ScanRange { from: request.key.clone(), to: Vec::new(), limit: 1 }
         } else {
-            return Answer::from_read(response);
+            return WaitingAnswer::from_read(response);
         };
-        Answer::from_read(running.handles[0].scan_response(span, response, &range))
+        WaitingAnswer::from_read(running.handles[0].scan_response(span, response, &range))
     }
 }

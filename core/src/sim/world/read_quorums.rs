@@ -15,7 +15,6 @@ use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, RequestBody};
 
 /// The quorum that confirmed a read, by node.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadQuorum {
     /// The voter whose ack completed it.
@@ -36,9 +35,9 @@ pub(in crate::sim) struct ReadRounds {
     /// The quorum of each round and the number of the event that completed it, by node and read ID.
     completed: BTreeMap<(u64, Vec<u8>), (ReadQuorum, u64)>,
     /// Each read that went to a mailbox, with the number of that event.
-    routed: BTreeMap<OpId, (Command, u64)>,
+    routed: BTreeMap<OpId, (ReadQuorumCommand, u64)>,
     /// The read ID of the round that each command has started or joined.
-    read_ids: BTreeMap<Command, Vec<u8>>,
+    read_ids: BTreeMap<ReadQuorumCommand, Vec<u8>>,
 }
 
 #[derive(Debug)]
@@ -51,7 +50,7 @@ struct OpenRound {
 
 /// Identifies the command of a read, which does not carry its `OpId`. Equal ones count as one read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Command {
+struct ReadQuorumCommand {
     node: u64,
     region: RegionId,
     sent_at: Instant,
@@ -119,7 +118,6 @@ impl World {
     ///
     /// The voters are those that the leader had applied when the ack was delivered. They differ from the
     /// store's only if the result of a membership change was waiting in the same mailbox.
-    #[doc(hidden)]
     pub fn read_quorums(&self) -> BTreeMap<OpId, ReadQuorum> {
         let rounds = &self.story.read_rounds;
         let mut quorums = BTreeMap::new();
@@ -146,8 +144,12 @@ impl World {
 
         let request = self.request(op);
         let read_quorum = matches!(request.what, RequestBody::Read(AskRead::Quorum));
-        let command =
-            Command { node: request.node, region: RegionId(request.region), sent_at, read_quorum };
+        let command = ReadQuorumCommand {
+            node: request.node,
+            region: RegionId(request.region),
+            sent_at,
+            read_quorum,
+        };
         self.story.read_rounds.routed.insert(op, (command, self.log.events()));
     }
 
@@ -162,7 +164,8 @@ impl World {
             let reads = fsm.peer.pending_reads.newest_first();
             for (id, read) in reads.take_while(|(_, read)| read.joined_at >= running.ctx.now) {
                 let read_quorum = read.command.request.header.read_quorum;
-                let command = Command { node, region, sent_at: read.command.sent_at, read_quorum };
+                let command =
+                    ReadQuorumCommand { node, region, sent_at: read.command.sent_at, read_quorum };
                 self.story.read_rounds.read_ids.insert(command, id.as_bytes().to_vec());
             }
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::config::Consistency;
 use crate::local_reader::snapshot_cache::ThreadReadId;
-use crate::rules::RuleId;
+use crate::rules::Rule;
 use crate::sim::command::Command;
 use crate::sim::command::words::{escaped, format_duration};
 use crate::sim::config::SimConfig;
@@ -129,8 +129,8 @@ fn world_line(config: &SimConfig) -> String {
     if config.core.consistency == Consistency::Tikv {
         line.push_str(" consistency=tikv");
     }
-    let is_off = |rule: &&RuleId| !config.rules.holds(**rule);
-    let off: Vec<&str> = RuleId::ALL.iter().filter(is_off).map(|rule| rule.id()).collect();
+    let is_off = |rule: &&Rule| !config.rules.holds(**rule);
+    let off: Vec<&str> = Rule::ALL.iter().filter(is_off).map(|rule| rule.id()).collect();
     if !off.is_empty() {
         let _ = write!(line, " rules-off={}", off.join(","));
     }

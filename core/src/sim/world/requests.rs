@@ -22,7 +22,7 @@ use crate::sim::disk::Disk;
 use crate::sim::world::World;
 use crate::sim::world::calls::CallRequest;
 use crate::sim::world::queue::Event;
-use crate::sim::world::waiting::{Answer, Receiver};
+use crate::sim::world::waiting::{WaitingAnswer, WaitingReceiver};
 use crate::trace::spans::stage_span;
 
 /// The ID of a request, in submission order starting at 1.
@@ -276,7 +276,7 @@ impl World {
     }
 
     /// Tracks the response channel of a submitted request.
-    pub(in crate::sim) fn wait_for(&mut self, op: OpId, receiver: Receiver) {
+    pub(in crate::sim) fn wait_for(&mut self, op: OpId, receiver: WaitingReceiver) {
         self.waiting.add(op, receiver);
         self.wake(self.request(op).node);
         self.take_answers();
@@ -304,16 +304,16 @@ impl World {
             (receiver, world.node(node).clock.monotonic_raw_now())
         });
 
-        if matches!(receiver, Receiver::Read(..)) {
+        if matches!(receiver, WaitingReceiver::Read(..)) {
             self.note_routed(op, sent_at);
         }
-        if let (Receiver::Read(..), Some(at_ns)) = (&receiver, blocked_until) {
+        if let (WaitingReceiver::Read(..), Some(at_ns)) = (&receiver, blocked_until) {
             self.delay_route(op, at_ns);
         }
         self.waiting.add(op, receiver);
     }
 
-    fn send(&self, request: &Request) -> Receiver {
+    fn send(&self, request: &Request) -> WaitingReceiver {
         let running = &self.node(request.node).running;
         if let (Some(running), Some(command)) = (running, self.command(request)) {
             let thread = request.client.or(request.reader).map_or(0, |client| client + 1);
@@ -328,17 +328,23 @@ impl World {
         };
         record_error(&request.unsent_span(), &error);
 
-        let answer = Answer { result: Err(Error::RegionNotFound(region)), term: 0, mode: None };
-        Receiver::immediate(answer, self.now_ns())
+        let answer =
+            WaitingAnswer { result: Err(Error::RegionNotFound(region)), term: 0, mode: None };
+        WaitingReceiver::immediate(answer, self.now_ns())
     }
 
-    fn enter(&self, reader: &RaftKv<Disk>, request: &Request, command: RaftCmdRequest) -> Receiver {
+    fn enter(
+        &self,
+        reader: &RaftKv<Disk>,
+        request: &Request,
+        command: RaftCmdRequest,
+    ) -> WaitingReceiver {
         let deadline = request.deadline.unwrap_or(self.config.core.deadline);
         match &request.what {
             RequestBody::Read(_) => {
                 let read_id = request.batch.as_ref().map(|(id, _)| id.clone());
                 let RaftCmdRequest { header, body: Body::Read(read) } = command else {
-                    return Receiver::immediate(Answer::default(), 0);
+                    return WaitingReceiver::immediate(WaitingAnswer::default(), 0);
                 };
                 let context = SnapContext { header, read_id, deadline: Some(deadline) };
                 let mut place = ResponseSlot::Empty;
@@ -350,16 +356,18 @@ impl World {
                 match place {
                     ResponseSlot::Ready(response) => {
                         let answer = self.read_snapshot(request, response, &span);
-                        Receiver::Answered(Box::new(answer), self.now_ns(), span)
+                        WaitingReceiver::Answered(Box::new(answer), self.now_ns(), span)
                     }
-                    ResponseSlot::Pending(receiver) => Receiver::Read(receiver, span),
+                    ResponseSlot::Pending(receiver) => WaitingReceiver::Read(receiver, span),
                     // A dropped callback responds, so this one was leaked.
-                    ResponseSlot::Empty => Receiver::immediate(Answer::default(), self.now_ns()),
+                    ResponseSlot::Empty => {
+                        WaitingReceiver::immediate(WaitingAnswer::default(), self.now_ns())
+                    }
                 }
             }
             RequestBody::Write(_) | RequestBody::Transfer(_) | RequestBody::Admin(_) => {
                 let (span, receiver) = reader.submit_write(command, deadline, Attempt::Only);
-                Receiver::Write(receiver, span)
+                WaitingReceiver::Write(receiver, span)
             }
         }
     }

@@ -8,7 +8,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use crate::config::Consistency;
-use crate::rules::{RuleId, Rules};
+use crate::rules::{Rule, Rules};
 use crate::sim::command::Command;
 use crate::sim::config::{SimConfig, SimError};
 use crate::sim::fault::Fault;
@@ -72,7 +72,7 @@ impl RunConfig {
         // Strict consistency masks some rules. Without it, replica reads would be violations by
         // themselves (gap H1).
         let needs_tikv =
-            RuleId::ALL.iter().any(|rule| rule.is_covered_by_strict() && !rules.holds(*rule));
+            Rule::ALL.iter().any(|rule| rule.is_covered_by_strict() && !rules.holds(*rule));
         if rng.random_ratio(1, 5) || needs_tikv {
             sim.core.consistency = Consistency::Tikv;
             sim.replica_reads = false;

@@ -32,7 +32,7 @@ const DELAY_MIN_NS: u64 = 20_000;
 
 /// The pace of a world's faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Pace {
+enum SchedulePace {
     /// Faults last from less than a lease to four election timeouts.
     #[default]
     Usual,
@@ -53,21 +53,23 @@ pub(super) struct PlannedFault {
 #[derive(Clone, Debug, Default)]
 pub(super) struct FaultSchedule {
     enabled: Vec<Fault>,
-    pace: Pace,
+    pace: SchedulePace,
 }
 
 impl FaultSchedule {
     /// Draws a schedule that uses some or all of `faults`. A short list is a user's choice, and is
     /// kept whole.
     pub(super) fn draw(rng: &mut SmallRng, faults: &[Fault]) -> Self {
-        let pace = [Pace::Usual, Pace::Quick, Pace::Bursts, Pace::Bursts][rng.random_range(0..4)];
+        let pace =
+            [SchedulePace::Usual, SchedulePace::Quick, SchedulePace::Bursts, SchedulePace::Bursts]
+                [rng.random_range(0..4)];
         let (mut enabled, others): (Vec<Fault>, Vec<Fault>) =
             faults.iter().partition(|fault| DEPOSING.contains(fault));
-        if pace == Pace::Usual || others.len() <= FEW {
+        if pace == SchedulePace::Usual || others.len() <= FEW {
             return FaultSchedule { enabled: faults.to_vec(), pace };
         }
 
-        if pace == Pace::Quick {
+        if pace == SchedulePace::Quick {
             let count = rng.random_range(0..=FEW);
             enabled.extend(others.choose_multiple(rng, count));
         } else {
@@ -95,23 +97,23 @@ impl FaultSchedule {
     /// Time between two faults or bursts, in nanoseconds.
     pub(super) fn gap_ns(&self) -> Range<u64> {
         match self.pace {
-            Pace::Usual => 5_000_000..250_000_000,
-            Pace::Quick => 2_000_000..60_000_000,
-            Pace::Bursts => 150_000_000..400_000_000,
+            SchedulePace::Usual => 5_000_000..250_000_000,
+            SchedulePace::Quick => 2_000_000..60_000_000,
+            SchedulePace::Bursts => 150_000_000..400_000_000,
         }
     }
 
     /// Maximum number of concurrent faults.
     pub(super) fn active_max(&self) -> usize {
-        if self.pace == Pace::Bursts { 6 } else { 3 }
+        if self.pace == SchedulePace::Bursts { 6 } else { 3 }
     }
 
     /// Draws the duration of a fault, in nanoseconds.
     pub(super) fn span_ns(&self, rng: &mut SmallRng, fault: Fault) -> u64 {
         let span_ns = match self.pace {
-            Pace::Usual => 10_000_000..400_000_000,
-            Pace::Quick => 5_000_000..250_000_000,
-            Pace::Bursts => 20_000_000..300_000_000,
+            SchedulePace::Usual => 10_000_000..400_000_000,
+            SchedulePace::Quick => 5_000_000..250_000_000,
+            SchedulePace::Bursts => 20_000_000..300_000_000,
         };
 
         // Only a node that restarts quickly meets the lease that it has acknowledged (rule L15).
@@ -134,7 +136,7 @@ impl FaultSchedule {
     /// Draws the next fault or burst.
     pub(super) fn next_faults(&self, rng: &mut SmallRng) -> Vec<PlannedFault> {
         let mut faults = Vec::new();
-        if self.pace == Pace::Bursts {
+        if self.pace == SchedulePace::Bursts {
             let (steps, lasting): (Vec<Fault>, Vec<Fault>) =
                 self.enabled.iter().partition(|fault| STEPS.contains(fault));
             for (kinds, count) in [(&lasting, 1..=3), (&steps, 1..=2), (&self.enabled, 0..=1)] {

@@ -69,7 +69,7 @@ pub fn prepare_path(path: &RunPath, config: &RunConfig) -> Result<World, SimErro
 
 /// The coverage of one situation.
 #[derive(Clone, Debug)]
-struct Known {
+struct KnownState {
     /// Number of runs that reached it.
     runs: u64,
     /// Number of runs that branched from it.
@@ -82,7 +82,7 @@ struct Known {
 /// Chooses runs from the coverage of earlier ones.
 #[derive(Clone, Debug, Default)]
 pub struct Steering {
-    known: BTreeMap<Situation, Known>,
+    known: BTreeMap<Situation, KnownState>,
     chosen: u64,
 }
 
@@ -110,7 +110,7 @@ impl Steering {
     pub fn learn(&mut self, path: &RunPath, report: &Report) {
         for (situation, at_ns) in &report.situations {
             let (path, at_ns) = (path.clone(), *at_ns);
-            let new = || Known { runs: 0, begun: 0, path: path.clone(), at_ns };
+            let new = || KnownState { runs: 0, begun: 0, path: path.clone(), at_ns };
             let known = self.known.entry(*situation).or_insert_with(new);
             known.runs += 1;
             // Vary the run that later ones branch from.

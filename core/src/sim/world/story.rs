@@ -36,12 +36,12 @@ pub struct Scene {
     /// The region, or zero.
     pub region: u64,
     /// The event.
-    pub what: Happening,
+    pub what: NodeEvent,
 }
 
 /// The kinds of event.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Happening {
+pub enum NodeEvent {
     /// An operation was submitted to the node.
     Called(OpId),
     /// An operation completed on a peer in this state.
@@ -201,9 +201,9 @@ impl Timeline {
         self.only_messages = Some(messages);
     }
 
-    fn push(&mut self, at_ns: u64, node: Option<u64>, region: u64, what: Happening) {
+    fn push(&mut self, at_ns: u64, node: Option<u64>, region: u64, what: NodeEvent) {
         let is_left_out = self.only_messages.is_some()
-            && matches!(what, Happening::Lease { state: LeaseState::Valid, .. });
+            && matches!(what, NodeEvent::Lease { state: LeaseState::Valid, .. });
         if self.keeps(at_ns) && !is_left_out {
             self.scenes.push(Scene { at_ns, node, region, what });
         }
@@ -221,7 +221,7 @@ impl Timeline {
         let reported = to_story_message(message, self.sent, now_ns);
         self.in_flight.push((MessageLine(message).to_string(), reported.clone()));
         let (node, region) = (Some(reported.from), message.region_id.0);
-        self.push(now_ns, node, region, Happening::Sent(reported));
+        self.push(now_ns, node, region, NodeEvent::Sent(reported));
         true
     }
 
@@ -251,7 +251,7 @@ impl Timeline {
             None => to_story_message(message, 0, now_ns),
         };
         let (node, region) = (Some(reported.to), message.region_id.0);
-        self.push(now_ns, node, region, Happening::Received(reported));
+        self.push(now_ns, node, region, NodeEvent::Received(reported));
     }
 }
 
@@ -302,7 +302,7 @@ impl World {
     /// Adds an annotation to the story.
     pub fn remark(&mut self, node: Option<u64>, words: impl Into<String>) {
         let (now_ns, words) = (self.now_ns(), words.into());
-        self.story.push(now_ns, node, 0, Happening::Remark(words));
+        self.story.push(now_ns, node, 0, NodeEvent::Remark(words));
     }
 
     /// The request IDs of these history operations.
@@ -360,7 +360,7 @@ impl World {
 
     pub(in crate::sim) fn record_call(&mut self, op: OpId) {
         let (node, region) = (self.request(op).node, self.request(op).region);
-        self.story.push(self.truth.now_ns(), Some(node), region, Happening::Called(op));
+        self.story.push(self.truth.now_ns(), Some(node), region, NodeEvent::Called(op));
     }
 
     pub(in crate::sim) fn record_response(&mut self, op: OpId) {
@@ -371,7 +371,7 @@ impl World {
         // A story has one result for each operation, so a late response replaces the timeout.
         if self.request(op).result == OpResult::GivenUp {
             let is_timeout =
-                |scene: &Scene| matches!(scene.what, Happening::Answered(other, _) if other == op);
+                |scene: &Scene| matches!(scene.what, NodeEvent::Answered(other, _) if other == op);
             self.story.scenes.retain(|scene| !is_timeout(scene));
         }
 
@@ -385,10 +385,10 @@ impl World {
             | RequestBody::Admin(_) => request.node,
         };
         let (region, state) = (request.region, self.replica_state(node, request.region));
-        self.story.push(self.now_ns(), Some(node), region, Happening::Answered(op, state));
+        self.story.push(self.now_ns(), Some(node), region, NodeEvent::Answered(op, state));
     }
 
-    pub(in crate::sim) fn record_event(&mut self, node: Option<u64>, region: u64, what: Happening) {
+    pub(in crate::sim) fn record_event(&mut self, node: Option<u64>, region: u64, what: NodeEvent) {
         self.story.push(self.truth.now_ns(), node, region, what);
     }
 
@@ -411,8 +411,8 @@ impl World {
             let state = is_leader.then(|| lease.state_at(now));
             let until_ns = i128::from(now.as_ns()) + i128::from(left_ns);
             match (before.is_leader, is_leader) {
-                (false, true) => changes.push((region, Happening::Leads { term: peer.term() })),
-                (true, false) => changes.push((region, Happening::StepsDown { term: peer.term() })),
+                (false, true) => changes.push((region, NodeEvent::Leads { term: peer.term() })),
+                (true, false) => changes.push((region, NodeEvent::StepsDown { term: peer.term() })),
                 (true, true) | (false, false) => {}
             }
             if let Some(state) = state {
@@ -421,7 +421,7 @@ impl World {
                 let is_other = before.lease != Some(state) && state == LeaseState::Suspect;
                 if is_renewed || is_other {
                     let by = lease.renewed_by();
-                    changes.push((region, Happening::Lease { state, left_ns, by }));
+                    changes.push((region, NodeEvent::Lease { state, left_ns, by }));
                 }
             }
             let reported = RecordedState { is_leader, lease: state, until_ns };

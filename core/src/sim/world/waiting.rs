@@ -20,18 +20,18 @@ use crate::trace::context::Tracer;
 
 /// The source of a request's response.
 #[derive(Debug)]
-pub(in crate::sim) enum Receiver {
+pub(in crate::sim) enum WaitingReceiver {
     /// A pending read, with its span, which stays open until the response arrives.
     Read(oneshot::Receiver<ReadResponse<DiskSnapshot>>, tracing::Span),
     /// A read served locally, with its span. Its caller has the response from this time on.
-    Answered(Box<Answer>, u64, tracing::Span),
+    Answered(Box<WaitingAnswer>, u64, tracing::Span),
     /// A pending write or admin command, with its span.
     Write(oneshot::Receiver<WriteResponse>, tracing::Span),
 }
 
 /// A response as delivered to a callback.
 #[derive(Debug)]
-pub(in crate::sim) struct Answer {
+pub(in crate::sim) struct WaitingAnswer {
     pub(in crate::sim) result: Result<Found, Error>,
     pub(in crate::sim) term: u64,
     pub(in crate::sim) mode: Option<ReadMode>,
@@ -43,21 +43,21 @@ pub(in crate::sim) enum Found {
     Written,
 }
 
-impl Default for Answer {
+impl Default for WaitingAnswer {
     /// The response of a stopped store.
     fn default() -> Self {
-        Answer { result: Err(Error::Stopped(RegionId(0))), term: 0, mode: None }
+        WaitingAnswer { result: Err(Error::Stopped(RegionId(0))), term: 0, mode: None }
     }
 }
 
-impl Answer {
+impl WaitingAnswer {
     pub(in crate::sim) fn from_read(response: ReadResponse<DiskSnapshot>) -> Self {
         let ReadResponse { result, term, mode, .. } = response;
-        Answer { result: result.map(Found::Value), term, mode }
+        WaitingAnswer { result: result.map(Found::Value), term, mode }
     }
 
     fn from_write(response: WriteResponse) -> Self {
-        Answer { result: response.result.map(|_| Found::Written), term: 0, mode: None }
+        WaitingAnswer { result: response.result.map(|_| Found::Written), term: 0, mode: None }
     }
 }
 
@@ -66,7 +66,7 @@ pub(in crate::sim) enum Response {
     /// The response to a read, with the span of the read.
     Read(Box<ReadResponse<DiskSnapshot>>, tracing::Span),
     /// Any other, which is recorded already.
-    Recorded(Box<Answer>),
+    Recorded(Box<WaitingAnswer>),
 }
 
 /// The requests that have a response: its true time in nanoseconds, and their sequence number.
@@ -94,7 +94,7 @@ fn lock(due: &Due) -> MutexGuard<'_, BTreeSet<(u64, u64)>> {
 #[derive(Debug)]
 pub(in crate::sim) struct Waiting {
     /// The requests by their sequence number, which is the order in which they were added.
-    pending: BTreeMap<u64, (OpId, Receiver)>,
+    pending: BTreeMap<u64, (OpId, WaitingReceiver)>,
     added: u64,
     time: TrueTime,
     due: Due,
@@ -106,12 +106,12 @@ impl Waiting {
     }
 
     /// Adds a pending request.
-    pub(in crate::sim) fn add(&mut self, op: OpId, mut receiver: Receiver) {
+    pub(in crate::sim) fn add(&mut self, op: OpId, mut receiver: WaitingReceiver) {
         self.added += 1;
         match &mut receiver {
-            Receiver::Read(channel, _) => self.watch(channel),
-            Receiver::Write(channel, _) => self.watch(channel),
-            Receiver::Answered(_, at_ns, _) => {
+            WaitingReceiver::Read(channel, _) => self.watch(channel),
+            WaitingReceiver::Write(channel, _) => self.watch(channel),
+            WaitingReceiver::Answered(_, at_ns, _) => {
                 lock(&self.due).insert((*at_ns, self.added));
             }
         }
@@ -133,7 +133,7 @@ impl Waiting {
     }
 
     /// Removes a pending request and returns its receiver.
-    pub(in crate::sim) fn take(&mut self, op: OpId) -> Option<Receiver> {
+    pub(in crate::sim) fn take(&mut self, op: OpId) -> Option<WaitingReceiver> {
         let (&sequence, _) = self.pending.iter().find(|(_, (waiting, _))| *waiting == op)?;
         Some(self.pending.remove(&sequence)?.1)
     }
@@ -152,12 +152,13 @@ impl Waiting {
         for (at_ns, sequence) in unsent {
             let Some((op, receiver)) = self.pending.get_mut(&sequence) else { continue };
             let Some(error) = error_of(*op) else { continue };
-            let (Receiver::Read(_, span) | Receiver::Write(_, span) | Receiver::Answered(.., span)) =
-                &*receiver;
+            let (WaitingReceiver::Read(_, span)
+            | WaitingReceiver::Write(_, span)
+            | WaitingReceiver::Answered(.., span)) = &*receiver;
             span.in_scope(|| record_error(span, &error));
 
-            let answer = Answer { result: Err(error), ..Answer::default() };
-            *receiver = Receiver::immediate(answer, now_ns);
+            let answer = WaitingAnswer { result: Err(error), ..WaitingAnswer::default() };
+            *receiver = WaitingReceiver::immediate(answer, now_ns);
             due.remove(&(at_ns, sequence));
             due.insert((now_ns, sequence));
         }
@@ -179,21 +180,21 @@ impl Waiting {
     }
 }
 
-impl Receiver {
+impl WaitingReceiver {
     /// A response at `at_ns` that has no open span.
-    pub(in crate::sim) fn immediate(answer: Answer, at_ns: u64) -> Receiver {
-        Receiver::Answered(Box::new(answer), at_ns, tracing::Span::none())
+    pub(in crate::sim) fn immediate(answer: WaitingAnswer, at_ns: u64) -> WaitingReceiver {
+        WaitingReceiver::Answered(Box::new(answer), at_ns, tracing::Span::none())
     }
 
     fn into_response(self, tracer: &Tracer) -> Response {
         let response = match self {
-            Receiver::Answered(answer, ..) => Ok(Response::Recorded(answer)),
-            Receiver::Read(mut channel, span) => {
+            WaitingReceiver::Answered(answer, ..) => Ok(Response::Recorded(answer)),
+            WaitingReceiver::Read(mut channel, span) => {
                 channel.try_recv().map(|response| Response::Read(Box::new(response), span))
             }
-            Receiver::Write(mut channel, span) => channel.try_recv().map(|response| {
+            WaitingReceiver::Write(mut channel, span) => channel.try_recv().map(|response| {
                 record_write(tracer, &span, &response, Attempt::Only);
-                Response::Recorded(Box::new(Answer::from_write(response)))
+                Response::Recorded(Box::new(WaitingAnswer::from_write(response)))
             }),
         };
 

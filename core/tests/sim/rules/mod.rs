@@ -16,7 +16,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use raftlens_core::sim::{AskRead, Invariant, MessagePattern, OpId, OpResult, SimConfig, World};
-use raftlens_core::{Consistency, Outcome, Rule, RuleId, Rules};
+use raftlens_core::{Consistency, Outcome, Rule, Rules};
 
 pub(crate) const MS: Duration = Duration::from_millis(1);
 pub(crate) const KEY: &[u8] = b"k";
@@ -46,8 +46,8 @@ pub(crate) fn all() -> Vec<&'static Scenario> {
 }
 
 /// The scenarios of a rule that are not scripts.
-pub(crate) fn for_rule(rule: RuleId) -> Vec<&'static Scenario> {
-    all().into_iter().filter(|scenario| RuleId::from(scenario.rule) == rule).collect()
+pub(crate) fn for_rule(rule: Rule) -> Vec<&'static Scenario> {
+    all().into_iter().filter(|scenario| scenario.rule == rule).collect()
 }
 
 /// The invariant that must fail for an outcome.

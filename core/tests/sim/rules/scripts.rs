@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use raftlens_core::RuleId;
+use raftlens_core::Rule;
 
 pub(crate) fn folder() -> PathBuf {
     crate::folder::crate_folder().join("tests/sim/scenarios")
@@ -27,7 +27,7 @@ pub(crate) fn scripts() -> Vec<(String, PathBuf, String)> {
 
 /// A script's expected result with some rules disabled.
 pub(crate) struct Without<'a> {
-    pub(crate) rules: Vec<RuleId>,
+    pub(crate) rules: Vec<Rule>,
     pub(crate) words: &'a str,
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn without(text: &str) -> impl Iterator<Item = Without<'_>> {
 }
 
 /// The names of the scripts that fail without this rule alone.
-pub(crate) fn for_rule(rule: RuleId) -> Vec<String> {
+pub(crate) fn for_rule(rule: Rule) -> Vec<String> {
     let shows = |text: &str| without(text).any(|without| without.rules == [rule]);
     scripts().into_iter().filter(|(.., text)| shows(text)).map(|(name, ..)| name).collect()
 }

@@ -7,10 +7,11 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_core::Tracer;
 use raftlens_core::sim::script::play_with;
-use raftlens_core::sim::{Asked, Happening, OpId, Watch, World};
+use raftlens_core::sim::{Asked, NodeEvent, OpId, Watch, World};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
-use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind, Options};
+use raftlens_viz::internal::Latency;
+use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Options};
 
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
@@ -131,7 +132,7 @@ pub(crate) fn find(name: &str) -> Result<Vec<Question>> {
 fn reads(world: &World, traces: TraceSet) -> TraceSet {
     let story = world.story();
     let called = story.scenes.iter().filter_map(|scene| match &scene.what {
-        Happening::Called(op) => Some(*op),
+        NodeEvent::Called(op) => Some(*op),
         _ => None,
     });
     let is_read = |op: &OpId| matches!(story.operations[op].asked, Asked::Read(_));
@@ -167,7 +168,7 @@ fn renewals(title: &str, world: &World) -> FlowGraph {
     let mut picture = Picture::new(&story, from_ns);
     let mut readers_until = 0;
     for scene in &story.scenes {
-        let Happening::Answered(_, state) = &scene.what else { continue };
+        let NodeEvent::Answered(_, state) = &scene.what else { continue };
         let until = |left: Option<i64>| left.unwrap_or(0) + (scene.at_ns - from_ns) as i64;
         let (own, published) = (until(state.lease_left_ns), until(state.reader_lease_left_ns));
         let title = format!("a write renews the lease, until {}", labels::ms(own));

@@ -7,13 +7,7 @@ use crate::analysis::options::{Options, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
 
 pub use crate::detect::totals::Totals;
-pub use crate::metrics::suspects::suspect_periods;
 pub use crate::requests::reasons::Reasons;
-pub use crate::services::census::{
-    Census, CountedFinding, MatchCounts, SLOW_MIN, SLOW_RATIO_MIN, is_mostly_slow,
-};
-pub use crate::services::keys;
-pub use crate::services::select::counted::{CountedOperation, STEP_LIMITS, limits_of_counted};
 
 /// Runs all stages but the last on spans that are in memory; see `Analysis::from_totals`.
 pub fn detect(batches: Vec<TraceSet>, options: &Options) -> Totals {

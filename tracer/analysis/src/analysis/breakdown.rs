@@ -4,18 +4,18 @@
 //! They are copied from the detectors once, after the ranking. An output therefore holds no detector,
 //! and cannot compute a figure in a way of its own.
 
-use raftlens_formats::format::LogSource;
+use raftlens_formats::internal::format::LogSource;
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
-use crate::account::raft::facts::ReadKind;
-use crate::account::raft::shared_rounds::SharedRounds;
-use crate::account::what_if::Outcome;
+use crate::attribution::raft::facts::ReadKind;
+use crate::attribution::raft::shared_rounds::SharedRounds;
+use crate::attribution::what_if::WhatIfOutcome;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::defects::Defect;
 use crate::prepare::window::open_traces::Overflow;
 use crate::results::budget::Population;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::evidence::NodeName;
 use crate::results::logs::{Diagnosis, LogReport, Occurrence, ReadBranch};
 use crate::results::reason::Reason;
@@ -97,7 +97,7 @@ pub struct StoreBreakdown {
     /// The attributes and wait states that correlate with slow and failed requests.
     pub correlations: Vec<Difference>,
     /// The results of `--what-if`, in the order requested.
-    pub what_if: Vec<Outcome>,
+    pub what_if: Vec<WhatIfOutcome>,
 }
 
 /// Counts of requests that include the events which stand in for them, in logs without requests.
@@ -155,7 +155,7 @@ pub struct SlowRequest {
     /// Its duration, in nanoseconds.
     pub duration_ns: u64,
     /// Why it was slow or failed.
-    pub cause: CauseId,
+    pub cause: Cause,
     /// The cause in one sentence.
     pub headline: String,
     /// Supporting facts, one line each.
@@ -185,7 +185,7 @@ pub struct RequestBreakdown {
     /// The total duration of that work, in nanoseconds.
     pub async_work_ns: u64,
     /// The results of `--what-if`, in the order requested.
-    pub what_if: Vec<Outcome>,
+    pub what_if: Vec<WhatIfOutcome>,
     /// What the search for causes counted. It is empty for a baseline, which is not searched.
     pub search: CauseSearch,
 }
@@ -236,7 +236,6 @@ pub struct NodeBreakdown {
 
 /// A slow threshold for one kind of request, or for those on one store.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct OwnLimit {
     /// What the caller asked for.
     pub kind: ReadKind,

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
 use raftlens_model::{Span, SpanKind, TraceId};
 use serde::Serialize;
 
@@ -56,11 +56,11 @@ impl WhyChosen {
     }
 }
 
+#[doc(hidden)]
 impl Analysis {
     /// Chooses among `traces`, which are [summaries](Self::summaries), the slowest first.
     ///
     /// Returns `None` if there are none, or if the first finding rests on events or metrics alone.
-    #[doc(hidden)]
     pub fn choose_trace(&self, traces: &[TraceSummary]) -> Option<ChosenTrace> {
         let finding = self.report.first_finding();
         if finding.is_some_and(|finding| finding.basis.is_logged() && finding.examples.is_empty()) {

@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{TraceId, TraceSet};
 
-use crate::account::critical_path::last_end_ns;
-use crate::account::raft::attribution::{Attribution, attribute, reads_and_writes};
-use crate::account::timeline::node_work::NodeWork;
 use crate::analysis::index::{Index, TraceSummary};
 use crate::analysis::replay::Replayed;
 use crate::analysis::{Analysis, Class, Options, Population, Request};
+use crate::attribution::critical_path::last_end_ns;
+use crate::attribution::raft::attribution::{Attribution, attribute, reads_and_writes};
+use crate::attribution::timeline::node_work::NodeWork;
 use crate::detect::retention::{LONGEST, rank};
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::{Input, InputError};
@@ -57,10 +57,10 @@ pub(super) fn take_service_requests(
     }))
 }
 
+#[doc(hidden)]
 impl Analysis {
     /// Returns the longest request of each trace, by descending total time. Unless the input was
     /// streamed, `assembly` must have its spans.
-    #[doc(hidden)]
     pub fn summaries(&self, assembly: &Assembly<'_>) -> Vec<TraceSummary> {
         if let Some(index) = &self.index {
             return index.traces.clone();
@@ -95,13 +95,11 @@ impl Analysis {
     }
 
     /// Returns the same for a streamed input; otherwise none.
-    #[doc(hidden)]
     pub fn indexed_traces(&self) -> &[TraceSummary] {
         self.index.as_ref().map_or(&[], |index| &index.traces)
     }
 
     /// Returns the examples of the findings with what blocked them, the longest trace, and an outlier.
-    #[doc(hidden)]
     pub fn examples(&self) -> TraceIds {
         let findings = self.report.findings.iter();
         let named = findings.flat_map(|finding| finding.examples.iter().chain(&finding.culprits));
@@ -116,7 +114,6 @@ impl Analysis {
     }
 
     /// Returns a random sample of the traces of a streamed input, with the first example of each finding.
-    #[doc(hidden)]
     pub fn random_sample(&self) -> TraceIds {
         let rate = sample_rate(&self.totals, &self.options);
         let all = self.indexed_traces().iter().map(|trace| trace.id);
@@ -129,7 +126,6 @@ impl Analysis {
     }
 
     /// Returns those of the `loaded` spans whose statistics are those of the input: all, or the random sample.
-    #[doc(hidden)]
     pub fn representative<'a>(&self, loaded: &'a TraceSet) -> Cow<'a, TraceSet> {
         if !self.is_streamed() {
             return Cow::Borrowed(loaded);
@@ -144,7 +140,6 @@ impl Analysis {
     }
 
     /// Returns the longest traces, and as many slow ones as the random sample has, equally many of each finding.
-    #[doc(hidden)]
     pub fn slow_sample(&self) -> TraceIds {
         let mut slow: Vec<&Request> =
             self.requests.iter().filter(|request| request.class >= Class::Slow).collect();
@@ -171,7 +166,6 @@ impl Analysis {
     ///
     /// # Errors
     /// Fails if an input can no longer be read.
-    #[doc(hidden)]
     pub fn load(&mut self, inputs: Vec<Input>, mut traces: TraceIds) -> Result<(), InputError> {
         let Some(index) = &self.index else { return Ok(()) };
         index.add_linked(&mut traces);
@@ -197,7 +191,6 @@ impl Analysis {
     }
 
     /// Returns the waits of the read or write at `root`, even if a streamed input did not retain it.
-    #[doc(hidden)]
     pub fn waits_at(&self, assembly: &Assembly<'_>, root: usize) -> Option<Attribution> {
         match self.request(assembly.traces().spans.get(root)?) {
             Some(request) => request.waits_in(assembly),
@@ -239,7 +232,6 @@ impl Analysis {
     }
 
     /// Returns what the nodes did outside of requests.
-    #[doc(hidden)]
     pub fn node_work(&self) -> Arc<NodeWork> {
         match &self.index {
             Some(index) => Arc::clone(&index.work),

@@ -1,7 +1,7 @@
 //! Names the types of the figures behind a report, for the outputs in other crates. They may change in
 //! any release.
 
-pub use raftlens_formats::format::LogSource;
+pub use raftlens_formats::internal::format::LogSource;
 pub use raftlens_model::sketch::Sketch;
 
 pub use super::breakdown::{
@@ -9,11 +9,11 @@ pub use super::breakdown::{
     SlowGroup, SlowRequest, StoreBreakdown, StoreThreshold,
 };
 pub use super::two_runs::{Pair, TwoRuns};
-pub use crate::account::what_if::{Outcome, WhatIf};
+pub use crate::attribution::what_if::{WhatIf, WhatIfOutcome};
 pub use crate::prepare::clocks::{ClockPair, Clocks};
-pub use crate::results::cause::CauseId;
+pub use crate::results::cause::Cause;
 pub use crate::results::dates::DateStyle;
-pub use crate::results::log_facts::{Burst, BurstMessage, LogFacts, SlowOperations};
+pub use crate::results::log_facts::{Burst, LogFacts, SlowOperations};
 pub use crate::results::logs::{
     Diagnosis, DigestTotals, Example, LogFinding, LogReport, Occurrence, ReadBranch, RecordKind,
     WarningGroup,

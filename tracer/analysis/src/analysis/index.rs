@@ -5,14 +5,14 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{SpanSet as _, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{SpanSet as _, SpanView};
 use raftlens_model::{ArcStr, TraceId};
 
-use crate::account::timeline::node_work::NodeWork;
+use crate::attribution::timeline::node_work::NodeWork;
 use crate::prepare::corrections::Corrections;
 use crate::prepare::wanted::TraceIds;
-use crate::prepare::window::linked_traces::Part;
+use crate::prepare::window::linked_traces::LinkedTracePart;
 
 /// The number of links that are followed from a trace: a message, its consumer, and that one's message.
 const MAX_HOPS: usize = 3;
@@ -49,7 +49,7 @@ pub(crate) struct Index {
 
 impl Index {
     /// Adds the links and the node work of the spans that are due.
-    pub(super) fn observe(&mut self, part: &Part<'_>, due: &[bool]) {
+    pub(super) fn observe(&mut self, part: &LinkedTracePart<'_>, due: &[bool]) {
         let Some(work) = Arc::get_mut(&mut self.work) else { return };
         for (_, span) in part.views().enumerate().filter(|(at, _)| part.is_among(due, *at)) {
             work.add(span, part.resources());
@@ -64,7 +64,7 @@ impl Index {
     /// Adds the request at `root`, whose last work ended at `end_ns`.
     pub(super) fn add_request(
         &mut self,
-        assembly: &Assembly<'_, Part<'_>>,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
         root: usize,
         duration_ns: u64,
         end_ns: u64,

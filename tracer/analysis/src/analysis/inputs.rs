@@ -4,7 +4,7 @@
 pub use super::index::TraceSummary;
 pub use super::replay::Replayed;
 pub use super::single_pass::{PassEnd, read_in_chunks};
-pub use crate::account::capabilities::{Capability, Coverage};
+pub use crate::attribution::capabilities::{Capability, Coverage};
 pub use crate::prepare::defects::{self, Defect};
 pub use crate::prepare::inputs::directory::{Directory, files_below};
 pub use crate::prepare::inputs::origin::Origin;

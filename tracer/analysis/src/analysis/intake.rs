@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 use std::mem;
 
 use raftlens_model::TraceSet;
-use raftlens_model::profile::is_profile;
-use raftlens_model::stored_verdicts::Verdicts;
-use raftlens_model::threads::{Background, Threads};
+use raftlens_model::internal::profile::is_profile;
+use raftlens_model::internal::stored_verdicts::Verdicts;
+use raftlens_model::internal::threads::{Background, Threads};
 
 use crate::analysis::rounds::{Round, Rounds};
-use crate::plugins::{LogDetails, LogDetector as _, LogRules};
+use crate::extensions::{self, Slot};
 use crate::prepare::defects::{Defects, workers};
 use crate::prepare::modules::Modules;
 use crate::prepare::stored::Stored;
@@ -27,7 +27,7 @@ pub(super) struct Intake {
     stored_verdicts: Verdicts,
     /// What an export of slow requests has stored about its source.
     pub(super) stored: Stored,
-    log_details: LogDetails,
+    log_details: Slot,
     modules: Modules,
     /// The defects that are repaired on arrival.
     pub(super) defects: Defects,
@@ -49,7 +49,7 @@ impl Intake {
             batches: VecDeque::new(),
             stored_verdicts: Verdicts::default(),
             stored: Stored::default(),
-            log_details: LogDetails::default(),
+            log_details: Slot::default(),
             modules: Modules::default(),
             defects: Defects::default(),
             profile: Some(TraceSet::default()),
@@ -69,7 +69,7 @@ impl Intake {
             self.stored.take(&mut batch, &mut self.stored_verdicts, &|trace| {
                 self.open.evicted.contains(trace)
             });
-            LogRules::collect_details(&mut self.log_details, &batch);
+            extensions::logs().collect_details(&mut self.log_details, &batch);
             self.modules.qualify(&mut batch);
             workers::attach(&mut batch, self.is_whole_profile, &mut self.defects);
             self.open.add(batch);

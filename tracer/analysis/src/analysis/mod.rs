@@ -1,34 +1,25 @@
-//! Finds out why requests were slow: [`analyze`] reads inputs, and returns one [`Analysis`].
+//! Runs the stages, and holds their result.
 //!
 //! ```text
-//! inputs -> prepare -> account -> detect -> report = Analysis -> text, JSON, pictures, page, exports
+//! inputs -> prepare -> attribution -> detect -> report = Analysis -> text, JSON, pictures, page, exports
 //! ```
-//!
-//! The analysis is computed once, from one [`Options`]. It has the [`Report`], with a time [`Budget`]
-//! for each population of requests and the ranked [`Finding`]s, and each retained [`Request`]. Every
-//! output renders this value and decides nothing, so all of them agree.
 
-#[doc(hidden)]
 pub mod backend;
-pub(crate) mod breakdown;
-#[doc(hidden)]
+pub mod breakdown;
 pub mod catalog;
 pub(crate) mod choice;
 mod excerpt;
-#[doc(hidden)]
 pub mod figures;
 mod index;
-#[doc(hidden)]
 pub mod inputs;
 mod intake;
 pub(crate) mod one_trace;
-pub(crate) mod options;
-pub(crate) mod pipeline;
+pub mod options;
+pub mod pipeline;
 mod replay;
-pub(crate) mod rounds;
+pub mod rounds;
 mod single_pass;
 mod slow_rule;
-#[doc(hidden)]
 pub mod spans;
 mod summarize;
 mod two_runs;
@@ -36,23 +27,21 @@ mod warnings;
 
 use std::mem;
 
-use raftlens_formats::format::{Format, Warning};
-use raftlens_model::repair::Repairs;
-use raftlens_model::sorting::Order as _;
+use raftlens_formats::{Format, Warning};
+use raftlens_model::internal::repair::Repairs;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
-use crate::account::timeline::history::History;
 use crate::analysis::breakdown::Breakdown;
 use crate::analysis::index::Index;
 use crate::analysis::pipeline::Pipeline;
+use crate::attribution::timeline::history::History;
 use crate::detect::totals::Totals;
-use crate::plugins::{LogDetector as _, LogRules};
-use crate::plugins::{ServiceDetector as _, ServiceRules};
 use crate::prepare::inputs::InputNote;
-use crate::report;
 use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
+use crate::{extensions, report};
 
 pub use raftlens_model::WaitState;
 
@@ -66,20 +55,19 @@ pub use crate::requests::request::{Class, Request};
 pub use crate::results::budget::{
     Budget, BudgetRow, LongestRequest, OperationLatency, Population, StepOperations,
 };
-pub use crate::results::cause::{Cause, MetricCause};
+pub use crate::results::cause::Cause;
 pub use crate::results::cause_table::{CauseRow, CauseTable, Section};
 pub use crate::results::changes::{Change, Unit};
 pub use crate::results::confidence::Confidence;
 pub use crate::results::estimate::Estimate;
 pub use crate::results::finding::{
-    Basis, Component, Finding, Novelty, Part, Pattern, Predicate, ReasonKind, RequestRate, ShareOf,
-    Test,
+    Basis, Component, ComponentPart, Finding, Novelty, Pattern, Predicate, ReasonKind, RequestRate,
+    ShareOf, Test,
 };
 pub use crate::results::gap::{Gap, GapKind};
 pub use crate::results::place::Place;
 pub use crate::results::report::Report;
 pub use crate::stats::significance::Counts;
-pub use one_trace::Segment;
 pub use options::{Options, Retain};
 
 /// Reads traces, logs and metrics in one pass, and analyzes them together.
@@ -103,7 +91,7 @@ pub struct Analysis {
     breakdown: Breakdown,
     /// The state of the detectors, for use as a baseline, and the retained spans. No output sees it.
     totals: Totals,
-    pub(crate) history: History,
+    pub history: History,
     options: Options,
     input_notes: Vec<InputNote>,
     reader_warnings: Vec<Warning>,
@@ -125,6 +113,12 @@ impl Analysis {
         totals.paths.is_profile |= inputs.format == Some(Format::ChromeJson);
         let mut analysis = Analysis::new(totals, index, options);
         analysis.breakdown.input.sources = inputs.sources;
+        for warning in &inputs.warnings {
+            if let Warning::DamagedFile(error) = warning {
+                analysis.report.gaps.push(Gap::damaged_file(&options.redaction.text(error)));
+            }
+        }
+
         Ok(Analysis {
             input_notes: inputs.notes,
             reader_warnings: inputs.warnings,
@@ -141,20 +135,14 @@ impl Analysis {
         Analysis::from_totals(backend::detect(vec![traces], options), options)
     }
 
-    /// Runs the last stage. A backend corrects the totals of its sample before that.
-    #[doc(hidden)]
-    pub fn from_totals(totals: Totals, options: &Options) -> Analysis {
-        Analysis::new(totals, None, options)
-    }
-
     fn new(mut totals: Totals, index: Option<Index>, options: &Options) -> Analysis {
-        let logs = LogRules::findings(&totals);
+        let logs = extensions::logs().findings(&totals);
         let (mut report, mut requests) = (Report::default(), Vec::new());
 
         if !options.is_baseline {
             match &options.baseline {
                 Some(baseline) => totals.compare_with(&baseline.totals),
-                None => ServiceRules::explain_few(&mut totals.paths, totals.whole.as_ref()),
+                None => totals.explain_few(),
             }
             report = report::build(&totals, logs.as_ref());
             add_input_gaps(&mut report, &totals, options);
@@ -214,9 +202,17 @@ impl Analysis {
     pub fn traces(&self) -> Option<&TraceSet> {
         self.totals.whole.as_ref()
     }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl Analysis {
+    /// Runs the last stage. A backend corrects the totals of its sample before that.
+    pub fn from_totals(totals: Totals, options: &Options) -> Analysis {
+        Analysis::new(totals, None, options)
+    }
 
     /// Returns the retained request that `span` is the outermost span of.
-    #[doc(hidden)]
     pub fn request(&self, span: &Span) -> Option<&Request> {
         let at = self
             .requests
@@ -226,19 +222,16 @@ impl Analysis {
     }
 
     /// Returns the same if it is a read or write with wait states.
-    #[doc(hidden)]
     pub fn store_request(&self, span: &Span) -> Option<&Request> {
         self.request(span).filter(|request| request.waits().is_some())
     }
 
     /// Moves the spans out, for an output that keeps or changes them.
-    #[doc(hidden)]
     pub fn take_traces(&mut self) -> TraceSet {
         self.totals.whole.take().unwrap_or_default()
     }
 
     /// Frees the totals, and the requests that an output will not show.
-    #[doc(hidden)]
     pub fn shrink(&mut self, is_shown: &dyn Fn(&Request) -> bool) {
         self.requests.retain(is_shown);
         self.requests.shrink_to_fit();
@@ -251,55 +244,46 @@ impl Analysis {
     }
 
     /// Returns the figures behind the report, for `--verbose` and `--json`.
-    #[doc(hidden)]
     pub fn breakdown(&self) -> &Breakdown {
         &self.breakdown
     }
 
     /// Calls `emit` with each critical path as a line of folded stacks, if the options kept them.
-    #[doc(hidden)]
     pub fn each_stack(&self, emit: &mut dyn FnMut(&str)) {
         self.totals.paths.each_stack(emit);
     }
 
     /// Tests whether latency or error rate regressed from `baseline`. `tolerance` is the fraction by
     /// which latency may rise, such as 0.1.
-    #[doc(hidden)]
     pub fn worse_than(&self, baseline: &Analysis, tolerance: f64) -> WorseThan {
         self.totals.worse_than(&baseline.totals, tolerance)
     }
 
     /// Returns the details of logs and metrics, if the input has any.
-    #[doc(hidden)]
     pub fn logs(&self) -> Option<&LogReport> {
         self.breakdown.logs.as_ref()
     }
 
     /// Returns the number of counted requests that were judged by the logs.
-    #[doc(hidden)]
     pub fn logged_requests(&self) -> usize {
         self.breakdown.logged_requests()
     }
 
-    #[doc(hidden)]
     pub fn options(&self) -> &Options {
         &self.options
     }
 
     /// Returns the address of a trace in the UI of the backend that it was fetched from.
-    #[doc(hidden)]
     pub fn trace_url(&self, trace: TraceId) -> Option<String> {
         self.options.origin.trace_url.as_ref().map(|prefix| format!("{prefix}{trace}"))
     }
 
     /// Returns the format of the first file.
-    #[doc(hidden)]
     pub fn format(&self) -> Option<Format> {
         self.format
     }
 
     /// Returns the repairs that were made while reading.
-    #[doc(hidden)]
     pub fn repairs(&self) -> &Repairs {
         &self.repairs
     }

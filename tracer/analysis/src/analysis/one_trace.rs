@@ -5,26 +5,23 @@
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
-use std::ops::Range;
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::is_name_of;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::is_name_of;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, TraceId, TraceSet};
-use serde::Serialize;
 
-use crate::account::critical_path::request_path;
-use crate::account::ledger::repair::assemble;
-use crate::account::ledger::rows::TimeTable;
-use crate::account::problems::failure;
 use crate::analysis::Analysis;
-use crate::plugins::{ServiceDetector as _, ServiceRules};
+use crate::attribution::critical_path::request_path;
+use crate::attribution::path_breakdown::repair::assemble;
+use crate::attribution::path_breakdown::rows::TimeTable;
+use crate::attribution::problems::failure;
+use crate::extensions;
 use crate::prepare::defects::{Defect, Defects};
-use crate::prepare::names::label_of;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding, ReasonKind};
 use crate::results::one_request::{Comparison, TimeReason, TimeRow, most_specific};
@@ -34,16 +31,6 @@ const MAIN_REQUEST_DIVISOR: u64 = 3;
 
 /// A finding explains much of a request from 1/N of its time above the median: the share of a pattern.
 const MUCH_DIVISOR: u64 = 5;
-
-/// An interval in which a request waited for one thing.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct Segment {
-    /// The wait state, such as `quorum wait`, or the service and operation on the critical path.
-    pub name: String,
-    /// Its start and end, in nanoseconds since the Unix epoch.
-    pub time_ns: Range<u64>,
-}
 
 /// The request by which a trace is explained.
 #[derive(Clone, Copy, Debug)]
@@ -101,49 +88,21 @@ impl RequestReasons<'_> {
     }
 }
 
+#[doc(hidden)]
 impl Analysis {
-    /// Returns the segments of a request in time order; they add up to its latency. Those of a request
-    /// other than a read or write take one pass over [the spans](Self::traces), and are empty without.
-    pub fn segments(&self, request: &Request) -> Vec<Segment> {
-        if let Some(waits) = request.waits() {
-            let shares = waits.shares.iter();
-            return shares
-                .map(|share| Segment {
-                    name: waits.facts.wait_label(share.state).to_owned(),
-                    time_ns: share.from_ns..share.to_ns,
-                })
-                .collect();
-        }
-
-        let traces = self.spans_around(request.trace_id);
-        let assembly = assemble(&traces);
-        let Some(root) = assembly.find(request.trace_id, request.span_id) else {
-            return Vec::new();
-        };
-        let steps = request_path(&assembly, root).0.steps.into_iter();
-        steps
-            .map(|step| Segment {
-                name: label_of(&assembly, step.span),
-                time_ns: step.from_ns..step.to_ns,
-            })
-            .collect()
-    }
-
     /// Returns the label of the cause of a read or write as reports print it, such as `cause[disk_sync]`.
     /// It has none if it is within the ordinary latency tail, or if the input does not show why.
-    #[doc(hidden)]
     pub fn cause_tag(&self, request: &Request) -> Option<String> {
         let verdict = request.explanation().filter(|_| !request.is_tail())?;
         match request.findings.first().and_then(|at| self.report.findings.get(*at)) {
             Some(finding) => finding.tag(),
             // Too few requests make no finding, but each still has its verdict.
             None if request.is_logged() && verdict.confidence == Confidence::Possible => None,
-            None => (verdict.id != CauseId::Unknown).then(|| format!("cause[{}]", verdict.label)),
+            None => (verdict.id != Cause::Unknown).then(|| format!("cause[{}]", verdict.label)),
         }
     }
 
     /// Copies the retained spans of a trace, and of the traces that are linked with it.
-    #[doc(hidden)]
     pub fn spans_around(&self, trace: TraceId) -> TraceSet {
         let Some(all) = self.traces() else { return TraceSet::default() };
         let mut wanted: HashSet<TraceId, RandomState> = HashSet::from_iter([trace]);
@@ -160,7 +119,6 @@ impl Analysis {
     }
 
     /// Returns the trace under which a request is counted, if `trace` is only a second record of it.
-    #[doc(hidden)]
     pub fn joined_trace(&self, trace: TraceId) -> TraceId {
         let pair = self.totals.reads.joined.iter().find(|[copy, _]| copy.0 == trace);
         match pair {
@@ -170,7 +128,6 @@ impl Analysis {
     }
 
     /// Returns the instrumentation defects that were repaired in a retained trace.
-    #[doc(hidden)]
     pub fn defects_in(&self, trace: TraceId) -> Vec<Defect> {
         self.totals
             .paths
@@ -183,7 +140,6 @@ impl Analysis {
 
     /// Returns the worst read or write of a trace if that failed or took much of the time, and
     /// otherwise the longest request.
-    #[doc(hidden)]
     pub fn main_request(&self, assembly: &Assembly<'_>, trace: TraceId) -> Option<MainRequest<'_>> {
         // A root span that links to the work which answered it counts as handed over.
         let spans = &assembly.traces().spans;
@@ -219,7 +175,6 @@ impl Analysis {
     ///
     /// The own reasons are computed on demand, because the spans of a large input are only loaded for
     /// the requests that are shown. They depend on nothing but those spans.
-    #[doc(hidden)]
     pub fn reasons(&self, assembly: &Assembly<'_>, root: usize) -> RequestReasons<'_> {
         let request = assembly.traces().spans.get(root).and_then(|span| self.request(span));
         let findings = request
@@ -227,7 +182,7 @@ impl Analysis {
             .flat_map(|request| &request.findings)
             .filter_map(|at| self.report.findings.get(*at));
 
-        let explained = ServiceRules::explain(assembly, root);
+        let explained = extensions::services().explain(assembly, root);
         let mut reasons = RequestReasons {
             time: explained.time,
             outlasted_ns: explained.outlasted_ns,
@@ -246,7 +201,6 @@ impl Analysis {
 
     /// Compares the longest request of a later input with this one's, or their longest spans named
     /// `root`. Returns `None` unless each input has exactly one trace.
-    #[doc(hidden)]
     pub fn compare_only_requests(
         &self,
         later: &Analysis,
@@ -254,7 +208,7 @@ impl Analysis {
     ) -> Option<Comparison> {
         let (before, before_root) = only_request(self.traces()?, root)?;
         let (after, after_root) = only_request(later.traces()?, root)?;
-        ServiceRules::compare((&before, before_root), (&after, after_root))
+        extensions::services().compare((&before, before_root), (&after, after_root))
     }
 }
 

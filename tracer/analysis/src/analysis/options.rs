@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use raftlens_formats::format::InputFormat;
+use raftlens_formats::InputFormat;
+use raftlens_model::internal::threads::Threads;
 use raftlens_model::redact::Redaction;
-use raftlens_model::threads::Threads;
 
-use crate::account::what_if::WhatIf;
 use crate::analysis::Analysis;
+use crate::attribution::what_if::WhatIf;
 use crate::prepare::filter::Filter;
 use crate::prepare::inputs::batches::Inputs;
 use crate::prepare::inputs::origin::Origin;
@@ -98,9 +98,9 @@ impl Default for Options {
     }
 }
 
+#[doc(hidden)]
 impl Options {
     /// Returns the options for a caller that needs every request, and must not start threads.
-    #[doc(hidden)]
     pub fn embedded() -> Options {
         Options {
             threshold_ns: None,
@@ -129,7 +129,6 @@ impl Options {
     }
 
     /// Returns the options with which to analyze the baseline of an input.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_baseline(&self) -> Options {
         Options {
@@ -146,7 +145,6 @@ impl Options {
     }
 
     /// Opens inputs as an analysis with these options does.
-    #[doc(hidden)]
     pub fn open(&self, inputs: Vec<Input>) -> Result<Inputs, InputError> {
         let reading = Reading {
             format: self.format.clone(),

@@ -6,7 +6,7 @@
 //!
 //! - Traces that appear complete are assembled with their linked traces (`linked_traces.rs`).
 //! - Clock skew is corrected (`clocks/`).
-//! - Raft reads are attributed (`account/raft/`) and judged (`detect/store/`).
+//! - Raft reads are attributed (`attribution/raft/`) and judged (`detect/store/`).
 //! - The critical paths of other requests are aggregated (`path_totals.rs`), and the
 //!   requests are sampled for the request analysis (`services/`), which runs after the stream ends.
 //!
@@ -35,14 +35,14 @@ use std::mem;
 use std::ops::Range;
 
 use raftlens_model::TraceSet;
-use raftlens_model::threads::{Background, Threads};
+use raftlens_model::internal::threads::{Background, Threads};
 
 use crate::analysis::index::Index;
 use crate::analysis::intake::Intake;
 use crate::analysis::options::Options;
 use crate::analysis::rounds::Rounds;
 use crate::detect::totals::Totals;
-use crate::plugins::{LogDetector as _, LogRules};
+use crate::extensions;
 use crate::prepare::filter::Filter;
 use crate::prepare::inputs::InputError;
 use crate::prepare::inputs::batches::Inputs;
@@ -55,12 +55,12 @@ const WAITING_SPANS: usize = 4_096;
 const WAITING_BATCHES: usize = 16;
 
 /// Runs the first three stages on a stream of spans; see the [module](self).
-pub(crate) struct Pipeline {
+pub struct Pipeline {
     /// Batches not yet passed to the intake.
     waiting: Vec<TraceSet>,
     intake: Background<Intake>,
     pub(crate) rounds: Background<Rounds>,
-    pub(crate) threads: Threads,
+    pub threads: Threads,
     spans: u64,
     /// The period, until the first span with a time has given it a date.
     undated_period: Option<Period>,
@@ -69,7 +69,7 @@ pub(crate) struct Pipeline {
 }
 
 impl Pipeline {
-    pub(crate) fn new(options: &Options) -> Pipeline {
+    pub fn new(options: &Options) -> Pipeline {
         let mut pipeline = Pipeline {
             waiting: Vec::new(),
             intake: Background::new(Intake::new(options.window_bytes)),
@@ -96,7 +96,7 @@ impl Pipeline {
         rounds.writes.set_baseline(&baseline.writes);
     }
 
-    pub(crate) fn set_period(&mut self, period_ns: Range<u64>) {
+    pub fn set_period(&mut self, period_ns: Range<u64>) {
         self.is_default = false;
         let mut rounds = self.rounds.get();
         rounds.reads.set_period(period_ns.clone());
@@ -121,7 +121,7 @@ impl Pipeline {
     }
 
     /// Adds a batch of spans with their resources.
-    pub(crate) fn add(&mut self, batch: TraceSet) {
+    pub fn add(&mut self, batch: TraceSet) {
         if let Some(period_ns) = self.undated_period.and_then(|period| period.resolve(&batch)) {
             self.undated_period = None;
             self.set_period(period_ns);
@@ -166,7 +166,7 @@ impl Pipeline {
     }
 
     /// Analyzes the remaining spans.
-    pub(crate) fn finish(self) -> Totals {
+    pub fn finish(self) -> Totals {
         self.finish_with_index().0
     }
 
@@ -183,7 +183,7 @@ impl Pipeline {
         found.explain_round(&mut round);
 
         // The requests of stores come first, so that findings on their callers do not restate them.
-        let mut judged = LogRules::finish(&mut found);
+        let mut judged = extensions::logs().finish(&mut found);
         let (mut reads, mut writes) =
             (found.reads.finish(&mut found.spans), found.writes.finish(&mut found.spans));
         reads.take_statement_groups(&mut writes);
@@ -192,7 +192,7 @@ impl Pipeline {
 
         if let Some(mut history) = found.spans.history.take() {
             history.add_stores(&found.spans.timelines);
-            reads.logs().add_history(&mut history);
+            reads.logs.add_history(&mut history);
             reads.history = history;
         }
 

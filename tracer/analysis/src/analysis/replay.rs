@@ -5,10 +5,10 @@
 
 use std::ops::ControlFlow;
 
-use raftlens_formats::format::remove_duplicates;
+use raftlens_formats::internal::format::remove_duplicates;
 use raftlens_model::TraceSet;
-use raftlens_model::assemble::remove_superseded;
-use raftlens_model::stored_verdicts::Verdicts;
+use raftlens_model::internal::assemble::remove_superseded;
+use raftlens_model::internal::stored_verdicts::Verdicts;
 
 use crate::analysis::Analysis;
 use crate::prepare::defects::{Defects, workers};
@@ -32,15 +32,14 @@ pub struct Replayed<'a> {
     pub is_verbatim: bool,
 }
 
+#[doc(hidden)]
 impl Analysis {
     /// Whether the input exceeded the window, and was indexed for a [replay](Self::replay).
-    #[doc(hidden)]
     pub fn is_streamed(&self) -> bool {
         self.index.is_some()
     }
 
     /// Returns why outputs need all spans at once, if they do.
-    #[doc(hidden)]
     pub fn needs_whole_input(&self) -> Option<&'static str> {
         let (totals, unfit) = (&self.totals, self.totals.unfit);
         let is_scattered = unfit.cut_traces > 0 || unfit.late_spans > totals.spans / LATE_DIVISOR;
@@ -59,7 +58,6 @@ impl Analysis {
     ///
     /// # Errors
     /// Fails if an input can no longer be read.
-    #[doc(hidden)]
     pub fn replay(
         &self,
         inputs: Vec<Input>,

@@ -7,47 +7,46 @@
 use std::collections::BTreeSet;
 use std::mem;
 
-use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
-use raftlens_model::stored_verdicts::Verdicts;
-use raftlens_model::threads::Threads;
-use raftlens_model::view::recorded::Dropped;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::stored_verdicts::Verdicts;
+use raftlens_model::internal::threads::Threads;
+use raftlens_model::internal::view::recorded::Dropped;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanKind, TraceId, TraceSet};
 
-use crate::account::critical_path::last_end_ns;
-use crate::account::ledger::repair::inferred_parents;
-use crate::account::one_way_tasks::is_one_way_task;
-use crate::account::raft::attribution::{
-    Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
-};
-use crate::account::timeline::history::History;
 use crate::analysis::index::Index;
 use crate::analysis::options::{Options, Retain};
+use crate::attribution::critical_path::last_end_ns;
+use crate::attribution::one_way_tasks::is_one_way_task;
+use crate::attribution::path_breakdown::repair::inferred_parents;
+use crate::attribution::raft::attribution::{
+    Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
+};
+use crate::attribution::timeline::history::History;
 use crate::detect::paths::path_totals::PathTotals;
 use crate::detect::paths::walked::{WalkedRequest, walk};
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::store::judge::{Pending, ReadJudge};
 use crate::detect::store::read_totals::ReadTotals;
-use crate::plugins::{LogDetails, LogDetector as _, LogRecords, LogRules};
-use crate::prepare::attributes::Attributes;
-use crate::prepare::attributes::{AttributeIds, NewAttributes};
+use crate::extensions::{self, Slot};
+use crate::prepare::attributes::{AttributeIds, Attributes, NewAttributes};
 use crate::prepare::clocks::{Clocks, Shifts};
 use crate::prepare::defects::{self, Repair};
 use crate::prepare::processes::Processes;
 use crate::prepare::wanted::Wanted;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
-use crate::prepare::window::linked_traces::{Part, Parts};
+use crate::prepare::window::linked_traces::{LinkedTracePart, Parts};
 
 /// The number of parts of a round that justifies starting a thread.
 const PARTS_PER_THREAD: usize = 8;
 
 /// A full window, with everything needed to analyze it.
-pub(crate) struct Round {
-    pub(crate) records: CompactSpans,
+pub struct Round {
+    pub records: CompactSpans,
     pub(super) parts: Parts,
     /// Per span: whether its trace is analyzed in this round, and whether it stays for the next.
-    pub(crate) due: Vec<bool>,
+    pub due: Vec<bool>,
     pub(super) staying: Vec<bool>,
     pub(super) attributes: NewAttributes,
     /// The attribute ids and the fingerprint of each resource.
@@ -56,7 +55,7 @@ pub(crate) struct Round {
     /// Whether the input so far has spans as they were recorded, and spans of an export.
     pub(super) has_recording: bool,
     pub(super) has_export: bool,
-    pub(crate) log_details: LogDetails,
+    pub(crate) log_details: Slot,
     /// The original spans, if this is the only round. They get the same skew correction.
     pub(super) whole: Option<TraceSet>,
     pub(super) threads: Threads,
@@ -77,19 +76,19 @@ impl Round {
 }
 
 /// The results of the rounds so far.
-pub(crate) struct Rounds {
-    pub(crate) retain: Retain,
+pub struct Rounds {
+    pub retain: Retain,
     wanted: Option<Wanted>,
     pub(super) index: Option<Index>,
     /// The traces that an input with an export has twice.
     pub(super) recorded_too: BTreeSet<TraceId>,
     pub(super) clocks: Clocks,
-    pub(crate) reads: ReadJudge,
-    pub(crate) writes: ReadJudge,
+    pub reads: ReadJudge,
+    pub writes: ReadJudge,
     /// The timelines of the stores, which both judges use.
-    pub(crate) spans: SpanContext,
+    pub spans: SpanContext,
     /// The records of logs that wait for other records, or for the end of the input.
-    pub(crate) logged: LogRecords,
+    pub logged: Slot,
     pub(crate) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
@@ -97,7 +96,7 @@ pub(crate) struct Rounds {
     /// Whether the input has a Raft read or write, even one outside the period.
     has_store_requests: bool,
     /// Verdicts stored with reads, held until those reads are analyzed.
-    pub(crate) stored_verdicts: Verdicts,
+    pub stored_verdicts: Verdicts,
     /// Per span of the round: whether it was already analyzed as a root, or counted as a duplicate.
     is_done: Vec<bool>,
     /// The span records of the previous round, whose allocations are reused.
@@ -113,7 +112,7 @@ impl Rounds {
         });
 
         let mut paths = PathTotals::new(options.threshold_ns, &options.what_if, &options.threads);
-        paths.slow_from(options.counted_thresholds_ns.iter().cloned());
+        paths.slow_from(&options.counted_thresholds_ns);
         if options.keeps_stacks {
             paths.keep_stacks();
         }
@@ -130,7 +129,7 @@ impl Rounds {
             reads,
             writes,
             spans: SpanContext::default(),
-            logged: LogRecords::default(),
+            logged: Slot::default(),
             paths,
             attributes: AttributeIds::default(),
             sent_again: 0,
@@ -174,7 +173,7 @@ impl Rounds {
         self.keep_requests(round.whole.is_some());
 
         self.stored_verdicts.extend(round.stored_verdicts.drain());
-        LogRules::add_details(self, &mut round.log_details);
+        extensions::logs().add_details(self, &mut round.log_details);
         self.attributes.learn(mem::take(&mut round.attributes));
         self.is_done.resize(round.due.len(), false);
         let (mut removed, mut is_repaired) = (Vec::new(), false);
@@ -198,7 +197,7 @@ impl Rounds {
     /// Assembles and analyzes the parts. If there are duplicate spans or, the first time, defects to
     /// repair, returns instead the indices of the spans that the caller must remove before it retries.
     fn explain_parts(&mut self, round: &mut Round, is_repaired: &mut bool) -> Result<(), Vec<u32>> {
-        let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
+        let sets: Vec<LinkedTracePart<'_>> = round.parts.each(&round.records).collect();
         let assemblies = round.threads.map(&sets, Assembly::new);
         let mut duplicates: Vec<u32> = assemblies
             .iter()
@@ -237,7 +236,7 @@ impl Rounds {
         if let Some(whole) = &mut round.whole {
             shifts.apply(whole);
         }
-        let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
+        let sets: Vec<LinkedTracePart<'_>> = round.parts.each(&round.records).collect();
         self.explain(round.threads.map(&sets, Assembly::new), round);
         Ok(())
     }
@@ -245,7 +244,7 @@ impl Rounds {
     /// Counts the defects of the traces that are due, and returns the repairs of all.
     fn find_defects(
         &mut self,
-        assemblies: &[Assembly<'_, Part<'_>>],
+        assemblies: &[Assembly<'_, LinkedTracePart<'_>>],
         round: &Round,
     ) -> Vec<(u32, Repair)> {
         let mut repairs = Vec::new();
@@ -264,7 +263,11 @@ impl Rounds {
     }
 
     /// Drops what exports have stored about spans whose recording is at hand.
-    fn prefer_recording(&mut self, assemblies: &[Assembly<'_, Part<'_>>], has_export: bool) {
+    fn prefer_recording(
+        &mut self,
+        assemblies: &[Assembly<'_, LinkedTracePart<'_>>],
+        has_export: bool,
+    ) {
         for assembly in assemblies {
             for span in assembly.sent_again().filter_map(|at| assembly.traces().view(at)) {
                 self.stored_verdicts.remove(&(span.trace_id(), span.span_id()));
@@ -286,7 +289,7 @@ impl Rounds {
     /// Updates the skew estimates from the parts, and returns the corrections, if any are needed.
     fn compare_clocks(
         &mut self,
-        assemblies: &[Assembly<'_, Part<'_>>],
+        assemblies: &[Assembly<'_, LinkedTracePart<'_>>],
         due: &[bool],
     ) -> Option<Shifts> {
         let of_parts = self.clocks.observe_parts(assemblies, |part, at| part.is_among(due, at))?;
@@ -298,7 +301,7 @@ impl Rounds {
         Some(shifts)
     }
 
-    fn explain(&mut self, mut assemblies: Vec<Assembly<'_, Part<'_>>>, round: &Round) {
+    fn explain(&mut self, mut assemblies: Vec<Assembly<'_, LinkedTracePart<'_>>>, round: &Round) {
         let Round { due, threads, .. } = round;
 
         // The times are final now, so they can repair the trees.
@@ -313,13 +316,14 @@ impl Rounds {
         self.writes.totals.process_totals.add(&round.records.resources, "writes");
 
         let has_logs = round.records.resources.iter().any(is_of_log);
-        let has_second_records = has_logs && LogRules::begin_round(self, assemblies, round);
+        let has_second_records =
+            has_logs && extensions::logs().begin_round(self, assemblies, round);
 
         // Attributed reads are large, so only a few parts are ahead of the judge.
         let attribute = |assembly| attribute_due(assembly, due);
         for (assembly, reads) in threads.map_ahead(assemblies, PARTS_PER_THREAD, attribute) {
             if has_logs {
-                LogRules::add_events(self, assembly.traces(), due);
+                extensions::logs().add_events(self, assembly.traces(), due);
             }
             self.add_reads(assembly, reads, due);
         }
@@ -331,12 +335,13 @@ impl Rounds {
         let walk = |assembly| (assembly, walk_due(assembly, due, skips_stores));
         threads.map_into(assemblies, walk, |(assembly, mut requests)| {
             let is_store_request = |request: &mut WalkedRequest| {
-                let root = request.ledger.path.root;
+                let root = request.breakdown.path.root;
                 (has_reads && is_store_work(assembly, root))
-                    || (has_second_records && LogRules::is_second_record(assembly.traces(), root))
+                    || (has_second_records
+                        && extensions::logs().is_second_record(assembly.traces(), root))
             };
             for walked in requests.extract_if(.., is_store_request) {
-                self.paths.add_stacks(assembly, &walked.ledger.path);
+                self.paths.add_stacks(assembly, &walked.breakdown.path);
             }
             self.add_requests(assembly, requests, processes.as_ref(), round);
             true
@@ -344,7 +349,7 @@ impl Rounds {
     }
 
     /// Adds the spans of stores to their timelines and to the totals of both judges.
-    fn observe(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
+    fn observe(&mut self, assemblies: &[Assembly<'_, LinkedTracePart<'_>>], round: &Round) {
         let Rounds { spans, reads, writes, .. } = self;
         let mut for_timelines = || {
             spans.observe(assemblies);
@@ -355,7 +360,7 @@ impl Rounds {
         let mut for_judges = || {
             reads.observe(assemblies);
             let mut all = assemblies.iter().flat_map(|assembly| assembly.traces().views());
-            if all.any(crate::account::raft::attribution::is_write) {
+            if all.any(crate::attribution::raft::attribution::is_write) {
                 writes.observe(assemblies);
             }
         };
@@ -365,7 +370,7 @@ impl Rounds {
     /// Adds the Raft reads and writes of one part, each with its root span.
     fn add_reads(
         &mut self,
-        assembly: &Assembly<'_, Part<'_>>,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
         reads: Vec<(usize, Option<Attribution>)>,
         due: &[bool],
     ) {
@@ -392,13 +397,13 @@ impl Rounds {
     /// Adds the other requests of one part. `stores` is set if the input has Raft requests.
     fn add_requests(
         &mut self,
-        assembly: &Assembly<'_, Part<'_>>,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
         mut requests: Vec<WalkedRequest>,
         stores: Option<&Processes>,
         round: &Round,
     ) {
         requests.retain_mut(|request| {
-            self.mark_analyzed(assembly.traces(), request.ledger.path.root)
+            self.mark_analyzed(assembly.traces(), request.breakdown.path.root)
                 && self.paths.number(assembly, request)
         });
         self.index_requests(assembly, &requests);
@@ -406,7 +411,7 @@ impl Rounds {
         for request in &requests {
             match stores {
                 Some(stores) => {
-                    self.paths.background.add(assembly, request.ledger.path.root, stores)
+                    self.paths.background.add(assembly, request.breakdown.path.root, stores)
                 }
                 None => self.paths.background.has_requests = true,
             }
@@ -416,9 +421,13 @@ impl Rounds {
         self.paths.add(assembly, &requests, attributes);
     }
 
-    fn index_requests(&mut self, assembly: &Assembly<'_, Part<'_>>, requests: &[WalkedRequest]) {
+    fn index_requests(
+        &mut self,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
+        requests: &[WalkedRequest],
+    ) {
         let Some(index) = &mut self.index else { return };
-        for path in requests.iter().map(|request| &request.ledger.path) {
+        for path in requests.iter().map(|request| &request.breakdown.path) {
             if assembly
                 .traces()
                 .view(path.root)
@@ -434,7 +443,12 @@ impl Rounds {
         }
     }
 
-    fn add_read(&mut self, assembly: &Assembly<'_, Part<'_>>, root: usize, read: Attribution) {
+    fn add_read(
+        &mut self,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
+        root: usize,
+        read: Attribution,
+    ) {
         self.has_store_requests = true;
         if let Some(index) = self.index.as_mut().filter(|_| self.reads.is_in_period(read.start_ns))
         {
@@ -451,11 +465,11 @@ impl Rounds {
             };
             return judge.add(pending, &mut self.spans);
         }
-        LogRules::add_request(self, read, span);
+        extensions::logs().add_request(self, read, span);
     }
 
     /// Marks a root span as analyzed, and returns whether this is the first time.
-    fn mark_analyzed(&mut self, set: &Part<'_>, root: usize) -> bool {
+    fn mark_analyzed(&mut self, set: &LinkedTracePart<'_>, root: usize) -> bool {
         let is_done = set.spans.get(root).and_then(|index| self.is_done.get_mut(*index as usize));
         is_done.is_some_and(|flag| !mem::replace(flag, true))
     }
@@ -463,7 +477,7 @@ impl Rounds {
 
 /// Returns the root span and latency breakdown of each read that is due and passes the filter.
 fn attribute_due(
-    assembly: &Assembly<'_, Part<'_>>,
+    assembly: &Assembly<'_, LinkedTracePart<'_>>,
     due: &[bool],
 ) -> Vec<(usize, Option<Attribution>)> {
     let roots = reads_and_writes(assembly)
@@ -476,7 +490,7 @@ fn attribute_due(
 
 /// Walks the critical paths of the requests that are due, optionally without the work of stores.
 fn walk_due(
-    assembly: &Assembly<'_, Part<'_>>,
+    assembly: &Assembly<'_, LinkedTracePart<'_>>,
     due: &[bool],
     skips_stores: bool,
 ) -> Vec<WalkedRequest> {
@@ -491,7 +505,10 @@ fn walk_due(
 }
 
 /// Whether the request of a root span passes the filter.
-pub(crate) fn is_selected(assembly: &Assembly<'_, Part<'_>>, root: impl FnOnce() -> usize) -> bool {
+pub fn is_selected(
+    assembly: &Assembly<'_, LinkedTracePart<'_>>,
+    root: impl FnOnce() -> usize,
+) -> bool {
     let set = assembly.traces();
     set.filter().is_empty() || {
         let spans = assembly.descendants(root()).into_iter().filter_map(|at| set.view(at));
@@ -500,7 +517,7 @@ pub(crate) fn is_selected(assembly: &Assembly<'_, Part<'_>>, root: impl FnOnce()
 }
 
 /// Counts the spans that are due and link to a missing batch leader.
-fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
+fn missing_carriers(assembly: &Assembly<'_, LinkedTracePart<'_>>, due: &[bool]) -> u64 {
     let set = assembly.traces();
     let is_missing = |at: &usize| {
         let mut carriers = set.carriers(*at);
@@ -511,13 +528,13 @@ fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
 }
 
 /// Returns the outermost caller of a span.
-pub(crate) fn top(assembly: &Assembly<'_, Part<'_>>, span: usize) -> usize {
+pub fn top(assembly: &Assembly<'_, LinkedTracePart<'_>>, span: usize) -> usize {
     std::iter::successors(Some(span), |at| assembly.parent(*at)).last().unwrap_or(span)
 }
 
 /// Returns the operation of the application's request around a read or write: its root span, if that
 /// serves a client or is in another process.
-fn caller(assembly: &Assembly<'_, Part<'_>>, request: usize) -> Option<ArcStr> {
+fn caller(assembly: &Assembly<'_, LinkedTracePart<'_>>, request: usize) -> Option<ArcStr> {
     let (own, root) =
         (assembly.traces().view(request)?, assembly.traces().view(top(assembly, request))?);
     let is_request = root.kind() == SpanKind::Server || root.resource() != own.resource();

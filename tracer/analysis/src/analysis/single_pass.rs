@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use raftlens_model::TraceSet;
-use raftlens_model::threads::lock;
+use raftlens_model::internal::threads::lock;
 
 use crate::analysis::Options;
 use crate::analysis::replay::LATE_DIVISOR;
@@ -23,7 +23,6 @@ const QUEUED_CHUNKS: usize = 6;
 
 /// How a pass ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum PassEnd {
     /// It reached the end of the input.
     Complete,

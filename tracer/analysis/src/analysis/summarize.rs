@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::analysis::breakdown::{
     Breakdown, CauseSearch, InputBreakdown, OwnLimit, RecordCounts, RequestBreakdown, SlowGroup,
@@ -11,9 +11,9 @@ use crate::analysis::breakdown::{
 use crate::detect::paths::path_totals::PathTotals;
 use crate::detect::store::read_totals::{Group, JudgedRead, Limit, ReadTotals};
 use crate::detect::totals::Totals;
-use crate::plugins::{LogDetector as _, LogRules};
+use crate::extensions::LogState;
 use crate::requests::reasons::Reasons;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 
 /// Returns the figures of a finished analysis. The clocks move into them.
 pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
@@ -28,17 +28,17 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
 
     Breakdown {
         input,
-        reads: store(&totals.reads, totals.writes.logs()),
-        writes: store(&totals.writes, totals.writes.logs()),
+        reads: store(&totals.reads, &totals.writes.logs),
+        writes: store(&totals.writes, &totals.writes.logs),
         requests: requests(&totals.paths, is_baseline),
         // The totals of reads and of writes see the same events.
-        nodes: totals.reads.logs().node_breakdown(),
+        nodes: totals.reads.logs.node_breakdown(),
         logs: None,
     }
 }
 
 /// Returns the figures of reads or of writes. `write_logs` has the diagnoses of the writes.
-fn store(totals: &ReadTotals, write_logs: &LogRules) -> StoreBreakdown {
+fn store(totals: &ReadTotals, write_logs: &LogState) -> StoreBreakdown {
     let records = RecordCounts {
         all: totals.count(),
         slow_or_failed: totals.judged(),
@@ -62,7 +62,7 @@ fn store(totals: &ReadTotals, write_logs: &LogRules) -> StoreBreakdown {
         thresholds: totals.limits().map(threshold).collect(),
         own_limits: own_limits.collect(),
         groups: groups
-            .map(|(name, group)| slow_group(name, group, totals.logs(), write_logs))
+            .map(|(name, group)| slow_group(name, group, &totals.logs, write_logs))
             .collect(),
         ungrouped: totals.ungrouped(),
         correlations: totals.differences(),
@@ -79,8 +79,8 @@ fn threshold(limit: &Limit) -> StoreThreshold {
     }
 }
 
-fn slow_group(name: &str, group: &Group, logs: &LogRules, write_logs: &LogRules) -> SlowGroup {
-    let cause = CauseId::parse(name);
+fn slow_group(name: &str, group: &Group, logs: &LogState, write_logs: &LogState) -> SlowGroup {
+    let cause = Cause::parse(name);
 
     // The diagnosis is that of the slowest request, and a group of statements has reads and writes.
     let is_write = group.slowest.first().is_some_and(|slowest| slowest.read.facts.is_write());
@@ -93,20 +93,21 @@ fn slow_group(name: &str, group: &Group, logs: &LogRules, write_logs: &LogRules)
         stands_out: group.stands_out(),
         headlines: owned(group.sentences()),
         places: owned(group.places()),
-        slowest: group.slowest.iter().zip(&group.causes).map(slow_request).collect(),
+        slowest: group.slowest.iter().map(slow_request).collect(),
         traces: group.slowest_traces(usize::MAX),
         diagnosis: cause.and_then(|cause| logs.slowest_diagnosis(cause)),
     }
 }
 
-fn slow_request((judged, cause): (&JudgedRead, &CauseId)) -> SlowRequest {
+fn slow_request(judged: &JudgedRead) -> SlowRequest {
+    let cause = judged.verdict.id.counted_as();
     SlowRequest {
         trace_id: judged.read.trace_id,
         duration_ns: judged.read.duration_ns,
-        cause: *cause,
-        headline: judged.verdict.sentence.clone(),
+        cause,
+        headline: judged.verdict.headline.clone(),
         evidence: judged.verdict.evidence.clone(),
-        help: judged.read.facts.advice(*cause),
+        help: judged.read.facts.advice(cause),
     }
 }
 

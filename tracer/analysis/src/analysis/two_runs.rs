@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use serde::Serialize;
 
 use crate::analysis::Analysis;
@@ -44,9 +44,9 @@ pub struct Pair {
     pub values: [u64; 2],
 }
 
+#[doc(hidden)]
 impl Analysis {
     /// Returns each population that this run or an earlier one has.
-    #[doc(hidden)]
     pub fn side_by_side(&self, before: &Analysis) -> Vec<TwoRuns> {
         let runs = [&before.totals, &self.totals];
         let all = [Population::Reads, Population::Writes, Population::Requests].map(|population| {

@@ -1,10 +1,11 @@
 //! Says what an analysis could not do: gaps in its input, and options that do not apply to it.
 
-use raftlens_formats::format::Warning;
+use raftlens_formats::Warning;
+use raftlens_model::conventions::is_of_log;
 
 use crate::analysis::Analysis;
 use crate::detect::totals::Totals;
-use crate::plugins::LogDetector as _;
+use crate::extensions;
 use crate::prepare::inputs::InputNote;
 use crate::results::budget::Population;
 use crate::results::figures::{count, duration};
@@ -19,6 +20,11 @@ const MAX_DRIFT: f64 = 1.1;
 const ASYNC_WORK_DIVISOR: u128 = 10;
 
 impl Analysis {
+    /// Whether the input has requests other than Raft reads and writes, which this build cannot report on.
+    pub(crate) fn lacks_services(&self) -> bool {
+        !extensions::has_services() && self.totals.paths.all_durations().count() > 0
+    }
+
     /// Returns what was skipped, assumed or could not be applied, one line each.
     pub fn warnings(&self) -> Vec<String> {
         let of_inputs = self.input_notes.iter().map(|note| match note {
@@ -30,20 +36,32 @@ impl Analysis {
 
         let mut lines: Vec<String> = of_inputs.collect();
         lines.extend(data_quality(&self.totals));
-        lines.extend(self.totals.reads.logs().input_warnings());
+        lines.extend(self.totals.reads.logs.input_warnings());
         lines.extend(self.refused_options());
+
+        let has_logs = || self.traces().is_some_and(|it| it.resources.iter().any(is_of_log));
+        if !extensions::has_logs() && has_logs() {
+            lines.push(
+                "this build lacks the feature `logs`, so logs and metrics are not explained".into(),
+            );
+        }
+        if self.lacks_services() {
+            lines.push("this build lacks the feature `services`, so only Raft reads and writes are reported".into());
+        }
         lines
     }
+}
 
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl Analysis {
     /// Returns the anomalies of the input that one pass counts: those of the readers, and duplicates.
-    #[doc(hidden)]
     pub fn anomalies(&self) -> Vec<Warning> {
         let duplicates = usize::try_from(self.totals.sent_again).ok().filter(|count| *count > 0);
-        self.reader_warnings.iter().copied().chain(duplicates.map(Warning::Duplicates)).collect()
+        self.reader_warnings.iter().cloned().chain(duplicates.map(Warning::Duplicates)).collect()
     }
 
     /// Names each option that cannot apply to some of the input, with the reason.
-    #[doc(hidden)]
     pub fn refused_options(&self) -> Vec<String> {
         let Analysis { options, report, totals, .. } = self;
         let has_store = totals.reads.request_count() + totals.writes.request_count() > 0;

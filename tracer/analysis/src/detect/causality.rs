@@ -22,7 +22,7 @@ const HARMLESS_MIN: usize = 2;
 
 /// Tests that a claim begins no later than its symptom. Times are in nanoseconds, and
 /// `resolution_ns` is the most by which the input can misplace one against the other.
-pub(crate) fn order(claim_ns: u64, symptom_ns: u64, resolution_ns: u64) -> Outcome {
+pub fn order(claim_ns: u64, symptom_ns: u64, resolution_ns: u64) -> Outcome {
     let late_ns = claim_ns.saturating_sub(symptom_ns);
     if late_ns <= resolution_ns {
         return Outcome::Passed;
@@ -31,7 +31,7 @@ pub(crate) fn order(claim_ns: u64, symptom_ns: u64, resolution_ns: u64) -> Outco
 }
 
 /// Tests the share of the excess time that the claim accounts for.
-pub(crate) fn size_by_time(share: f64) -> Outcome {
+pub fn size_by_time(share: f64) -> Outcome {
     if share >= SHARE_MIN {
         return Outcome::Passed;
     }
@@ -39,7 +39,7 @@ pub(crate) fn size_by_time(share: f64) -> Outcome {
 }
 
 /// Tests the share of the rise in latency that the stages which a claim delays account for.
-pub(crate) fn size_by_stage(stages: &str, share: f64) -> Outcome {
+pub fn size_by_stage(stages: &str, share: f64) -> Outcome {
     if share >= SHARE_MIN {
         return Outcome::Passed;
     }
@@ -50,7 +50,7 @@ pub(crate) fn size_by_stage(stages: &str, share: f64) -> Outcome {
 }
 
 /// Tests that the most delay which a claim can add reaches the rise in latency, both in seconds.
-pub(crate) fn size_by_delay(reach_s: f64, rise_s: f64) -> Outcome {
+pub fn size_by_delay(reach_s: f64, rise_s: f64) -> Outcome {
     if reach_s >= rise_s {
         return Outcome::Passed;
     }
@@ -59,17 +59,17 @@ pub(crate) fn size_by_delay(reach_s: f64, rise_s: f64) -> Outcome {
 }
 
 /// The members of a Raft group during an incident, by name.
-pub(crate) struct Roles<'a> {
-    pub(crate) members: usize,
+pub struct Roles<'a> {
+    pub members: usize,
     /// Those whose requests were slow or failed.
-    pub(crate) affected: BTreeSet<&'a str>,
+    pub affected: BTreeSet<&'a str>,
     /// Those that led at some time; `None` if the input does not say.
-    pub(crate) leaders: Option<BTreeSet<&'a str>>,
+    pub leaders: Option<BTreeSet<&'a str>>,
 }
 
 /// Tests that slow requests depend on the members of a claim. A request needs the member that serves
 /// it, the leader, and a quorum. A claim without members is about all of them.
-pub(crate) fn place(claimed: &BTreeSet<&str>, roles: &Roles<'_>) -> Outcome {
+pub fn place(claimed: &BTreeSet<&str>, roles: &Roles<'_>) -> Outcome {
     let is_in_every_quorum = claimed.len() * 2 >= roles.members;
     if claimed.is_empty() || is_in_every_quorum || !claimed.is_disjoint(&roles.affected) {
         return Outcome::Passed;
@@ -89,7 +89,7 @@ pub(crate) fn place(claimed: &BTreeSet<&str>, roles: &Roles<'_>) -> Outcome {
 }
 
 /// Tests the number of times that the claim was as true without any harm.
-pub(crate) fn contrast(harmless: usize) -> Outcome {
+pub fn contrast(harmless: usize) -> Outcome {
     if harmless < HARMLESS_MIN {
         return Outcome::Passed;
     }
@@ -97,7 +97,7 @@ pub(crate) fn contrast(harmless: usize) -> Outcome {
 }
 
 /// Tests the numbers of times that a message was logged without slow requests, and with them.
-pub(crate) fn contrast_by_share(harmless: u64, harmful: u64) -> Outcome {
+pub fn contrast_by_share(harmless: u64, harmful: u64) -> Outcome {
     if harmless < HARMLESS_MIN as u64 || harmless <= harmful {
         return Outcome::Passed;
     }
@@ -115,7 +115,7 @@ impl Outcome {
 
 impl Outcomes {
     /// Returns the first test that failed, with the reason.
-    pub(crate) fn failure(&self) -> Option<(CauseTest, &str)> {
+    pub fn failure(&self) -> Option<(CauseTest, &str)> {
         self.each().into_iter().find_map(|(test, outcome)| match outcome {
             Outcome::Failed(reason) => Some((test, reason.as_str())),
             _ => None,
@@ -123,7 +123,7 @@ impl Outcomes {
     }
 
     /// Withdraws a pass, for a test that the claim's evidence cannot pass but only fail.
-    pub(crate) fn leave_unchecked(&mut self, test: CauseTest) {
+    pub fn leave_unchecked(&mut self, test: CauseTest) {
         let outcome = match test {
             CauseTest::Order => &mut self.order,
             CauseTest::Size => &mut self.size,
@@ -136,7 +136,7 @@ impl Outcomes {
     }
 
     /// Returns the confidence of a claim that failed no test.
-    pub(crate) fn confidence(&self) -> Confidence {
+    pub fn confidence(&self) -> Confidence {
         match self.each().iter().filter(|(_, outcome)| !outcome.is_met()).count() {
             0 => Confidence::Confirmed,
             1 => Confidence::Likely,

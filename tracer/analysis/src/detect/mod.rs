@@ -11,9 +11,9 @@
 //! `store/` also asks the detector for logs, and `paths/` that for services; see `plugins/`. No detector
 //! replaces the result of another: all findings go to the ranking of the next stage.
 
-pub(crate) mod causality;
-pub(crate) mod paths;
-pub(crate) mod raft;
+pub mod causality;
+pub mod paths;
+pub mod raft;
 pub(crate) mod retention;
-pub(crate) mod store;
-pub(crate) mod totals;
+pub mod store;
+pub mod totals;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{SpanId, TraceId};
 
 use crate::prepare::wanted::{TraceIds, Wanted};

@@ -5,6 +5,7 @@ use raftlens_model::redact::Redaction;
 
 use crate::detect::paths::path_totals::PathTotals;
 use crate::detect::store::read_totals::ReadTotals;
+use crate::extensions;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::window::open_traces::Overflow;
 use crate::stats::regression_gate::WorseThan;
@@ -34,6 +35,11 @@ pub struct Totals {
 }
 
 impl Totals {
+    /// If there are too few requests to compare, takes the slowest one's steps as the findings.
+    pub fn explain_few(&mut self) {
+        extensions::services().explain_few(&mut self.paths, self.whole.as_ref());
+    }
+
     /// Compares the requests with the baseline `baseline`, and includes what changed in the
     /// [report](Self::report). Raft reads keep the thresholds that they were judged by.
     pub fn compare_with(&mut self, baseline: &Totals) {

@@ -17,17 +17,17 @@ use super::called_systems::{SystemPart, system_part};
 const BUCKET_SHIFT: u32 = 43;
 
 /// The key under which the error message of a failed span is interned.
-pub(crate) const FAILURE: ArcStr = arcstr::literal!("error");
+pub const FAILURE: ArcStr = arcstr::literal!("error");
 
 /// The key under which the warnings of a span are interned. Its first word makes it an outcome, and no cause.
-pub(crate) const WARNING: ArcStr = arcstr::literal!("error.warning");
+pub const WARNING: ArcStr = arcstr::literal!("error.warning");
 
 /// The absence of an id or index.
-pub(crate) const NONE: u32 = u32::MAX;
+pub const NONE: u32 = u32::MAX;
 
 /// The value that an id stands for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum AttributeValue {
+pub enum AttributeValue {
     Text(ArcStr),
     Bool(bool),
     Number(i64),
@@ -53,7 +53,7 @@ struct KeyInfo {
 
 /// The table of interned attributes.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AttributeIds {
+pub struct AttributeIds {
     keys: Vec<KeyInfo>,
     known: Vec<InternedAttribute>,
     /// Looked up for each attribute of each client span, so kept apart for cache locality.
@@ -76,7 +76,7 @@ impl AttributeIds {
     }
 
     /// Adds the attributes of another table, and returns their ids here by their ids there.
-    pub(crate) fn import(&mut self, other: &AttributeIds) -> Vec<u32> {
+    pub fn import(&mut self, other: &AttributeIds) -> Vec<u32> {
         let mut keys: HashMap<ArcStr, u32, RandomState> =
             self.keys.iter().map(|key| key.name.clone()).zip(0..).collect();
         let known: HashMap<(u32, AttributeValue), u32, RandomState> =
@@ -94,11 +94,12 @@ impl AttributeIds {
     }
 
     /// Returns the number of ids.
-    pub(crate) fn len(&self) -> usize {
+    #[allow(clippy::len_without_is_empty, reason = "no caller needs it")]
+    pub fn len(&self) -> usize {
         self.known.len()
     }
 
-    pub(crate) fn key_count(&self) -> usize {
+    pub fn key_count(&self) -> usize {
         self.keys.len()
     }
 
@@ -108,16 +109,16 @@ impl AttributeIds {
     }
 
     /// Returns the key index and the value of an id.
-    pub(crate) fn get(&self, id: u32) -> Option<(u32, &AttributeValue)> {
+    pub fn get(&self, id: u32) -> Option<(u32, &AttributeValue)> {
         self.known.get(id as usize).map(|entry| (entry.key, &entry.what))
     }
 
-    pub(crate) fn key_name(&self, key: u32) -> &str {
+    pub fn key_name(&self, key: u32) -> &str {
         self.keys.get(key as usize).map_or("", |entry| &*entry.name)
     }
 
     /// Returns the value of an id as text; for a bucket, its lower bound.
-    pub(crate) fn text(&self, id: u32) -> String {
+    pub fn text(&self, id: u32) -> String {
         match self.get(id) {
             Some((_, AttributeValue::Text(text))) => text.to_string(),
             Some((_, AttributeValue::Bool(value))) => value.to_string(),
@@ -128,7 +129,7 @@ impl AttributeIds {
     }
 
     /// Returns the first of `ids` that is a value of a matching key.
-    pub(crate) fn find(&self, ids: &[u32], is_key: impl Fn(&str) -> bool) -> Option<u32> {
+    pub fn find(&self, ids: &[u32], is_key: impl Fn(&str) -> bool) -> Option<u32> {
         ids.iter().copied().find(|id| {
             self.get(*id).is_some_and(|(key, what)| {
                 !matches!(what, AttributeValue::Bucket(_)) && is_key(self.key_name(key))
@@ -137,7 +138,7 @@ impl AttributeIds {
     }
 
     /// Whether most numbers of a key are the duration of their span, and so no cause of it.
-    pub(crate) fn is_duration(&self, key: u32) -> bool {
+    pub fn is_duration(&self, key: u32) -> bool {
         self.keys.get(key as usize).is_some_and(|entry| entry.durations * 2 > entry.numbers)
     }
 }
@@ -161,7 +162,7 @@ fn bucket_of(number: f64) -> i32 {
 }
 
 /// Returns the least number of a bucket.
-pub(crate) fn lower_bound(bucket: i32) -> f64 {
+pub fn lower_bound(bucket: i32) -> f64 {
     match bucket {
         0.. => f64::from_bits((bucket as u64) << BUCKET_SHIFT),
         _ => -f64::from_bits(((!bucket + 1) as u64) << BUCKET_SHIFT),
@@ -169,13 +170,13 @@ pub(crate) fn lower_bound(bucket: i32) -> f64 {
 }
 
 /// The attribute ids and the fingerprint of each resource of a span set.
-pub(crate) type ResourceIds = [(Vec<u32>, u64)];
+pub type ResourceIds = [(Vec<u32>, u64)];
 
 /// The interned attributes of a stream's spans and of its current resources.
 #[derive(Clone, Copy)]
-pub(crate) struct Attributes<'a> {
-    pub(crate) ids: &'a AttributeIds,
-    pub(crate) resources: &'a ResourceIds,
+pub struct Attributes<'a> {
+    pub ids: &'a AttributeIds,
+    pub resources: &'a ResourceIds,
 }
 
 #[cfg(test)]

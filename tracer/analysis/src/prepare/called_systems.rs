@@ -33,7 +33,7 @@ pub(super) fn system_part(key: &str, what: &AttributeValue) -> Option<SystemPart
 }
 
 /// Returns the kind of backend that a client span with these attributes calls, such as `redis`.
-pub(crate) fn backend_of(ids: &[u32], all: &AttributeIds) -> Option<String> {
+pub fn backend_of(ids: &[u32], all: &AttributeIds) -> Option<String> {
     let kind = CalledSystem::new(ids, all).and_then(|system| system.kind);
     kind.or_else(|| all.find(ids, |key| matches!(key, "service.peer.name" | "peer.service")))
         .map(|id| all.text(id))
@@ -41,7 +41,7 @@ pub(crate) fn backend_of(ids: &[u32], all: &AttributeIds) -> Option<String> {
 
 /// A backend, as the attribute ids of its parts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct CalledSystem {
+pub struct CalledSystem {
     kind: Option<u32>,
     address: Option<u32>,
     port: Option<u32>,
@@ -49,7 +49,7 @@ pub(crate) struct CalledSystem {
 
 impl CalledSystem {
     /// Returns the backend of a client span with these attributes.
-    pub(crate) fn new(ids: &[u32], all: &AttributeIds) -> Option<CalledSystem> {
+    pub fn new(ids: &[u32], all: &AttributeIds) -> Option<CalledSystem> {
         let mut found = CalledSystem::default();
         for id in ids {
             let place = match all.system_part(*id) {
@@ -65,12 +65,12 @@ impl CalledSystem {
     }
 
     /// Returns its kind, such as `postgresql`.
-    pub(crate) fn kind(self, all: &AttributeIds) -> Option<String> {
+    pub fn kind(self, all: &AttributeIds) -> Option<String> {
         self.kind.map(|id| all.text(id))
     }
 
     /// Returns a name such as `postgresql at 10.0.0.7:5432`.
-    pub(crate) fn name(self, all: &AttributeIds) -> String {
+    pub fn name(self, all: &AttributeIds) -> String {
         let text = |id: Option<u32>| id.map(|id| all.text(id)).unwrap_or_default();
         let [kind, address, port] = [self.kind, self.address, self.port].map(text);
         match (address.is_empty(), port.is_empty()) {

@@ -5,7 +5,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_model::view::{SpanSet as _, SpanView};
+use raftlens_model::internal::view::{SpanSet as _, SpanView};
 use raftlens_model::{SpanId, TraceId, TraceSet};
 
 use crate::prepare::clocks::Shifts;

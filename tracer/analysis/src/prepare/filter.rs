@@ -1,17 +1,17 @@
 //! Restricts the analysis to requests with a given service, operation or attribute values.
 
-use raftlens_model::operation_names::shape;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Attribute, Resource, Span, Value};
 
 /// Selects requests, as a Jaeger search does: one span must match both `service` and `operation`,
 /// and each attribute condition must hold on some span or resource of the request.
 ///
 /// ```
-/// # use raftlens_analysis::analysis::{Filter, Options};
+/// # use raftlens_analysis::{Filter, Options};
 /// let mut options = Options::default();
 /// options.filter = Filter::default().service("checkout").attribute("region", "eu-2")?;
-/// # Ok::<(), raftlens_analysis::explain::TooManyConditions>(())
+/// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Filter {
@@ -45,7 +45,7 @@ impl Filter {
     ///
     /// # Errors
     ///
-    /// [`TooManyConditions`] from the sixteenth on.
+    /// `TooManyConditions` from the sixteenth on.
     pub fn attribute(
         mut self,
         key: impl Into<String>,

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use raftlens_model::view::Key;
+use raftlens_model::internal::view::Key;
 use raftlens_model::{ArcStr, TraceSet, Value};
 
 use crate::prepare::roles::{NEUTRAL_NAMES, neutral_role};
@@ -13,11 +13,11 @@ use crate::prepare::roles::{NEUTRAL_NAMES, neutral_role};
 /// attribute names alike:
 ///
 /// ```
-/// # mod raftlens_tracer { pub use raftlens_analysis::explain; }
-/// use raftlens_tracer::explain::SpanMapping;
+/// # mod raftlens_tracer { pub use raftlens_analysis as analysis; }
+/// use raftlens_tracer::analysis::SpanMapping;
 ///
 /// let mapping: SpanMapping = "raft.read=get,raft.apply_wait=wait_applied,raft.store_id=node".parse()?;
-/// # Ok::<(), raftlens_tracer::explain::SpanMappingError>(())
+/// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SpanMapping {

@@ -8,8 +8,8 @@
 //! Sorting the whole input would be simpler, but needs memory for all of it. Exporters write the spans of
 //! a trace close together, so a bounded window suffices, and counts what did not fit.
 
-pub(crate) mod attributes;
-pub(crate) mod called_systems;
+pub mod attributes;
+pub mod called_systems;
 pub mod clocks;
 pub(crate) mod corrections;
 pub mod defects;
@@ -17,12 +17,12 @@ pub(crate) mod filter;
 pub(crate) mod inputs;
 pub(crate) mod mapping;
 pub(crate) mod modules;
-pub(crate) mod names;
-pub(crate) mod period;
+pub mod names;
+pub mod period;
 pub(crate) mod processes;
 pub(crate) mod request_spans;
 pub(crate) mod roles;
 pub(crate) mod stored;
 pub(crate) mod trace_query;
-pub(crate) mod wanted;
-pub(crate) mod window;
+pub mod wanted;
+pub mod window;

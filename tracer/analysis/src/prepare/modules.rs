@@ -7,9 +7,9 @@ use std::collections::HashMap;
 
 use arcstr::ArcStr;
 use foldhash::fast::RandomState;
-use raftlens_model::profile::CATEGORY;
-use raftlens_model::view::recorded::BUSY;
-use raftlens_model::view::{Key, SpanView};
+use raftlens_model::internal::profile::CATEGORY;
+use raftlens_model::internal::view::recorded::BUSY;
+use raftlens_model::internal::view::{Key, SpanView};
 use raftlens_model::{Span, TraceSet};
 
 use super::roles::Role;

@@ -1,13 +1,13 @@
 //! The names of the service and the operation of a span, as reports give them.
 
-use raftlens_model::assemble::Assembly;
-pub(crate) use raftlens_model::operation::operation_of;
-use raftlens_model::view::{SpanSet, SpanView as _};
+use raftlens_model::internal::assemble::Assembly;
+pub use raftlens_model::internal::operation::operation_of;
+use raftlens_model::internal::view::{SpanSet, SpanView as _};
 
 use crate::results::finding::Component;
 
 /// Returns the service name of a resource; empty if it has none.
-pub(crate) fn service_of<S: SpanSet>(spans: &S, resource: u32) -> &str {
+pub fn service_of<S: SpanSet>(spans: &S, resource: u32) -> &str {
     spans
         .resources()
         .get(resource as usize)
@@ -16,11 +16,11 @@ pub(crate) fn service_of<S: SpanSet>(spans: &S, resource: u32) -> &str {
 }
 
 /// Returns the service and the operation of a span, such as `payment POST bank`.
-pub(crate) fn label_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) -> String {
+pub fn label_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) -> String {
     component_of(assembly, span).to_string()
 }
 
-pub(crate) fn component_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) -> Component {
+pub fn component_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) -> Component {
     let spans = assembly.traces();
     Component {
         service: spans.view(span).map_or("", |view| service_of(spans, view.resource())).to_owned(),

@@ -2,8 +2,7 @@
 
 use std::ops::Range;
 
-use raftlens_formats::format::date_ns;
-use raftlens_formats::format::moment_ns;
+use raftlens_formats::internal::format::{date_ns, moment_ns};
 use raftlens_model::TraceSet;
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -20,7 +19,6 @@ pub enum Moment {
 
 impl Moment {
     /// Resolves to nanoseconds since the Unix epoch; a time of day is its last occurrence up to `limit_ns`.
-    #[doc(hidden)]
     pub fn last_until(self, limit_ns: u64) -> u64 {
         match self {
             Moment::At(ns) => ns,

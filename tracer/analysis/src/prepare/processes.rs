@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::assemble::Assembly;
 use raftlens_model::find;
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 
 /// Resource attributes that identify a process.
 const PROCESS_KEYS: [&str; 3] = ["service.name", "service.instance.id", "host.name"];

@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::shape;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::shape;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use crate::results::figures::count;

@@ -1,10 +1,10 @@
 //! The span convention for Raft reads and writes: the role that a span name stands for.
 //!
 //! `docs/spans.md` documents it. Besides the neutral `raft.*` names, those of the
-//! [stages](raftlens_model::read_stages) of TiKV's read path, which `raftlens-core` records, are valid.
+//! [stages](raftlens_model::internal::read_stages) of TiKV's read path, which `raftlens-core` records, are valid.
 
-use raftlens_model::read_stages::StageRole;
-use raftlens_model::view::{Key, SpanView};
+use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::internal::view::{Key, SpanView};
 
 /// The role of a span in a Raft store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -116,7 +116,7 @@ pub(crate) fn neutral_role(name: &str) -> Option<Role> {
 
 /// The Raft messages that a read or a write causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum MessageKind {
+pub(crate) enum RoleMessageKind {
     Heartbeat,
     HeartbeatResponse,
     ReadIndex,
@@ -127,20 +127,20 @@ pub(crate) enum MessageKind {
     Proposal,
 }
 
-impl MessageKind {
+impl RoleMessageKind {
     /// Parses `message.type`: a neutral name, or the name in raft-rs or etcd-io/raft.
-    pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<MessageKind> {
+    pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<RoleMessageKind> {
         match &**span.text(Key::MessageType)? {
-            "heartbeat" | "MsgHeartbeat" => Some(MessageKind::Heartbeat),
+            "heartbeat" | "MsgHeartbeat" => Some(RoleMessageKind::Heartbeat),
             "heartbeat_response" | "MsgHeartbeatResponse" | "MsgHeartbeatResp" => {
-                Some(MessageKind::HeartbeatResponse)
+                Some(RoleMessageKind::HeartbeatResponse)
             }
-            "read_index" | "MsgReadIndex" => Some(MessageKind::ReadIndex),
-            "read_index_response" | "MsgReadIndexResp" => Some(MessageKind::ReadIndexResponse),
-            "proposal" | "MsgPropose" | "MsgProp" => Some(MessageKind::Proposal),
-            "append" | "MsgAppend" | "MsgApp" => Some(MessageKind::Append),
+            "read_index" | "MsgReadIndex" => Some(RoleMessageKind::ReadIndex),
+            "read_index_response" | "MsgReadIndexResp" => Some(RoleMessageKind::ReadIndexResponse),
+            "proposal" | "MsgPropose" | "MsgProp" => Some(RoleMessageKind::Proposal),
+            "append" | "MsgAppend" | "MsgApp" => Some(RoleMessageKind::Append),
             "append_response" | "MsgAppendResponse" | "MsgAppResp" => {
-                Some(MessageKind::AppendResponse)
+                Some(RoleMessageKind::AppendResponse)
             }
             _ => None,
         }

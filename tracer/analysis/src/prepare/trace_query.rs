@@ -1,6 +1,6 @@
 //! Matches trace IDs against what a user typed: a whole ID in any notation, or its first digits.
 
-use raftlens_formats::format::foreign_trace_id;
+use raftlens_formats::internal::format::foreign_trace_id;
 use raftlens_model::TraceId;
 
 /// Hexadecimal digits in a trace ID.

@@ -23,7 +23,7 @@ pub struct Wanted {
 }
 
 impl Wanted {
-    pub(crate) fn has_trace(self, trace: TraceId) -> bool {
+    pub fn has_trace(self, trace: TraceId) -> bool {
         self.trace.is_some_and(|query| query.matches(trace))
     }
 }

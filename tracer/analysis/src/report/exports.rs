@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::detect::paths::path_totals::PathTotals;
 use crate::prepare::stored::{Export, Stored, StoredReport, migrate_places};

@@ -6,7 +6,7 @@
 //! Every source of evidence adds to the report, and none replaces another. Choosing the "best" source
 //! would be simpler, but one healthy log line could then hide the fault in a million spans.
 
-pub(crate) mod catalog;
+pub mod catalog;
 mod causes;
 pub(crate) mod exports;
 mod rank;
@@ -18,19 +18,25 @@ use raftlens_model::TraceId;
 
 use crate::detect::store;
 use crate::detect::totals::Totals;
-use crate::plugins::LoggedFindings;
+use crate::extensions::{self, LoggedFindings};
 use crate::requests::explanation::Explanation;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
-use crate::results::cause::CauseId;
-use crate::results::cause_table::LargestStep;
-use crate::results::cause_table::{CauseRow, CauseTable, Section};
+use crate::results::cause::Cause;
+use crate::results::cause_table::{CauseRow, CauseTable, LargestStep, Section};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding};
 use crate::results::gap::{Gap, GapKind};
 use crate::results::parts::joined_rows;
 use crate::results::report::{Report, Scope};
 use crate::stats::bursts::period_ns;
+
+impl Totals {
+    /// Returns the report of these totals alone.
+    pub fn report(&self) -> Report {
+        build(self, extensions::logs().findings(self).as_ref())
+    }
+}
 
 /// Builds the report. `logged` has the findings in the logs and metrics of `totals`, if it has any.
 pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report {
@@ -165,7 +171,7 @@ fn finding_in_traces(
     // A stored report lists no traces, so its places and episodes decide.
     let mut best = None;
     for (index, finding) in findings.iter().enumerate() {
-        let kind = finding.cause_id().map(CauseId::fault_kind);
+        let kind = finding.cause_id().map(Cause::fault_kind);
         // An outage has no requests, and may have the label of a finding that does.
         if kind != Some(explanation.id.fault_kind())
             || finding.basis != Basis::Traces

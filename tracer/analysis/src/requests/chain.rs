@@ -1,6 +1,6 @@
 //! The chain of recorded facts from a fault to a slow or failed request.
 
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::stats::periods::Period;
 
 /// The [`ChainLink::name`] of a leader transfer.
@@ -8,18 +8,18 @@ pub(crate) const LEADER_TRANSFER: &str = "leader transfer";
 
 /// A fault, and what it led to before it harmed a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Chain {
+pub struct Chain {
     pub(crate) fault: ChainLink,
     /// In the order in which they followed.
     pub(crate) effects: Vec<ChainLink>,
     /// The causes that the request itself showed, such as that of its error.
-    pub(crate) symptoms: Vec<CauseId>,
+    pub(crate) symptoms: Vec<Cause>,
 }
 
 /// One recorded state in a chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ChainLink {
-    pub(crate) cause: CauseId,
+    pub(crate) cause: Cause,
     /// Its words in the chain, such as `fsync of 600 ms on store 1`.
     pub(crate) text: String,
     /// Its name on the lifeline of its store, such as `fsync`.
@@ -34,7 +34,7 @@ impl Chain {
     }
 
     /// Iterates over all causes, the fault first.
-    pub(crate) fn causes(&self) -> impl Iterator<Item = CauseId> {
+    pub(crate) fn causes(&self) -> impl Iterator<Item = Cause> {
         self.links().map(|link| link.cause).chain(self.symptoms.iter().copied())
     }
 

@@ -1,19 +1,18 @@
 //! Why one Raft read or write, traced or logged, was slow or failed.
 
-use raftlens_model::stored_verdicts::StoredVerdict;
+use raftlens_model::internal::stored_verdicts::StoredVerdict;
 use raftlens_model::{ArcStr, WaitState};
 
-use crate::account::raft::facts::Facts;
-use crate::account::timeline::store::Activity;
+use crate::attribution::raft::facts::Facts;
+use crate::attribution::timeline::store::Activity;
 use crate::prepare::stored::stored_places;
 use crate::requests::chain::Chain;
 use crate::requests::holdup::Holdup;
-use crate::results::cause::{Cause, CauseId};
-use crate::results::cause_id::Flag;
+use crate::results::cause::Cause;
+use crate::results::cause_row::Flag;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::place::Place;
-use crate::results::verdict::Verdict;
 
 /// The cause of one slow or failed request of a store, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,8 +22,7 @@ pub struct Explanation {
     /// The label in reports: that of the cause, or a more specific one such as `cancelled`.
     pub label: &'static str,
     /// The row that has both.
-    #[doc(hidden)]
-    pub id: CauseId,
+    pub id: Cause,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// The places at fault, the most suspect first; empty if the input does not show any.
@@ -41,20 +39,20 @@ pub struct Explanation {
     pub cited: Vec<Evidence>,
     /// What to check next.
     pub help: &'static str,
-    pub(crate) subject: Option<Subject>,
+    pub subject: Option<Subject>,
     /// The work of a node that blocked the request.
-    pub(crate) blocker: Option<Activity>,
+    pub blocker: Option<Activity>,
     /// The recorded facts that lead from the cause to the request.
-    pub(crate) chain: Option<Box<Chain>>,
+    pub chain: Option<Box<Chain>>,
     /// The voters that kept its quorum waiting too, besides the places at fault.
-    pub(crate) awaited: Vec<i64>,
+    pub awaited: Vec<i64>,
     /// The voters that its leader missed, if it never got its quorum.
-    pub(crate) silent_voters: Vec<i64>,
+    pub silent_voters: Vec<i64>,
 }
 
 /// What a headline names besides the places at fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Subject {
+pub enum Subject {
     /// A store that took part, such as the new leader.
     Store(i64),
     Region(i64),
@@ -98,7 +96,7 @@ impl Explanation {
     /// Replaces it with the verdict that an export stored, which was made with more context.
     pub(crate) fn replaced_by(self, stored: StoredVerdict, facts: &Facts) -> Explanation {
         // A later version may have written a cause that this one does not know.
-        let Some(cause) = CauseId::parse(&stored.cause).map(CauseId::counted_as) else {
+        let Some(cause) = Cause::parse(&stored.cause).map(Cause::counted_as) else {
             return self;
         };
 
@@ -108,7 +106,7 @@ impl Explanation {
             return Explanation { evidence: stored.evidence, ..self };
         }
 
-        let id = match CauseId::parse(&stored.cause) {
+        let id = match Cause::parse(&stored.cause) {
             Some(label) if label.is_traced_outage() && facts.logged.is_none() => label,
             _ => facts.specific_cause(cause),
         };
@@ -130,28 +128,17 @@ impl Explanation {
             ..self
         }
     }
-
-    /// Returns the released, flat form.
-    pub(crate) fn to_verdict(&self) -> Verdict {
-        Verdict {
-            cause: self.cause,
-            state: self.wait_state,
-            state_ns: self.wait_ns,
-            sentence: self.headline.clone(),
-            evidence: self.evidence.clone(),
-        }
-    }
 }
 
 impl Facts {
     /// Tells a cancellation from other refused requests.
-    pub(crate) fn specific_cause(&self, cause: CauseId) -> CauseId {
-        if cause == CauseId::Refused && self.is_cancelled() { CauseId::Cancelled } else { cause }
+    pub(crate) fn specific_cause(&self, cause: Cause) -> Cause {
+        if cause == Cause::Refused && self.is_cancelled() { Cause::Cancelled } else { cause }
     }
 }
 
 /// Returns the confidence of a cause in traces.
-pub(crate) fn confidence(cause: CauseId) -> Confidence {
+pub(crate) fn confidence(cause: Cause) -> Confidence {
     match cause {
         _ if cause.is_coarse() => Confidence::Possible,
         _ if cause.has(Flag::Inferred) => Confidence::Likely,

@@ -6,7 +6,7 @@ use crate::results::place::list_stores;
 
 /// Why a state of a store was long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Holdup {
+pub enum Holdup {
     /// No thread of the process ran, or waited for a CPU.
     ProcessPause,
     /// All stores stalled at once, and record nothing that says why.

@@ -13,21 +13,8 @@ use crate::results::finding::Finding;
 use crate::results::reason::Reason;
 use crate::results::tables::{FailedCalls, LoggedWarning, NewError, RequestLimit};
 
-/// The calls between two services; in an input with one service, between two of its operations.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct CallsBetween {
-    /// The caller.
-    pub from: String,
-    /// The callee.
-    pub to: String,
-    /// The number of calls.
-    pub calls: u64,
-}
-
 /// The report on all requests.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Reasons {
     /// The number of requests, weighted by their sampling probability.
     pub requests: u64,
@@ -55,25 +42,24 @@ pub struct Reasons {
     /// The flat form of the findings, without those already in the baseline.
     pub reasons: Vec<Reason>,
     /// The slow requests. Empty without
-    /// [`Explainer::keep_requests`](crate::explain::Explainer::keep_requests).
+    /// `Retain::Requests`.
     #[serde(skip)]
     pub slow_requests: Vec<TraceId>,
     /// The rows of the time budget; the report adds the counts.
-    #[doc(hidden)]
     #[serde(skip)]
     pub budget: Budget,
     /// The component in which the slow requests without a finding lost the most time.
     #[serde(skip)]
-    pub(crate) largest_unexplained: Option<LargestStep>,
+    pub largest_unexplained: Option<LargestStep>,
     /// The number of requests with a finding that also lost time which no finding has.
     #[serde(skip)]
-    pub(crate) shared_unexplained: u64,
+    pub shared_unexplained: u64,
     /// The calls at which failures began, the most frequent first.
     #[serde(skip)]
-    pub(crate) failures: Vec<FailedCalls>,
+    pub failures: Vec<FailedCalls>,
     /// The warnings of slow requests, the most frequent first.
     #[serde(skip)]
-    pub(crate) warnings: Vec<LoggedWarning>,
+    pub warnings: Vec<LoggedWarning>,
 }
 
 impl Reasons {

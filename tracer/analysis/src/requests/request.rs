@@ -1,12 +1,12 @@
 //! One retained request, with its class and what explains it.
 
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{ArcStr, SpanId, TraceId};
 use serde::Serialize;
 
-use crate::account::SpanKey;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::quorum::Quorum;
+use crate::attribution::SpanKey;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::quorum::Quorum;
 use crate::requests::explanation::Explanation;
 use crate::results::budget::Population;
 
@@ -48,19 +48,19 @@ pub struct Request {
     /// Whether it reached the slow threshold, even if it failed.
     pub(crate) reaches_threshold: bool,
     pub(crate) explanation: Option<Box<Explanation>>,
-    pub(crate) in_store: Option<Box<InStore>>,
+    pub in_store: Option<Box<InStore>>,
 }
 
 /// What is known of a request of a store beyond its latency.
 #[derive(Clone, Debug)]
-pub(crate) struct InStore {
+pub struct InStore {
     pub(crate) waits: Attribution,
     /// The leaders of its region around its end, by the other traces.
     pub(crate) leaders: Option<Leaders>,
     /// Its quorum, if the leader recorded that.
     pub(crate) quorum: Option<Quorum>,
     /// The leader at its start, by the logs.
-    pub(crate) logged_leader: Option<ArcStr>,
+    pub logged_leader: Option<ArcStr>,
 }
 
 /// The leaders of a region around one moment, inferred from the reads that they served.
@@ -78,12 +78,7 @@ pub struct Leaders {
 
 impl Request {
     /// Creates a normal request.
-    pub(crate) fn new(
-        key: SpanKey,
-        population: Population,
-        start_ns: u64,
-        duration_ns: u64,
-    ) -> Request {
+    pub fn new(key: SpanKey, population: Population, start_ns: u64, duration_ns: u64) -> Request {
         Request {
             trace_id: key.0,
             span_id: key.1,
@@ -111,13 +106,11 @@ impl Request {
     }
 
     /// Returns the waits and facts of a Raft read or write. Their `root` is not a valid index.
-    #[doc(hidden)]
     pub fn waits(&self) -> Option<&Attribution> {
         self.in_store.as_ref().map(|known| &known.waits)
     }
 
     /// Returns the same with the index of its span in `assembly`, if that has it.
-    #[doc(hidden)]
     pub fn waits_in(&self, assembly: &Assembly<'_>) -> Option<Attribution> {
         let waits = self.waits()?;
         let root = assembly.find(self.trace_id, self.span_id)?;
@@ -125,13 +118,11 @@ impl Request {
     }
 
     /// Whether it was judged by the logs.
-    #[doc(hidden)]
     pub fn is_logged(&self) -> bool {
         self.waits().is_some_and(|waits| waits.facts.logged.is_some())
     }
 
     /// Whether it was slow, but only as part of the ordinary latency tail.
-    #[doc(hidden)]
     pub fn is_tail(&self) -> bool {
         self.class == Class::Slow && self.findings.is_empty()
     }

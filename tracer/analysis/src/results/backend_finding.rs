@@ -8,7 +8,6 @@ use crate::stats::significance::Counts;
 
 impl Finding {
     /// Builds a finding from request counts alone. Its share is that of the slow requests.
-    #[doc(hidden)]
     pub fn from_counts(predicate: Predicate, counts: Counts) -> Finding {
         let (slow, all) = (counts.slow_with, counts.slow_with + counts.others_with);
         Finding {

@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::redact::Redaction;
-use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 use serde::{Deserialize, Serialize};
 
 use crate::results::figures::apportion;
-use crate::results::finding::{Component, Finding, Part, Pattern};
+use crate::results::finding::{Component, ComponentPart, Finding, Pattern};
 use crate::results::finding_json::{by_name, hexadecimal_id};
 
 /// Maximum number of rows of a budget. The components beyond it count as `other`.
@@ -122,7 +122,6 @@ pub struct LongestRequest {
 /// One component of a [`Budget`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct BudgetRow {
     /// The component in words, such as `quorum wait on store 1`.
     pub name: String,
@@ -151,7 +150,6 @@ pub struct BudgetRow {
 /// The operations whose requests have the step of a [`BudgetRow`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct StepOperations {
     /// The service and the operation whose requests spent the most time in the step.
     pub first: String,
@@ -168,7 +166,7 @@ pub struct StepOperations {
 
 impl Budget {
     /// Builds a budget from its components, whose time is part of `time_ns` nanoseconds.
-    pub(crate) fn from_rows(mut rows: Vec<BudgetRow>, time_ns: u64) -> Budget {
+    pub fn from_rows(mut rows: Vec<BudgetRow>, time_ns: u64) -> Budget {
         rows.retain(|row| row.time_ns > 0 || row.after_response_ns > 0);
         let time_ns = time_ns.max(sum(&rows, |row| row.time_ns));
         let excess_ns = sum(&rows, |row| row.excess_ns);
@@ -183,7 +181,7 @@ impl Budget {
 
     /// Sets the excess time to what the requests lost as a whole, in nanoseconds. Time that they saved
     /// in one component is no row, so the rows shrink in proportion.
-    pub(crate) fn set_excess(&mut self, lost_ns: u64) {
+    pub fn set_excess(&mut self, lost_ns: u64) {
         let mut weights: Vec<u64> = self.rows.iter().map(|row| row.excess_ns).collect();
         weights.push(self.excess_ns.saturating_sub(sum(&self.rows, |row| row.excess_ns)));
 
@@ -236,14 +234,14 @@ impl Budget {
                     .waits
                     .iter()
                     .any(|(waited, place)| *waited == state && *place == row.component.service),
-                None if *part == Part::Request && operation.is_empty() => {
+                None if *part == ComponentPart::Request && operation.is_empty() => {
                     finding.cause.is_none() && row.component.service == *service
                 }
-                None if is_limit || *part == Part::Request => {
+                None if is_limit || *part == ComponentPart::Request => {
                     let own = &row.component;
                     (&own.service, &own.operation) == (service, operation)
                         && if is_limit {
-                            own.part == Part::Queue
+                            own.part == ComponentPart::Queue
                         } else {
                             own.statement == finding.component.statement
                         }

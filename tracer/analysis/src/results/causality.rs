@@ -7,7 +7,7 @@ use serde::Deserialize;
 /// A test that a claim must pass to be called a cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum CauseTest {
+pub enum CauseTest {
     /// It does not begin after the symptom.
     Order,
     /// It accounts for much of the excess time.
@@ -20,7 +20,7 @@ pub(crate) enum CauseTest {
 
 /// The result of one test.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     Passed,
     /// The claim is of a kind that cannot fail it, so it was not run.
     NotNeeded,
@@ -32,20 +32,20 @@ pub(crate) enum Outcome {
 
 /// The results of all four tests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Outcomes {
-    pub(crate) order: Outcome,
-    pub(crate) size: Outcome,
-    pub(crate) place: Outcome,
-    pub(crate) contrast: Outcome,
+pub struct Outcomes {
+    pub order: Outcome,
+    pub size: Outcome,
+    pub place: Outcome,
+    pub contrast: Outcome,
 }
 
 /// A claim that failed a test.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Rejected {
+pub struct Rejected {
     /// The label that its finding would have had.
-    pub(crate) label: &'static str,
-    pub(crate) test: CauseTest,
-    pub(crate) reason: String,
+    pub label: &'static str,
+    pub test: CauseTest,
+    pub reason: String,
 }
 
 impl Outcomes {

@@ -1,11 +1,11 @@
 //! The table of the causes of slow and failed requests in a store, with their labels and advice.
 //!
-//! A new cause is a row at the end. `cause_id.rs` says how outputs use a row.
+//! A new cause is a row at the end. `cause_row.rs` says how outputs use a row.
 
-use super::cause_id::{Flag, Row, causes};
+use super::cause_row::{CauseDefinition, Flag, causes};
 
 causes! {
-    // The variants of `Cause`: label, short name, flags and advice. Programs match on all of them.
+    // Base causes: label, short name, flags and advice.
     /// Slow engine snapshot.
     EngineSnapshot = "engine_snapshot", "slow engine snapshot", [Scheduling], "check the engine for write stalls, flushes and lock contention";
     /// Block cache misses.
@@ -117,7 +117,7 @@ causes! {
     /// No recorded span accounts for the time.
     Unknown = "unknown", "unknown cause", [Coarse, Scheduling], "add spans for the missing stages; `raftlens check --trace` lists them";
 
-    // The variants of `MetricCause`: label, and nearest `Cause`. Their rules have the advice.
+    // Causes in metrics: label, and nearest base cause. Their rules have the advice.
     @metrics
     /// A member was down, frozen or restarted.
     MemberDown = "member_down", StoreUnreachable;
@@ -144,7 +144,7 @@ causes! {
     /// Far more requests than usual got a status code that blames the client.
     RequestsRefused = "requests_refused", Unknown;
 
-    // Other labels for a part of a `Cause`: label, that cause, and advice.
+    // Other labels for a part of a base cause: label, that cause, and advice.
     @labels
     /// A member was down, and the others had no quorum.
     MemberDownNoQuorum = "member_down", NoLeader, None;
@@ -159,7 +159,7 @@ causes! {
     /// Clients still send requests to a former leader.
     StaleLeader = "stale_leader", LeaderChange, Some("make the client follow the leader that the error names, or use replica reads");
 
-    // All later causes: label, nearest `Cause`, short name, flags and advice.
+    // Refinements with a name of their own: label, nearest base cause, short name, flags and advice.
     @added
     /// The safe-ts of a replica was behind a stale read, and no recorded fault explains that.
     SafeTsLag = "safe_ts_lag", ApplyLagReplica, "safe-ts lag", [], "check that the leader is up, and reaches that store and a quorum without delay";

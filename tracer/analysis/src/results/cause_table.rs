@@ -25,7 +25,7 @@ pub enum Section {
 
 impl Section {
     /// Returns the section that reports a finding.
-    pub(crate) fn of(finding: &Finding) -> Section {
+    pub fn of(finding: &Finding) -> Section {
         if finding.basis.is_logged() {
             Section::Logs
         } else if finding.is_on_store() {
@@ -72,16 +72,15 @@ impl CauseTable {
 
 /// The step or wait with the most of some lost time.
 #[derive(Clone, Debug)]
-pub(crate) struct LargestStep {
-    pub(crate) name: String,
+pub struct LargestStep {
+    pub name: String,
     /// Whether it has over half of that time.
-    pub(crate) has_most: bool,
+    pub has_most: bool,
 }
 
 /// The requests with one cause.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct CauseRow {
     /// The index of the cause in [`Report::findings`](crate::analysis::Report::findings); `None` for
     /// the requests without a common cause, and for a total.
@@ -100,12 +99,12 @@ pub struct CauseRow {
 }
 
 impl CauseRow {
-    pub(crate) fn new(requests: u64, failed: u64, lost_ns: u64) -> CauseRow {
+    pub fn new(requests: u64, failed: u64, lost_ns: u64) -> CauseRow {
         CauseRow { requests, failed, lost_ns, ..CauseRow::default() }
     }
 
     /// Returns the sum of two rows, without a finding.
-    pub(crate) fn plus(self, other: &CauseRow) -> CauseRow {
+    pub fn plus(self, other: &CauseRow) -> CauseRow {
         CauseRow {
             finding: None,
             requests: self.requests.saturating_add(other.requests),

@@ -1,13 +1,12 @@
 //! What changed in the metrics of a store while its requests were slow.
 
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
 use serde::{Deserialize, Serialize};
 
 use crate::results::figures::percent;
 
 /// One signal of one member, before and during an incident.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Change {
     /// The signal, such as `WAL fsync, mean`.
     pub signal: String,

@@ -18,7 +18,7 @@ pub enum Confidence {
 
 impl Confidence {
     /// Returns the time that a finding is ranked by, in nanoseconds: half of it for a guess.
-    pub(crate) fn discount(self, time_ns: u64) -> u64 {
+    pub fn discount(self, time_ns: u64) -> u64 {
         if self == Confidence::Possible { time_ns / 2 } else { time_ns }
     }
 

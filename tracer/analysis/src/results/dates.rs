@@ -7,7 +7,6 @@ use crate::results::figures::{date, dated_time_range, time_of_day};
 const DAY_NS: u64 = 86_400_000_000_000;
 
 /// The parts of a date that the input states.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateStyle {
     /// All of it.
@@ -41,13 +40,13 @@ impl DateStyle {
 }
 
 /// Returns whether a period was logged. A record without a timestamp starts or ends at midnight of today.
-pub(crate) fn is_dated(period_ns: &Range<u64>) -> bool {
+pub fn is_dated(period_ns: &Range<u64>) -> bool {
     !period_ns.start.is_multiple_of(DAY_NS) && !period_ns.end.is_multiple_of(DAY_NS)
 }
 
 /// Formats a period as `02:07:10-02:10:02` or, with its day, as `02-27 02:07:10-02:10:02`. One that
 /// crosses midnight always has its days.
-pub(crate) fn yearless_range(period_ns: &Range<u64>, has_day: bool) -> String {
+pub fn yearless_range(period_ns: &Range<u64>, has_day: bool) -> String {
     let (from, to) = (time_of_day(period_ns.start), time_of_day(period_ns.end));
     let [first, last] = [period_ns.start, period_ns.end].map(|ns| DateStyle::WithoutYear.date(ns));
     if first != last {

@@ -14,14 +14,14 @@ pub struct NodeName {
 }
 
 impl NodeName {
-    pub(crate) fn from_resource(resource: Option<&Resource>) -> NodeName {
+    pub fn from_resource(resource: Option<&Resource>) -> NodeName {
         let names = ["service.instance.id", "raft.member_id", "service.name"].into_iter();
         let name = names.map(|key| resource_text(resource, key)).find(|name| !name.is_empty());
         NodeName { name: name.unwrap_or_default(), file: resource_text(resource, "log.file.name") }
     }
 
     /// Formats the location of a line; line 0 stands for the whole file.
-    pub(crate) fn line(&self, line: i64) -> String {
+    pub fn line(&self, line: i64) -> String {
         match (self.file.is_empty(), line) {
             (true, 0) => self.name.to_string(),
             (true, _) => format!("{}, line {line}", self.name),
@@ -31,7 +31,7 @@ impl NodeName {
     }
 
     /// Returns whether its name or file has the host of `address` as a whole word.
-    pub(crate) fn has_host(&self, address: &str) -> bool {
+    pub fn has_host(&self, address: &str) -> bool {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let is_in = |text: &str| {
             text.match_indices(host).any(|(at, _)| {
@@ -45,7 +45,7 @@ impl NodeName {
 }
 
 /// Returns a text attribute of a resource; empty if it has none.
-pub(crate) fn resource_text(resource: Option<&Resource>, key: &str) -> ArcStr {
+pub fn resource_text(resource: Option<&Resource>, key: &str) -> ArcStr {
     match resource.and_then(|resource| find(&resource.attributes, key)) {
         Some(Value::Str(text)) => ArcStr::clone(text),
         _ => ArcStr::default(),
@@ -54,7 +54,6 @@ pub(crate) fn resource_text(resource: Option<&Resource>, key: &str) -> ArcStr {
 
 /// A log line, or a metrics dump, that supports a diagnosis.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Evidence {
     /// The node and its file.
     pub node: NodeName,
@@ -70,7 +69,7 @@ pub struct Evidence {
 
 impl Evidence {
     /// Returns whether both cite one record of a file. A JSON export may have all on one line.
-    pub(crate) fn is_same_record(&self, other: &Evidence) -> bool {
+    pub fn is_same_record(&self, other: &Evidence) -> bool {
         /// The end of a request and the time of its line differ by less, in nanoseconds.
         const TOLERANCE_NS: u64 = 100_000_000;
 
@@ -78,12 +77,12 @@ impl Evidence {
     }
 
     /// Whether it cites a line of a log, and not metrics.
-    pub(crate) fn has_line(&self) -> bool {
+    pub fn has_line(&self) -> bool {
         self.line > 0
     }
 
     /// Cites a metrics dump.
-    pub(crate) fn from_metrics(node: &NodeName, text: String) -> Evidence {
+    pub fn from_metrics(node: &NodeName, text: String) -> Evidence {
         Evidence { node: node.clone(), line: 0, time_ns: 0, text, quote: None }
     }
 

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 
 use raftlens_model::TraceId;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-pub use raftlens_model::duration::write_duration as duration;
+pub use raftlens_model::internal::duration::write_duration as duration;
 
 const NS_PER_S: u64 = 1_000_000_000;
 const S_PER_DAY: u64 = 86_400;

@@ -1,7 +1,7 @@
 //! A finding: which requests lost how much time, where, and in what way.
 
-mod account;
 mod component;
+mod remarks;
 mod request_rate;
 mod selection;
 
@@ -14,7 +14,7 @@ use raftlens_model::{TraceId, WaitState};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::finding_json::{by_name, hexadecimal, label};
-use crate::results::cause::{Cause, CauseId, MetricCause};
+use crate::results::cause::Cause;
 use crate::results::cause_table::CauseRow;
 use crate::results::changes::Change;
 use crate::results::confidence::Confidence;
@@ -24,9 +24,10 @@ use crate::results::figures::{count, percent, whole_percent};
 use crate::results::measured::MeasuredIncident;
 use crate::results::place::Place;
 use crate::stats::significance::Counts;
-pub use component::{Component, Part};
+pub use component::{Component, ComponentPart};
 pub use request_rate::RequestRate;
-pub use selection::{Predicate, Test, Window};
+pub use selection::Window;
+pub use selection::{Predicate, Test};
 
 /// The alias keeps serde from borrowing a label from its input.
 type Label = &'static str;
@@ -46,7 +47,6 @@ type Label = &'static str;
 /// | advice | [`help`](Self::help) | |
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(default = "Finding::empty")]
-#[non_exhaustive]
 pub struct Finding {
     // What.
     /// The finding in one line, without the label.
@@ -163,48 +163,42 @@ pub struct Finding {
     // For the ranking and the pictures.
     /// Its row in the table by cause. A detector proposes it, and the report has the last word.
     #[serde(skip)]
-    pub(crate) row: Option<CauseRow>,
+    pub row: Option<CauseRow>,
     /// On a store: its lost time in nanoseconds, in which a failed request counts as at least a slow one.
     #[serde(skip)]
-    pub(crate) harm_ns: u64,
+    pub harm_ns: u64,
     /// On a store: the highest latency of its requests, in nanoseconds.
     #[serde(skip)]
-    pub(crate) max_ns: u64,
+    pub max_ns: u64,
     /// Whether it only says where logged requests waited, because no line shows why.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_unexplained: bool,
+    pub is_unexplained: bool,
     /// All wait states and places in which they lost much time.
     #[serde(skip)]
-    pub(crate) waits: Vec<(WaitState, String)>,
+    pub waits: Vec<(WaitState, String)>,
     /// The main verdict on each store at fault, in one line.
     #[serde(skip)]
-    pub(crate) verdicts: Vec<(Place, String)>,
+    pub verdicts: Vec<(Place, String)>,
     /// The incident in metrics that it is, or that it explains.
     #[serde(skip)]
-    pub(crate) measured: Option<Arc<MeasuredIncident>>,
+    pub measured: Option<Arc<MeasuredIncident>>,
 
-    // Released fields that repeat another.
+    // The JSON has these, which repeat `at_fault`.
     /// The store or link at which they waited, such as `store 1`; for logs, the first node at fault.
-    #[doc(hidden)]
-    #[deprecated = "use `at_fault`"]
     pub place: Option<String>,
     /// The service at fault, if one component does not say it all: a transit time has two ends.
-    #[doc(hidden)]
-    #[deprecated = "use `at_fault`"]
     pub suspects: Vec<String>,
 }
 
 impl Finding {
     /// Returns its [`chain`](Self::chain) in one line, which follows the counts in its evidence.
-    #[doc(hidden)]
     pub fn chain_line(&self) -> Option<&str> {
         self.chain.first()?;
         self.evidence.get(1).map(String::as_str)
     }
 
     /// Returns a finding without content, whose fields the caller sets.
-    #[allow(deprecated, reason = "fills a released field")]
-    pub(crate) fn empty() -> Finding {
+    pub fn empty() -> Finding {
         Finding {
             kind: ReasonKind::SlowOperation,
             label: "",
@@ -236,7 +230,7 @@ impl Finding {
             novelty: None,
             is_inconclusive: false,
             is_minor: false,
-            component: Component { part: Part::Request, ..Component::default() },
+            component: Component { part: ComponentPart::Request, ..Component::default() },
             suspects: Vec::new(),
             pattern: None,
             predicate: None,
@@ -259,19 +253,19 @@ impl Finding {
     }
 
     /// Returns a finding on a Raft store, without figures.
-    pub(crate) fn from_cause(id: CauseId, headline: String, confidence: Confidence) -> Finding {
+    pub fn from_cause(id: Cause, headline: String, confidence: Confidence) -> Finding {
         let (kind, cause) = (ReasonKind::Cause(id.nearest()), Some(id.nearest()));
         Finding { kind, label: id.as_str(), cause, headline, confidence, ..Finding::empty() }
     }
 
-    /// Returns the row of its cause. An export stores only the label and the released cause.
-    pub(crate) fn cause_id(&self) -> Option<CauseId> {
+    /// Returns the row of its cause. An export stores only the label and the base cause.
+    pub fn cause_id(&self) -> Option<Cause> {
         let cause = self.cause?;
-        Some(CauseId::parse(self.label).filter(|id| id.nearest() == cause).unwrap_or(cause.into()))
+        Some(Cause::parse(self.label).filter(|id| id.nearest() == cause).unwrap_or(cause))
     }
 
     /// Whether it rests only on a metric above its guideline, and so shows no slow request.
-    pub(crate) fn is_guideline(&self) -> bool {
+    pub fn is_guideline(&self) -> bool {
         let is_guideline = |incident: &Arc<MeasuredIncident>| incident.is_guideline;
         self.basis == Basis::Metrics
             && self.measured.as_ref().map_or(self.is_of_dumps(), is_guideline)
@@ -283,7 +277,6 @@ impl Finding {
     }
 
     /// Whether it is about a Raft store instead of other requests.
-    #[doc(hidden)]
     pub fn is_on_store(&self) -> bool {
         self.cause.is_some() || self.wait_state.is_some()
     }
@@ -309,7 +302,6 @@ pub enum Basis {
 
 impl Basis {
     /// Whether the evidence is from logs or metrics.
-    #[doc(hidden)]
     pub fn is_logged(self) -> bool {
         matches!(self, Basis::LoggedRequests | Basis::Events | Basis::Metrics)
     }
@@ -328,7 +320,6 @@ pub enum Novelty {
 /// The total that the share of a finding is a fraction of. It displays as `the lost time`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ShareOf {
     /// The time that requests take beyond typical requests, or beyond the baseline.
     #[default]
@@ -351,18 +342,16 @@ impl fmt::Display for ShareOf {
 
 /// Durations of the reference group and of the affected group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FindingTable {
     /// The names of both groups, such as `before` and `after`.
     pub columns: [String; 2],
     /// The measured components, with their durations in both groups.
-    pub rows: Vec<(String, [Latency; 2])>,
+    pub rows: Vec<(String, [FindingLatency; 2])>,
 }
 
 /// A summary of durations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Latency {
+pub struct FindingLatency {
     /// The number of durations.
     pub count: u64,
     /// Their median, in nanoseconds.
@@ -373,7 +362,6 @@ pub struct Latency {
 
 /// A component that regressed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ChangedPart {
     /// The service; for a transit time, the caller.
     pub service: String,
@@ -408,7 +396,7 @@ pub enum ReasonKind {
     /// A cause in a Raft store.
     Cause(Cause),
     /// A cause in a Raft store that is more specific than the finding's [`cause`](Finding::cause).
-    MetricCause(MetricCause),
+    MetricCause(Cause),
     /// The time passes between spans.
     Pause,
 }
@@ -441,7 +429,6 @@ raftlens_model::enum_table! {
     /// A way of losing time that the shape of traces shows.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
-    #[non_exhaustive]
     pub enum Pattern {
         /// N+1: the same call many times in sequence.
         RepeatedCalls = ["repeated_calls", "N+1"],
@@ -482,7 +469,7 @@ raftlens_model::enum_table! {
 impl Pattern {
     /// Whether the detector has evidence besides a long duration. The other patterns only describe
     /// time that a comparison has found to be excess, unless they dominate all requests.
-    pub(crate) fn is_structural(self) -> bool {
+    pub fn is_structural(self) -> bool {
         use Pattern::{CallsInSequence, FirstCall, HeldLock, RepeatedCalls, Retries, Standstill};
         self == Pattern::ConcurrencyLimit
             || matches!(
@@ -494,7 +481,6 @@ impl Pattern {
 
 impl Finding {
     /// Returns the subject in a few words: the predicate, the service or the operation.
-    #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
     pub fn subject(&self) -> String {
         match (self.kind, &self.predicate) {
             (ReasonKind::Attribute | ReasonKind::Failures, Some(predicate)) => {
@@ -502,7 +488,9 @@ impl Finding {
             }
             (ReasonKind::Pattern(Pattern::Standstill), _) => self.component.service.clone(),
             (ReasonKind::Changed, _) if !self.suspects.is_empty() => self.suspects.join(" -> "),
-            _ if self.component == Component { part: Part::Request, ..Component::default() } => {
+            _ if self.component
+                == Component { part: ComponentPart::Request, ..Component::default() } =>
+            {
                 "all services".to_owned()
             }
             _ => self.component.to_string(),
@@ -521,7 +509,6 @@ impl Finding {
 
     /// Returns what reports print before the headline: `cause[disk_sync]` or `N+1`. It is `None` if the
     /// input shows where the requests waited, but not why.
-    #[doc(hidden)]
     pub fn tag(&self) -> Option<String> {
         match self.cause {
             None => Some(self.label.to_owned()),
@@ -531,7 +518,6 @@ impl Finding {
     }
 
     /// Returns the headline, and in brackets whatever weakens it: `... (likely)`.
-    #[doc(hidden)]
     pub fn qualified_headline(&self) -> String {
         // The time of one trace is a fact; it only lacks a comparison.
         let is_claim = self.tag().is_some() && self.basis != Basis::OneTrace;
@@ -551,7 +537,6 @@ impl Finding {
 
     /// Describes its size as every output does: `31 requests, 30% of the lost time`. It is `None` for a
     /// finding that has no requests of its own.
-    #[doc(hidden)]
     pub fn size(&self) -> Option<String> {
         let (requests, share) = match self.row {
             Some(row) if row.lost_ns == 0 => return Some(count(row.requests, "request")),

@@ -9,7 +9,7 @@ use serde::de::value::{Error, StrDeserializer};
 use serde::{Deserialize, Deserializer, Serializer};
 
 use super::finding::{Pattern, ReasonKind};
-use crate::results::cause::{Cause, CauseId, MetricCause};
+use crate::results::cause::Cause;
 
 /// A trace id as a hexadecimal string.
 pub(super) mod hexadecimal_id {
@@ -117,12 +117,12 @@ pub(super) fn label<'de, D: Deserializer<'de>>(input: D) -> Result<&'static str,
     Ok(label)
 }
 
-impl<'de> Deserialize<'de> for CauseId {
+impl<'de> Deserialize<'de> for Cause {
     /// Reads a label in a table of rules.
     fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
         let label = String::deserialize(input)?;
         let unknown = || serde::de::Error::custom(format!("no cause `{label}`"));
-        CauseId::parse(&label).ok_or_else(unknown)
+        Cause::parse(&label).ok_or_else(unknown)
     }
 }
 
@@ -133,7 +133,7 @@ impl<'de> Deserialize<'de> for ReasonKind {
         let name = String::deserialize(input)?;
         let as_pattern: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
         let patterns = Pattern::deserialize(as_pattern).map(ReasonKind::Pattern);
-        let of_metrics = MetricCause::ALL.iter().copied().map(ReasonKind::MetricCause);
+        let of_metrics = Cause::OF_METRICS.iter().copied().map(ReasonKind::MetricCause);
         let causes = Cause::ALL.iter().copied().map(ReasonKind::Cause);
         let plain = [Attribute, OtherCalls, Failures, Changed, Traffic, Pause];
         let mut kinds = plain.into_iter().chain(patterns).chain(of_metrics).chain(causes);

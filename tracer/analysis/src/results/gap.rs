@@ -1,6 +1,6 @@
 //! A gap in the coverage of an input: what is missing, and how to collect it.
 
-use raftlens_model::view::recorded::Dropped;
+use raftlens_model::internal::view::recorded::Dropped;
 use serde::{Deserialize, Serialize};
 
 use super::figures::count;
@@ -37,7 +37,7 @@ pub enum GapKind {
     ShortFsyncs,
     /// A backend failed, or has more traces than are fetched in one run.
     NotFetched,
-    /// Data that an export embedded in its attributes is truncated or missing.
+    /// A file of a directory, or data that an export embedded in its attributes, is truncated or missing.
     Damaged,
     /// The `raft.read` or `raft.write` spans of a store end as soon as they start to wait for a quorum.
     ShortRequests,
@@ -87,8 +87,16 @@ impl Gap {
         Gap::new(GapKind::NotFetched, Vec::new()).because(reason)
     }
 
+    /// Creates the gap for a file of a directory that could be read only in part.
+    pub(crate) fn damaged_file(error: &str) -> Gap {
+        Gap {
+            description: format!("the report is partial: {error}"),
+            help: "copy that file again, or remove it".to_owned(),
+            ..Gap::new(GapKind::Damaged, Vec::new())
+        }
+    }
+
     /// Creates the gap for a number of spans whose embedded data is unreadable.
-    #[doc(hidden)]
     pub fn damaged(spans: usize) -> Gap {
         let reason =
             format!("the data embedded in {} is truncated or missing", count(spans, "span"));

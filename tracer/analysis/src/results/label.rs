@@ -1,6 +1,6 @@
 //! The labels of findings other than causes and defects, as a type. The catalog has one entry for each.
 //!
-//! Released types hold a label as text. Code makes that text with [`FindingLabel::as_str`], and compares labels
+//! A finding holds a label as text. Code makes that text with [`FindingLabel::as_str`], and compares labels
 //! instead of their spelling.
 
 use super::finding::Pattern;
@@ -9,20 +9,20 @@ macro_rules! labels {
     ($($variant:ident = $text:literal,)*) => {
         /// The short term before a headline.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub(crate) enum FindingLabel {
+        pub enum FindingLabel {
             Pattern(Pattern),
             $($variant,)*
         }
 
         impl FindingLabel {
             /// Iterates over all labels.
-            pub(crate) fn all() -> impl Iterator<Item = FindingLabel> {
+            pub fn all() -> impl Iterator<Item = FindingLabel> {
                 let patterns = Pattern::ALL.into_iter().map(FindingLabel::Pattern);
                 patterns.chain([$(FindingLabel::$variant,)*])
             }
 
             /// Returns the text, as reports print it.
-            pub(crate) fn as_str(self) -> &'static str {
+            pub fn as_str(self) -> &'static str {
                 match self {
                     FindingLabel::Pattern(pattern) => pattern.label(),
                     $(FindingLabel::$variant => $text,)*

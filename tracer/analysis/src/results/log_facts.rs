@@ -12,7 +12,7 @@ use crate::stats::periods::hull;
 
 /// A longer pause between slow requests ends a burst, in nanoseconds. Kubernetes renews its leases every
 /// 10 s, so even an idle cluster makes several requests in this time.
-pub(crate) const BURST_GAP_NS: u64 = 30_000_000_000;
+pub const BURST_GAP_NS: u64 = 30_000_000_000;
 
 /// The facts of all logs in an input. None of them depends on a cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,11 +22,11 @@ pub struct LogFacts {
     /// The bursts of slow and failed requests, the longest total first.
     pub bursts: Vec<Burst>,
     /// The errors of the failed operations, the most frequent first.
-    pub(crate) errors: Vec<LoggedError>,
+    pub errors: Vec<LoggedError>,
     /// The number of parts that do not count as requests, because a whole request was logged near them.
-    pub(crate) uncounted_parts: u64,
+    pub uncounted_parts: u64,
     /// Whether a request is counted that failed without being slow.
-    pub(crate) has_fast_failure: bool,
+    pub has_fast_failure: bool,
 }
 
 /// The slow or failed operations of one kind in one program.
@@ -48,44 +48,44 @@ pub struct SlowOperations {
     pub period_ns: Range<u64>,
     /// Their total duration in nanoseconds.
     #[serde(skip)]
-    pub(crate) total_ns: u64,
+    pub total_ns: u64,
     /// That time by step; empty for events.
     #[serde(skip)]
-    pub(crate) steps: Vec<StepTime>,
+    pub steps: Vec<StepTime>,
     /// That time by row instead, if they are TiDB's.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) statement_rows: Vec<RowTime>,
+    pub statement_rows: Vec<RowTime>,
     /// Whether they are only parts of requests, as applies are.
     #[serde(skip)]
-    pub(crate) is_part: bool,
+    pub is_part: bool,
 }
 
 impl SlowOperations {
     /// Returns the number of steps or rows into which their time is divided.
-    pub(crate) fn step_count(&self) -> usize {
+    pub fn step_count(&self) -> usize {
         self.steps.len() + self.statement_rows.len()
     }
 
     /// Returns whether it is a single statement of TiDB.
-    pub(crate) fn is_one_statement(&self) -> bool {
+    pub fn is_one_statement(&self) -> bool {
         self.count == 1 && !self.statement_rows.is_empty()
     }
 }
 
 /// The operations of one program that failed with one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LoggedError {
-    pub(crate) program: ArcStr,
-    pub(crate) message: String,
-    pub(crate) count: u64,
+pub struct LoggedError {
+    pub program: ArcStr,
+    pub message: String,
+    pub count: u64,
 }
 
 /// The time that the requests of one kind spent in one step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct StepTime {
+pub struct StepTime {
     /// The step and its node, such as `prewrite on TiKV`.
-    pub(crate) name: String,
-    pub(crate) time_ns: u64,
+    pub name: String,
+    pub time_ns: u64,
 }
 
 /// Slow or failed requests without a long pause between them.
@@ -98,31 +98,10 @@ pub struct Burst {
     pub requests: BTreeMap<ArcStr, u64>,
     /// The longest duration in nanoseconds.
     pub max_ns: u64,
-    /// Always empty; it is kept for compatibility.
-    pub messages: Vec<BurstMessage>,
-}
-
-/// The lines of one message during one burst.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct BurstMessage {
-    /// The program that logged them.
-    pub program: String,
-    /// The name of a known message, or else its template.
-    pub text: String,
-    /// The number of lines.
-    pub count: u64,
-    /// Whether that includes lines just outside of the burst: very frequent ones are counted in intervals.
-    pub is_estimate: bool,
-    /// The number of its lines outside of all bursts.
-    pub count_outside: u64,
-    /// The longest duration in these lines, in nanoseconds.
-    pub max_ns: Option<u64>,
-    /// The file and line of the first.
-    pub place: String,
 }
 
 /// Returns the period that covers two others, but ignores one that the log does not date.
-pub(crate) fn dated_hull(one: Range<u64>, other: Range<u64>) -> Range<u64> {
+pub fn dated_hull(one: Range<u64>, other: Range<u64>) -> Range<u64> {
     match (is_dated(&one), is_dated(&other)) {
         (true, false) => one,
         (false, true) => other,

@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use raftlens_model::sketch::Sketch;
-use raftlens_model::{ArcStr, Happening, TraceId, WaitState};
+use raftlens_model::{ArcStr, NodeEvent, TraceId, WaitState};
 
 use crate::results::causality::{Outcomes, Rejected};
-use crate::results::cause::{Cause, CauseId};
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::dates::{DateStyle, is_dated};
 use crate::results::evidence::{Evidence, NodeName};
@@ -19,7 +19,6 @@ use crate::stats::bursts::Bursts;
 
 /// Everything that logs and metrics show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LogReport {
     /// The number of nodes with a log, by store.
     pub nodes: BTreeMap<ArcStr, usize>,
@@ -48,28 +47,26 @@ pub struct LogReport {
     /// The unrecognized errors and then the warnings, each most frequent first.
     pub warnings: Vec<WarningGroup>,
     /// The counts of slow operations, and their bursts.
-    #[doc(hidden)]
     pub facts: LogFacts,
     /// The number of failed requests among `durations`. The others were logged without a duration.
-    pub(crate) failed_with_duration: u64,
+    pub failed_with_duration: u64,
     /// The slowest of all requests.
-    pub(crate) slowest: Option<SlowestRequest>,
+    pub slowest: Option<SlowestRequest>,
     /// What was logged and is no incident, such as a resolved-ts gap.
-    pub(crate) notes: Vec<String>,
+    pub notes: Vec<String>,
     /// The clusters whose metrics have time.
-    pub(crate) clusters: Vec<MeasuredCluster>,
+    pub clusters: Vec<MeasuredCluster>,
     /// Whether the logs have times, and none of them is in the selected period.
-    pub(crate) is_period_empty: bool,
+    pub is_period_empty: bool,
     /// The parts of their dates that the logs state, if they have timestamps.
-    pub(crate) date_style: DateStyle,
+    pub date_style: DateStyle,
     /// Whether a dump counts slow or failed operations.
-    pub(crate) has_troubled_dump: bool,
+    pub has_troubled_dump: bool,
 }
 
 impl LogReport {
     /// Returns how much of the date of a period the logs state. The period is in nanoseconds since the
     /// Unix epoch.
-    #[doc(hidden)]
     pub fn date_style(&self, period_ns: &Range<u64>) -> DateStyle {
         if is_dated(period_ns) { self.date_style } else { DateStyle::Undated }
     }
@@ -77,7 +74,6 @@ impl LogReport {
 
 /// One cause, with the requests or events that it explains.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LogFinding {
     /// The diagnosis of the slowest request, or of the events.
     pub diagnosis: Diagnosis,
@@ -92,16 +88,15 @@ pub struct LogFinding {
     /// The statements by digest, highest total first.
     pub digests: Vec<DigestTotals>,
     /// The number of its requests that failed.
-    pub(crate) failed: u64,
+    pub failed: u64,
     /// The wait states and nodes in which its requests spent most of their time.
-    pub(crate) waits: Vec<(WaitState, ArcStr)>,
+    pub waits: Vec<(WaitState, ArcStr)>,
     /// The times of its requests or, without any, of its events.
-    pub(crate) bursts: Bursts,
+    pub bursts: Bursts,
 }
 
 /// Warnings or errors of one template that no message table has.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct WarningGroup {
     /// The message, with `<*>` for its variable words.
     pub template: ArcStr,
@@ -114,18 +109,16 @@ pub struct WarningGroup {
     /// The first line.
     pub first: Evidence,
     /// The number of its lines that came with a slow request.
-    pub(crate) near_slow_requests: u64,
+    pub near_slow_requests: u64,
 }
 
 /// Why a logged request was slow or failed, or what was wrong with a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Diagnosis {
     /// The best supported cause.
     pub cause: Cause,
     /// Its row, which may be more specific.
-    #[doc(hidden)]
-    pub id: CauseId,
+    pub id: Cause,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// The cause in one sentence.
@@ -134,34 +127,32 @@ pub struct Diagnosis {
     pub evidence: Vec<Evidence>,
     /// The reasoning, and the limits of the input.
     pub notes: Vec<String>,
-    /// Always empty; it is kept for compatibility.
-    pub alternatives: Vec<Alternative>,
     /// The next step, in the terms of the store.
     pub help: Vec<String>,
     /// Whether it names a cause.
-    pub(crate) kind: DiagnosisKind,
+    pub kind: DiagnosisKind,
     /// The members at fault, the most suspect first: a link has two ends.
-    pub(crate) members: Vec<ArcStr>,
+    pub members: Vec<ArcStr>,
     /// The member that all slow links lead from, if each of `members` is the other end of one.
-    pub(crate) hub: Option<ArcStr>,
+    pub hub: Option<ArcStr>,
     /// The key of the advice, if it is more specific than the cause.
-    pub(crate) topic: Option<&'static str>,
+    pub topic: Option<&'static str>,
     /// The size of a large read, in words.
-    pub(crate) size: Option<String>,
+    pub size: Option<String>,
     /// The wait state with the most time, and that time in nanoseconds.
-    pub(crate) longest_wait: Option<(WaitState, u64)>,
+    pub longest_wait: Option<(WaitState, u64)>,
     /// The incident in metrics, if the cause is from there.
-    pub(crate) incident: Option<Arc<MeasuredIncident>>,
+    pub incident: Option<Arc<MeasuredIncident>>,
     /// The tests of the logged event that it blames, if there is one.
-    pub(crate) outcomes: Option<Box<Outcomes>>,
+    pub outcomes: Option<Box<Outcomes>>,
     /// The events during the request that failed a test.
-    pub(crate) rejected: Vec<Rejected>,
+    pub rejected: Vec<Rejected>,
 }
 
 /// What a [`Diagnosis`] claims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DiagnosisKind {
-    /// A cause, on one of the grounds of a log or from metrics.
+pub enum DiagnosisKind {
+    /// A cause, on one of the kinds of evidence of a log or from metrics.
     Cause,
     /// Only where the request waited, or what a line states.
     NotShown,
@@ -169,19 +160,8 @@ pub(crate) enum DiagnosisKind {
     Ordinary,
 }
 
-/// Another cause that the input does not rule out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Alternative {
-    /// The cause.
-    pub cause: Cause,
-    /// The metric that confirms it or rules it out.
-    pub check: Option<&'static str>,
-}
-
 /// The slow statements with one digest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DigestTotals {
     /// TiDB's digest; empty if the log has none.
     pub digest: ArcStr,
@@ -194,13 +174,11 @@ pub struct DigestTotals {
     /// The cause that accounts for most of their time.
     pub cause: Cause,
     /// Its row, which may be more specific.
-    #[doc(hidden)]
-    pub id: CauseId,
+    pub id: Cause,
 }
 
 /// The slowest request with a cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Example {
     /// Its trace.
     pub trace_id: TraceId,
@@ -217,17 +195,17 @@ pub struct Example {
 impl Example {
     /// Returns a key that is greatest for the slowest request. Of equally slow ones that is the earlier,
     /// in whatever order they are read.
-    pub(crate) fn slowness(&self) -> (u64, Reverse<u64>) {
+    pub fn slowness(&self) -> (u64, Reverse<u64>) {
         (self.duration_ns, Reverse(self.start_ns))
     }
 }
 
 /// The slowest request of an input, whatever its cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SlowestRequest {
-    pub(crate) example: Example,
+pub struct SlowestRequest {
+    pub example: Example,
     /// Its own line.
-    pub(crate) line: Evidence,
+    pub line: Evidence,
 }
 
 /// The subject of a log record.
@@ -250,12 +228,11 @@ pub enum RecordKind {
 
 /// The events of one kind on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Occurrence {
     /// The node.
     pub node: NodeName,
     /// The kind of event.
-    pub what: Happening,
+    pub what: NodeEvent,
     /// The number of events.
     pub count: usize,
     /// The longest logged duration, in nanoseconds.
@@ -268,7 +245,6 @@ pub struct Occurrence {
 
 /// The reads that took one branch of TiKV's read path, summed over all stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReadBranch {
     /// Its name, such as `local read`.
     pub name: &'static str,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use raftlens_model::ArcStr;
 
 use crate::results::causality::{Outcomes, Rejected};
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::changes::{Change, Unit};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
@@ -15,39 +15,39 @@ use crate::results::read_budget::ReadBudget;
 
 /// The metrics of one cluster. All values are finite, so equality is total.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct MeasuredCluster {
-    pub(crate) store: ArcStr,
+pub struct MeasuredCluster {
+    pub store: ArcStr,
     /// What tells it from other clusters of the store; empty if there are none.
-    pub(crate) name: String,
-    pub(crate) members: Vec<MeasuredMember>,
+    pub name: String,
+    pub members: Vec<MeasuredMember>,
     /// The analyzed period that has samples; `None` for dumps, which have no time.
-    pub(crate) period_ns: Option<Range<u64>>,
+    pub period_ns: Option<Range<u64>>,
     /// The latency of requests in that period.
-    pub(crate) latency: Option<Latency>,
+    pub latency: Option<Latency>,
     /// The parts of the range in which no member has samples, in time order.
-    pub(crate) blind_ns: Vec<Range<u64>>,
+    pub blind_ns: Vec<Range<u64>>,
     /// Whether the last of them lasts to the end of the range.
-    pub(crate) has_blind_end: bool,
+    pub has_blind_end: bool,
     /// The number of failed requests in the period, if failures are counted.
-    pub(crate) failed: Option<u64>,
+    pub failed: Option<u64>,
     /// The incidents, the most [urgent](MeasuredIncident::urgency) first.
-    pub(crate) incidents: Vec<Arc<MeasuredIncident>>,
+    pub incidents: Vec<Arc<MeasuredIncident>>,
     /// What the metrics lack, and changes that are too small for a finding.
-    pub(crate) notes: Vec<String>,
+    pub notes: Vec<String>,
     /// The curves of the whole period.
-    pub(crate) plot: Option<Plot>,
+    pub plot: Option<Plot>,
 }
 
 impl Eq for MeasuredCluster {}
 
 /// The figures of one member in the analyzed period.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MeasuredMember {
-    pub(crate) name: ArcStr,
+pub struct MeasuredMember {
+    pub name: ArcStr,
     /// Its latencies, their tails and its counters of trouble, each as text.
-    pub(crate) facts: Vec<String>,
+    pub facts: Vec<String>,
     /// Whether any of these shows slow or failed requests.
-    pub(crate) has_trouble: bool,
+    pub has_trouble: bool,
 }
 
 /// A statistic of request latency, in seconds.
@@ -63,17 +63,17 @@ pub struct LatencyChange {
 
 /// A statistic of request latency, with its values as precisely as they are known.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Latency {
-    pub(crate) change: LatencyChange,
+pub struct Latency {
+    pub change: LatencyChange,
     /// Such as `<= 25 ms -> <= 1 s`: a percentile is known only to its bucket.
-    pub(crate) text: String,
+    pub text: String,
     /// Whether it is the same as before, as far as it is known.
-    pub(crate) is_unchanged: bool,
+    pub is_unchanged: bool,
 }
 
 /// When an incident ended, relative to the end of the analyzed period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Recency {
+pub enum Recency {
     Past,
     JustEnded,
     Ongoing,
@@ -81,80 +81,80 @@ pub(crate) enum Recency {
 
 /// One period in which requests suffered from one cause.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct MeasuredIncident {
+pub struct MeasuredIncident {
     /// The number of its finding, which the incidents of one cluster, cause and place share.
-    pub(crate) finding: usize,
-    pub(crate) store: ArcStr,
+    pub finding: usize,
+    pub store: ArcStr,
 
     // What.
-    pub(crate) id: CauseId,
-    pub(crate) headline: String,
+    pub id: Cause,
+    pub headline: String,
     /// The headline without its figures, for a list.
-    pub(crate) title: String,
+    pub title: String,
     /// Whether the cause is itself a symptom of something that the metrics do not show.
-    pub(crate) is_symptom: bool,
+    pub is_symptom: bool,
     /// Whether it rests on a value that is too high for any cluster, and on no change.
-    pub(crate) is_guideline: bool,
+    pub is_guideline: bool,
     /// Whether it is a lasting state that clients did not notice for most of its time.
-    pub(crate) is_condition: bool,
+    pub is_condition: bool,
     /// Whether it is such a state, and a current incident began during it.
-    pub(crate) is_background: bool,
+    pub is_background: bool,
 
     // Where and when.
-    pub(crate) at_fault: Vec<Place>,
+    pub at_fault: Vec<Place>,
     /// The members in those places, the most suspect first.
-    pub(crate) members: Vec<ArcStr>,
+    pub members: Vec<ArcStr>,
     /// `None` for dumps.
-    pub(crate) period_ns: Option<Range<u64>>,
+    pub period_ns: Option<Range<u64>>,
     /// The parts of a condition in which requests suffered; `None` if any part may have.
-    pub(crate) harmed_ns: Option<Vec<Range<u64>>>,
-    pub(crate) recency: Recency,
+    pub harmed_ns: Option<Vec<Range<u64>>>,
+    pub recency: Recency,
     /// Whether it is at the time that the user asked about.
-    pub(crate) is_selected: bool,
+    pub is_selected: bool,
 
     // How much.
     /// The latency above the baseline, summed over all requests, in nanoseconds.
-    pub(crate) excess_ns: u64,
+    pub excess_ns: u64,
     /// The same, with a timeout for each failed request.
-    pub(crate) harm_ns: u64,
+    pub harm_ns: u64,
     /// The longest request that it can explain, in nanoseconds.
-    pub(crate) reach_ns: u64,
-    pub(crate) latency: Option<Latency>,
+    pub reach_ns: u64,
+    pub latency: Option<Latency>,
     /// The number of failed requests, if failures are counted.
-    pub(crate) failed: Option<u64>,
+    pub failed: Option<u64>,
 
     // How sure.
-    pub(crate) confidence: Confidence,
+    pub confidence: Confidence,
     /// The tests of its cause; `None` without one.
-    pub(crate) outcomes: Option<Outcomes>,
+    pub outcomes: Option<Outcomes>,
     /// The more upstream candidates that failed a test.
-    pub(crate) rejected: Vec<Rejected>,
+    pub rejected: Vec<Rejected>,
 
     // Evidence and advice.
     /// The time of each kind of read by stage, the most harmed first; empty if the store has none.
-    pub(crate) budgets: Vec<ReadBudget>,
+    pub budgets: Vec<ReadBudget>,
     /// The changes, the most upstream first.
-    pub(crate) changes: Vec<Change>,
+    pub changes: Vec<Change>,
     /// The changes that show the cause, as text.
-    pub(crate) evidence: Vec<Evidence>,
-    pub(crate) notes: Vec<String>,
+    pub evidence: Vec<Evidence>,
+    pub notes: Vec<String>,
     /// The key of the store's advice, if that is not the cause. It applies if `help` is empty.
-    pub(crate) topic: Option<&'static str>,
-    pub(crate) help: Vec<String>,
-    pub(crate) plot: Option<Plot>,
+    pub topic: Option<&'static str>,
+    pub help: Vec<String>,
+    pub plot: Option<Plot>,
 }
 
 impl Eq for MeasuredIncident {}
 
 impl MeasuredIncident {
     /// Returns its rank: what was asked about, what is going on, and then what did the most harm.
-    pub(crate) fn urgency(&self) -> (bool, Recency, u64) {
+    pub fn urgency(&self) -> (bool, Recency, u64) {
         let recency = if self.is_background { Recency::Past } else { self.recency };
         (self.is_selected, recency, self.harm_ns)
     }
 
     /// Says how its cause fared in the tests, and why each more upstream candidate was rejected.
-    pub(crate) fn tests(&self) -> impl Iterator<Item = String> {
+    pub fn tests(&self) -> impl Iterator<Item = String> {
         let own = self
             .outcomes
             .iter()
@@ -163,12 +163,12 @@ impl MeasuredIncident {
     }
 
     /// Returns whether it names what changed, so that logged requests and events are its symptoms.
-    pub(crate) fn is_root_cause(&self) -> bool {
+    pub fn is_root_cause(&self) -> bool {
         !self.is_symptom && !self.is_guideline
     }
 
     /// Returns whether a period is in or near it. Dumps may cover any time.
-    pub(crate) fn is_near(&self, period_ns: &Range<u64>) -> bool {
+    pub fn is_near(&self, period_ns: &Range<u64>) -> bool {
         match &self.harmed_ns {
             Some(harmed_ns) => harmed_ns.iter().any(|own_ns| is_near(own_ns, period_ns)),
             None => self.period_ns.as_ref().is_none_or(|own_ns| is_near(own_ns, period_ns)),
@@ -177,7 +177,7 @@ impl MeasuredIncident {
 }
 
 /// Returns whether something that was logged in `logged_ns` belongs to an incident in `incident_ns`.
-pub(crate) fn is_near(incident_ns: &Range<u64>, logged_ns: &Range<u64>) -> bool {
+pub fn is_near(incident_ns: &Range<u64>, logged_ns: &Range<u64>) -> bool {
     /// A request is counted when it ends, and etcd gives up on it after this many nanoseconds.
     const REQUEST_TIMEOUT_NS: u64 = 7_000_000_000;
 
@@ -187,15 +187,15 @@ pub(crate) fn is_near(incident_ns: &Range<u64>, logged_ns: &Range<u64>) -> bool 
 
 /// The curves of a timeline: a symptom on top, and one signal in each member's lane.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Plot {
-    pub(crate) time_ns: Range<u64>,
-    pub(crate) latency: Option<SignalPlot>,
-    pub(crate) signal: Option<SignalPlot>,
+pub struct Plot {
+    pub time_ns: Range<u64>,
+    pub latency: Option<SignalPlot>,
+    pub signal: Option<SignalPlot>,
     /// The share of failed requests in a whole period, if any failed.
-    pub(crate) failures: Option<SignalPlot>,
-    pub(crate) members: Vec<MemberEvents>,
+    pub failures: Option<SignalPlot>,
+    pub members: Vec<MemberEvents>,
     /// The plot of each of an incident's changes, in their order.
-    pub(crate) changes: Vec<Option<Arc<SignalPlot>>>,
+    pub changes: Vec<Option<Arc<SignalPlot>>>,
 }
 
 /// One signal on all members.
@@ -224,13 +224,13 @@ pub struct MemberCurve {
 
 /// What happened to one member, in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct MemberEvents {
-    pub(crate) name: String,
+pub struct MemberEvents {
+    pub name: String,
     /// Whether it was the leader when the incident began, if that is known.
-    pub(crate) is_leader: Option<bool>,
-    pub(crate) elected_ns: Vec<u64>,
+    pub is_leader: Option<bool>,
+    pub elected_ns: Vec<u64>,
     /// The intervals in which requests failed on it.
-    pub(crate) failures_ns: Vec<Range<u64>>,
+    pub failures_ns: Vec<Range<u64>>,
     /// The intervals in which it could not be scraped.
-    pub(crate) down_ns: Vec<Range<u64>>,
+    pub down_ns: Vec<Range<u64>>,
 }

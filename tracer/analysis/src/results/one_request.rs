@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::results::finding::{Part, ReasonKind};
+use crate::results::finding::{ComponentPart, ReasonKind};
 
 /// The critical-path time of one operation and target in one request.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -15,7 +15,7 @@ pub struct TimeRow {
     /// What they call or work on: a service, host, table, queue, model or tool.
     pub target: Option<String>,
     /// Whether it is time within the spans, in transit to their target, or before they start.
-    pub part: Part,
+    pub part: ComponentPart,
     /// For a queue wait or a pause, the service and the operation that had ended.
     pub after: Option<String>,
     /// The number of its spans, on the critical path or not.
@@ -40,12 +40,11 @@ pub struct TimeRow {
     #[serde(skip)]
     pub span: usize,
     #[serde(skip)]
-    pub(crate) longest_ns: u64,
+    pub longest_ns: u64,
 }
 
 impl TimeRow {
     /// Returns the noun for one of its spans.
-    #[doc(hidden)]
     pub fn noun(&self) -> &'static str {
         if self.has_polls { "slice" } else { "call" }
     }
@@ -62,7 +61,7 @@ impl TimeRow {
 
         let mut words = self.operation.split([' ', '/', ':']);
         let is_repeated = host == self.service || words.any(|word| word == host);
-        (self.part == Part::Transit || !is_repeated).then_some(target)
+        (self.part == ComponentPart::Transit || !is_repeated).then_some(target)
     }
 
     /// Returns the label with the target, such as `chat complete (small-1)`.
@@ -75,15 +74,15 @@ impl TimeRow {
 
     /// Whether its time lies before its spans.
     pub fn is_wait(&self) -> bool {
-        matches!(self.part, Part::Queue | Part::Pause)
+        matches!(self.part, ComponentPart::Queue | ComponentPart::Pause)
     }
 
     /// Returns its kind of time unless that is self time, its patterns, and whether it is inferred.
     pub fn remark(&self) -> String {
         let mut remarks = match (self.part, &self.after) {
-            (Part::Transit, _) => vec!["in transit".to_owned()],
-            (Part::Queue, _) => vec!["queue wait".to_owned()],
-            (Part::Pause, Some(after)) => vec![format!("pause after {after}")],
+            (ComponentPart::Transit, _) => vec!["in transit".to_owned()],
+            (ComponentPart::Queue, _) => vec!["queue wait".to_owned()],
+            (ComponentPart::Pause, Some(after)) => vec![format!("pause after {after}")],
             _ => Vec::new(),
         };
 
@@ -97,7 +96,6 @@ impl TimeRow {
 
 /// Where time of one request went, and why.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct TimeReason {
     /// The category.
     pub kind: ReasonKind,
@@ -115,20 +113,20 @@ pub struct TimeReason {
     pub evidence: Vec<String>,
     /// The time of the calls that a pattern compares it with, in nanoseconds.
     #[serde(skip)]
-    pub(crate) peers_ns: u64,
+    pub peers_ns: u64,
     /// The inferred wait or parent that put it on the critical path.
     #[serde(skip)]
-    pub(crate) inferred: Option<String>,
+    pub inferred: Option<String>,
     /// For the time of a row, all its spans. A pattern has none.
     #[serde(skip)]
-    pub(crate) spans: Vec<usize>,
+    pub spans: Vec<usize>,
     /// Whether it is a pattern that accounts for most of the largest row.
     #[serde(skip)]
-    pub(crate) explains_largest_row: bool,
+    pub explains_largest_row: bool,
     #[serde(skip)]
-    pub(crate) label: &'static str,
+    pub label: &'static str,
     #[serde(skip)]
-    pub(crate) help: Option<&'static str>,
+    pub help: Option<&'static str>,
 }
 
 impl TimeReason {
@@ -150,7 +148,6 @@ pub(crate) fn most_specific(reasons: &[TimeReason]) -> Option<&TimeReason> {
 
 /// The comparison of two requests.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Comparison {
     /// The durations of both, in nanoseconds.
     pub duration_ns: [u64; 2],
@@ -166,7 +163,6 @@ pub struct Comparison {
 
 /// The calls of one operation under one parent, in both requests.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct ComparedPart {
     /// Which of the requests has it.
     pub change: PartChange,
@@ -184,7 +180,6 @@ pub struct ComparedPart {
 /// Which of the two requests has a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum PartChange {
     /// Only the second request has it.
     New,

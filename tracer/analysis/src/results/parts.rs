@@ -2,14 +2,14 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::results::budget::{Budget, BudgetRow};
 use crate::results::figures::percents;
 
 /// The components that are always named, and the most that still let a report fit 24 lines.
 const FEWEST_PARTS: usize = 4;
-pub(crate) const MOST_PARTS: usize = 7;
+pub const MOST_PARTS: usize = 7;
 
 /// Returns the components of several budgets, with the excess time of those of one name added up.
 pub(crate) fn joined_rows(budgets: &[&Budget]) -> Vec<BudgetRow> {
@@ -24,15 +24,15 @@ pub(crate) fn joined_rows(budgets: &[&Budget]) -> Vec<BudgetRow> {
 }
 
 /// A component's part of a total.
-pub(crate) struct Part {
-    pub(crate) name: String,
-    pub(crate) ns: u64,
-    pub(crate) percent: u64,
+pub struct Part {
+    pub name: String,
+    pub ns: u64,
+    pub percent: u64,
 }
 
 /// Returns the largest parts of `total_ns`, and their rest. It has up to `most` of them if that keeps the
 /// rest from being the largest.
-pub(crate) fn parts(
+pub fn parts(
     mut rows: Vec<BudgetRow>,
     total_ns: u64,
     ns: fn(&BudgetRow) -> u64,

@@ -30,7 +30,7 @@ pub enum Place {
 }
 
 impl Place {
-    pub(crate) fn link(from: Place, to: Place) -> Place {
+    pub fn link(from: Place, to: Place) -> Place {
         Place::Link(Box::new([from, to]))
     }
 
@@ -43,7 +43,7 @@ impl Place {
     }
 
     /// Returns a link with its ends in order, or else the place itself.
-    pub(crate) fn undirected(&self) -> Place {
+    pub fn undirected(&self) -> Place {
         match self.ends() {
             [from, to] if from > to => Place::link(to.clone(), from.clone()),
             _ => self.clone(),

@@ -84,14 +84,13 @@ impl ReadBudget {
     }
 
     /// Returns the time that all its reads lost, in seconds.
-    pub(crate) fn excess_s(&self) -> f64 {
+    pub fn excess_s(&self) -> f64 {
         (self.during - self.before) * self.count as f64
     }
 }
 
 impl Finding {
     /// Returns the stages of TiKV's reads in its incident, for the most harmed kind of read first.
-    #[doc(hidden)]
     pub fn read_budgets(&self) -> &[ReadBudget] {
         self.measured.as_ref().map_or(&[], |incident| &incident.budgets)
     }

@@ -4,7 +4,7 @@ use raftlens_model::TraceId;
 use serde::Serialize;
 
 use crate::results::confidence::Confidence;
-use crate::results::finding::{ChangedPart, Finding, ReasonKind, Window};
+use crate::results::finding::{ChangedPart, Finding, ReasonKind};
 use crate::stats::significance::Counts;
 
 /// A [`Finding`] as text and counts.
@@ -45,7 +45,6 @@ pub struct Reason {
 
 impl Reason {
     /// Builds a `likely` reason from its parts.
-    #[doc(hidden)]
     pub fn new(
         (kind, what): (ReasonKind, String),
         share: f64,
@@ -108,9 +107,4 @@ pub struct Changed {
     pub parts: Vec<ChangedPart>,
 }
 
-impl Changed {
-    /// Returns the window as text, such as `since 14:02:10 UTC`.
-    pub fn when(&self) -> Option<String> {
-        Some(Window { since_ns: self.since_ns?, until_ns: self.until_ns }.to_string())
-    }
-}
+impl Changed {}

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::{ArcStr, StoreStep};
+use raftlens_model::ArcStr;
+use raftlens_model::internal::StoreStep;
 use serde::Serialize;
 
 /// Maximum number of pairs of a step and a store; further stores are pooled.
@@ -93,7 +94,7 @@ impl StatementRow {
 }
 
 /// Returns the name of a step in standard terms; span names are fixed by earlier releases.
-pub(crate) fn step_label(step: StoreStep) -> &'static str {
+pub fn step_label(step: StoreStep) -> &'static str {
     match step {
         StoreStep::OnTheWay => "outside the store",
         StoreStep::WaitIndex => "wait index",

@@ -61,7 +61,6 @@ pub struct Operation {
 
 /// The latency threshold of one root operation.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct RequestLimit {
     /// The service and the operation.
     pub operation: String,
@@ -75,12 +74,11 @@ pub struct RequestLimit {
     pub median_ns: u64,
     /// The service, and the operation without the IDs in its name.
     #[serde(skip)]
-    pub(crate) identity: (String, String),
+    pub identity: (String, String),
 }
 
 impl RequestLimit {
     /// Builds the limit of an operation of which `slow` of `requests` reach `limit_ns`.
-    #[doc(hidden)]
     pub fn new(
         operation: String,
         (slow, requests): (u64, u64),
@@ -100,7 +98,6 @@ impl RequestLimit {
 
 /// An error message that the input has and its baseline lacks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct NewError {
     /// The service and the operation at which the error starts.
     pub operation: String,
@@ -112,7 +109,6 @@ pub struct NewError {
 
 /// The calls of one operation at which a failure began with one message.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct FailedCalls {
     /// The service and the operation.
     pub operation: String,
@@ -130,7 +126,6 @@ pub struct FailedCalls {
 
 /// A warning that was logged within the spans of one operation.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct LoggedWarning {
     /// The service and the operation.
     pub operation: String,

@@ -3,7 +3,7 @@
 use raftlens_model::WaitState;
 
 /// The name of [`WaitState::Agreement`] in a client of a store, which measures only its whole call.
-pub(crate) const STORAGE_CALL: &str = "storage call";
+pub const STORAGE_CALL: &str = "storage call";
 
 /// Returns the name of a wait state in reports and span names. It may change between releases;
 /// [`WaitState::as_str`] does not.

@@ -3,15 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
+use raftlens_model::internal::view::Key;
 use raftlens_model::redact::Redaction;
-use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use crate::analysis::options::Options;
 use crate::analysis::{Analysis, Class, Request};
 use crate::stats::span_hash;
 
-#[doc(hidden)]
 pub use super::export::Annotator;
 
 /// The number of normal requests among which the typical ones are chosen. It is less than an analysis
@@ -56,7 +55,6 @@ impl Selection {
     }
 
     /// Returns the options of the analysis that decides what is slow.
-    #[doc(hidden)]
     pub fn options(&self) -> Options {
         let threshold_ns = match self.slow {
             Some(Slow::FromNs(ns)) => Some(ns),
@@ -67,7 +65,6 @@ impl Selection {
 
     /// Applies the filter. If it selects slow requests, also stores the `analysis` of all `traces` in
     /// their attributes, so that an export of them gives the same report. `extra` traces are selected too.
-    #[doc(hidden)]
     pub fn for_export(
         &self,
         traces: &mut TraceSet,
@@ -87,7 +84,6 @@ impl Selection {
     }
 
     /// Returns what stores `analysis` in the `selected` traces.
-    #[doc(hidden)]
     pub fn annotator<'a>(
         &self,
         selected: &'a Selected,
@@ -99,7 +95,7 @@ impl Selection {
         Annotator::new(&selected.traces, analysis, redaction, has_report)
     }
 
-    pub(crate) fn apply(&self, traces: &TraceSet, analysis: Option<&Analysis>) -> Selected {
+    pub fn apply(&self, traces: &TraceSet, analysis: Option<&Analysis>) -> Selected {
         let among = self.by_id_and_service(traces);
         match self.slow.and(analysis) {
             Some(analysis) => slow_traces(analysis, &|trace| among.contains(trace)),
@@ -135,7 +131,6 @@ impl Selection {
 
 impl Selected {
     /// Selects all slow and failed requests of an analysis, and those that they waited with.
-    #[doc(hidden)]
     pub fn slow(analysis: &Analysis) -> Selected {
         slow_traces(analysis, &|_| true)
     }
@@ -149,7 +144,6 @@ impl Selected {
 
 /// Returns the traces of normal reads and writes to compare the slow ones with: for each store and read mode
 /// that has a slow request, the one of median latency. Jaeger's comparison matches spans by service and name.
-#[doc(hidden)]
 pub fn typical_traces(analysis: &Analysis) -> Vec<TraceId> {
     let kind = |request: &Request| {
         let facts = &request.waits()?.facts;
@@ -203,7 +197,9 @@ mod tests {
         let failed = Span { status: Status::Error("refused".into()), ..request(3) };
         let traces =
             TraceSet { spans: vec![request(1), request(2), failed], ..TraceSet::default() };
-        let selected = Selection { slow: Some(Slow::Usual), ..Selection::default() }.of(&traces);
+        let selected = Selection { slow: Some(Slow::Usual), ..Selection::default() };
+        let analysis = Analysis::from_traces(traces.clone(), &selected.options());
+        let selected = selected.apply(&traces, Some(&analysis));
         assert_eq!(Vec::from_iter(selected.traces), [TraceId(3)]);
     }
 }

@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use raftlens_model::WaitState;
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
 
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::{RETRIED, ReadKind};
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::{RETRIED, ReadKind};
 pub use crate::results::wait_labels::mode_label;
 pub use crate::show::statement_rows::add_statement_rows;
 use crate::stats::periods::length;
@@ -92,7 +92,7 @@ pub fn subject(read: &Attribution) -> String {
         facts.mode.as_deref().filter(|mode| *mode != noun && (has_retried || *mode != RETRIED));
 
     // The attempts of such a client need not have made any ReadIndex.
-    if mode == Some(RETRIED) && facts.has_outer_steps() {
+    if mode == Some(RETRIED) && facts.has_client_side_steps() {
         return format!("{noun}{store} (retried)");
     }
     format!(

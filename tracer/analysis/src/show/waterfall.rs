@@ -6,17 +6,17 @@ use std::ops::Range;
 
 use foldhash::fast::RandomState;
 use raftlens_model::TraceId;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::SpanView as _;
 
-use super::reader_view::ReaderView;
+use super::jaeger_export::JaegerExport;
 use super::sequence::wording;
 use super::span_tree::{TreeOptions, TreeRow, span_tree};
-use crate::account::critical_path::{Step, StepKind};
-use crate::account::raft::facts::Facts;
 use crate::analysis::spans::{MainRequest, RequestReasons, TimeRow, TimeTable};
 use crate::analysis::{Analysis, Request};
+use crate::attribution::critical_path::{Step, StepKind};
+use crate::attribution::raft::facts::Facts;
 use crate::prepare::names::{label_of, service_of};
 
 /// The number of rows that are listed and marked. More colours would not be told apart.
@@ -33,18 +33,18 @@ pub struct Waterfall {
     pub subtitle: Vec<String>,
     /// The time axis, in nanoseconds since the Unix epoch.
     pub time_ns: Range<u64>,
-    /// The largest rows of its ledger.
+    /// The largest rows of its critical-path breakdown.
     pub rows: Vec<TimeRow>,
-    pub lanes: Vec<Lane>,
+    pub lanes: Vec<WaterfallLane>,
 }
 
 /// One row of the span tree, with its shapes.
 #[derive(Clone, Debug)]
-pub struct Lane {
+pub struct WaterfallLane {
     pub row: TreeRow,
     pub bars: Vec<Bar>,
     /// Its parts of the critical path, in order of time.
-    pub marks: Vec<Mark>,
+    pub marks: Vec<WaterfallMark>,
 }
 
 /// One span.
@@ -58,7 +58,7 @@ pub struct Bar {
 
 /// One step of the critical path.
 #[derive(Clone, Debug)]
-pub struct Mark {
+pub struct WaterfallMark {
     /// In nanoseconds since the Unix epoch.
     pub time_ns: Range<u64>,
     /// Its index in [`Waterfall::rows`], if it is part of one.
@@ -132,7 +132,8 @@ fn of_store_request(
     request: &Request,
 ) -> Option<Waterfall> {
     // The spans of a logged request are its waits already.
-    let view = ReaderView::from_retained(&analysis.spans_around(request.trace_id), analysis).traces;
+    let view =
+        JaegerExport::from_retained(&analysis.spans_around(request.trace_id), analysis).traces;
     let view = Assembly::new(&view);
     let waits = if request.is_logged() { assembly } else { &view };
 
@@ -169,7 +170,7 @@ fn without_titles(assembly: &Assembly<'_>, time: &TimeTable) -> Waterfall {
             has_failed: spans[*at].has_failed(),
             has_inferred_parent: !row.is_collapsed && assembly.has_inferred_parent(*at),
         });
-        lanes.push(Lane { bars: bars.collect(), row, marks: Vec::new() });
+        lanes.push(WaterfallLane { bars: bars.collect(), row, marks: Vec::new() });
     }
 
     // A negligible span, or one of another trace, has no lane. Its nearest ancestor or the root stands in.
@@ -214,11 +215,11 @@ fn nearest_lane(
     lane
 }
 
-fn mark(step: &Step, rows: &[TimeRow]) -> Mark {
+fn mark(step: &Step, rows: &[TimeRow]) -> WaterfallMark {
     let is_wait = step.doing != StepKind::Running;
     let rank = rows
         .iter()
         .position(|row| row.is_wait() == is_wait && row.spans.binary_search(&step.span).is_ok());
 
-    Mark { time_ns: step.from_ns..step.to_ns, rank, is_wait }
+    WaterfallMark { time_ns: step.from_ns..step.to_ns, rank, is_wait }
 }

@@ -26,7 +26,7 @@ const MAX_BUCKETS: usize = 256;
 
 /// A set of intervals, in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Bursts {
+pub struct Bursts {
     hulls: BTreeMap<u64, Hull>,
     doublings: u32,
 }
@@ -51,7 +51,7 @@ impl Hull {
 }
 
 impl Bursts {
-    pub(crate) fn add(&mut self, time_ns: Range<u64>) {
+    pub fn add(&mut self, time_ns: Range<u64>) {
         self.add_hull(Hull { time_ns, count: 1 });
     }
 
@@ -71,19 +71,19 @@ impl Bursts {
         self.hulls.entry(bucket).and_modify(|known| known.join(&hull)).or_insert(hull);
     }
 
-    pub(crate) fn merge(&mut self, other: &Bursts) {
+    pub fn merge(&mut self, other: &Bursts) {
         for hull in other.hulls.values() {
             self.add_hull(hull.clone());
         }
     }
 
     /// Returns the nanoseconds of a period that the intervals cover, at the resolution of a bucket.
-    pub(crate) fn overlap_ns(&self, period: &Range<u64>) -> u64 {
+    pub fn overlap_ns(&self, period: &Range<u64>) -> u64 {
         self.split(0).iter().map(|hull| overlap(&hull.time_ns, period)).sum()
     }
 
     /// Returns the bursts in time order.
-    pub(crate) fn windows_ns(&self) -> Vec<Range<u64>> {
+    pub fn windows_ns(&self) -> Vec<Range<u64>> {
         let times =
             |hulls: Vec<Hull>| -> Vec<_> { hulls.into_iter().map(|hull| hull.time_ns).collect() };
         let mut splits =

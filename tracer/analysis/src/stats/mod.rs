@@ -1,11 +1,11 @@
 //! Statistics that know nothing of spans: bursts, medians and significance tests.
 
-pub(crate) mod bursts;
+pub mod bursts;
 pub(crate) mod outcomes;
 pub(crate) mod peaks;
-pub(crate) mod periods;
+pub mod periods;
 pub(crate) mod regression_gate;
-pub(crate) mod significance;
+pub mod significance;
 
 use raftlens_model::{SpanId, TraceId};
 
@@ -22,7 +22,7 @@ pub(crate) fn lower_median(mut values: Vec<u64>) -> Option<u64> {
 }
 
 /// Hashes the IDs of a span with SplitMix64's finalizer (Steele, Lea and Flood, 2014).
-pub(crate) fn span_hash(trace_id: TraceId, span_id: SpanId) -> u64 {
+pub fn span_hash(trace_id: TraceId, span_id: SpanId) -> u64 {
     [(trace_id.0 >> 64) as u64, trace_id.0 as u64, span_id.0].iter().fold(0, |hash: u64, word| {
         let hash = (hash ^ word).wrapping_add(0x9E37_79B9_7F4A_7C15);
         let hash = (hash ^ (hash >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

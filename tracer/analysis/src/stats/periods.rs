@@ -3,20 +3,20 @@
 use std::ops::Range;
 
 /// A period, in nanoseconds since the Unix epoch.
-pub(crate) type Period = Range<u64>;
+pub type Period = Range<u64>;
 
 /// Returns the length of a period, in nanoseconds.
-pub(crate) fn length(period: &Period) -> u64 {
+pub fn length(period: &Period) -> u64 {
     period.end.saturating_sub(period.start)
 }
 
-pub(crate) fn intersection(one: &Period, other: &Period) -> Period {
+pub fn intersection(one: &Period, other: &Period) -> Period {
     let start = one.start.max(other.start);
     start..one.end.min(other.end).max(start)
 }
 
 /// Returns the time that two periods share, in nanoseconds.
-pub(crate) fn overlap(one: &Period, other: &Period) -> u64 {
+pub fn overlap(one: &Period, other: &Period) -> u64 {
     length(&intersection(one, other))
 }
 
@@ -26,12 +26,12 @@ pub(crate) fn is_concurrent(one: &Period, other: &Period) -> bool {
 }
 
 /// Extends a period by `ns` nanoseconds at both ends.
-pub(crate) fn widened(period: &Period, ns: u64) -> Period {
+pub fn widened(period: &Period, ns: u64) -> Period {
     period.start.saturating_sub(ns)..period.end.saturating_add(ns)
 }
 
 /// Sorts periods, and merges those that touch.
-pub(crate) fn merge(periods: &mut Vec<Period>) {
+pub fn merge(periods: &mut Vec<Period>) {
     periods.sort_unstable_by_key(|period| period.start);
     periods.dedup_by(|next, last| {
         let touches = next.start <= last.end;
@@ -43,13 +43,13 @@ pub(crate) fn merge(periods: &mut Vec<Period>) {
 }
 
 /// Returns those of the [merged](merge) `periods` that touch `within`.
-pub(crate) fn touching<'a>(periods: &'a [Period], within: &Period) -> &'a [Period] {
+pub fn touching<'a>(periods: &'a [Period], within: &Period) -> &'a [Period] {
     let later = &periods[periods.partition_point(|period| period.end < within.start)..];
     &later[..later.partition_point(|period| period.start <= within.end)]
 }
 
 /// Removes `taken` from disjoint `periods`, and returns the nanoseconds that they lost.
-pub(crate) fn subtract(periods: &mut Vec<Period>, taken: &Period) -> u64 {
+pub fn subtract(periods: &mut Vec<Period>, taken: &Period) -> u64 {
     let mut lost_ns = 0;
     for period in std::mem::take(periods) {
         let shared = intersection(&period, taken);
@@ -66,12 +66,12 @@ pub(crate) fn subtract(periods: &mut Vec<Period>, taken: &Period) -> u64 {
 }
 
 /// Returns the shortest period that contains both.
-pub(crate) fn hull(one: Period, other: Period) -> Period {
+pub fn hull(one: Period, other: Period) -> Period {
     one.start.min(other.start)..one.end.max(other.end)
 }
 
 /// Returns the parts of `within` that none of the [merged](merge) `periods` covers.
-pub(crate) fn complement(periods: &[Period], within: &Period) -> Vec<Period> {
+pub fn complement(periods: &[Period], within: &Period) -> Vec<Period> {
     let (mut holes, mut from_ns) = (Vec::new(), within.start);
     for period in touching(periods, within) {
         holes.push(from_ns..period.start);
@@ -90,7 +90,7 @@ pub(crate) fn complement(periods: &[Period], within: &Period) -> Vec<Period> {
 /// from a millisecond wall clock and the duration from a precise monotonic one. That resolution
 /// shows in the next start time itself or, after skew correction, in the difference between the two
 /// start times.
-pub(crate) fn ends_before(call_ns: Range<u64>, next_start_ns: u64) -> bool {
+pub fn ends_before(call_ns: Range<u64>, next_start_ns: u64) -> bool {
     const MICROSECOND: u64 = 1_000;
     const MILLISECOND: u64 = 1_000_000;
     let overlap_ns = call_ns.end.saturating_sub(next_start_ns);

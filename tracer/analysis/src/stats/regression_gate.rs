@@ -5,9 +5,9 @@
 
 use std::fmt;
 
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::sorting::Order as _;
 
 /// Minimum number of requests of a kind in each input.
 const REQUESTS_MIN: u64 = 20;
@@ -23,13 +23,13 @@ const PERCENTILES: [u8; 6] = [50, 95, 90, 80, 70, 60];
 
 /// The outcomes of requests of one kind.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Outcomes {
+pub(crate) struct RegressionGateOutcomes {
     pub(crate) durations: Sketch,
     pub(crate) failed: u64,
 }
 
-impl Outcomes {
-    pub(crate) fn merge(&mut self, other: &Outcomes) {
+impl RegressionGateOutcomes {
+    pub(crate) fn merge(&mut self, other: &RegressionGateOutcomes) {
         self.durations.merge(&other.durations);
         self.failed += other.failed;
     }
@@ -141,7 +141,7 @@ impl WorseThan {
     pub(crate) fn compare(
         &mut self,
         requests: &str,
-        [before, now]: [&Outcomes; 2],
+        [before, now]: [&RegressionGateOutcomes; 2],
         tolerance: f64,
     ) {
         let [count_before, count] = [before, now].map(|input| input.durations.count());
@@ -170,7 +170,11 @@ impl WorseThan {
 }
 
 /// Tests whether a percentile rose by more than the tolerance.
-fn slower([before, now]: [&Outcomes; 2], percent: u8, tolerance: f64) -> Option<WorseIn> {
+fn slower(
+    [before, now]: [&RegressionGateOutcomes; 2],
+    percent: u8,
+    tolerance: f64,
+) -> Option<WorseIn> {
     let quantile = f64::from(percent) / 100.0;
     let (before_ns, now_ns) =
         (before.durations.quantile_ns(quantile)?, now.durations.quantile_ns(quantile)?);
@@ -187,10 +191,12 @@ fn slower([before, now]: [&Outcomes; 2], percent: u8, tolerance: f64) -> Option<
     })
 }
 
-fn fails_more(inputs: [&Outcomes; 2]) -> Option<WorseIn> {
+fn fails_more(inputs: [&RegressionGateOutcomes; 2]) -> Option<WorseIn> {
     let [before, now] =
         inputs.map(|input| input.failed as f64 / input.durations.count().max(1) as f64);
-    let total = |value: fn(&Outcomes) -> u64| inputs.into_iter().map(value).sum::<u64>() as f64;
+    let total = |value: fn(&RegressionGateOutcomes) -> u64| {
+        inputs.into_iter().map(value).sum::<u64>() as f64
+    };
     let pooled = total(|input| input.failed) / total(|input| input.durations.count()).max(1.0);
     let has_risen =
         now - before >= ERROR_RATE_MIN && z_score(pooled, inputs, now - before) >= Z_SCORE_MIN;
@@ -199,7 +205,7 @@ fn fails_more(inputs: [&Outcomes; 2]) -> Option<WorseIn> {
 
 /// Returns the z-score of a difference between two proportions, under the null hypothesis that both
 /// equal `proportion`.
-fn z_score(proportion: f64, inputs: [&Outcomes; 2], difference: f64) -> f64 {
+fn z_score(proportion: f64, inputs: [&RegressionGateOutcomes; 2], difference: f64) -> f64 {
     let inverse_sizes: f64 =
         inputs.iter().map(|input| 1.0 / input.durations.count().max(1) as f64).sum();
     difference / (proportion * (1.0 - proportion) * inverse_sizes).sqrt().max(f64::MIN_POSITIVE)
@@ -213,8 +219,8 @@ mod tests {
 
     /// Returns `count` requests of 10 to 20 ms times `factor`; `slow` of them take ten times as
     /// long.
-    fn went(count: u64, slow: u64, factor: f64) -> Outcomes {
-        let mut went = Outcomes::default();
+    fn went(count: u64, slow: u64, factor: f64) -> RegressionGateOutcomes {
+        let mut went = RegressionGateOutcomes::default();
         for at in 0..count {
             let ns = 10 * MS + at * 7_919 % 100 * MS / 10;
             let ns = if at % count < slow { ns * 10 } else { ns };
@@ -223,7 +229,7 @@ mod tests {
         went
     }
 
-    fn found(before: &Outcomes, now: &Outcomes) -> Option<WorseIn> {
+    fn found(before: &RegressionGateOutcomes, now: &RegressionGateOutcomes) -> Option<WorseIn> {
         let mut compared = WorseThan::default();
         compared.compare("GET /", [before, now], 0.1);
         compared.worse.first().map(|regression| regression.what)
@@ -253,7 +259,7 @@ mod tests {
         let share = found(&went(300, 30, 1.0), &went(300, 90, 1.0));
         assert!(matches!(share, Some(WorseIn::Percentile { .. })), "{share:?}");
         // A refused connection is fast.
-        let failing = Outcomes { failed: 30, ..went(300, 3, 0.5) };
+        let failing = RegressionGateOutcomes { failed: 30, ..went(300, 3, 0.5) };
         let failures = found(&before, &failing);
         assert_eq!(failures, Some(WorseIn::Failures { before: 0.0, now: 0.1 }));
     }

@@ -19,7 +19,7 @@ pub struct Counts {
 
 impl Counts {
     /// Builds the table from `[with, all]` of two groups, which may be weighted.
-    pub(crate) fn rounded(target: [f64; 2], reference: [f64; 2]) -> Counts {
+    pub fn rounded(target: [f64; 2], reference: [f64; 2]) -> Counts {
         let [slow, others] = [target[1], reference[1]].map(|all| all.round() as u64);
         let slow_with = (target[0].round() as u64).min(slow);
         Counts { slow_with, slow, others_with: (reference[0].round() as u64).min(others), others }
@@ -39,7 +39,7 @@ impl Counts {
 
     /// Returns the log p-value of Fisher's exact test, one-sided: the hypergeometric probability of
     /// this many or more slow requests with the property.
-    pub(crate) fn ln_p_value(&self) -> f64 {
+    pub fn ln_p_value(&self) -> f64 {
         if self.share() <= 0.0 {
             return 0.0;
         }
@@ -52,7 +52,7 @@ impl Counts {
 }
 
 /// Returns the log p-value of the binomial test, one-sided: `with` or more successes in `all` trials.
-pub(crate) fn ln_binomial_tail(with: u64, all: u64, probability: f64) -> f64 {
+pub fn ln_binomial_tail(with: u64, all: u64, probability: f64) -> f64 {
     let probability = probability.clamp(1e-12, 1.0 - 1e-12);
     let (ln_success, ln_failure) = (probability.ln(), (1.0 - probability).ln());
     if with as f64 <= all as f64 * probability {
@@ -90,7 +90,7 @@ fn ln_factorial(number: u64) -> f64 {
 
 /// Returns the log probability that a standard normal variable exceeds `z_score`
 /// (Abramowitz and Stegun, formula 26.2.17).
-pub(crate) fn ln_normal_tail(z_score: f64) -> f64 {
+pub fn ln_normal_tail(z_score: f64) -> f64 {
     if z_score < 0.0 {
         return (-ln_normal_tail(-z_score).exp()).ln_1p();
     }
@@ -102,14 +102,14 @@ pub(crate) fn ln_normal_tail(z_score: f64) -> f64 {
 
 /// Inverts [`ln_normal_tail`] for p-values below one half, and returns zero for others
 /// (Abramowitz and Stegun, formula 26.2.22).
-pub(crate) fn z_score(ln_p_value: f64) -> f64 {
+pub fn z_score(ln_p_value: f64) -> f64 {
     let t = (-2.0 * ln_p_value.min(0.0)).sqrt();
     (t - (2.307_53 + 0.270_61 * t) / (1.0 + 0.992_29 * t + 0.044_81 * t * t)).max(0.0)
 }
 
 /// Weighted values in ascending order.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Distribution {
+pub struct Distribution {
     /// Each value with the total weight up to and including it.
     cumulative: Vec<(f64, f64)>,
 }
@@ -133,12 +133,13 @@ impl Distribution {
     }
 
     /// Returns the number of values.
-    pub(crate) fn len(&self) -> usize {
+    #[allow(clippy::len_without_is_empty, reason = "no caller needs it")]
+    pub fn len(&self) -> usize {
         self.cumulative.len()
     }
 
     /// Returns the total weight.
-    pub(crate) fn weight(&self) -> f64 {
+    pub fn weight(&self) -> f64 {
         self.weight_before(self.len())
     }
 
@@ -155,25 +156,25 @@ impl Distribution {
     }
 
     /// Returns the nearest-rank quantile; zero without values.
-    pub(crate) fn quantile(&self, quantile: f64) -> f64 {
+    pub fn quantile(&self, quantile: f64) -> f64 {
         let rank = self.weight() * quantile;
         let at = self.cumulative.partition_point(|point| point.1 < rank);
         self.cumulative.get(at).or(self.cumulative.last()).map_or(0.0, |point| point.0)
     }
 
     /// Returns the median; zero without values.
-    pub(crate) fn median(&self) -> f64 {
+    pub fn median(&self) -> f64 {
         self.quantile(0.5)
     }
 
     /// Returns the fraction of the weight at or above `value`.
-    pub(crate) fn fraction_from(&self, value: f64) -> f64 {
+    pub fn fraction_from(&self, value: f64) -> f64 {
         let below = self.weight_before(self.cumulative.partition_point(|point| point.0 < value));
         1.0 - below / self.weight().max(f64::MIN_POSITIVE)
     }
 
     /// Returns the mean after lowering all values above a quantile to it.
-    pub(crate) fn winsorized_mean(&self, quantile: f64) -> f64 {
+    pub fn winsorized_mean(&self, quantile: f64) -> f64 {
         let cap = self.quantile(quantile);
         let sum: f64 = self.values().map(|(value, weight)| value.min(cap) * weight).sum();
         sum / self.weight().max(f64::MIN_POSITIVE)
@@ -181,7 +182,7 @@ impl Distribution {
 
     /// Returns the probability that one of these values exceeds one of `other`'s, with ties counted
     /// half: the Mann-Whitney U statistic divided by the number of pairs, also known as AUC.
-    pub(crate) fn superiority(&self, other: &Distribution) -> f64 {
+    pub fn superiority(&self, other: &Distribution) -> f64 {
         let (mut below, mut through, mut sum) = (0, 0, 0.0);
         for (value, weight) in self.values() {
             let rest = |from: usize| other.cumulative.iter().skip(from);

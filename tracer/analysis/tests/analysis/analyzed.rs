@@ -1,8 +1,6 @@
 //! Runs [`analyze`] on spans that a test has built.
 
-use std::sync::Arc;
-
-use raftlens_analysis::analysis::{Analysis, Finding, Input, Options, analyze};
+use raftlens_analysis::{Analysis, Input, Options, analyze};
 use raftlens_model::TraceSet;
 
 /// Analyzes spans with the default options.
@@ -14,17 +12,4 @@ pub(crate) fn analyzed(traces: TraceSet) -> Analysis {
 pub(crate) fn analyzed_with(traces: TraceSet, mut options: Options) -> Analysis {
     options.threads = Default::default();
     analyze([Input::Traces("test".to_owned(), traces)], &options).unwrap()
-}
-
-/// Analyzes spans against those of a healthy period.
-pub(crate) fn compared(traces: TraceSet, baseline: TraceSet) -> Analysis {
-    let mut options = Options::default();
-    options.baseline = Some(Arc::new(analyzed(baseline)));
-    analyzed_with(traces, options)
-}
-
-/// Returns the label and the headline of the first finding.
-pub(crate) fn first_sentence(findings: &[Finding]) -> String {
-    let Some(first) = findings.first() else { return "nothing".to_owned() };
-    format!("{}: {}", first.label, first.headline)
 }

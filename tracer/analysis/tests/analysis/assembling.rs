@@ -1,8 +1,7 @@
 //! Span trees, handoffs and the golden text form, on complete, broken and shuffled traces.
 
-use raftlens_model::assemble::{Assembly, Place, trees};
 use raftlens_model::conventions::LINK_KIND;
-use raftlens_model::normalize::{golden, golden_without};
+use raftlens_model::internal::assemble::{Assembly, Place};
 use raftlens_model::{
     Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
@@ -89,9 +88,6 @@ fn children_roots_and_followers() {
     assert_eq!(assembly.followers(propose)[0].kind, Some("callback"));
     assert_eq!(assembly.follows(answer).len(), 2, "the link to a span elsewhere is left out");
     assert_eq!(assembly.descendants(read), [read, named("route"), propose]);
-    let trees = trees(&traces);
-    assert_eq!(trees.len(), 3);
-    assert_eq!(trees[0].children.len(), 2);
 }
 
 #[test]
@@ -125,45 +121,4 @@ fn a_very_deep_trace_does_not_overflow_the_stack() {
     let traces = set(spans);
     let assembly = Assembly::new(&traces);
     assert_eq!(assembly.descendants(0).len(), 200_000);
-}
-
-const GOLDEN: &str = "\
-trace 1
-#1 read [store-1]
-  #2 propose [store-1] {read.policy=ReadIndex}
-    ! case {title=LeaseState::Expired}
-  #3 route [store-1]
-#4 apply_reads [store-1] error: stale
-  ~ callback from #2
-  ~ read_index_round from #5
-  ~ 1 links to spans outside
-trace 2
-#5 round [store-1]
-";
-
-#[test]
-fn the_golden_form_is_as_documented() {
-    assert_eq!(golden(&example()), GOLDEN);
-    assert!(golden_without(&example(), &[]).contains("code.line.number=12"));
-}
-
-#[test]
-fn the_golden_form_ignores_ids_times_and_order() {
-    let mut traces = example();
-    traces.spans.reverse();
-    traces.spans.rotate_left(2);
-    for span in &mut traces.spans {
-        let other = |id: SpanId| SpanId(1000 - id.0);
-        span.trace_id.0 += 5;
-        span.span_id = other(span.span_id);
-        span.parent_span_id = span.parent_span_id.map(other);
-        span.start_ns = 10_000 - span.start_ns;
-        for link in &mut span.links {
-            link.trace_id.0 += 5;
-            link.span_id = other(link.span_id);
-        }
-    }
-    assert_eq!(golden(&traces), GOLDEN);
-    traces.spans[0].name = "other".into();
-    assert_ne!(golden(&traces), GOLDEN, "and nothing else");
 }

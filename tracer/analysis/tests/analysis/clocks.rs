@@ -1,6 +1,6 @@
 //! Clock skew correction, on small traces with one edge case each.
 
-use raftlens_analysis::explain::clocks::{Clocks, correct};
+use raftlens_analysis::internal::prepare::clocks::{Clocks, correct};
 use raftlens_model::{
     Attribute, Link, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };

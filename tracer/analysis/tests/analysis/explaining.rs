@@ -3,12 +3,12 @@
 // A panic in a helper fails its test.
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
-use raftlens_analysis::explain::{
-    Attribution, Cause, WaitState, attribute, contrast, judge, reads,
-};
-use raftlens_analysis::explain::{Verdict, verdict::ReadBaseline};
-use raftlens_model::assemble::Assembly;
-use raftlens_model::{Attribute, Link, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_analysis::internal::attribution::raft::attribution::{Attribution, attribute, reads};
+use raftlens_analysis::internal::detect::raft::verdict::{ReadBaseline, explain_traced};
+use raftlens_analysis::internal::detect::store::contrast::contrast;
+use raftlens_analysis::{Cause, Explanation};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::{Attribute, Link, Span, SpanId, TraceId, TraceSet, Value, WaitState};
 
 fn span(name: &str, id: u64, times: std::ops::Range<u64>) -> Span {
     crate::critical_path::span(name, id, 0, times)
@@ -63,8 +63,9 @@ fn attributed(spans: Vec<Span>) -> Attribution {
     read
 }
 
-fn verdict(read: &Attribution) -> Verdict {
-    let verdict = judge(read, &ReadBaseline::default());
+fn verdict(read: &Attribution) -> Explanation {
+    let baseline = ReadBaseline::default();
+    let verdict = explain_traced(&baseline.complete(read.clone()), &baseline);
     assert_eq!(verdict.evidence.is_empty(), verdict.cause == Cause::Unknown, "{verdict:?}");
     verdict
 }
@@ -120,8 +121,8 @@ fn a_read_index_read_has_mailbox_batch_quorum_and_response_waits() {
     ];
     assert_eq!(times(&read), expected);
     let verdict = verdict(&read);
-    assert_eq!((verdict.cause, verdict.state_ns), (Cause::QuorumVoter, 800));
-    assert!(verdict.sentence.contains("store 3"), "{verdict:?}");
+    assert_eq!((verdict.cause, verdict.wait_ns), (Cause::QuorumVoter, 800));
+    assert!(verdict.headline.contains("store 3"), "{verdict:?}");
 }
 
 #[test]
@@ -212,7 +213,7 @@ fn a_delayed_heartbeat_is_no_late_read_index() {
     };
     assert_eq!(kept(600).cause, Cause::DiskSync);
     assert_eq!(kept(0).cause, Cause::QuorumSlow);
-    assert!(kept(0).sentence.contains("was held on store 1"), "{:?}", kept(0));
+    assert!(kept(0).headline.contains("was held on store 1"), "{:?}", kept(0));
 }
 
 #[test]
@@ -246,8 +247,8 @@ fn engine_counters_explain_a_slow_engine_read() {
     ];
     assert_eq!(times(&read), expected);
     let fetched = verdict(&read);
-    assert_eq!((fetched.cause, fetched.state_ns), (Cause::EngineBlocks, 900));
-    assert!(fetched.sentence.contains("on store 2: 12 blocks read"), "{fetched:?}");
+    assert_eq!((fetched.cause, fetched.wait_ns), (Cause::EngineBlocks, 900));
+    assert!(fetched.headline.contains("on store 2: 12 blocks read"), "{fetched:?}");
 
     let scan = |read: Span, found, passed| {
         let read = read.int("engine.keys", found).int("engine.tombstones", passed);
@@ -255,7 +256,7 @@ fn engine_counters_explain_a_slow_engine_read() {
     };
     let passed = scan(engine_read(), 3, 9_000);
     assert_eq!(passed.cause, Cause::EngineTombstones);
-    assert!(passed.sentence.contains("skipped 9000 tombstones"), "{passed:?}");
+    assert!(passed.headline.contains("skipped 9000 tombstones"), "{passed:?}");
     // Every scan fetches blocks; the block read time distinguishes the two causes.
     let fetching = |took| {
         let blocks = engine_read().int("engine.block_reads", 40);
@@ -271,7 +272,7 @@ fn engine_counters_explain_a_slow_engine_read() {
     assert!(fetching(100).evidence.iter().any(|line| line.contains("read 40 blocks")));
     // A scan with only a large result, and a get that found its key at once.
     assert_eq!(scan(engine_read(), 9_000, 3).cause, Cause::Engine);
-    assert!(scan(engine_read(), 9_000, 3).sentence.contains("large scan on store 2: 9000 keys"));
+    assert!(scan(engine_read(), 9_000, 3).headline.contains("large scan on store 2: 9000 keys"));
     assert_eq!(verdict(&attributed(vec![engine_read()])).cause, Cause::Engine);
 }
 
@@ -316,7 +317,7 @@ fn an_unfinished_read_names_its_last_stage() {
     ]);
     let verdict = verdict(&waiting);
     assert_eq!(verdict.cause, Cause::StillWaits);
-    assert!(verdict.sentence.ends_with("`propose` on store 3"), "{}", verdict.sentence);
+    assert!(verdict.headline.ends_with("`propose` on store 3"), "{}", verdict.headline);
     let says = |text: &str| verdict.evidence.iter().any(|line| line.contains(text));
     assert!(says("`async_snapshot` was open"), "{:?}", verdict.evidence);
 }

@@ -3,28 +3,34 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::explain::{
-    EngineUse, Explained, Explainer, GroupBy, Settings, WaitState, attribute, clocks, contrast,
-    reads,
-};
-use raftlens_model::assemble::Assembly;
-use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_analysis::Options;
+use raftlens_analysis::internal::analysis::pipeline::Pipeline;
+use raftlens_analysis::internal::attribution::raft::attribution::{attribute, reads};
+use raftlens_analysis::internal::attribution::raft::engine::EngineUse;
+use raftlens_analysis::internal::detect::store::contrast::contrast;
+use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::prepare::clocks;
+use raftlens_analysis::internal::results::tables::GroupBy;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value, WaitState};
 use raftlens_test_support::synthetic_reads::Reads;
 
 const MIB: usize = 1 << 20;
 
-fn explained(settings: Settings, batches: impl IntoIterator<Item = TraceSet>) -> Explained {
-    let mut explainer = Explainer::new(settings);
-    batches.into_iter().for_each(|batch| explainer.add(batch));
-    explainer.finish()
+fn explained(settings: Options, batches: impl IntoIterator<Item = TraceSet>) -> Totals {
+    let mut pipeline = Pipeline::new(&settings);
+    batches.into_iter().for_each(|batch| pipeline.add(batch));
+    pipeline.finish()
 }
 
-fn with_window(window_bytes: usize) -> Settings {
-    Settings { window_bytes, ..Settings::default() }
+fn with_window(window_bytes: usize) -> Options {
+    let mut options = Options::embedded();
+    options.window_bytes = window_bytes;
+    options
 }
 
 /// Formats the results that must not depend on how the input was split.
-fn summary(explained: &Explained) -> String {
+fn summary(explained: &Totals) -> String {
     let reads = &explained.reads;
     let groups: Vec<_> = reads
         .groups()
@@ -46,7 +52,7 @@ fn findings_do_not_depend_on_the_window_size_long_test() {
         let mut reads = Reads::new(7);
         (0..20_000 / size).map(move |_| reads.batch(size))
     };
-    let whole = explained(Settings::default(), batches(20_000));
+    let whole = explained(Options::embedded(), batches(20_000));
     assert!(whole.whole.is_some());
     assert_eq!(whole.reads.count(), 20_000);
     assert!(whole.reads.judged() > 50 && whole.reads.judged() < 1_000);
@@ -62,7 +68,7 @@ fn findings_do_not_depend_on_the_window_size_long_test() {
 #[test]
 fn a_span_may_come_before_or_after_those_that_it_belongs_to() {
     let mut set = Reads::new(3).batch(2_000);
-    let whole = explained(Settings::default(), [set.clone()]);
+    let whole = explained(Options::embedded(), [set.clone()]);
     // Spans are reordered within an eighth of the window.
     for part in set.spans.chunks_mut(60) {
         part.reverse();
@@ -93,7 +99,7 @@ fn a_split_window_gives_the_same_verdicts_long_test() {
         }
     }
     assert!(joined > 1_000);
-    let explained = explained(Settings::default(), [set.clone()]);
+    let explained = explained(Options::embedded(), [set.clone()]);
     let found =
         explained.reads.states().into_iter().map(|total| (total.state, total.times.sum_ns()));
     assert_eq!(found.collect::<BTreeMap<_, _>>(), expected);
@@ -111,7 +117,7 @@ fn a_batch_leader_outside_the_window_is_counted() {
     // One batch leader is missing from the input.
     let mut reads = Reads::new(1);
     reads.batch(1);
-    let found = explained(Settings::default(), [reads.batch(1)]);
+    let found = explained(Options::embedded(), [reads.batch(1)]);
     assert_eq!((found.missing_carriers, found.reads.count()), (1, 1));
 }
 
@@ -195,7 +201,7 @@ fn many_traces_that_do_not_end_are_cut_before_they_fill_the_window() {
 #[test]
 fn an_empty_input_has_empty_results() {
     for batches in [vec![], vec![TraceSet::default()]] {
-        let found = explained(Settings::default(), batches);
+        let found = explained(Options::embedded(), batches);
         assert_eq!((found.spans, found.reads.count(), found.paths.durations().count()), (0, 0, 0));
         assert!(found.paths.operations().is_empty() && found.reads.groups().is_empty());
     }
@@ -245,10 +251,10 @@ fn reads_are_grouped_by_the_selected_key() {
     for (group_by, name) in
         [(GroupBy::Region, "region "), (GroupBy::Store, "store "), (GroupBy::Mode, "re")]
     {
-        let found = explained(
-            Settings { group_by, keep: 3, ..Settings::default() },
-            [Reads::new(5).batch(5_000)],
-        );
+        let mut options = Options::embedded();
+        options.group_by = group_by;
+        options.top = 3;
+        let found = explained(options, [Reads::new(5).batch(5_000)]);
         let groups = found.reads.groups();
         assert!(groups.len() > 1);
         assert_eq!(
@@ -268,7 +274,9 @@ fn reads_are_grouped_by_the_selected_key() {
 #[test]
 fn a_faster_quorum_changes_the_reads_that_waited_for_it() {
     let what_if = vec!["quorum=-200us".parse().unwrap(), "no_such=-1ms".parse().unwrap()];
-    let settings = Settings { what_if, ..Settings::default() };
+    let mut options = Options::embedded();
+    options.what_if = what_if;
+    let settings = options;
     let found = explained(settings, [Reads::new(5).batch(4_000)]);
     let [faster, none] = found.reads.outcomes() else { panic!() };
     // Lease reads need no quorum; every other read waits at least that long for one.
@@ -286,11 +294,11 @@ fn clocks_that_differ_are_found_and_corrected_before_reads_are_attributed() {
         reads.ahead_ns = ahead_ns;
         reads.batch(4_000)
     };
-    let agreeing = explained(Settings::default(), [reads([0; 3])]);
+    let agreeing = explained(Options::embedded(), [reads([0; 3])]);
     assert!(agreeing.clocks.pairs().iter().all(|pair| pair.ahead_ns == Some(0)));
 
     let skewed = reads([0, 5_000_000, -20_000_000]);
-    let found = explained(Settings::default(), [skewed.clone()]);
+    let found = explained(Options::embedded(), [skewed.clone()]);
     for (pair, truth) in found.clocks.pairs().iter().zip([5_000_000_i64, -20_000_000]) {
         let interval = pair.interval;
         assert!(interval.at_least_ns.unwrap() <= truth && truth <= interval.at_most_ns.unwrap());
@@ -299,7 +307,7 @@ fn clocks_that_differ_are_found_and_corrected_before_reads_are_attributed() {
         assert!(!pair.has_moved);
     }
     // Uncorrected, a follower's ReadIndex would seem to reach the leader 5 ms early.
-    let share = |explained: &Explained| {
+    let share = |explained: &Totals| {
         let states = explained.reads.states();
         let asked = states.iter().find(|total| total.state == WaitState::AskLeader);
         asked.map_or(0, |total| total.times.sum_ns() / 1_000)
@@ -346,13 +354,13 @@ fn requests(ids: std::ops::Range<u128>) -> TraceSet {
 
 #[test]
 fn spans_that_were_sent_twice_count_once() {
-    let once = explained(Settings::default(), [requests(1..101)]);
-    for window_bytes in [Settings::default().window_bytes, MIB] {
+    let once = explained(Options::embedded(), [requests(1..101)]);
+    for window_bytes in [Options::embedded().window_bytes, MIB] {
         // An exporter retries a batch whose response was lost.
         let batches = [requests(1..61), requests(41..61), requests(61..101)];
         let found = explained(with_window(window_bytes), batches);
         assert_eq!(found.sent_again, 40);
-        let spans = |explained: &Explained| {
+        let spans = |explained: &Totals| {
             explained
                 .paths
                 .operations()

@@ -1,6 +1,8 @@
 //! Critical path totals over requests: time by operation, slack, and what-if estimates.
 
-use raftlens_analysis::explain::{Explained, Explainer, Settings};
+use raftlens_analysis::Options;
+use raftlens_analysis::internal::analysis::pipeline::Pipeline;
+use raftlens_analysis::internal::detect::totals::Totals;
 use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
 /// A span `name` with id, parent (0 for none), start and end, of a trace.
@@ -8,16 +10,18 @@ fn span(trace: u128, name: &str, id: u64, parent: u64, times: std::ops::Range<u6
     Span { trace_id: TraceId(trace), ..crate::critical_path::span(name, id, parent, times) }
 }
 
-fn explained(spans: Vec<Span>, what_if: &[&str]) -> Explained {
+fn explained(spans: Vec<Span>, what_if: &[&str]) -> Totals {
     let what_if = what_if.iter().map(|text| text.parse().unwrap()).collect();
-    let mut explainer = Explainer::new(Settings { what_if, ..Settings::default() });
-    explainer.add(TraceSet { resources: Vec::new(), spans });
-    explainer.finish()
+    let mut options = Options::embedded();
+    options.what_if = what_if;
+    let mut pipeline = Pipeline::new(&options);
+    pipeline.add(TraceSet { resources: Vec::new(), spans });
+    pipeline.finish()
 }
 
 /// Formats each operation as `name: critical-path nanoseconds in N spans, slacks`.
-fn operations(found: &Explained) -> Vec<String> {
-    let one = |operation: &&raftlens_analysis::explain::Operation| {
+fn operations(found: &Totals) -> Vec<String> {
+    let one = |operation: &&raftlens_analysis::internal::results::tables::Operation| {
         let slack =
             operation.slack.quantile_ns(1.0).map(|ns| format!(", {ns}")).unwrap_or_default();
         format!("{}: {} in {}{slack}", operation.name, operation.on_path.sum_ns(), operation.spans)
@@ -103,9 +107,9 @@ fn totals_are_kept_per_service() {
         inner.resource = 1;
         spans.push(inner);
     }
-    let mut explainer = Explainer::new(Settings::default());
-    explainer.add(TraceSet { resources: vec![service("front"), service("back")], spans });
-    let found = explainer.finish();
+    let mut pipeline = Pipeline::new(&Options::embedded());
+    pipeline.add(TraceSet { resources: vec![service("front"), service("back")], spans });
+    let found = pipeline.finish();
     let operations = found.paths.operations();
     let names: Vec<_> = operations
         .iter()

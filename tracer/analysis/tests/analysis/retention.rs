@@ -1,6 +1,6 @@
 //! What an analysis retains of each request, with and without its spans.
 
-use raftlens_analysis::analysis::{Analysis, Input, Options, Retain, analyze};
+use raftlens_analysis::{Analysis, Input, Options, Retain, analyze};
 use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
 
 const MS: u64 = 1_000_000;
@@ -40,20 +40,5 @@ pub(crate) fn analysis(retain: Retain, window_bytes: usize) -> Analysis {
 fn bounded_modes_retain_no_request_of_a_large_input() {
     for retain in [Retain::Report, Retain::Chart] {
         assert!(analysis(retain, 100_000).requests().is_empty());
-    }
-}
-
-#[test]
-fn segments_add_up_to_the_latency() {
-    let analysis = analysis(Retain::Requests, 80 << 20);
-    let requests = analysis.requests_in(TraceId(20));
-    assert_eq!(requests.len(), 2);
-
-    for request in requests {
-        let segments = analysis.segments(request).into_iter();
-        assert_eq!(
-            segments.map(|it| it.time_ns.end - it.time_ns.start).sum::<u64>(),
-            request.duration_ns
-        );
     }
 }

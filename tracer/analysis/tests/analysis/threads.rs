@@ -2,9 +2,11 @@
 
 use std::num::NonZeroUsize;
 
-use raftlens_analysis::explain::{Explainer, Settings};
-use raftlens_formats::format::{self, Format};
-use raftlens_model::threads::Threads;
+use raftlens_analysis::Options;
+use raftlens_analysis::internal::analysis::pipeline::Pipeline;
+use raftlens_formats::Format;
+use raftlens_formats::internal::format;
+use raftlens_model::internal::threads::Threads;
 use raftlens_test_support::realistic_spans;
 
 #[test]
@@ -17,13 +19,16 @@ fn analysis_does_not_depend_on_the_thread_count_long_test() {
     }
 
     let explain = |count: usize| {
-        let settings = Settings { window_bytes: 4 << 20, ..Settings::default() };
+        let mut options = Options::embedded();
+        options.window_bytes = 4 << 20;
+        let settings = options;
         let threads = Threads::new(NonZeroUsize::new(count).unwrap());
-        let mut explainer = Explainer::new(settings).with_threads(threads.clone());
+        let mut pipeline = Pipeline::new(&settings);
+        pipeline.threads = threads.clone();
         for batch in format::stream(file.as_slice()).unwrap().with_threads(threads) {
-            explainer.add(batch.unwrap());
+            pipeline.add(batch.unwrap());
         }
-        let found = explainer.finish();
+        let found = pipeline.finish();
         assert!(found.whole.is_none() && found.paths.durations().count() > 400);
         format!("{:?}", (found.spans, found.unfit, found.paths.reasons(), found.paths.operations()))
     };

@@ -1,7 +1,7 @@
 //! Traces that a viewer cannot display, and how the writers make them displayable.
 
-use raftlens_analysis::show::viewer::{Fault, Parents, check, hide_ambiguous_links};
-use raftlens_formats::format::{Format, read, write};
+use raftlens_analysis::internal::show::viewer::{Fault, Parents, check, hide_ambiguous_links};
+use raftlens_formats::{Format, read, write};
 use raftlens_model::{Link, Span, SpanId, TraceId, TraceSet};
 
 fn span(id: u64, start_us: u64, parent: Option<u64>, links: &[u64]) -> Span {

@@ -31,7 +31,6 @@ pub fn write_otlp_protobuf(traces: &TraceSet, path: &Path) -> Result<(), WriteFi
 /// # Errors
 ///
 /// Returns [`WriteFileError`], which names the file.
-#[doc(hidden)]
 pub fn write_otlp_protobuf_parts(
     parts: &mut dyn Iterator<Item = io::Result<TraceSet>>,
     path: &Path,
@@ -51,7 +50,6 @@ pub fn write_otlp_protobuf_parts(
 /// # Errors
 ///
 /// Returns those of `output`.
-#[doc(hidden)]
 pub fn encode_otlp_protobuf(traces: &TraceSet, output: &mut dyn io::Write) -> io::Result<()> {
     otlp_protobuf::document(traces, output)
 }

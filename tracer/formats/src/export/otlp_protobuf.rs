@@ -3,9 +3,10 @@
 
 use std::io::{self, Write};
 
-use super::grouping::{batches, groups, resource_attributes};
-use raftlens_model::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
+use raftlens_model::internal::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet, Value};
+
+use super::grouping::{batches, groups, resource_attributes};
 
 /// Writes all spans as one request, one resource at a time.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {

@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
+use raftlens_model::internal::shared_ids::{Call, calls};
+use raftlens_model::{Attribute, Link, Span, SpanId, Status, TraceId, TraceSet, find};
 
 use super::parse::ids::foreign_span_id;
-use raftlens_model::shared_ids::{Call, calls};
-use raftlens_model::{Attribute, Link, Span, SpanId, Status, TraceId, TraceSet, find};
 
 /// Value that marks a link to the parent: in `opentracing.ref_type` for Jaeger references, and
 /// under other keys for other producers.
@@ -164,7 +164,7 @@ fn begin(span: &mut Span, of_parent: Option<u64>, called: Option<ChildRange>) ->
 /// Assigns a deterministic new id to each server span that shares its client's id, and returns
 /// their number. Call it after merging several files into one set.
 ///
-/// Readers do this for each file. [`Assembly`](raftlens_model::assemble::Assembly) distinguishes
+/// Readers do this for each file. [`Assembly`](raftlens_model::internal::assemble::Assembly) distinguishes
 /// the two sides even without it.
 pub fn split_shared_ids(traces: &mut TraceSet) -> usize {
     let mut first: HashMap<(TraceId, SpanId), u32, RandomState> =

@@ -2,10 +2,11 @@
 
 use std::io;
 
+use raftlens_model::internal::fault::{Fault, FaultKind};
+
 use super::file_format::Format;
 use super::input::decompress::Compression;
 use super::input::window::Position;
-use raftlens_model::fault::{Fault, FaultKind};
 
 /// An error that prevented reading a trace file, or reading it to the end.
 #[derive(Debug, thiserror::Error)]
@@ -21,7 +22,8 @@ pub enum FormatError {
     /// The input is in no known format.
     #[error(
         "not a trace or log in a known format ({found}); for other JSON or CSV, write a mapping \
-         (--mapping FILE)"
+         (--mapping FILE){}",
+        crate::extensions::missing_features()
     )]
     Unknown {
         /// A description of the start of the input.
@@ -171,7 +173,7 @@ fn size(bytes: u64) -> String {
 }
 
 /// The dialect of a `tracing` log that has no close events.
-pub(crate) const UNCLOSED_SPANS: &str = "a log of tracing-subscriber without ended spans";
+pub const UNCLOSED_SPANS: &str = "a log of tracing-subscriber without ended spans";
 
 /// The dialect of `kubectl get -o json`.
 pub(super) const RESOURCES: &str = "a list of Kubernetes resources";
@@ -193,7 +195,6 @@ impl FormatError {
     };
 
     /// Whether the input may be an ordinary file or log that was never meant to have spans.
-    #[doc(hidden)]
     pub fn is_unrelated(&self) -> bool {
         matches!(
             self,

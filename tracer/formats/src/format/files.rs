@@ -4,13 +4,12 @@ use std::fmt;
 
 use raftlens_model::TraceSet;
 
-use crate::plugins::PLUGINS;
+use crate::extensions::EXTENSIONS;
 
 /// Placeholder prefix for the path of an archive member, until the archive's name is known.
 pub const IN_ARCHIVE: &str = "(archive)/";
 
 /// The paths of files that are read together.
-#[doc(hidden)]
 pub enum FileList {
     /// Paths on disk, or the names of streams.
     OnDisk(Vec<String>),
@@ -21,7 +20,7 @@ pub enum FileList {
 impl FileList {
     /// Returns the state for reading them, if any reader needs one.
     pub fn into_set(self) -> Option<Box<dyn FileSet>> {
-        PLUGINS.iter().find_map(|plugin| plugin.file_set(&self))
+        EXTENSIONS.iter().find_map(|extension| extension.file_set(&self))
     }
 }
 
@@ -39,7 +38,6 @@ pub trait FileSet: Send + Sync {
 
 /// Records of one file that another file had as well.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Overlap {
     /// The file that was opened later.
     pub file: String,

@@ -1,7 +1,6 @@
 //! What was read from one source, for the report's account of its input.
 
 /// One process whose records an input has.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogSource {
     /// Its file. A stream gives only the path of a member in its archive.
@@ -31,11 +30,11 @@ impl LogSource {
 
 /// Counts of the records that a reader could not use as they are.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct SkipCounts {
+pub struct SkipCounts {
     /// Lines whose syntax shows that their end is missing.
-    pub(crate) truncated: usize,
+    pub truncated: usize,
     /// Records without a time or a duration, and lines that are too long.
-    pub(crate) skipped: usize,
+    pub skipped: usize,
     /// Records that were wrapped over several lines, and were rejoined.
-    pub(crate) rejoined: usize,
+    pub rejoined: usize,
 }

@@ -4,9 +4,8 @@
 //! - [`read`] reads a whole input or fails. [`read_partial`] also returns the complete spans before
 //!   an error, so a truncated file is still usable.
 //! - [`stream`] yields the spans of an input of any size in batches, in bounded memory.
-//!   [`OtlpLines`] does the same for JSON lines, one request at a time.
 //! - [`stream_as`] overrides detection with an [`InputFormat`], or reads a new format with a
-//!   [`Mapping`].
+//!   mapping.
 //! - [`write()`] writes to any writer; [`write_file`] writes a file atomically.
 //!
 //! - [`losses`] counts what a trace set would lose in a format, before it is written.
@@ -61,44 +60,40 @@
 //! These are recognized and rejected with advice: Jaeger's protobuf and Thrift, Zipkin's protobuf,
 //! Perfetto's protobuf, profiles, and archives other than ZIP.
 
-#[doc(hidden)]
 pub mod builder;
 mod chrome;
 mod complete;
-pub(crate) mod detect;
-pub(crate) mod error;
-pub(crate) mod fields;
-pub(crate) mod file_format;
-#[doc(hidden)]
+pub mod detect;
+pub mod error;
+pub mod extension;
+pub mod fields;
+pub mod file_format;
 pub mod files;
 mod foreign_documents;
-pub(crate) mod input;
+pub mod input;
 mod jaeger;
-pub(crate) mod log_source;
+pub mod log_source;
 mod losses;
-pub(crate) mod mapping;
-pub(crate) mod node_spans;
-pub(crate) mod normalized_log;
-pub(crate) mod notice;
-pub(crate) mod notice_collector;
-pub(crate) mod otlp;
-pub(crate) mod outcome;
-pub(crate) mod parse;
-pub(crate) mod plugin;
-pub(crate) mod printed_lines;
-pub(crate) mod probe;
-pub(crate) mod reader;
-mod renamed;
+pub mod node_spans;
+pub mod normalized_log;
+pub mod notice;
+pub mod notice_collector;
+pub mod otlp;
+pub mod outcome;
+pub mod parse;
+pub mod printed_lines;
+pub mod probe;
+pub mod reader;
 mod shrink;
 mod stream;
-pub(crate) mod time;
-pub(crate) mod tracing_log;
+pub mod time;
+pub mod tracing_log;
 mod write;
 mod zipkin;
 
 use std::io::BufRead;
 
-use raftlens_model::threads::Threads;
+use raftlens_model::internal::threads::Threads;
 
 pub use crate::export::{WriteFileError, write_atomically};
 pub use builder::report::{ReadReport, Warning, anomalies, remove_duplicates};
@@ -109,26 +104,16 @@ pub use file_format::{Format, UnknownFormat};
 pub use input::decompress::Compression;
 pub use input::window::Position;
 pub use losses::{Detail, Fate, Loss, Losses, losses};
-pub use mapping::{Mapping, MappingError, MappingErrorKind};
 pub use notice::Notice;
-pub use otlp::json_lines::OtlpLines;
 pub use parse::ids::foreign_trace_id;
 pub use stream::{ReadOptions, SpanStream, enclosed, stream, stream_as, stream_with};
 pub use write::{ChunkWriter, write, write_file};
 
-#[doc(hidden)]
 pub use log_source::LogSource;
-#[doc(hidden)]
 pub use node_spans::{name_after_node, tell_nodes_apart};
-#[doc(hidden)]
 pub use otlp::proto_request::{ReceivedSpans, count_spans, read_request};
-#[doc(hidden)]
 pub use parse::interner::Interner;
-#[doc(hidden)]
-pub use renamed::*;
-#[doc(hidden)]
 pub use time::dates::date_ns;
-#[doc(hidden)]
 pub use time::timestamps::moment_ns;
 
 /// Reads a whole input, detecting its format.
@@ -184,7 +169,6 @@ pub fn read_as(input: impl BufRead, format: Format) -> ReadReport {
 }
 
 /// Like [`read_as`], and also returns notices about skipped data.
-#[doc(hidden)]
 pub fn read_as_with_notices(input: impl BufRead, format: Format) -> (ReadReport, Vec<Notice>) {
     match stream_as(input, &format.into(), ReadOptions::default()) {
         Ok(stream) => stream.read_to_end(),
@@ -193,7 +177,7 @@ pub fn read_as_with_notices(input: impl BufRead, format: Format) -> (ReadReport,
 }
 
 /// Like [`read_as`], but returns the display spans instead of the recorded spans embedded in them;
-/// see `reader_view`.
+/// see `jaeger_export`.
 pub fn read_shown_as(input: impl BufRead, format: Format) -> ReadReport {
     match stream_as(input, &format.into(), ReadOptions::default()) {
         Ok(stream) => stream.read_whole().0,

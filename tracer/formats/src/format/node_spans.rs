@@ -4,31 +4,31 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::{mem, ptr};
 
-pub(crate) use raftlens_model::conventions::is_of_log;
+pub use raftlens_model::conventions::is_of_log;
 use raftlens_model::conventions::{SERVICE_NAME, SOURCE};
-use raftlens_model::static_interner::intern_static;
+use raftlens_model::internal::static_interner::intern_static;
 use raftlens_model::{ArcStr, Attribute, Resource, Span, TraceSet, Value, find};
 
 /// Resource attribute for the file name, as defined by OpenTelemetry.
-pub(crate) const FILE: &str = "log.file.name";
+pub const FILE: &str = "log.file.name";
 /// Resource attribute for the node name.
-pub(crate) const INSTANCE: &str = "service.instance.id";
+pub const INSTANCE: &str = "service.instance.id";
 /// Span attribute for the type of a node event.
-pub(crate) const EVENT: &str = "log.event";
+pub const EVENT: &str = "log.event";
 /// Span attribute for the event's duration in nanoseconds, if it was logged.
-pub(crate) const TOOK: &str = "log.took_ns";
+pub const TOOK: &str = "log.took_ns";
 /// The version of the store that a node runs.
 pub(crate) const VERSION: &str = "service.version";
 /// The releases that match a node's log format, if it does not log its version.
-pub(crate) const RELEASES: &str = "log.releases";
+pub const RELEASES: &str = "log.releases";
 /// The id of a member of the store.
-pub(crate) const MEMBER: &str = "raft.member_id";
+pub const MEMBER: &str = "raft.member_id";
 /// The service name of the Kubernetes API server.
-pub(crate) const KUBERNETES: &str = "kube-apiserver";
+pub const KUBERNETES: &str = "kube-apiserver";
 
 /// Interns a static string. Log spans mostly have the same keys, and the analysis recognizes a
 /// string by its address.
-pub(crate) fn shared(text: &'static str) -> ArcStr {
+pub fn shared(text: &'static str) -> ArcStr {
     /// Log2 of the table size, which exceeds the number of such strings.
     const PLACES_LOG2: u32 = 10;
     type Known = Option<(&'static str, ArcStr)>;
@@ -44,11 +44,11 @@ pub(crate) fn shared(text: &'static str) -> ArcStr {
     })
 }
 
-pub(crate) fn text(key: &'static str, value: impl Into<ArcStr>) -> Attribute {
+pub fn text(key: &'static str, value: impl Into<ArcStr>) -> Attribute {
     Attribute { key: shared(key), value: Value::Str(value.into()) }
 }
 
-pub(crate) fn number(key: &'static str, value: u64) -> Attribute {
+pub fn number(key: &'static str, value: u64) -> Attribute {
     let value = i64::try_from(value).unwrap_or(i64::MAX);
     Attribute { key: shared(key), value: Value::Int(value) }
 }
@@ -71,7 +71,6 @@ pub fn tell_nodes_apart(traces: &mut TraceSet) {
 
 /// Renames the service of a log's resource after its node. The store's name becomes the service
 /// namespace.
-#[doc(hidden)]
 pub fn name_after_node(resource: &mut Resource) {
     let Some(node) = find(&resource.attributes, INSTANCE).cloned() else { return };
     let service = resource.attributes.iter_mut().find(|attribute| &*attribute.key == SERVICE_NAME);
@@ -81,7 +80,7 @@ pub fn name_after_node(resource: &mut Resource) {
 }
 
 /// The resource of a node.
-pub(crate) fn resource(
+pub fn resource(
     service: &str,
     instance: Option<&str>,
     member: Option<&str>,
@@ -95,7 +94,7 @@ pub(crate) fn resource(
 }
 
 /// Returns a deterministic id, the FNV-1a hash of `parts`.
-pub(crate) fn id_of(parts: &[&[u8]]) -> u128 {
+pub fn id_of(parts: &[&[u8]]) -> u128 {
     const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
     let mut hash = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d_u128;
     for byte in parts.iter().flat_map(|part| part.iter().chain(&[0xff])) {

@@ -1,15 +1,16 @@
 //! Passes a reader the text of a log without colour codes, carriage returns and non-breaking spaces.
 
+use raftlens_model::TraceSet;
+use raftlens_model::internal::fault::Parsed;
+
+use crate::extensions::EXTENSIONS;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::normalize::{Text, normalized, returns_end_lines};
+use crate::format::parse::normalize::{NormalizedText, normalized, returns_end_lines};
 use crate::format::reader::Reader;
-use crate::plugins::PLUGINS;
-use raftlens_model::TraceSet;
-use raftlens_model::fault::Parsed;
 
 /// Wraps a reader and passes it normalized text.
-pub(crate) struct NormalizedLog {
+pub struct NormalizedLog {
     inner: Box<dyn Reader>,
     returns_end_lines: bool,
     /// The width in characters at which the lines were cut, if they were.
@@ -18,10 +19,11 @@ pub(crate) struct NormalizedLog {
 
 impl NormalizedLog {
     /// Wraps the reader that `inner` creates for the input that starts with `prefix`.
-    pub(crate) fn enclosing(prefix: &[u8], inner: fn(&[u8]) -> Box<dyn Reader>) -> Box<dyn Reader> {
+    pub fn enclosing(prefix: &[u8], inner: fn(&[u8]) -> Box<dyn Reader>) -> Box<dyn Reader> {
         let returns_end_lines = returns_end_lines(prefix);
         let prefix = normalized(prefix);
-        let truncation_width = PLUGINS.iter().find_map(|plugin| plugin.truncation_width(&prefix));
+        let truncation_width =
+            EXTENSIONS.iter().find_map(|extension| extension.truncation_width(&prefix));
         Box::new(NormalizedLog { inner: inner(&prefix), returns_end_lines, truncation_width })
     }
 
@@ -41,7 +43,7 @@ impl Reader for NormalizedLog {
     ) -> (usize, Parsed<()>) {
         // The last byte may be one half of `\r\n`.
         let bytes = chunk.bytes.strip_suffix(b"\r").unwrap_or(chunk.bytes);
-        let text = Text::new(bytes, self.returns_end_lines);
+        let text = NormalizedText::new(bytes, self.returns_end_lines);
         let (taken, outcome) =
             self.inner.advance(Chunk { bytes: &text.bytes, ..chunk }, builder, max_spans);
         self.count_truncated(text.bytes.get(..taken).unwrap_or_default(), builder);
@@ -49,7 +51,7 @@ impl Reader for NormalizedLog {
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        let text = Text::new(rest.bytes, self.returns_end_lines);
+        let text = NormalizedText::new(rest.bytes, self.returns_end_lines);
         self.count_truncated(&text.bytes, builder);
         let (taken, _) =
             self.inner.advance(Chunk { bytes: &text.bytes, ..rest }, builder, usize::MAX);

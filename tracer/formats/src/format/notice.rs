@@ -120,7 +120,7 @@ pub enum Notice {
     },
     /// The number of long spans of which only the start or only the end has a time zone.
     MixedZones(usize),
-    /// The [`Mapping`](super::Mapping) that inference chose, as TOML. It follows [`Notice::Inferred`],
+    /// The mapping that inference chose, as TOML. It follows [`Notice::Inferred`],
     /// and reading the input with it gives the same spans.
     InferredMapping(String),
     /// An entry of the caller's mapping that matched nothing in the input.

@@ -6,7 +6,7 @@ use crate::format::log_source::{LogSource, SkipCounts};
 
 /// The inferred meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Meaning {
+pub enum Meaning {
     Parent,
     Child,
     Name,
@@ -45,7 +45,7 @@ impl Meaning {
 const MAX_FIELDS: usize = 4;
 
 /// Truncates a field name for display.
-pub(crate) fn abbreviate(field: &str) -> String {
+pub fn abbreviate(field: &str) -> String {
     const MAX_CHARS: usize = 48;
     field.chars().filter(|character| !character.is_control()).take(MAX_CHARS).collect()
 }
@@ -69,28 +69,28 @@ struct ReportedField {
 
 /// The counts of truncated, skipped and wrapped log lines at some time.
 #[derive(Clone, Copy)]
-pub(crate) struct LineCounts([usize; 4]);
+pub struct LineCounts([usize; 4]);
 
 /// Accumulates notices during a read.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Notices {
-    pub(crate) without_id: usize,
+pub struct Notices {
+    pub without_id: usize,
     pub(crate) duplicates: usize,
     pub(crate) other_signals: usize,
-    pub(crate) no_spans: usize,
-    pub(crate) without_times: usize,
+    pub no_spans: usize,
+    pub without_times: usize,
     pub(crate) without_start: usize,
-    pub(crate) without_trace: usize,
+    pub without_trace: usize,
     pub(crate) not_utf8: usize,
     pub(crate) sequential: usize,
     pub(crate) ambiguous_parents: usize,
     /// Close events in a JSON log of `tracing` without the key `spans`, and without the key `span`.
     pub(crate) without_span_list: usize,
     pub(crate) without_current_span: usize,
-    pub(crate) skipped_timed_objects: usize,
+    pub skipped_timed_objects: usize,
     pub(crate) without_parents: usize,
-    pub(crate) without_name: usize,
-    pub(crate) mixed_zones: usize,
+    pub without_name: usize,
+    pub mixed_zones: usize,
     skipped_records: usize,
     wrapped_records: usize,
     /// Log lines with incomplete syntax, and lines of the width at which the log was cut. Many are both.
@@ -106,29 +106,29 @@ pub(crate) struct Notices {
     /// The error message of an API response, which is reported if the response has no spans.
     pub(crate) reply_error: Option<String>,
     /// The sources of a log that have ended.
-    pub(crate) sources: Vec<LogSource>,
+    pub sources: Vec<LogSource>,
     /// Whether a bundle or an export has ended without a source of a known program.
-    pub(crate) has_only_other_programs: bool,
+    pub has_only_other_programs: bool,
 }
 
 impl Notices {
     /// Counts `text` if it is not valid UTF-8; it is read regardless.
-    pub(crate) fn check_utf8(&mut self, text: &[u8]) {
+    pub fn check_utf8(&mut self, text: &[u8]) {
         self.not_utf8 += usize::from(std::str::from_utf8(text).is_err());
     }
 
     /// Records that a field's meaning was guessed.
-    pub(crate) fn guessed_field(&mut self, field: &str, meaning: Meaning) {
+    pub fn guessed_field(&mut self, field: &str, meaning: Meaning) {
         self.count(field, meaning, true);
     }
 
     /// Records that a field may have this meaning but was not understood.
-    pub(crate) fn ignored_field(&mut self, field: &str, meaning: Meaning) {
+    pub fn ignored_field(&mut self, field: &str, meaning: Meaning) {
         self.count(field, meaning, false);
     }
 
     /// Records a span of unknown format, with the inferred role of each field.
-    pub(crate) fn inferred<'a>(&mut self, roles: impl Iterator<Item = (&'a str, &'static str)>) {
+    pub fn inferred<'a>(&mut self, roles: impl Iterator<Item = (&'a str, &'static str)>) {
         self.inferred += 1;
         for (field, role) in roles {
             let next = (abbreviate(field), role);
@@ -140,24 +140,24 @@ impl Notices {
     }
 
     /// Records the current inferred mapping.
-    pub(crate) fn inferred_mapping(&mut self, toml: String) {
+    pub fn inferred_mapping(&mut self, toml: String) {
         self.inferred_mapping = toml;
     }
 
     /// Adds a notice that is more than a count.
-    pub(crate) fn add(&mut self, notice: Notice) {
+    pub fn add(&mut self, notice: Notice) {
         self.detailed.push(notice);
     }
 
     /// Counts the records that a reader of logs could not use.
-    pub(crate) fn add_skipped(&mut self, unread: SkipCounts) {
+    pub fn add_skipped(&mut self, unread: SkipCounts) {
         self.incomplete_lines += unread.truncated;
         self.skipped_records += unread.skipped;
         self.wrapped_records += unread.rejoined;
     }
 
     /// Returns the counts of unusable log lines so far.
-    pub(crate) fn line_counts(&self) -> LineCounts {
+    pub fn line_counts(&self) -> LineCounts {
         LineCounts([
             self.incomplete_lines,
             self.full_width_lines,
@@ -167,7 +167,7 @@ impl Notices {
     }
 
     /// Forgets the unusable lines of an input that turned out to be no log of a known program.
-    pub(crate) fn restore_line_counts(&mut self, LineCounts(counts): LineCounts) {
+    pub fn restore_line_counts(&mut self, LineCounts(counts): LineCounts) {
         [
             self.incomplete_lines,
             self.full_width_lines,
@@ -205,7 +205,7 @@ impl Notices {
     }
 
     /// Reports a column with an ambiguous format, once for each way in which it was read.
-    pub(crate) fn ambiguous_column(&mut self, name: &str, example: &str, how: &'static str) {
+    pub fn ambiguous_column(&mut self, name: &str, example: &str, how: &'static str) {
         let name = abbreviate(name);
         let is_known = self.detailed.iter().any(|notice| {
             matches!(notice, Notice::AmbiguousColumn { column, reading, .. } if *column == name && *reading == how)
@@ -220,7 +220,7 @@ impl Notices {
     }
 
     /// Counts a span with an unknown time zone. Beyond a few names, it counts for the last one.
-    pub(crate) fn unknown_zone(&mut self, name: &str) {
+    pub fn unknown_zone(&mut self, name: &str) {
         let (name, mut zones) = (abbreviate(name), 0);
         for notice in &mut self.detailed {
             if let Notice::UnknownZone { spans, zone } = notice {

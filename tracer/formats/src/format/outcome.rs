@@ -8,7 +8,7 @@ use raftlens_model::{Attribute, Value};
 
 /// A span's status as reported by its producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     /// Neither success nor failure.
     Unset,
     Success,
@@ -16,7 +16,7 @@ pub(crate) enum Outcome {
 }
 
 /// Status fields, most reliable first.
-pub(crate) const STATUS: &[&str] = &[
+pub const STATUS: &[&str] = &[
     "status.code",
     "status.statuscode",
     "statuscode",
@@ -35,7 +35,7 @@ pub(crate) const STATUS: &[&str] = &[
 
 /// Fields that may hold the status as a word. Numeric values mean something else, such as log
 /// severity.
-pub(crate) const RESULT: &[&str] = &[
+pub const RESULT: &[&str] = &[
     "event.outcome",
     "outcome",
     "result",
@@ -51,7 +51,7 @@ pub(crate) const RESULT: &[&str] = &[
 ];
 
 /// Fields that hold an error message or an error flag.
-pub(crate) const FAULT: &[&str] = &[
+pub const FAULT: &[&str] = &[
     "error",
     "fault",
     "haserror",
@@ -78,11 +78,11 @@ pub(crate) const FAULT: &[&str] = &[
 ];
 
 /// Fields with a status word, next to a status code that may be unset.
-pub(crate) const WORDS: &[&str] =
+pub const WORDS: &[&str] =
     &["status.message", "status.description", "statusmessage", "statusdescription"];
 
 /// Success flags.
-pub(crate) const SUCCESS: &[&str] = &["success", "issuccess", "successful", "succeeded"];
+pub const SUCCESS: &[&str] = &["success", "issuccess", "successful", "succeeded"];
 
 /// Failure words from OpenTelemetry and CI systems, and the gRPC status codes, which Sentry also
 /// uses.
@@ -137,7 +137,7 @@ const NOT_STARTED: &[&str] = &[
 ];
 
 /// Returns whether a status means that the work never started.
-pub(crate) fn was_not_started(value: &Value) -> bool {
+pub fn was_not_started(value: &Value) -> bool {
     value.as_str().is_some_and(|text| {
         let characters = text
             .chars()
@@ -149,7 +149,7 @@ pub(crate) fn was_not_started(value: &Value) -> bool {
 
 /// Parses a status. Returns `None` for other values, such as an HTTP response status or a log
 /// level.
-pub(crate) fn parse_status(value: &Value) -> Option<Outcome> {
+pub fn parse_status(value: &Value) -> Option<Outcome> {
     match value {
         Value::Str(text) => match text.trim().parse::<f64>() {
             Ok(number) => parse_status_code(number),
@@ -173,7 +173,7 @@ fn parse_status_code(number: f64) -> Option<Outcome> {
 
 /// Parses a status word: `STATUS_CODE_ERROR`, `StatusCode.ERROR`, `Error`, `deadline_exceeded`,
 /// `HTTP 5xx`.
-pub(crate) fn parse_status_word(text: &str) -> Option<Outcome> {
+pub fn parse_status_word(text: &str) -> Option<Outcome> {
     let last = text.rsplit('.').next().unwrap_or(text);
     let word: String = last
         .chars()
@@ -198,7 +198,7 @@ fn words(text: &str) -> Vec<String> {
 }
 
 /// Returns whether a multi-word status indicates failure: `ERROR: no route`, `tool_failed`.
-pub(crate) fn contains_failure_word(text: &str) -> bool {
+pub fn contains_failure_word(text: &str) -> bool {
     let begins = |first: &String| first != "internal" && BAD.contains(&&**first);
     parse_status_word(text) == Some(Outcome::Failed)
         || words(text).first().is_some_and(begins)
@@ -206,7 +206,7 @@ pub(crate) fn contains_failure_word(text: &str) -> bool {
 }
 
 /// Returns whether an event name ends with an unambiguous failure word: `error`, `llm.call.failed`.
-pub(crate) fn ends_with_failure(text: &str) -> bool {
+pub fn ends_with_failure(text: &str) -> bool {
     const LAST: [&str; 6] = ["error", "failed", "failure", "fatal", "exception", "timeout"];
     // Fast path: most strings are rejected without splitting them into words.
     let bare = text.trim_end_matches(|character: char| !character.is_alphanumeric()).as_bytes();
@@ -223,7 +223,7 @@ pub(crate) fn ends_with_failure(text: &str) -> bool {
 }
 
 /// Returns whether a neutral status is known not to be a failure.
-pub(crate) fn is_harmless(text: &str) -> bool {
+pub fn is_harmless(text: &str) -> bool {
     const HARMLESS: &[&str] = &[
         "completed",
         "complete",
@@ -256,7 +256,7 @@ pub(crate) fn is_harmless(text: &str) -> bool {
 }
 
 /// Returns whether a [`FAULT`] field indicates an error: `true`, a count, or a message.
-pub(crate) fn is_fault(value: &Value) -> bool {
+pub fn is_fault(value: &Value) -> bool {
     match value {
         Value::Bool(truth) => *truth,
         Value::Int(number) => *number != 0,
@@ -269,7 +269,7 @@ pub(crate) fn is_fault(value: &Value) -> bool {
 }
 
 /// Returns whether a [`SUCCESS`] field indicates failure.
-pub(crate) fn is_false_flag(value: &Value) -> bool {
+pub fn is_false_flag(value: &Value) -> bool {
     match value {
         Value::Bool(truth) => !truth,
         Value::Int(number) => *number == 0,
@@ -279,12 +279,12 @@ pub(crate) fn is_false_flag(value: &Value) -> bool {
 }
 
 /// Returns whether a [`WORDS`] field holds a failure word rather than a free-form message.
-pub(crate) fn is_failure_word(value: &Value) -> bool {
+pub fn is_failure_word(value: &Value) -> bool {
     value.as_str().and_then(parse_status_word) == Some(Outcome::Failed)
 }
 
 /// Returns whether `text` is a negative or empty value.
-pub(crate) fn is_negative(text: &str) -> bool {
+pub fn is_negative(text: &str) -> bool {
     const NO: &[&str] = &[
         "",
         "false",
@@ -313,7 +313,7 @@ pub(crate) fn is_negative(text: &str) -> bool {
 }
 
 /// Derives the status from the attributes, for a span without an explicit status.
-pub(crate) fn from_attributes(attributes: &[Attribute]) -> Option<Outcome> {
+pub fn from_attributes(attributes: &[Attribute]) -> Option<Outcome> {
     const OTEL_KEYS: [&str; 2] = ["otel.status_code", "status.code"];
     const FOREIGN_KEYS: [&str; 6] = [
         "error",

@@ -2,13 +2,14 @@
 
 use std::borrow::Cow;
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::reader::Reader;
-use raftlens_model::fault::{Fault, Parsed};
 
 /// A [`Reader`] that takes one line at a time.
-pub(crate) trait LineReader: Send {
+pub trait LineReader: Send {
     fn line(&mut self, line: &str, builder: &mut Builder);
 
     /// Restores the text of a last line, which lacks its line end.
@@ -52,7 +53,7 @@ impl<T: LineReader> Reader for T {
 }
 
 /// Restores a line to the text that the program printed.
-pub(crate) fn plain(line: &[u8]) -> String {
+pub fn plain(line: &[u8]) -> String {
     // Text copied from a web page may have non-breaking spaces.
     let line = String::from_utf8_lossy(line).replace('\u{a0}', " ");
     after_prefix(&strip_ansi(&line)).to_owned()

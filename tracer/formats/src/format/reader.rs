@@ -3,15 +3,16 @@
 
 use std::ops::Range;
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::internal::threads::Threads;
+use raftlens_model::{TraceSet, Value};
+
 use super::builder::Builder;
 use super::parse::chunk::Chunk;
 use super::parse::loose::LenientParser;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::threads::Threads;
-use raftlens_model::{TraceSet, Value};
 
 /// An incremental reader for one format.
-pub(crate) trait Reader: Send {
+pub trait Reader: Send {
     /// Parses `chunk` into `builder` until that has `max_spans` spans or a fault occurs. Reaching
     /// the end of the chunk is always a fault ([`Fault::cut`]). Returns the number of bytes
     /// consumed; the next chunk starts there.
@@ -87,7 +88,7 @@ pub(crate) trait Reader: Send {
 
 /// Implements [`Reader::advance`] for a format of lines: passes each complete line to `read_line`,
 /// without its line feed.
-pub(crate) fn advance_by_lines(
+pub fn advance_by_lines(
     chunk: Chunk<'_>,
     builder: &mut Builder,
     max_spans: usize,
@@ -105,7 +106,7 @@ pub(crate) fn advance_by_lines(
 }
 
 /// Implements [`Reader::advance`] for a sequence of objects: passes each complete one to `read_object`.
-pub(crate) fn advance_by_objects(
+pub fn advance_by_objects(
     chunk: Chunk<'_>,
     builder: &mut Builder,
     max_spans: usize,
@@ -127,7 +128,7 @@ pub(crate) fn advance_by_objects(
 }
 
 /// Returns the bytes from `at` to the next object: commas, and enclosing arrays, which may be truncated.
-pub(crate) fn separators(bytes: &[u8], mut at: usize) -> Range<usize> {
+pub fn separators(bytes: &[u8], mut at: usize) -> Range<usize> {
     // Some producers write a literal `\n` between objects instead of a line break.
     while bytes.get(at..at + 2) == Some(b"\\n") {
         at += 2;

@@ -52,7 +52,6 @@ pub fn write_file(traces: &TraceSet, path: &Path, format: Format) -> Result<(), 
 
 /// Writes one file from chunks of complete traces. Only a single OTLP JSON document and Chrome events
 /// are collected until the end.
-#[doc(hidden)]
 pub struct ChunkWriter<'a> {
     output: &'a mut (dyn Write + Send),
     format: Format,

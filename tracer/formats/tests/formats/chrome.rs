@@ -2,9 +2,7 @@
 
 use std::collections::HashMap;
 
-use raftlens_formats::format::{
-    Format, FormatError, ReadReport, Warning, read, read_partial, write,
-};
+use raftlens_formats::{Format, FormatError, ReadReport, Warning, read, read_partial, write};
 use raftlens_model::{Attribute, Resource, Span, SpanId, TraceSet, Value};
 use serde_json::Value as Json;
 
@@ -404,7 +402,7 @@ fn streaming_a_long_third_party_file_gives_the_same_spans_long_test() {
     let whole = long_list(10_000);
     for text in [&whole[..], &whole[..whole.len() - 1_000], &whole.repeat(2)] {
         let expected = read_partial(text.as_bytes());
-        let mut stream = raftlens_formats::format::stream(text.as_bytes()).unwrap();
+        let mut stream = raftlens_formats::stream(text.as_bytes()).unwrap();
         let (mut found, mut error, mut largest) = (Vec::new(), None, 0);
         let with_resources = |set: TraceSet| {
             let resource = move |span: &Span| set.resources[span.resource as usize].clone();
@@ -506,7 +504,7 @@ fn an_async_slice_without_an_end_is_no_recorded_parent() {
         {"ph":"e","cat":"node.fs.async","id":"0x1","name":"copy","pid":1,"tid":1,"ts":22},
         {"ph":"e","cat":"node.fs.async","id":"0x1","name":"read","pid":1,"tid":1,"ts":30}"#,
     );
-    let is_inferred = |name| raftlens_model::profile::is_inferred(named(&report, name));
+    let is_inferred = |name| raftlens_model::internal::profile::is_inferred(named(&report, name));
     assert_eq!(["read", "copy"].map(is_inferred), [true, false]);
 }
 

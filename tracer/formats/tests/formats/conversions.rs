@@ -2,8 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_formats::format::{Detail, Fate, Format, losses, read};
-use raftlens_model::parents::Parents;
+use raftlens_formats::internal::format::{Detail, Fate, losses};
+use raftlens_formats::{Format, read};
+use raftlens_model::internal::parents::Parents;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use raftlens_test_support::Sweep;
 use raftlens_test_support::edge_case_traces::{Maker, written};
@@ -165,7 +166,7 @@ fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
     let reported = losses(set, format);
     let what = format!("{detail:?} in {format}: {reported}");
     assert_eq!(same(&bytes), detail.fate(format) != Fate::Lost, "{what}");
-    let names = |list: &[raftlens_formats::format::Loss]| -> Vec<_> {
+    let names = |list: &[raftlens_formats::internal::format::Loss]| -> Vec<_> {
         list.iter().map(|loss| loss.detail).collect()
     };
     assert_eq!(

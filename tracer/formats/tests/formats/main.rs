@@ -12,7 +12,3 @@ mod third_party_files;
 mod threads;
 mod tracing_logs;
 mod zipkin;
-
-// The tests of the other inputs lie with their code.
-#[path = "../../src/vendors/tests/mod.rs"]
-mod vendors;

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use raftlens_formats::format::{Format, FormatError, read, read_partial, stream};
+use raftlens_formats::{Format, FormatError, read, read_partial, stream};
 use raftlens_model::{SpanId, SpanKind, Status, TraceId};
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 

@@ -2,7 +2,8 @@
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
-use raftlens_formats::format::{Format, FormatError, detect, read, read_as, read_partial, write};
+use raftlens_formats::internal::format::{detect, read_as};
+use raftlens_formats::{Format, FormatError, read, read_partial, write};
 use raftlens_model::{Status, TraceSet};
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;

@@ -1,6 +1,7 @@
 //! Inputs without readable spans are rejected with the name of their format.
 
-use raftlens_formats::format::{detect, read};
+use raftlens_formats::internal::format::detect;
+use raftlens_formats::read;
 
 #[test]
 fn log_lines_with_ids_are_not_spans() {

@@ -1,6 +1,6 @@
 //! Random trace sets round-trip through every format, and the output meets the needs of other tools.
 
-use raftlens_formats::format::{Format, FormatError, OtlpLines, detect, read, read_partial};
+use raftlens_formats::{Format, FormatError, read, read_partial};
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceSet, Value};
 use raftlens_test_support::Sweep;
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
@@ -168,17 +168,4 @@ fn changed_microseconds_win_over_old_nanoseconds() {
     assert_ne!(written, shifted);
     let span = &read(shifted.as_bytes()).unwrap().traces.spans[0];
     assert_eq!((span.start_ns, span.end_ns), (6_000_000, 8_000_000));
-}
-
-#[test]
-fn lines_are_read_one_at_a_time() {
-    let set = Maker::comparable(7).set();
-    let line = text(&set, Format::OtlpJson);
-    let input = format!("{line}\r\n\n{line}{line}");
-    let batches: Vec<_> = OtlpLines::new(input.as_bytes()).map(Result::unwrap).collect();
-    assert_eq!(batches.len(), 3);
-    for batch in batches {
-        assert_eq!(content(&batch), content(&set));
-    }
-    assert_eq!(detect(input.as_bytes()).unwrap(), Format::OtlpJsonLines);
 }

@@ -6,10 +6,8 @@ use std::io::{self, BufReader, Read, Write};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::EntityRef;
 use prost14::Message as _;
-use raftlens_formats::format::{
-    Compression, Format, FormatError, ReadOptions, read, read_partial, read_with, stream,
-    stream_with,
-};
+use raftlens_formats::internal::format::{Compression, read_with, stream_with};
+use raftlens_formats::{Format, FormatError, ReadOptions, read, read_partial, stream};
 use raftlens_model::TraceSet;
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;

@@ -1,8 +1,6 @@
 //! Files from other producers: accepted deviations, and the positions of errors.
 
-use raftlens_formats::format::{
-    Format, FormatError, OtlpLines, Warning, read, read_partial, write_file,
-};
+use raftlens_formats::{Format, FormatError, Warning, read, read_partial, write_file};
 use raftlens_model::{SpanId, SpanKind, Status, TraceId, TraceSet, Value};
 
 fn one_span(fields: &str) -> String {
@@ -79,17 +77,6 @@ fn an_error_in_json_lines_has_its_file_position() {
     };
     assert_eq!((position.line, whole_spans), (3, 1));
     assert_eq!(&text.as_bytes()[position.byte..position.byte + 4], b"name");
-}
-
-#[test]
-fn a_line_that_is_too_long_is_refused_before_it_is_read() {
-    let good = one_span(r#""name":"a""#).replace('\n', " ");
-    let text = format!("{good}\n{good}{}\n{good}\n", " ".repeat(good.len()));
-    let mut lines = OtlpLines::new(text.as_bytes()).most_line_bytes(good.len() + 1);
-    assert_eq!(lines.next().unwrap().unwrap().spans.len(), 1);
-    let error = lines.next().unwrap().unwrap_err();
-    assert!(matches!(error, FormatError::LineTooLong { line: 2, whole_spans: 1, .. }), "{error}");
-    assert!(lines.next().is_none(), "nothing is known of what follows");
 }
 
 #[test]

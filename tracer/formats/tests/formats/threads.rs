@@ -3,8 +3,9 @@
 use std::io::BufReader;
 use std::num::NonZeroUsize;
 
-use raftlens_formats::format::{self, Format, FormatError, ReadOptions};
-use raftlens_model::threads::Threads;
+use raftlens_formats::internal::format;
+use raftlens_formats::{Format, FormatError, ReadOptions};
+use raftlens_model::internal::threads::Threads;
 use raftlens_model::{Resource, Span, TraceSet};
 use raftlens_test_support::realistic_spans;
 

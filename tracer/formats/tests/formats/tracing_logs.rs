@@ -1,6 +1,7 @@
 //! The JSON log of `tracing-subscriber` gives the tree that its text log gives.
 
-use raftlens_formats::format::{Notice, ReadOptions, read, read_with_notices};
+use raftlens_formats::internal::format::{Notice, read_with_notices};
+use raftlens_formats::{ReadOptions, read};
 use raftlens_model::{Span, Status, Value, find};
 
 /// Returns a span such as `job id=7` as JSON, with its name last.

@@ -1,6 +1,6 @@
 //! Zipkin spans: the field mapping, shared span ids, and version 1.
 
-use raftlens_formats::format::{Format, ReadReport, Warning, read, read_partial};
+use raftlens_formats::{Format, ReadReport, Warning, read, read_partial};
 use raftlens_model::{Span, SpanId, SpanKind, Status, TraceId, Value};
 
 const WHOLE: &str = r#"{"traceId":"463ac35c9f6413ad48485a3953bb6124","id":"a2fb4a1d1a96d312",

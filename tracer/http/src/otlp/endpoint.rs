@@ -75,10 +75,11 @@ impl Endpoint {
         let has_credentials =
             takes_headers && environment.has_credentials() || !address.query.is_empty();
         let mut notice = address.choose_scheme(insecure, has_credentials);
-        if let Some((name, _)) = environment.entry("HEADERS").filter(|_| !takes_headers) {
+        if let (false, Some((headers, _)), Some((endpoint, _))) =
+            (takes_headers, environment.entry("HEADERS"), environment.entry("ENDPOINT"))
+        {
             notice = Some(format!(
-                "sending no headers: {name} is for the endpoint in the environment; unset \
-                 {PREFIX}ENDPOINT to send them here"
+                "sending no headers: {headers} is for {endpoint}; unset that to send them here"
             ));
         }
 

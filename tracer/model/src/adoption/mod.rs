@@ -34,7 +34,6 @@ const MAX_OPEN: usize = 256;
 
 /// A root span, and a span of the step that its operation runs during. Both are indices into the span set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Adopted {
     pub root: usize,
     pub step: usize,

@@ -92,7 +92,6 @@ impl Redaction {
 }
 
 /// Redacts the batches of one input on any number of threads. Its caches last from batch to batch.
-#[doc(hidden)]
 pub struct Redactors {
     redaction: Redaction,
     idle: Mutex<Vec<Redactor>>,
@@ -115,7 +114,6 @@ impl Redactors {
 
 /// Overwrites with `*` the header values that a server repeats in its response, as in
 /// `invalid token abc`. The length stays the same, so a protobuf body can still be decoded.
-#[doc(hidden)]
 pub fn mask_echoes<'a>(response: &mut [u8], values: impl Iterator<Item = &'a [u8]>) {
     /// Shorter values, such as a tenant id of `1`, would match ordinary text.
     const MIN_BYTES: usize = 6;

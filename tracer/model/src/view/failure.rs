@@ -46,7 +46,6 @@ const MIN_EPHEMERAL_PORT: u16 = 32_768;
 /// Returns the first line of the span's status message, exception or error attributes, such as
 /// `KeyError: 'vat_id'`, followed by the root cause if a stack trace names one. Numbers other than
 /// IP addresses become `*`. The HTTP or gRPC status follows.
-#[doc(hidden)]
 pub fn failure_of(span: &Span) -> Option<ArcStr> {
     with_status(span, message(span).map(|message| mask_numbers(&message)))
 }

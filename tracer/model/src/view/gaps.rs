@@ -36,7 +36,6 @@ impl Gap {
     }
 
     /// Returns a copy with `time` applied to both timestamps.
-    #[doc(hidden)]
     pub fn moved(&self, time: impl Fn(u64) -> u64) -> Gap {
         Gap { from_ns: time(self.from_ns), to_ns: time(self.to_ns), ..self.clone() }
     }
@@ -86,7 +85,6 @@ pub(super) fn without_numbers(text: &str) -> String {
 }
 
 /// The longest gap of a span that has messages.
-#[doc(hidden)]
 pub fn longest_gap(span: &Span) -> Option<Gap> {
     let is_message = |event: &&SpanEvent| {
         ![EVENT_CASE, EVENT_VARIABLE, EVENT_STRUCT].contains(&&*event.name)

@@ -11,7 +11,6 @@ const LEVEL_KEYS: [&str; 3] = ["level", "log.severity", "log.level"];
 
 /// A log event of the level WARN or above.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct LoggedProblem {
     /// Whether the level is ERROR or FATAL.
     pub is_error: bool,

@@ -9,30 +9,20 @@ mod failure;
 mod gaps;
 mod keys;
 mod levels;
-#[doc(hidden)]
 pub mod polls;
-#[doc(hidden)]
 pub mod quorum;
-#[doc(hidden)]
 pub mod recorded;
 mod status;
-#[doc(hidden)]
 pub mod store_facts;
 mod streams;
-#[doc(hidden)]
 pub mod targets;
 
-#[doc(hidden)]
 pub use failure::failure_of;
 pub use gaps::Gap;
-#[doc(hidden)]
 pub use gaps::longest_gap;
 pub use keys::Key;
-#[doc(hidden)]
 pub use levels::{LoggedProblem, logged_problem, masked_warnings};
-#[doc(hidden)]
 pub use recorded::Sampling;
-#[doc(hidden)]
 pub use status::{GRPC_CODES, ResponseCode};
 
 use std::ops::Range;
@@ -74,6 +64,9 @@ pub struct LinkView<'a> {
     pub kind: Option<&'a str>,
 }
 
+/// The ID that the Kubernetes API server gives a request in all of its logs.
+pub const LOGGED_AUDIT_ID: &str = "log.detail.audit_id";
+
 /// Read-only access to a span in any representation.
 pub trait SpanView<'a>: Copy {
     /// The trace id.
@@ -86,7 +79,6 @@ pub trait SpanView<'a>: Copy {
     fn name(self) -> &'a ArcStr;
     /// The name to aggregate by: the span name, or the call's target, the RPC's method or the
     /// request's route if the name is only an HTTP method or that of a middleware.
-    #[doc(hidden)]
     fn operation(self) -> ArcStr {
         self.name().clone()
     }
@@ -111,61 +103,51 @@ pub trait SpanView<'a>: Copy {
     fn text(self, key: Key) -> Option<&'a ArcStr>;
 
     /// The ids of the span's attributes, if the set interns them.
-    #[doc(hidden)]
     fn attribute_ids(self) -> &'a [u32] {
         &[]
     }
 
     /// Why the flight recorder kept the span's trace; `None` unless it is a local root in a dump.
-    #[doc(hidden)]
     fn sampling(self) -> Option<Sampling> {
         None
     }
 
     /// The percentage of its time in which the span was entered, from `busy_ns` and `idle_ns`.
-    #[doc(hidden)]
     fn busy_percent(self) -> Option<u8> {
         None
     }
 
     /// How the span ran, if the flight recorder has measured its polls.
-    #[doc(hidden)]
     fn polls(self) -> polls::Polls {
         polls::Polls::default()
     }
 
     /// What the flight recorder says on this span that it has dropped.
-    #[doc(hidden)]
     fn dropped(self) -> recorded::Dropped {
         recorded::Dropped::default()
     }
 
     /// The size of the Raft message that the span handled, in bytes.
-    #[doc(hidden)]
     fn message_bytes(self) -> Option<u32> {
         None
     }
 
     /// The value of [`recorded::UNSEEN`].
-    #[doc(hidden)]
     fn unseen_ns(self) -> Option<u64> {
         None
     }
 
     /// Returns the thread times of the stall that the span records.
-    #[doc(hidden)]
     fn thread_times(self) -> Option<store_facts::ThreadTimes> {
         None
     }
 
     /// The state of a Raft store that the span records, if it is no part of a request.
-    #[doc(hidden)]
     fn store_fact(self) -> Option<store_facts::StoreFact> {
         None
     }
 
     /// The quorum that a leader recorded on the span.
-    #[doc(hidden)]
     fn quorum(self) -> Option<quorum::RecordedQuorum> {
         None
     }
@@ -181,37 +163,31 @@ pub trait SpanView<'a>: Copy {
     }
 
     /// The same with its numbers, if the set keeps them.
-    #[doc(hidden)]
     fn exact_failure(self) -> Option<ArcStr> {
         self.failure()
     }
 
     /// Whether a proxy says that it delayed this call on purpose.
-    #[doc(hidden)]
     fn has_injected_delay(self) -> bool {
         false
     }
 
     /// Whether the span is a long watch or another call that stays open by design.
-    #[doc(hidden)]
     fn is_stream(self) -> bool {
         false
     }
 
     /// Whether the attributes of the span say that it calls another system, whatever its kind.
-    #[doc(hidden)]
     fn has_peer(self) -> bool {
         false
     }
 
     /// What the span works on or calls, if the set keeps its attributes.
-    #[doc(hidden)]
     fn target(self) -> Option<targets::Target<'a>> {
         None
     }
 
     /// The start and the end, in nanoseconds since the Unix epoch. The end is never before the start.
-    #[doc(hidden)]
     fn time_ns(self) -> Range<u64> {
         self.start_ns()..self.end_ns().max(self.start_ns())
     }
@@ -221,7 +197,6 @@ pub trait SpanView<'a>: Copy {
         false
     }
     /// Whether it may be only one poll of a future.
-    #[doc(hidden)]
     fn may_be_poll(self) -> bool {
         false
     }

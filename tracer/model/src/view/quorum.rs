@@ -7,7 +7,6 @@ pub const COMPLETED_BY: &str = "quorum.completed_by";
 
 /// The voters of a round at the moment when it reached its quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct RecordedQuorum {
     /// The store whose ack completed the quorum. For a write, that may be the leader's own fsync.
     pub completed_by: i64,

@@ -50,7 +50,6 @@ impl Sampling {
 
 /// What a recorder has dropped for lack of memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Dropped {
     /// The number of spans, events and links. The descendants of a dropped span are not counted.
     pub entries: u32,

@@ -9,7 +9,6 @@ pub const THREAD_CPU: &str = "thread.cpu_ns";
 
 /// The state or event that a span records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub enum FactKind {
     /// `raft.persist`: a slow fsync.
     Persist,
@@ -39,7 +38,6 @@ pub enum FactKind {
 
 /// The value of `raft.reason`: why a peer has no leader, or why a store starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub enum FactReason {
     /// A follower's election timeout expired.
     Timeout,
@@ -60,7 +58,6 @@ pub enum FactReason {
 
 /// What such a span says besides its [`Key`](super::Key) attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct StoreFact {
     /// The state or event.
     pub kind: FactKind,
@@ -80,7 +77,6 @@ pub struct StoreFact {
 
 /// The times of one thread during a state, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct ThreadTimes {
     /// The time on a CPU.
     pub cpu_ns: u64,

@@ -6,15 +6,16 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
+use raftlens_formats::internal::format::{enclosed, read_shown_as};
+use raftlens_formats::{Format, ReadReport};
 use raftlens_http::header::HeaderMap;
 use raftlens_http::{Body, Error, Response, StatusCode, Url};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::{Span, Status, TraceId, TraceSet, Value as Attribute};
 use serde_json::Value;
 
 use super::http::Http;
 use super::{Api, JaegerQuery, LiveError, time};
-use raftlens_formats::format::{Format, ReadReport, enclosed, read_shown_as};
-use raftlens_model::sorting::Order as _;
-use raftlens_model::{Span, Status, TraceId, TraceSet, Value as Attribute};
 
 /// Prefix of the certificate variables.
 const VARIABLES: &str = "RAFTLENS_JAEGER_";
@@ -57,7 +58,7 @@ impl Found {
     }
 }
 
-pub(super) fn trace_ids(traces: &TraceSet) -> HashSet<TraceId> {
+pub fn trace_ids(traces: &TraceSet) -> HashSet<TraceId> {
     traces.spans.iter().map(|span| span.trace_id).collect()
 }
 
@@ -137,7 +138,6 @@ impl JaegerQuery {
     }
 
     /// Returns the address of a trace in the Jaeger UI up to its ID, without credentials.
-    #[doc(hidden)]
     pub fn trace_url(&self) -> String {
         shown_url(&self.url("/trace/"))
     }
@@ -302,9 +302,7 @@ impl Session<'_> {
             }
         }
         match report.error.take() {
-            Some(raftlens_formats::format::FormatError::Io(error)) => {
-                Err(self.truncated(&url, error))
-            }
+            Some(raftlens_formats::FormatError::Io(error)) => Err(self.truncated(&url, error)),
             Some(error) => Err(LiveError::Format { url: shown_url(&url), source: Box::new(error) }),
             None => Ok(self.open(report, api)),
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftlens_formats::format::FormatError;
+use raftlens_formats::FormatError;
 
 /// A failed Jaeger query.
 #[derive(Debug, thiserror::Error)]

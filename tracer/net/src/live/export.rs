@@ -4,11 +4,11 @@
 //! a failure that waiting does not fix.
 
 use std::io::Read as _;
-use std::mem;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{mem, thread};
 
-use raftlens_formats::format::{self, Format};
+use raftlens_formats::Format;
+use raftlens_formats::internal::format;
 use raftlens_http::otlp::{
     ConfigError, Endpoint, Environment, Protocol, Rules, Signal, process_variable,
 };
@@ -21,7 +21,7 @@ use crate::otlp::{
     MAX_RESPONSE_BYTES, NextStep, Outbox, Part,
 };
 
-/// The spans that are encoded at a time. In the reader view of Raft reads, they take about 1 MiB.
+/// The spans that are encoded at a time. In the Jaeger export of Raft reads, they take about 1 MiB.
 const ENCODED_SPANS: usize = 2_048;
 /// The default time for one request. It is three times the specification's, because a request that is
 /// repeated after a timeout may arrive twice.
@@ -276,6 +276,11 @@ impl OtlpSender {
         // One long timeout still gets its retry, but the server cannot extend the time.
         let is_requested = matches!(kind, Failure::Transient(Some(_)) | Failure::Timeout(Some(_)));
         if stalled + delay > self.retry_time && (attempts > 1 || is_requested) {
+            let reason = if is_requested {
+                format!("{reason}, and it asks to wait {delay:?}")
+            } else {
+                reason
+            };
             return Err(SendError::Unavailable { url, attempts, reason });
         }
 

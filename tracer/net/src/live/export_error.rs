@@ -48,7 +48,7 @@ pub enum SendError {
     },
     /// A temporary failure outlasted the retries.
     #[error(
-        "{url} is still unavailable after {attempts} attempts: {reason}; check the log of that \
+        "{url} is still unavailable after attempt {attempts}: {reason}; check the log of that \
          server, and send again"
     )]
     Unavailable {

@@ -15,14 +15,14 @@ use raftlens_model::redact::mask_echoes;
 const MAX_ERROR_BYTES: u64 = 16 << 10;
 
 /// A client for one backend. Throttled requests are retried.
-pub(super) struct Http {
+pub struct Http {
     client: BlockingClient,
     headers: HeaderMap,
 }
 
 impl Http {
     /// Creates a client without connecting. The certificate variables start with `prefix`.
-    pub(super) fn new(
+    pub fn new(
         base: &Url,
         prefix: &'static str,
         headers: HeaderMap,
@@ -35,29 +35,28 @@ impl Http {
     }
 
     /// Sends a GET request for JSON.
-    pub(super) fn get(&self, url: &Url) -> Result<Response<Body>, Error> {
+    pub fn get(&self, url: &Url) -> Result<Response<Body>, Error> {
         let mut request = self.request(url, Bytes::new())?;
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static("application/json"));
         self.client.send_with_retries(request)
     }
 
     /// Sends a GET request for plain text.
-    pub(super) fn get_text(&self, url: &Url) -> Result<Response<Body>, Error> {
+    pub fn get_text(&self, url: &Url) -> Result<Response<Body>, Error> {
         let mut request = self.request(url, Bytes::new())?;
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static("text/plain"));
         self.client.send_with_retries(request)
     }
 
     /// Sends a POST request that changes nothing on the server.
-    #[cfg(feature = "clickhouse")]
-    pub(super) fn post(&self, url: &Url, body: String) -> Result<Response<Body>, Error> {
+    pub fn post(&self, url: &Url, body: String) -> Result<Response<Body>, Error> {
         let mut request = self.request(url, body.into())?;
         *request.method_mut() = Method::POST;
         self.client.send_with_retries(request)
     }
 
     /// Sends the query string of a URL as a form, for a query that changes nothing on the server.
-    pub(super) fn post_form(&self, url: &Url) -> Result<Response<Body>, Error> {
+    pub fn post_form(&self, url: &Url) -> Result<Response<Body>, Error> {
         let (form, mut url) = (url.query().unwrap_or_default().to_owned(), url.clone());
         url.set_query(None);
 
@@ -77,7 +76,7 @@ impl Http {
 
     /// Reads the start of an error response, masking any credentials that the server repeats. A
     /// server may abort the connection after the message, so read errors are ignored.
-    pub(super) fn error_text(&self, body: impl Read) -> String {
+    pub fn error_text(&self, body: impl Read) -> String {
         let mut bytes = Vec::new();
         let _ = body.take(MAX_ERROR_BYTES).read_to_end(&mut bytes);
         let secrets = self.headers.values().filter(|value| value.is_sensitive());
@@ -87,7 +86,7 @@ impl Http {
 }
 
 /// The headers in the variable `prefix` + `HEADERS`.
-pub(super) fn headers(prefix: &str) -> Result<HeaderMap, InvalidHeader> {
+pub fn headers(prefix: &str) -> Result<HeaderMap, InvalidHeader> {
     parse_headers(&variable(prefix, "HEADERS").unwrap_or_default())
 }
 

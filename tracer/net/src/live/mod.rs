@@ -1,9 +1,9 @@
 //! Reads traces from a running Jaeger, through its query service (port 16686).
 //!
 //! ```no_run
-//! use raftlens_tracer::live::JaegerQuery;
+//! use raftlens_net::internal::live::JaegerQuery;
 //!
-//! # fn main() -> Result<(), raftlens_tracer::live::LiveError> {
+//! # fn main() -> Result<(), raftlens_net::internal::live::LiveError> {
 //! let query: JaegerQuery = "jaeger:http://127.0.0.1:16686?service=store-1&lookback=10m".parse()?;
 //! let fetched = query.fetch()?;
 //! println!("{} spans", fetched.report.traces.spans.len());
@@ -38,44 +38,42 @@
 //!   Jaeger 2.19, so a query with tags uses `legacy` unless `api=v3` is set.
 //! - `legacy` is the API of the Jaeger UI. It truncates span and event times to microseconds, omits
 //!   flags, and keeps only the target of a link, so `link.kind` is lost unless the span carries
-//!   raftlens' own tags (see [`format`](mod@raftlens_formats::format)). Everything else
+//!   raftlens' own tags (see [`format`](mod@raftlens_formats::internal::format)). Everything else
 //!   round-trips.
 //!
 //! Both are queried for raw spans, without Jaeger's clock skew adjustment.
 //!
 //! The client is blocking; do not call it from an async runtime thread.
 
+use raftlens_http::Url;
+
 mod browser;
-#[cfg(feature = "clickhouse")]
-pub(crate) mod clickhouse;
-mod client;
+pub mod client;
 mod error;
 mod export;
 mod export_error;
-#[cfg(feature = "clickhouse")]
-#[doc(hidden)]
 pub mod gather;
-mod http;
-mod prometheus;
+pub mod http;
 mod query;
-pub(crate) mod tempo;
-mod time;
+pub mod time;
 
-#[cfg(feature = "clickhouse")]
-pub use clickhouse::{CLICKHOUSE_SCHEME, ClickHouseError, ClickHouseFetched, ClickHouseQuery};
 pub use client::Fetched;
 pub use error::LiveError;
-#[doc(hidden)]
 pub use export::{OtlpSender, SendProgress};
-#[doc(hidden)]
 pub use export_error::SendError;
-pub use prometheus::{PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
-#[doc(hidden)]
-pub use prometheus::{fetch_dump, is_dump_url, parse_lookback};
 pub use query::{Api, JaegerQuery};
-#[cfg(feature = "clickhouse")]
-pub use tempo::metrics::TempoMetricsError;
-pub use tempo::{TEMPO_SCHEME, TempoError, TempoFetched, TempoQuery};
 
 /// Prefix that marks an input as a Jaeger URL instead of a file.
 pub const SCHEME: &str = "jaeger:";
+/// Prefix that marks an input as a ClickHouse URL instead of a file.
+pub const CLICKHOUSE_SCHEME: &str = "clickhouse:";
+/// Prefix that marks an input as a Tempo URL instead of a file.
+pub const TEMPO_SCHEME: &str = "tempo:";
+/// Prefix that marks an input as a Prometheus URL instead of a file.
+pub const PROMETHEUS_SCHEME: &str = "prometheus:";
+
+/// Parses an address if it is that of a `/metrics` page.
+pub fn dump_url(address: &str) -> Option<Url> {
+    let url = Url::parse(address).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
+    url.path().trim_end_matches('/').ends_with("/metrics").then_some(url)
+}

@@ -6,10 +6,10 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use raftlens_http::Url;
+use raftlens_model::{TraceId, redact};
 use serde_json::{Map, Value};
 
 use super::{LiveError, SCHEME, browser, time};
-use raftlens_model::{TraceId, redact};
 
 /// The supported URL parameters.
 pub(super) const PARAMETERS: [&str; 12] = [
@@ -241,7 +241,7 @@ fn bad(name: &'static str, value: &str, reason: &str) -> LiveError {
 }
 
 fn duration(name: &'static str, value: &str) -> Result<Duration, LiveError> {
-    raftlens_model::duration::parse_duration(value)
+    raftlens_model::internal::duration::parse_duration(value)
         .filter(|duration| !duration.is_zero())
         .ok_or_else(|| {
             bad(name, value, "expected a number with ns, us, ms, s, m, h or d, like 15m")

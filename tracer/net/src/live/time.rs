@@ -2,12 +2,12 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-pub(super) const SECOND_NS: u64 = 1_000_000_000;
+pub const SECOND_NS: u64 = 1_000_000_000;
 /// Allowance for clock skew, in nanoseconds: the traced host's clock may be ahead of ours.
-pub(super) const CLOCK_TOLERANCE_NS: u64 = 60 * SECOND_NS;
+pub const CLOCK_TOLERANCE_NS: u64 = 60 * SECOND_NS;
 
 /// Converts a duration to nanoseconds, saturating.
-pub(super) fn ns(duration: Duration) -> u64 {
+pub fn ns(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }
 
@@ -17,7 +17,7 @@ pub(super) fn epoch_ns(time: SystemTime) -> u64 {
 }
 
 /// Formats a timestamp as RFC 3339 in UTC, with nanoseconds.
-pub(super) fn rfc3339(epoch_ns: u64) -> String {
+pub fn rfc3339(epoch_ns: u64) -> String {
     // Every `u64` of nanoseconds is in jiff's range.
     format!("{:.9}", jiff::Timestamp::from_nanosecond(epoch_ns.into()).unwrap_or_default())
 }

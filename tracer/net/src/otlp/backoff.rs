@@ -5,17 +5,17 @@ use std::time::Duration;
 
 /// Retry delays.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Backoff {
+pub struct Backoff {
     /// The first delay, multiplied by 1.5 after each failure. Also the floor for a server's delay.
-    pub(crate) initial: Duration,
-    pub(crate) max: Duration,
+    pub initial: Duration,
+    pub max: Duration,
     /// The ceiling for a server's delay.
-    pub(crate) max_requested: Duration,
+    pub max_requested: Duration,
 }
 
 impl Backoff {
     /// The ceiling is the OpenTelemetry Collector's default `max_elapsed_time`.
-    pub(crate) const DEFAULT: Backoff = Backoff {
+    pub const DEFAULT: Backoff = Backoff {
         initial: Duration::from_millis(500),
         max: Duration::from_secs(15),
         max_requested: Duration::from_secs(300),

@@ -19,8 +19,8 @@ mod request;
 mod response;
 mod split;
 
-pub(crate) use backoff::Backoff;
-pub(crate) use outbox::{Batch, MAX_BATCH_BYTES, NextStep, Outbox, Part};
-pub(crate) use outcome::{ExportOutcome, Failure};
-pub(crate) use request::{Destination, Encoding};
-pub(crate) use response::{MAX_RESPONSE_BYTES, classify};
+pub use backoff::Backoff;
+pub use outbox::{Batch, MAX_BATCH_BYTES, NextStep, Outbox, Part};
+pub use outcome::{ExportOutcome, Failure};
+pub use request::{Destination, Encoding};
+pub use response::{MAX_RESPONSE_BYTES, classify};

@@ -16,13 +16,13 @@ use super::split::split;
 
 /// Maximum size of a merged batch, in bytes: a quarter of gRPC's default message limit, and nginx's
 /// default limit for a body.
-pub(crate) const MAX_BATCH_BYTES: usize = 1 << 20;
+pub const MAX_BATCH_BYTES: usize = 1 << 20;
 /// A merged batch is halved after this many consecutive transient failures. A proxy may reset the
 /// connection instead of answering 413, and a batch may exceed the burst size of a rate limit.
 const FAILURES_BEFORE_SHRINKING: u32 = 3;
 
 /// A pending request, or a piece of one that was split.
-pub(crate) struct Part<C> {
+pub struct Part<C> {
     body: Bytes,
     encoding: Encoding,
     spans: u64,
@@ -33,7 +33,7 @@ pub(crate) struct Part<C> {
 }
 
 impl<C> Part<C> {
-    pub(crate) fn new(body: Bytes, encoding: Encoding, spans: u64, checkpoint: C) -> Part<C> {
+    pub fn new(body: Bytes, encoding: Encoding, spans: u64, checkpoint: C) -> Part<C> {
         Part { body, encoding, spans, checkpoint: Some(checkpoint), is_isolated: false }
     }
 
@@ -44,17 +44,17 @@ impl<C> Part<C> {
 }
 
 /// The leading parts of an outbox, as the body of one export.
-pub(crate) struct Batch {
-    pub(crate) body: Bytes,
-    pub(crate) encoding: Encoding,
-    pub(crate) spans: u64,
+pub struct Batch {
+    pub body: Bytes,
+    pub encoding: Encoding,
+    pub spans: u64,
     /// The number of requests that end in it.
-    pub(crate) requests: u64,
+    pub requests: u64,
     parts: usize,
 }
 
 /// The step that follows a failed export.
-pub(crate) enum NextStep {
+pub enum NextStep {
     /// Send the next batch at once. It has a part of the failed one.
     SendLess,
     /// Send the next batch after this delay.
@@ -64,7 +64,7 @@ pub(crate) enum NextStep {
 }
 
 /// The requests that a backend has neither accepted nor rejected, in order. `C` is their checkpoint.
-pub(crate) struct Outbox<C> {
+pub struct Outbox<C> {
     pending: VecDeque<Part<C>>,
     backoff: Backoff,
     /// The export timeout; `None` if unlimited.
@@ -80,11 +80,7 @@ pub(crate) struct Outbox<C> {
 }
 
 impl<C> Outbox<C> {
-    pub(crate) fn new(
-        backoff: Backoff,
-        timeout: Option<Duration>,
-        max_request_bytes: usize,
-    ) -> Outbox<C> {
+    pub fn new(backoff: Backoff, timeout: Option<Duration>, max_request_bytes: usize) -> Outbox<C> {
         Outbox {
             pending: VecDeque::new(),
             backoff,
@@ -96,11 +92,11 @@ impl<C> Outbox<C> {
         }
     }
 
-    pub(crate) fn push(&mut self, part: Part<C>) {
+    pub fn push(&mut self, part: Part<C>) {
         self.pending.push_back(part);
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }
 
@@ -111,7 +107,7 @@ impl<C> Outbox<C> {
     }
 
     /// Returns the size of the pending requests, in bytes. An empty one counts as a byte.
-    pub(crate) fn pending_bytes(&self) -> usize {
+    pub fn pending_bytes(&self) -> usize {
         self.pending.iter().map(|part| part.body.len() + 1).sum()
     }
 
@@ -121,7 +117,7 @@ impl<C> Outbox<C> {
     }
 
     /// Merges the leading parts that fit the limit, at least one. They stay until they are removed.
-    pub(crate) fn next_batch(&mut self) -> Option<Batch> {
+    pub fn next_batch(&mut self) -> Option<Batch> {
         let max_bytes = match self.limited_by {
             Some(Failure::Timeout(_) | Failure::TooLarge) => self.limit.min(self.max_request_bytes),
             _ => self.max_request_bytes,
@@ -150,14 +146,14 @@ impl<C> Outbox<C> {
     }
 
     /// Removes a batch that is done, and returns the checkpoints of its requests.
-    pub(crate) fn remove(&mut self, batch: &Batch) -> Vec<C> {
+    pub fn remove(&mut self, batch: &Batch) -> Vec<C> {
         self.failures = 0;
         self.pending.drain(..batch.parts).filter_map(|part| part.checkpoint).collect()
     }
 
     /// Raises the limit after a successful export, by half if that was far from the timeout. Near a
     /// known limit it grows by 3%, so that about one export in fifteen probes beyond it.
-    pub(crate) fn grow(&mut self, elapsed: Duration) {
+    pub fn grow(&mut self, elapsed: Duration) {
         let is_near = self.limited_by == Some(Failure::TooLarge)
             || self.timeout.is_some_and(|timeout| elapsed > timeout / 2);
         self.limit = self.limit.saturating_add(self.limit / if is_near { 32 } else { 2 } + 1);
@@ -165,7 +161,7 @@ impl<C> Outbox<C> {
 
     /// Records a failed export. A wrong endpoint or wrong credentials are retried too, because an
     /// operator may fix them.
-    pub(crate) fn fail(&mut self, batch: &Batch, kind: Failure) -> NextStep {
+    pub fn fail(&mut self, batch: &Batch, kind: Failure) -> NextStep {
         let is_merged = batch.parts > 1;
         let requested = match kind {
             Failure::TooLarge if is_merged || self.split_first() => {

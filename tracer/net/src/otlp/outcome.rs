@@ -17,7 +17,7 @@ pub(super) const SIZE_PHRASES: [&str; 4] =
 
 /// Outcome of an export request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ExportOutcome {
+pub enum ExportOutcome {
     /// Accepted, except for `rejected` spans (partial success).
     Accepted { rejected: u64, message: String },
     /// Not accepted.
@@ -26,7 +26,7 @@ pub(crate) enum ExportOutcome {
 
 /// The reason an export failed, which determines the sender's next step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// No connection.
     Unreachable,
     /// The status is a success, but the body is not that of OTLP.
@@ -46,7 +46,7 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    pub(crate) fn with(self, message: impl Into<String>) -> ExportOutcome {
+    pub fn with(self, message: impl Into<String>) -> ExportOutcome {
         ExportOutcome::Failed { kind: self, message: message.into() }
     }
 }
@@ -67,7 +67,7 @@ impl From<Error> for ExportOutcome {
 pub(super) fn acknowledgement(body: &[u8], is_protobuf: bool) -> ExportOutcome {
     parse_acknowledgement(body, is_protobuf).unwrap_or_else(|| {
         let start = first_line(&String::from_utf8_lossy(body));
-        Failure::NotOtlp.with(format!("the response is not OTLP ({start:.60})"))
+        Failure::NotOtlp.with(format!("a body that is not OTLP ({start:.60})"))
     })
 }
 

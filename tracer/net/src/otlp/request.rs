@@ -18,25 +18,25 @@ pub(super) const FRAME_BYTES: usize = 5;
 
 /// Encoding of a request body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Encoding {
+pub enum Encoding {
     Protobuf,
     Json,
 }
 
 /// The endpoint of one signal, and the options of its requests.
 #[derive(Clone, Debug)]
-pub(crate) struct Destination {
-    pub(crate) endpoint: Endpoint,
+pub struct Destination {
+    pub endpoint: Endpoint,
     headers: HeaderMap,
     /// `None` if unlimited.
-    pub(crate) timeout: Option<Duration>,
+    pub timeout: Option<Duration>,
     /// Whether bodies are gzip-compressed.
     is_compressed: bool,
 }
 
 impl Destination {
     /// Reads the options for `endpoint` from the environment.
-    pub(crate) fn new(
+    pub fn new(
         endpoint: Endpoint,
         environment: Environment<'_>,
         default_timeout: Duration,
@@ -49,12 +49,12 @@ impl Destination {
         })
     }
 
-    pub(crate) fn is_grpc(&self) -> bool {
+    pub fn is_grpc(&self) -> bool {
         self.endpoint.protocol == Protocol::Grpc
     }
 
     /// Returns the options of a client that connects directly.
-    pub(crate) fn client_options(&self) -> Options {
+    pub fn client_options(&self) -> Options {
         let certificates = self.endpoint.certificates.clone();
         Options { certificates, is_http2: self.is_grpc(), uses_proxy: false }
     }
@@ -65,11 +65,7 @@ impl Destination {
     }
 
     /// Builds the request that exports `body`.
-    pub(crate) fn request(
-        &self,
-        body: &Bytes,
-        encoding: Encoding,
-    ) -> Result<Request<Bytes>, String> {
+    pub fn request(&self, body: &Bytes, encoding: Encoding) -> Result<Request<Bytes>, String> {
         let content_type = match (self.is_grpc(), encoding) {
             (true, Encoding::Protobuf) => "application/grpc",
             (true, Encoding::Json) => {

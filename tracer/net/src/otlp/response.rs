@@ -12,13 +12,13 @@ use super::outcome::{ExportOutcome, Failure, SIZE_PHRASES, acknowledgement, firs
 use super::request::Destination;
 
 /// Maximum number of response bytes read.
-pub(crate) const MAX_RESPONSE_BYTES: usize = 1 << 20;
+pub const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The errors of Go, nginx and Apache for a plaintext request to a TLS port.
 const TLS_PHRASES: [&str; 3] = ["to an https server", "to https port", "to an ssl-enabled server"];
 
 /// Classifies a response of `destination`. Credentials that it repeats are masked.
 #[cfg_attr(not(feature = "receiver"), expect(unused_variables, reason = "only gRPC has trailers"))]
-pub(crate) fn classify(
+pub fn classify(
     destination: &Destination,
     response: Response<Vec<u8>>,
     trailers: &HeaderMap,

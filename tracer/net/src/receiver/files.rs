@@ -88,7 +88,7 @@ impl Plan {
 pub(super) struct Files {
     plan: Plan,
     /// `None` if creating the new file failed after a rotation.
-    part: Option<Part>,
+    part: Option<FilePart>,
     next_number: u64,
     retention: Option<Retention>,
     pub(super) completed: Vec<PathBuf>,
@@ -97,7 +97,7 @@ pub(super) struct Files {
 }
 
 #[derive(Debug)]
-struct Part {
+struct FilePart {
     file: File,
     /// Length of the complete lines, in bytes; a failed write may follow them.
     bytes: u64,
@@ -136,7 +136,7 @@ impl Files {
         let file = OpenOptions::new().append(true).create_new(true).open(path)?;
         // The lock shows other recorders that this one is running.
         file.try_lock()?;
-        self.part = Some(Part { file, bytes: 0, first_write: None });
+        self.part = Some(FilePart { file, bytes: 0, first_write: None });
         Ok(())
     }
 
@@ -155,7 +155,7 @@ impl Files {
         }
 
         let bytes = file.metadata().map_err(fault)?.len();
-        self.part = Some(Part { file, bytes, first_write: None });
+        self.part = Some(FilePart { file, bytes, first_write: None });
         if self.plan.rotates() {
             return self.complete().map_err(fault);
         }
@@ -186,7 +186,7 @@ impl Files {
 
         let bytes = file.metadata().map_err(fault)?.len();
         fs::rename(&path, &part).map_err(fault)?;
-        self.part = Some(Part { file, bytes, first_write: None });
+        self.part = Some(FilePart { file, bytes, first_write: None });
         self.continued_bytes = Some(bytes);
         Ok(())
     }
@@ -324,7 +324,7 @@ pub(super) enum Appended {
 }
 
 /// Whether an open file is the one at this path.
-pub(crate) fn is_at(file: &File, path: &Path) -> bool {
+pub fn is_at(file: &File, path: &Path) -> bool {
     let existing = fs::metadata(path);
     #[cfg(unix)]
     {

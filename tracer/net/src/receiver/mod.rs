@@ -2,7 +2,7 @@
 //! program to files.
 //!
 //! ```no_run
-//! use raftlens_tracer::receiver::{Receiver, Settings};
+//! use raftlens_net::internal::receiver::{Receiver, Settings};
 //!
 //! # async fn record() -> Result<(), Box<dyn std::error::Error>> {
 //! let settings = Settings::new("127.0.0.1:4317,4318".parse()?, "out.otlp.jsonl");
@@ -40,7 +40,7 @@ mod budget;
 mod counts;
 mod error;
 mod existing_file;
-pub(crate) mod files;
+pub mod files;
 mod grpc;
 mod hosts;
 mod http;
@@ -50,13 +50,13 @@ pub(crate) mod refusal;
 mod retention;
 mod server;
 mod signal;
-pub(crate) mod sink;
+pub mod sink;
 mod writer;
 
 pub use counts::Counts;
 pub use error::ReceiverError;
 pub use listen::{Listen, ListenError};
 pub use refusal::Reason;
-pub(crate) use server::ForwardHooks;
+pub use server::ForwardHooks;
 pub use server::{Receiver, Settings};
 pub use signal::Signal;

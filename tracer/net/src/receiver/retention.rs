@@ -8,7 +8,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use raftlens_formats::format::write_atomically;
+use raftlens_formats::internal::format::write_atomically;
 
 /// A rotated file that a recorder wrote.
 #[derive(Clone, Copy, Debug)]

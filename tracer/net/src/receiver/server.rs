@@ -106,11 +106,11 @@ impl Settings {
 }
 
 /// The receiver's connection to a forwarder.
-pub(crate) struct ForwardHooks {
-    pub(crate) sink: Box<dyn ForwardSink>,
-    pub(crate) monitor: Box<dyn Monitor>,
+pub struct ForwardHooks {
+    pub sink: Box<dyn ForwardSink>,
+    pub monitor: Box<dyn Monitor>,
     /// Whether requests are written to a file as well.
-    pub(crate) is_recorded: bool,
+    pub is_recorded: bool,
 }
 
 /// State shared by all request handlers.
@@ -159,7 +159,7 @@ impl Receiver {
 
     /// Like [`Receiver::start`], but passes all requests, including metrics and logs, to a
     /// forwarder.
-    pub(crate) async fn start_with_hooks(
+    pub async fn start_with_hooks(
         settings: Settings,
         hooks: ForwardHooks,
     ) -> Result<Receiver, ReceiverError> {
@@ -246,12 +246,6 @@ impl Receiver {
     /// TLS when their endpoint has the scheme https, or no scheme.
     pub fn tls_attempts(&self) -> u64 {
         self.tls_attempts.load(Ordering::Relaxed)
-    }
-
-    /// Former name of [`Self::tls_attempts`].
-    #[deprecated(note = "renamed to `tls_attempts`")]
-    pub fn tls_greetings(&self) -> u64 {
-        self.tls_attempts()
     }
 
     /// Lets browsers address a loopback listener by this host name. Otherwise a request from a

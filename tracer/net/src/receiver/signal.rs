@@ -25,7 +25,7 @@ raftlens_model::enum_table! {
 
 impl Signal {
     /// Returns its names in OTLP.
-    pub(crate) fn otlp(self) -> otlp::Signal {
+    pub fn otlp(self) -> otlp::Signal {
         match self {
             Signal::Traces => otlp::Signal::TRACES,
             Signal::Metrics => otlp::Signal::METRICS,

@@ -7,21 +7,21 @@ use hyper::body::Bytes;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 
 use super::Signal;
-pub(crate) use crate::otlp::Encoding;
+pub use crate::otlp::Encoding;
 
 /// An export request to forward.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Request {
+pub struct Request {
     /// Arrival time, in milliseconds since the Unix epoch.
-    pub(crate) arrived_ms: u64,
+    pub arrived_ms: u64,
     /// Number of spans; 0 for other signals.
-    pub(crate) spans: u32,
-    pub(crate) encoding: Encoding,
-    pub(crate) body: Bytes,
+    pub spans: u32,
+    pub encoding: Encoding,
+    pub body: Bytes,
 }
 
 /// A sink for requests to forward. They are staged individually and committed together.
-pub(crate) trait ForwardSink: Debug + Send {
+pub trait ForwardSink: Debug + Send {
     /// Stages a request.
     fn stage(&mut self, signal: Signal, request: Request);
 
@@ -40,7 +40,7 @@ pub(crate) trait ForwardSink: Debug + Send {
 }
 
 /// The forwarder's contribution to the monitoring endpoints.
-pub(crate) trait Monitor: Send + Sync {
+pub trait Monitor: Send + Sync {
     /// Appends its metrics to `/metrics`.
     fn write_metrics(&self, text: &mut String);
 
@@ -49,12 +49,12 @@ pub(crate) trait Monitor: Send + Sync {
 }
 
 /// Writes the `HELP` and `TYPE` lines of a Prometheus metric.
-pub(crate) fn write_metric_header(text: &mut String, name: &str, kind: &str, help: &str) {
+pub fn write_metric_header(text: &mut String, name: &str, kind: &str, help: &str) {
     let _ = writeln!(text, "# HELP raftlens_{name} {help}\n# TYPE raftlens_{name} {kind}");
 }
 
 /// Number of spans in a request.
-pub(crate) fn span_count(request: &ExportTraceServiceRequest) -> u64 {
+pub fn span_count(request: &ExportTraceServiceRequest) -> u64 {
     let scopes = request.resource_spans.iter().flat_map(|resource| &resource.scope_spans);
     scopes.map(|scope| scope.spans.len() as u64).sum()
 }

@@ -10,6 +10,10 @@ use std::thread::{self, JoinHandle};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use hyper::body::Bytes;
+use raftlens_formats::Format;
+use raftlens_formats::internal::format::{self, Interner, Notice};
+use raftlens_model::TraceSet;
+use raftlens_model::internal::fault::Fault;
 use tokio::sync::{oneshot, watch};
 
 use super::budget::Reservation;
@@ -18,9 +22,6 @@ use super::files::{Appended, Files};
 use super::refusal::{Reason, Refusal};
 use super::sink::{Encoding, ForwardSink, Request};
 use super::{ReceiverError, Signal};
-use raftlens_formats::format::{self, Format, Interner, Notice};
-use raftlens_model::TraceSet;
-use raftlens_model::fault::Fault;
 
 /// Maximum batch size in bytes; a single request may exceed it.
 const BATCH_BYTES: usize = 1 << 20;

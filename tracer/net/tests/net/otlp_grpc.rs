@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use raftlens_net::receiver::{Listen, Receiver, Settings};
+use raftlens_net::internal::receiver::{Listen, Receiver, Settings};
 use raftlens_record::{ExportError, InitError, init};
 use raftlens_test_support::ports::reserved_address;
 use tokio::runtime::{Builder, Runtime};

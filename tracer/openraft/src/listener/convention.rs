@@ -3,9 +3,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use raftlens_record::internal::Timestamp;
+use raftlens_record::internal::stall::keep_backlog;
 use raftlens_record::kind;
-use raftlens_record::recorder::{FlightRecorder, Kind, ReadContext, Timestamp, Values};
-use raftlens_record::stall::keep_backlog;
+use raftlens_record::recorder::{FlightRecorder, Kind, ReadContext, Values};
 
 use crate::attribute;
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use raftlens_record::recorder::Timestamp;
+use raftlens_record::internal::Timestamp;
 
 use super::convention::RoundTrip;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use raftlens_record::recorder::Timestamp;
+use raftlens_record::internal::Timestamp;
 
 use super::convention::{Election, Outcome, Place};
 use super::fields::{VoteChange, trailing_number};

@@ -23,9 +23,9 @@ mod writes;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftlens_record::internal::stall::{DEFAULT_THRESHOLD, watch_stalls};
+use raftlens_record::internal::stopwatch::Stopwatch;
 use raftlens_record::recorder::{FlightRecorder, Tee};
-use raftlens_record::stall::{DEFAULT_THRESHOLD, watch_stalls};
-use raftlens_record::stopwatch::Stopwatch;
 use tracing::Subscriber;
 use tracing::dispatcher::SetGlobalDefaultError;
 use tracing::level_filters::STATIC_MAX_LEVEL;

@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use raftlens_record::recorder::{FlightRecorder, ReadContext, SpanListener, Timestamp};
+use raftlens_record::internal::{SpanListener, Timestamp};
+use raftlens_record::recorder::{FlightRecorder, ReadContext};
 use tracing::span::{Attributes, Id};
 use tracing::{Event, Metadata};
 

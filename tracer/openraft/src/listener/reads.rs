@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_record::recorder::Timestamp;
+use raftlens_record::internal::Timestamp;
 
 use super::convention::{Outcome, RoundTrip};
 use super::groups::{Group, GroupKey, Groups};

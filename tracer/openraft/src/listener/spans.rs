@@ -8,7 +8,8 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
-use raftlens_record::recorder::{ReadContext, Timestamp};
+use raftlens_record::internal::Timestamp;
+use raftlens_record::recorder::ReadContext;
 use tracing::span::Id;
 
 use super::convention::{Outcome, RequestKind};

@@ -5,6 +5,7 @@
 #![allow(clippy::duplicate_mod, reason = "each version compiles `cluster.rs` with its own types")]
 
 mod fault;
+mod guide;
 mod harness;
 mod scenarios;
 #[cfg(feature = "openraft-0_10")]

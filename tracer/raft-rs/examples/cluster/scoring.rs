@@ -7,7 +7,9 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use raftlens_tracer::explain::{Cause, Explained, Explainer, Settings};
+use raftlens_tracer::analysis::{Cause, Options};
+use raftlens_tracer::internal::analysis::pipeline::Pipeline;
+use raftlens_tracer::internal::detect::totals::Totals;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::fault::Fault;
@@ -27,7 +29,7 @@ const LATE_WAKEUP: Duration = Duration::from_millis(8);
 struct Outcome {
     run: String,
     traces: TraceSet,
-    explained: Explained,
+    explained: Totals,
     requests: Vec<Request>,
 }
 
@@ -43,10 +45,12 @@ fn run(fault: Fault, has_recorder: bool) -> Outcome {
             traces.append(raftlens_tracer::format::read(&bytes[..]).unwrap().traces);
         }
     }
-    let mut explainer = Explainer::new(Settings { keep: 1_000, ..Settings::default() });
-    explainer.add(traces.clone());
+    let mut options = Options::embedded();
+    options.top = 1_000;
+    let mut pipeline = Pipeline::new(&options);
+    pipeline.add(traces.clone());
     let run = format!("{fault:?}, {}", if has_recorder { "recorder" } else { "OTLP" });
-    Outcome { run, traces, explained: explainer.finish(), requests }
+    Outcome { run, traces, explained: pipeline.finish(), requests }
 }
 
 /// Runs a cluster, and also returns whether the machine was busy, by a timer outside of the cluster.
@@ -113,7 +117,7 @@ fn check_verdicts(
     let verdicts: HashMap<_, _> = slow.map(|slow| (slow.read.trace_id, &slow.verdict)).collect();
     let is_right = |request: &&Request| {
         let verdict = verdicts.get(&request.trace);
-        verdict.is_some_and(|verdict| verdict.cause == cause && verdict.sentence.contains(part))
+        verdict.is_some_and(|verdict| verdict.cause == cause && verdict.headline.contains(part))
     };
     let is_affected =
         |request: &&Request| request.is_write == is_write && request.latency >= AFFECTED;
@@ -122,7 +126,7 @@ fn check_verdicts(
     println!("{run}: {} of {affected} right", right.len());
     if affected < min_affected || right.len() < affected * MIN_PERCENT_RIGHT / 100 {
         let describe = |request: &Request| {
-            (request.latency, verdicts.get(&request.trace).map(|verdict| &verdict.sentence))
+            (request.latency, verdicts.get(&request.trace).map(|verdict| &verdict.headline))
         };
         let wrong: Vec<_> = wrong.into_iter().take(10).map(describe).collect();
         return Err(format!("{run}: of {affected} affected, the first wrong ones: {wrong:?}"));
@@ -143,7 +147,7 @@ fn check_verdicts(
 pub(crate) fn assert_no_finding() {
     assert_runs(Fault::None, |Outcome { run, explained, .. }| {
         let on_reads = [explained.reads.findings(), explained.writes.findings()].concat();
-        let on_reads = on_reads.iter().map(|(_, group)| &group.slowest[0].verdict.sentence);
+        let on_reads = on_reads.iter().map(|(_, group)| &group.slowest[0].verdict.headline);
         let on_requests = explained.paths.reasons().findings.iter().map(|found| &found.headline);
         let findings: Vec<_> = on_reads.chain(on_requests).collect();
         println!("{run}: {} findings", findings.len());

@@ -1,6 +1,6 @@
 //! The expected verdict of each fault. The openraft examples run these tests too.
 
-use raftlens_tracer::explain::Cause;
+use raftlens_tracer::analysis::Cause;
 
 use crate::fault::Fault;
 use crate::scoring::{assert_no_finding, assert_verdict};

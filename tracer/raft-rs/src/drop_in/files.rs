@@ -16,8 +16,8 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use raftlens_record::internal::{Runs, encode_otlp_protobuf};
 use raftlens_record::model::TraceSet;
-use raftlens_record::recorder::{Runs, encode_otlp_protobuf};
 
 /// Maximum number of files with what has ended since a dump. More would slow down a reader.
 pub(super) const MAX_SEGMENTS: usize = 100;

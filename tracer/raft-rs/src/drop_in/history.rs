@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use raftlens_record::fork::ForkMutex;
+use raftlens_record::internal::fork::ForkMutex;
 
 use super::facts::{Fact, Place, RequestFact, RequestKind};
 use super::ids::hash;

@@ -6,7 +6,7 @@
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use raftlens_record::fork;
+use raftlens_record::internal::fork;
 use raftlens_record::recorder::FlightRecorder;
 use raftlens_threads::{ThreadCounters, ThreadUsage};
 

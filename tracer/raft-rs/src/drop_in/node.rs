@@ -3,7 +3,7 @@
 use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
-use raftlens_record::fork::{ForkMutex, try_lock};
+use raftlens_record::internal::fork::{ForkMutex, try_lock};
 
 use super::facts::{Fact, Place, RequestKind, Stall};
 use super::lane::{Ending, Lane, Surroundings};

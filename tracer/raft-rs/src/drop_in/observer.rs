@@ -51,7 +51,6 @@ pub struct Call {
 
 /// What the host says about a `Ready` that it returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Advance {
     /// It is persisted and applied.
     Applied,

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, Once, OnceLock, Weak};
 
-use raftlens_record::background::write_to_stderr;
-use raftlens_record::fork::ForkMutex;
+use raftlens_record::internal::background::write_to_stderr;
+use raftlens_record::internal::fork::ForkMutex;
+use raftlens_record::internal::{DumpTime, SpanSource};
 use raftlens_record::model::TraceSet;
-use raftlens_record::recorder::{DumpTime, FlightRecorder, SpanSource};
+use raftlens_record::recorder::FlightRecorder;
 
 use super::facts::{Fact, Place, Stall};
 use super::history::{History, Record, RequestId, Snapshot, snapshot};

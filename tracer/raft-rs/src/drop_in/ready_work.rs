@@ -36,7 +36,6 @@ pub(super) enum Part {
 
 /// The log indices in a `Ready`.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct Indices {
     /// Those of the entries to persist.
     pub appended: Option<RangeInclusive<u64>>,

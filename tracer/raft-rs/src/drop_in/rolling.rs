@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
-use raftlens_record::recorder::DumpTime;
+use raftlens_record::internal::DumpTime;
 
 use super::facts::Fact;
 use super::files::{Files, MAX_SEGMENTS};

@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, Once, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 use std::{env, fmt, fs, io, process};
 
-use raftlens_record::background;
+use raftlens_record::internal::background;
 use raftlens_record::model::Value;
 use raftlens_record::recorder::FlightRecorder;
 

@@ -2,11 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_record::internal::DumpTime;
 use raftlens_record::model::conventions::LINK_KIND;
-use raftlens_record::model::view::recorded::{KEPT, UNSEEN};
-use raftlens_record::model::view::store_facts::ELAPSED;
+use raftlens_record::model::internal::view::recorded::{KEPT, UNSEEN};
+use raftlens_record::model::internal::view::store_facts::ELAPSED;
 use raftlens_record::model::{ArcStr, Attribute, Link, Span, SpanId, Status, TraceSet, Value};
-use raftlens_record::recorder::DumpTime;
 use raftlens_threads::ThreadUsage;
 
 use super::facts::{

@@ -7,7 +7,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use raftlens_record::fork::ForkMutex;
+use raftlens_record::internal::fork::ForkMutex;
 
 use super::facts::{Fact, Stall};
 use super::{LONG_NS, Period, length, meter};

@@ -10,10 +10,6 @@ mod multi_raft;
 mod quorums;
 mod writes;
 
-#[rustfmt::skip]
-#[allow(unused, deprecated, unused_qualifications, clippy::all, reason = "generated, and only compiled")]
-mod released_api;
-
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
 

@@ -18,10 +18,13 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{Layer, Registry};
 
 use super::error::InitError;
-use super::guard::{Guard, SpanSource};
+use super::guard::{Guard, GuardSpanSource};
 use super::level::LevelLayer;
 #[cfg(feature = "otlp")]
 use super::otlp::Protocol;
+use raftlens_formats::Format;
+use raftlens_model::conventions::SERVICE_NAME;
+
 use super::pipeline::{Pipeline, Processor, Sink};
 use super::store::{FileSink, MemoryHandle, Store};
 use super::tracer::TypedTracer;
@@ -29,8 +32,6 @@ use super::typed::TypedLayer;
 use crate::fork;
 use crate::resource_variables::resource_attributes;
 use crate::warn::warn;
-use raftlens_formats::format::Format;
-use raftlens_model::conventions::SERVICE_NAME;
 
 /// Default span limit for memory and files: about 200 MB at ten attributes per span.
 const DEFAULT_MAX_SPANS: usize = 200_000;
@@ -207,7 +208,7 @@ impl Init {
             .with_tracked_inactivity(false)
             .with_context_activation(false);
         let memory = MemoryHandle(memory);
-        let span_source = SpanSource::Sdk(provider, level.clone());
+        let span_source = GuardSpanSource::Sdk(provider, level.clone());
         let guard = Guard { pipeline, span_source, memory, is_shut_down: false };
         Ok((level, TypedLayer::default().and_then(bridge), guard))
     }

@@ -2,12 +2,11 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use opentelemetry::trace::{self as otel, SpanContext};
-use opentelemetry::{Array, KeyValue, StringValue, Value as OtelValue};
+use opentelemetry::trace::SpanContext;
+use opentelemetry::{Array, KeyValue, StringValue, Value as OtelValue, trace as otel};
 use opentelemetry_sdk::Resource as OtelResource;
 use opentelemetry_sdk::trace::SpanData;
-
-use raftlens_formats::format::Interner;
+use raftlens_formats::internal::format::Interner;
 use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
     TraceSet, Value,

@@ -5,15 +5,16 @@
 
 use std::time::Duration;
 
+use raftlens_analysis::internal::show::viewer::hide_ambiguous_links;
+use raftlens_http::otlp::Endpoint;
+use raftlens_model::TraceSet;
+
 use super::environment::{self, BatchConfig};
 use super::error::{ExportError, InitError};
 use super::otlp::{self, Protocol};
 use super::pipeline::Sink as _;
 use super::queue::Failures;
 use super::service_queues::ServiceQueues;
-use raftlens_analysis::show::viewer::hide_ambiguous_links;
-use raftlens_http::otlp::Endpoint;
-use raftlens_model::TraceSet;
 
 /// Timeout for a slow receiver.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -25,11 +26,11 @@ const MAX_QUEUED: usize = 16_384;
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let recorded = raftlens_record::model::TraceSet::default();
-/// use raftlens_analysis::show::reader_view::reader_view;
+/// use raftlens_analysis::internal::show::jaeger_export::jaeger_export;
 /// use raftlens_record::Destination;
 ///
 /// if let Some(jaeger) = Destination::find(Some("http://127.0.0.1:4318"))? {
-///     jaeger.send(&reader_view(&recorded).traces)?;
+///     jaeger.send(&jaeger_export(&recorded).traces)?;
 /// }
 /// # Ok(())
 /// # }
@@ -54,14 +55,13 @@ impl Destination {
     /// # Errors
     ///
     /// [`InitError::Otlp`] if it is invalid.
-    #[doc(hidden)]
     pub fn endpoint(url: Option<&str>) -> Result<Option<Endpoint>, InitError> {
         let argument = url.map(|url| (Protocol::Http, url.to_owned()));
         otlp::endpoint(argument.as_ref(), &environment::process_variable)
     }
 
     /// Sends the traces, each span under its own service, and blocks until all are delivered. Links
-    /// that would break a viewer are [removed](raftlens_analysis::show::viewer::hide_ambiguous_links) first.
+    /// that would break a viewer are [removed](raftlens_analysis::internal::show::viewer::hide_ambiguous_links) first.
     ///
     /// # Errors
     ///

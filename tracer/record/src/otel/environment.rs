@@ -31,7 +31,7 @@ pub(super) fn is_disabled(variables: Variables<'_>) -> bool {
 
 /// The value of `OTEL_TRACES_EXPORTER`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Exporter {
+pub(super) enum EnvironmentExporter {
     /// Unset, or not supported by this build.
     Unspecified,
     /// Spans are sent, to the default address if no other is given.
@@ -40,18 +40,18 @@ pub(super) enum Exporter {
     None,
 }
 
-pub(super) fn exporter(variables: Variables<'_>) -> Exporter {
-    let Some(value) = variables(EXPORTER) else { return Exporter::Unspecified };
+pub(super) fn exporter(variables: Variables<'_>) -> EnvironmentExporter {
+    let Some(value) = variables(EXPORTER) else { return EnvironmentExporter::Unspecified };
     let value = value.to_ascii_lowercase();
     let mut names = value.split(',').map(str::trim);
     if names.clone().any(|name| name == "otlp") {
-        return Exporter::Otlp;
+        return EnvironmentExporter::Otlp;
     }
     if names.any(|name| name == "none") {
-        return Exporter::None;
+        return EnvironmentExporter::None;
     }
     warn(&format!("{EXPORTER} is {value:?}, which is ignored: otlp and none are known"));
-    Exporter::Unspecified
+    EnvironmentExporter::Unspecified
 }
 
 /// The batching settings of the export queue.
@@ -162,9 +162,9 @@ mod tests {
             assert_eq!(with(&[(DISABLED, value)], is_disabled), expected, "{value}");
         }
         for (value, expected) in [
-            ("console,otlp", Exporter::Otlp),
-            ("None", Exporter::None),
-            ("zipkin", Exporter::Unspecified),
+            ("console,otlp", EnvironmentExporter::Otlp),
+            ("None", EnvironmentExporter::None),
+            ("zipkin", EnvironmentExporter::Unspecified),
         ] {
             assert_eq!(with(&[(EXPORTER, value)], exporter), expected, "{value}");
         }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use raftlens_formats::format::WriteFileError;
+use raftlens_formats::WriteFileError;
 
 /// Recording could not be set up.
 #[derive(Debug, thiserror::Error)]

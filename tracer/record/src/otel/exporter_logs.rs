@@ -60,7 +60,7 @@ impl Subscriber for LogCapture {
     }
 
     fn event(&self, event: &Event<'_>) {
-        let mut fields = Fields::default();
+        let mut fields = ExporterLogFields::default();
         event.record(&mut fields);
         match event.metadata().name() {
             name if name.ends_with(".PartialSuccess") => {
@@ -86,13 +86,13 @@ impl Subscriber for LogCapture {
 }
 
 #[derive(Default)]
-struct Fields {
+struct ExporterLogFields {
     rejected_spans: u64,
     error_message: String,
     message: String,
 }
 
-impl Visit for Fields {
+impl Visit for ExporterLogFields {
     fn record_i64(&mut self, field: &Field, value: i64) {
         if field.name() == "rejected_spans" {
             self.rejected_spans = value.try_into().unwrap_or(0);

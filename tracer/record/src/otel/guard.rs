@@ -22,14 +22,14 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
 #[must_use = "recording ends when the guard is dropped"]
 pub struct Guard {
     pub(super) pipeline: Arc<Pipeline>,
-    pub(super) span_source: SpanSource,
+    pub(super) span_source: GuardSpanSource,
     pub(super) memory: MemoryHandle,
     pub(super) is_shut_down: bool,
 }
 
 /// The source of the pipeline's spans.
 #[derive(Debug)]
-pub(super) enum SpanSource {
+pub(super) enum GuardSpanSource {
     /// All spans, through the OpenTelemetry SDK.
     Sdk(SdkTracerProvider, LevelLayer),
     /// The traces that a flight recorder kept.
@@ -56,18 +56,18 @@ impl Guard {
     /// [`TraceContext`](crate::TraceContext). [`LevelFilter::OFF`] pauses recording.
     pub fn set_level(&self, level: LevelFilter) {
         match &self.span_source {
-            SpanSource::Sdk(_, own) => own.set(level),
+            GuardSpanSource::Sdk(_, own) => own.set(level),
             #[cfg(feature = "recorder")]
-            SpanSource::Recorder(recorder) => recorder.set_level(level),
+            GuardSpanSource::Recorder(recorder) => recorder.set_level(level),
         }
     }
 
     /// Returns the level filter.
     pub fn level(&self) -> LevelFilter {
         match &self.span_source {
-            SpanSource::Sdk(_, level) => level.get(),
+            GuardSpanSource::Sdk(_, level) => level.get(),
             #[cfg(feature = "recorder")]
-            SpanSource::Recorder(recorder) => recorder.level(),
+            GuardSpanSource::Recorder(recorder) => recorder.level(),
         }
     }
 
@@ -80,9 +80,9 @@ impl Guard {
     /// Returns the numbers of started, ended and dropped spans.
     pub fn counts(&self) -> Counts {
         let started = match &self.span_source {
-            SpanSource::Sdk(..) => self.pipeline.started(),
+            GuardSpanSource::Sdk(..) => self.pipeline.started(),
             #[cfg(feature = "recorder")]
-            SpanSource::Recorder(_) => self.pipeline.ended(),
+            GuardSpanSource::Recorder(_) => self.pipeline.ended(),
         };
         Counts { started, ended: self.pipeline.ended(), dropped: self.pipeline.dropped() }
     }
@@ -115,9 +115,9 @@ impl Guard {
         self.collect();
         match &self.span_source {
             // It has only our processor, which cannot fail.
-            SpanSource::Sdk(provider, _) => drop(provider.shutdown()),
+            GuardSpanSource::Sdk(provider, _) => drop(provider.shutdown()),
             #[cfg(feature = "recorder")]
-            SpanSource::Recorder(_) => {}
+            GuardSpanSource::Recorder(_) => {}
         }
         self.pipeline.shutdown(FLUSH_TIMEOUT)
     }
@@ -125,7 +125,7 @@ impl Guard {
     /// Flushes the recorder's kept traces into the pipeline.
     fn collect(&self) {
         #[cfg(feature = "recorder")]
-        if let SpanSource::Recorder(recorder) = &self.span_source {
+        if let GuardSpanSource::Recorder(recorder) = &self.span_source {
             recorder.flush();
         }
     }

@@ -1,7 +1,7 @@
 //! Hides links that would break a viewer during export.
 //!
 //! A program may link a request to the work that served it, which the Jaeger UI would take for the
-//! request's parent (see [`viewer`](raftlens_analysis::show::viewer)). Spans are exported as they
+//! request's parent (see [`viewer`](raftlens_analysis::internal::show::viewer)). Spans are exported as they
 //! end, so a link is known to point at a later span only if that span has already ended, as a
 //! response has. The start times of recent spans are cached for this check.
 
@@ -14,10 +14,10 @@ use opentelemetry::trace::SpanId;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
+use raftlens_analysis::internal::show::viewer::with_links;
 
 use super::convert::trace_set;
 use super::span_data::span_data;
-use raftlens_analysis::show::viewer::with_links;
 
 /// Capacity of the start time cache, in spans: about 2 MB.
 const MAX_START_TIMES: usize = 65_536;

@@ -10,17 +10,17 @@ use opentelemetry_otlp::{
 };
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SpanExporter as _;
+use raftlens_http::header::HeaderName;
+use raftlens_http::otlp::{ConfigError, Endpoint, Environment, Rules, Signal};
+use raftlens_model::redact;
 
-use super::environment::{self, BatchConfig, Exporter, Variables};
+use super::environment::{self, BatchConfig, EnvironmentExporter, Variables};
 use super::error::InitError;
 use super::link_filter::LinkFilter;
 use super::otlp_http::CheckedClient;
 use super::pipeline::Sink;
 use super::queue::{ExportQueue, Failures};
 use crate::warn::warn;
-use raftlens_http::header::HeaderName;
-use raftlens_http::otlp::{ConfigError, Endpoint, Environment, Rules, Signal};
-use raftlens_model::redact;
 
 pub(super) use raftlens_http::otlp::Protocol;
 
@@ -29,7 +29,7 @@ pub(super) use raftlens_http::otlp::Protocol;
 pub(super) fn is_off(argument: Option<&(Protocol, String)>) -> bool {
     let variables: Variables<'_> = &environment::process_variable;
     environment::is_disabled(variables)
-        || argument.is_none() && environment::exporter(variables) == Exporter::None
+        || argument.is_none() && environment::exporter(variables) == EnvironmentExporter::None
 }
 
 /// Builds the sink for the endpoint in the argument or the environment, if there is one.
@@ -118,9 +118,9 @@ pub(super) fn endpoint(
 /// Whether the environment asks for export.
 fn is_wanted(environment: Environment<'_>, variables: Variables<'_>) -> bool {
     let is_selected = match environment::exporter(variables) {
-        Exporter::Otlp => true,
-        Exporter::None => false,
-        Exporter::Unspecified => environment.entry("ENDPOINT").is_some(),
+        EnvironmentExporter::Otlp => true,
+        EnvironmentExporter::None => false,
+        EnvironmentExporter::Unspecified => environment.entry("ENDPOINT").is_some(),
     };
     is_selected && !environment::is_disabled(variables)
 }

@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
+use raftlens_model::redact::Redaction;
 
 use super::environment::BatchConfig;
 use super::error::ExportError;
@@ -14,7 +15,6 @@ use super::exporter_logs::{CapturedResponse, LogCapture, PartialSuccess};
 use super::pipeline::Sink;
 use crate::fork::ProcessLocal;
 use crate::warn::warn;
-use raftlens_model::redact::Redaction;
 
 /// The export thread's sleep interval when idle.
 const IDLE: Duration = Duration::from_secs(1);
@@ -34,7 +34,7 @@ pub(super) enum Failures {
 /// Whether the exporter could be created.
 type Started = Result<(), String>;
 /// The body of an export thread.
-type Run = Arc<dyn Fn(&Shared, &mpsc::Sender<Started>) + Send + Sync>;
+type Run = Arc<dyn Fn(&SharedQueue, &mpsc::Sender<Started>) + Send + Sync>;
 
 pub(super) struct ExportQueue {
     endpoint: String,
@@ -51,13 +51,13 @@ impl std::fmt::Debug for ExportQueue {
 
 /// An export thread and its queue.
 struct Worker {
-    shared: Arc<Shared>,
+    shared: Arc<SharedQueue>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Worker {
     fn spawn(run: &Run) -> (Worker, mpsc::Receiver<Started>) {
-        let (shared, (started, outcome)) = (Arc::new(Shared::default()), mpsc::channel());
+        let (shared, (started, outcome)) = (Arc::new(SharedQueue::default()), mpsc::channel());
         let spawned = crate::background::spawn("raftlens-otlp", {
             let (run, shared, started) = (Arc::clone(run), Arc::clone(&shared), started.clone());
             move || {
@@ -74,8 +74,8 @@ impl Worker {
 }
 
 #[derive(Debug, Default)]
-struct Shared {
-    state: Mutex<State>,
+struct SharedQueue {
+    state: Mutex<QueueState>,
     /// Signalled when the export thread has work.
     work: Condvar,
     /// Signalled when a batch has completed.
@@ -83,7 +83,7 @@ struct Shared {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct QueueState {
     waiting: VecDeque<SpanData>,
     /// Spans dropped because the queue was full or stopping.
     overflow: u64,
@@ -98,7 +98,7 @@ struct State {
     has_stopped: bool,
 }
 
-impl Shared {
+impl SharedQueue {
     /// Notes that there is no export thread any more. Further spans count as dropped.
     fn stop(&self) {
         let mut state = self.lock();
@@ -106,7 +106,7 @@ impl Shared {
         self.progress.notify_all();
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, QueueState> {
         // The state is consistent between statements, so poisoning can be ignored.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -148,7 +148,7 @@ impl ExportQueue {
         self.worker.get(|_| Worker::spawn(&self.run).0)
     }
 
-    fn shared(&self) -> &Shared {
+    fn shared(&self) -> &SharedQueue {
         &self.worker().shared
     }
 
@@ -220,7 +220,7 @@ impl Sink for ExportQueue {
 /// Exports batches until stopped. A successful request may still have rejected spans, which `captured`
 /// captures.
 fn send_all(
-    shared: &Shared,
+    shared: &SharedQueue,
     config: BatchConfig,
     exporter: &impl SpanExporter,
     captured: &CapturedResponse,
@@ -263,7 +263,7 @@ fn send_all(
 }
 
 /// Waits for a full batch, the batch delay or a flush. Returns `None` on shutdown.
-fn next_batch(shared: &Shared, config: BatchConfig) -> Option<Vec<SpanData>> {
+fn next_batch(shared: &SharedQueue, config: BatchConfig) -> Option<Vec<SpanData>> {
     let BatchConfig { max_batch_size, delay, .. } = config;
     let mut state = shared.lock();
     let mut deadline = None;

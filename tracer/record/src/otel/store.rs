@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SpanData;
+use raftlens_analysis::internal::show::jaeger_export::write_file;
+use raftlens_formats::Format;
+use raftlens_model::TraceSet;
 
 use super::convert::trace_set;
 use super::error::ExportError;
 use super::pipeline::Sink;
-use raftlens_analysis::show::reader_view::write_file;
-use raftlens_formats::format::Format;
-use raftlens_model::TraceSet;
 
 /// Spans per chunk. Chunking avoids copying all earlier spans when the store grows.
 const CHUNK: usize = 1024;

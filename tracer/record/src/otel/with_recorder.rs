@@ -2,14 +2,14 @@
 //!
 //! ```text
 //! tracing macros -> FlightRecorder -> kept traces -> kept_sinks.rs -> pipeline.rs -> file, memory
-//!                                                 -> the reader's view -> service_queues.rs -> OTLP
+//!                                                 -> the Jaeger export -> service_queues.rs -> OTLP
 //! ```
 
 use std::sync::Arc;
 
 use super::builder::Init;
 use super::error::InitError;
-use super::guard::{Guard, SpanSource};
+use super::guard::{Guard, GuardSpanSource};
 use super::kept_sinks::ToProcessor;
 #[cfg(feature = "otlp")]
 use super::pipeline::Sink;
@@ -21,7 +21,9 @@ use super::store::{MemoryHandle, Store};
 use crate::recorder::KeptSink;
 use crate::recorder::{Builder, FlightRecorder};
 #[cfg(feature = "otlp")]
-use raftlens_analysis::show::{reader_view::reader_view, viewer::hide_ambiguous_links};
+use raftlens_analysis::internal::show::jaeger_export::jaeger_export;
+#[cfg(feature = "otlp")]
+use raftlens_analysis::internal::show::viewer::hide_ambiguous_links;
 #[cfg(feature = "otlp")]
 use raftlens_model::TraceSet;
 use raftlens_model::conventions::SERVICE_NAME;
@@ -97,7 +99,7 @@ impl InitRecorder {
         if let Some(viewers) = viewers {
             recorder.add_sink(ViewerSink(viewers));
         }
-        let span_source = SpanSource::Recorder(recorder.clone());
+        let span_source = GuardSpanSource::Recorder(recorder.clone());
         let memory = MemoryHandle(memory);
         Ok((recorder, Guard { pipeline, span_source, memory, is_shut_down: false }))
     }
@@ -115,14 +117,14 @@ impl InitRecorder {
     }
 }
 
-/// A sink that exports kept traces in the reader's view.
+/// A sink that exports kept traces in the Jaeger export.
 #[cfg(feature = "otlp")]
 struct ViewerSink(Arc<ServiceQueues>);
 
 #[cfg(feature = "otlp")]
 impl KeptSink for ViewerSink {
     fn accept(&mut self, traces: &TraceSet) {
-        let view = hide_ambiguous_links(&reader_view(traces).traces);
+        let view = hide_ambiguous_links(&jaeger_export(traces).traces);
         self.0.enqueue(&view, view.spans.iter());
     }
 

@@ -35,7 +35,6 @@ const MAX_WAIT: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_micros(250);
 
 /// What a program does if its chart cannot keep up.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Overload {
     /// It goes on, and whole requests or subtrees are not recorded.

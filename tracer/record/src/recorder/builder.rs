@@ -29,7 +29,7 @@ use crate::recorder::memory::block::BLOCK_BYTES;
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::polls::DropsSeen;
 use crate::recorder::recording::Recording;
-use crate::recorder::rules::kept::{KeptQueue, Store};
+use crate::recorder::rules::kept::{KeptQueue, KeptStore};
 use crate::recorder::rules::parked::Parked;
 use crate::recorder::rules::peers::Peers;
 use crate::recorder::rules::quota::Quotas;
@@ -262,25 +262,6 @@ impl Builder {
         self
     }
 
-    /// Records for a chart: passes every span to `sink`, with only the fields that a chart needs. The memory for
-    /// traces in progress is taken as they come. The chart starts the thread.
-    #[doc(hidden)]
-    pub fn for_chart(mut self, sink: impl SpanSink, overload: Overload) -> Self {
-        self.rules.is_for_chart = true;
-        self.span_sink = Some(Box::new(sink));
-        self.overload = overload;
-        self.max_blocks_per_trace(fragments::MAX_BLOCKS_PER_TRACE)
-            .show_open_after(None)
-            .poll_every(None)
-    }
-
-    /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
-    #[doc(hidden)]
-    pub fn paced_by(mut self, time: impl TimeSource) -> Self {
-        self.pace = Stopwatch::new(time);
-        self
-    }
-
     /// Uses `time` instead of the system clock.
     pub fn time(mut self, time: impl TimeSource) -> Self {
         self.clock = Some(Clock::Injected(Box::new(time)));
@@ -325,7 +306,7 @@ impl Builder {
         };
         let number = RECORDERS.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
-        let store = Store::new(self.bytes / 8 * 3);
+        let store = KeptStore::new(self.bytes / 8 * 3);
         let total_baseline = baseline_per_second.unwrap_or(0);
         let mut collector =
             Collector::new(store, resource, self.open_after, total_baseline, self.pace);
@@ -377,6 +358,27 @@ impl Builder {
         });
         shared.recording.collector_thread.start();
         FlightRecorder(shared)
+    }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl Builder {
+    /// Records for a chart: passes every span to `sink`, with only the fields that a chart needs. The memory for
+    /// traces in progress is taken as they come. The chart starts the thread.
+    pub fn for_chart(mut self, sink: impl SpanSink, overload: Overload) -> Self {
+        self.rules.is_for_chart = true;
+        self.span_sink = Some(Box::new(sink));
+        self.overload = overload;
+        self.max_blocks_per_trace(fragments::MAX_BLOCKS_PER_TRACE)
+            .show_open_after(None)
+            .poll_every(None)
+    }
+
+    /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
+    pub fn paced_by(mut self, time: impl TimeSource) -> Self {
+        self.pace = Stopwatch::new(time);
+        self
     }
 }
 

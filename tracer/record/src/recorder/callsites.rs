@@ -7,7 +7,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use raftlens_model::view::Key;
+use raftlens_model::internal::view::Key;
 use tracing::Metadata;
 
 use crate::recorder::kind::Kind;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use raftlens_model::view::recorded::DROPPED_TRACES;
+use raftlens_model::internal::view::recorded::DROPPED_TRACES;
 use raftlens_model::{Attribute, Span, TraceSet, Value};
 
 use crate::recorder::memory::thread::{EXCLUSIVE_NUMBERS, SHARED_NUMBER};
@@ -28,7 +28,7 @@ impl Counter {
 /// Per-thread counters, padded to avoid false sharing.
 #[repr(align(128))]
 #[derive(Default)]
-struct PerThread {
+struct PerThreadCounts {
     traces: AtomicU64,
     /// The number of traces until the next baseline sample.
     until_sample: AtomicU64,
@@ -38,7 +38,7 @@ struct PerThread {
 
 /// All counters of a recorder.
 pub(super) struct Counters {
-    threads: Box<[PerThread]>,
+    threads: Box<[PerThreadCounts]>,
     /// The baseline sampling interval: one trace in N is kept. Zero disables sampling.
     sample_every: AtomicU64,
     /// The tick until which everything is kept.
@@ -61,7 +61,7 @@ pub(super) struct Counters {
 impl Counters {
     pub(super) fn new() -> Self {
         Counters {
-            threads: (0..=EXCLUSIVE_NUMBERS).map(|_| PerThread::default()).collect(),
+            threads: (0..=EXCLUSIVE_NUMBERS).map(|_| PerThreadCounts::default()).collect(),
             sample_every: AtomicU64::new(0),
             keep_all_until: AtomicU64::new(0),
             has_sampled_out: AtomicBool::new(false),

@@ -7,9 +7,10 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use raftlens_model::internal::histogram::{Histogram, nearest_rank};
+
 use crate::recorder::callsites::{ByCallsite, MAX_CALLSITES};
 use crate::recorder::memory::thread::{EXCLUSIVE_NUMBERS, SHARED_NUMBER};
-use raftlens_model::histogram::{Histogram, nearest_rank};
 
 const PRECISION_BITS: u32 = 4;
 /// The range is 2^44 ticks, which is hours. Longer durations go into the last bucket.
@@ -23,10 +24,10 @@ fn bucket(ticks: u64) -> usize {
     Histogram::<PRECISION_BITS>::bucket(ticks.min((1 << MAX_BITS) - 1))
 }
 
-struct Counts([AtomicU64; BUCKETS]);
+struct HistogramCounts([AtomicU64; BUCKETS]);
 
 /// The tables of one thread, by callsite.
-struct PerThread(ByCallsite<OnceLock<Box<Counts>>>);
+struct PerThread(ByCallsite<OnceLock<Box<HistogramCounts>>>);
 
 /// The tables of all threads.
 pub(super) struct Histograms {
@@ -42,7 +43,7 @@ impl Histograms {
     pub(super) fn new(max_bytes: usize) -> Self {
         Histograms {
             threads: (0..=EXCLUSIVE_NUMBERS).map(|_| OnceLock::new()).collect(),
-            tables_left: AtomicU64::new((max_bytes / size_of::<Counts>()) as u64),
+            tables_left: AtomicU64::new((max_bytes / size_of::<HistogramCounts>()) as u64),
             uncounted: AtomicU64::new(0),
         }
     }
@@ -56,7 +57,7 @@ impl Histograms {
 
     /// Allocates a table, if the budget allows.
     #[cold]
-    fn allocate(&self, thread: usize, callsite: u32) -> Option<&Counts> {
+    fn allocate(&self, thread: usize, callsite: u32) -> Option<&HistogramCounts> {
         let existing = self.threads[thread].get().and_then(|tables| tables.0.at(callsite).get());
         if let Some(counts) = existing {
             // Allocated after this thread's `ThreadHistograms` was created.
@@ -65,7 +66,7 @@ impl Histograms {
         let take = |tables_left: u64| tables_left.checked_sub(1);
         self.tables_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
         let tables = self.threads[thread].get_or_init(|| PerThread(ByCallsite::new(OnceLock::new)));
-        let new = || Box::new(Counts(std::array::from_fn(|_| AtomicU64::new(0))));
+        let new = || Box::new(HistogramCounts(std::array::from_fn(|_| AtomicU64::new(0))));
         Some(tables.0.at(callsite).get_or_init(new))
     }
 
@@ -92,7 +93,8 @@ impl Histograms {
         let tables = self.threads.iter().filter_map(OnceLock::get);
         let bytes = tables.map(|tables| {
             let existing = tables.0.all().iter().filter(|counts| counts.get().is_some()).count();
-            existing * size_of::<Counts>() + MAX_CALLSITES * size_of::<OnceLock<Box<Counts>>>()
+            existing * size_of::<HistogramCounts>()
+                + MAX_CALLSITES * size_of::<OnceLock<Box<HistogramCounts>>>()
         });
         bytes.sum()
     }
@@ -202,7 +204,7 @@ mod tests {
 
     #[test]
     fn spans_without_a_table_are_reported_as_uncounted() {
-        let histograms = Histograms::new(2 * size_of::<Counts>());
+        let histograms = Histograms::new(2 * size_of::<HistogramCounts>());
         for callsite in 1..=3 {
             histograms.for_thread(0).count(callsite, 5);
         }

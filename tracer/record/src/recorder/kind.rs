@@ -7,7 +7,8 @@ use crate::recorder::callsites::{self, UNKNOWN};
 /// The name and field names of a span in the direct API. Created by [`kind!`](crate::kind).
 #[derive(Debug)]
 pub struct Kind {
-    pub(super) name: &'static str,
+    /// The name of its spans.
+    pub name: &'static str,
     pub(super) fields: &'static [&'static str],
     pub(super) target: &'static str,
     pub(super) file: &'static str,
@@ -17,7 +18,6 @@ pub struct Kind {
 
 impl Kind {
     /// The constructor behind [`kind!`](crate::kind).
-    #[doc(hidden)]
     pub const fn new(
         name: &'static str,
         fields: &'static [&'static str],

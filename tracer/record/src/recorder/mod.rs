@@ -57,15 +57,15 @@
 //! span than `tracing-opentelemetry`. [Beside a logger](FlightRecorder::beside) it also pays for a table
 //! of span ids.
 
-mod admission;
+pub(crate) mod admission;
 mod builder;
 mod callsites;
 mod chart_fields;
-mod collect;
+pub(crate) mod collect;
 mod contexts;
 mod counts;
 mod fragments;
-mod frontend;
+pub(crate) mod frontend;
 mod histogram;
 mod kind;
 mod memory;
@@ -73,7 +73,7 @@ mod polls;
 mod recording;
 mod reserve;
 mod rules;
-mod source;
+pub(crate) mod source;
 mod span_start;
 mod timer;
 mod trace_end;
@@ -87,33 +87,20 @@ use std::time::Duration;
 use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
 
-#[doc(hidden)]
-pub use admission::Overload;
 pub use builder::Builder;
-#[doc(hidden)]
-pub use collect::chart_thread::ChartProgress;
 pub use collect::dump::{DumpError, DumpTo};
-#[doc(hidden)]
-pub use collect::rolling::{RollingOptions, RollingWriter, Runs};
-#[doc(hidden)]
-pub use collect::saved_spans::SavedSpans;
 pub use collect::sinks::KeptSink;
-#[doc(hidden)]
-pub use collect::span_sink::{SinkSnapshot, SpanSink};
 pub use counts::RecorderCounts;
 pub use frontend::direct::{ReadContext, SpanGuard, Values};
 pub use frontend::layer::RecorderLayer;
-#[doc(hidden)]
-pub use frontend::listener::{SpanListener, Timestamp};
 pub use frontend::tee::Tee;
-#[doc(hidden)]
-pub use frontend::tee::current_span;
 pub use kind::Kind;
 pub use rules::kept::KeptTrace;
 pub use rules::reasons::{Reason, Reasons};
 pub use rules::shared_ids::KeptCursor;
-#[doc(hidden)]
-pub use source::{DumpTime, SpanSource, encode_otlp_protobuf};
+pub(crate) use source::SpanSource;
+
+use raftlens_model::{TraceId, TraceSet};
 
 use self::collect::collector::Collector;
 use self::collect::dump::DumpRequest;
@@ -125,14 +112,13 @@ use self::rules::kept::trace_set;
 use crate::context::TraceContext;
 use crate::fork::ForkMutex;
 use crate::level::LevelSwitch;
-use raftlens_model::{TraceId, TraceSet};
 
 /// The flight recorder, a [`tracing::Subscriber`]. Clones share its state.
 #[derive(Clone)]
 pub struct FlightRecorder(Arc<Shared>);
 
 /// The state shared by all clones.
-struct Shared {
+pub struct Shared {
     recording: Recording,
     level: LevelSwitch,
     /// Whether a listener has lost interest in a callsite that is still enabled.
@@ -217,12 +203,6 @@ impl FlightRecorder {
             .recording
             .counters
             .with_losses(trace_set(&collector.store.traces(), &collector.resource))
-    }
-
-    /// Returns the callsites of some spans that are filtered out, and would have been root spans.
-    #[doc(hidden)]
-    pub fn filtered_roots(&self) -> Vec<&'static Metadata<'static>> {
-        self.0.filtered_roots.lock().clone()
     }
 
     /// Like [`kept`](Self::kept), but grouped by trace.
@@ -345,26 +325,6 @@ impl FlightRecorder {
         self.0.recording.kept_ids.extend(ids);
     }
 
-    /// Returns up to `limit` kept trace ids for the next message from the store `local` to `peer`.
-    /// The peer passes them to [`keep_traces_from_peer`](Self::keep_traces_from_peer). All Raft
-    /// groups share the state of a link, and lost ids are retransmitted.
-    #[doc(hidden)]
-    pub fn kept_ids_for_peer(&self, local: u64, peer: u64, limit: usize) -> Vec<TraceId> {
-        let Recording { timer, kept_ids, peers, .. } = &self.0.recording;
-        let clock = || (timer.clock.now(), timer.scale().ticks(rules::peers::FIRST_TIMEOUT));
-        peers.outgoing(kept_ids, (local, peer), limit, clock)
-    }
-
-    /// Like [`keep_traces`](Self::keep_traces), for ids that the store `local` received from `peer`.
-    #[doc(hidden)]
-    pub fn keep_traces_from_peer(&self, local: u64, peer: u64, ids: &[TraceId]) {
-        let Recording { kept_ids, peers, .. } = &self.0.recording;
-        if !ids.is_empty() {
-            peers.incoming(kept_ids, (local, peer), ids);
-            kept_ids.extend(ids);
-        }
-    }
-
     /// Keeps every trace that ends within the next `duration`. A longer period that is still running
     /// is not shortened, except by [`Duration::ZERO`], which ends it.
     pub fn keep_all_for(&self, duration: Duration) {
@@ -398,6 +358,33 @@ impl FlightRecorder {
             blocks: pool.len(),
             kept_bytes: self.0.collector().store.bytes(),
             histogram_bytes: histograms.bytes(),
+        }
+    }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl FlightRecorder {
+    /// Returns the callsites of some spans that are filtered out, and would have been root spans.
+    pub fn filtered_roots(&self) -> Vec<&'static Metadata<'static>> {
+        self.0.filtered_roots.lock().clone()
+    }
+
+    /// Returns up to `limit` kept trace ids for the next message from the store `local` to `peer`.
+    /// The peer passes them to [`keep_traces_from_peer`](Self::keep_traces_from_peer). All Raft
+    /// groups share the state of a link, and lost ids are retransmitted.
+    pub fn kept_ids_for_peer(&self, local: u64, peer: u64, limit: usize) -> Vec<TraceId> {
+        let Recording { timer, kept_ids, peers, .. } = &self.0.recording;
+        let clock = || (timer.clock.now(), timer.scale().ticks(rules::peers::FIRST_TIMEOUT));
+        peers.outgoing(kept_ids, (local, peer), limit, clock)
+    }
+
+    /// Like [`keep_traces`](Self::keep_traces), for ids that the store `local` received from `peer`.
+    pub fn keep_traces_from_peer(&self, local: u64, peer: u64, ids: &[TraceId]) {
+        let Recording { kept_ids, peers, .. } = &self.0.recording;
+        if !ids.is_empty() {
+            peers.incoming(kept_ids, (local, peer), ids);
+            kept_ids.extend(ids);
         }
     }
 }

@@ -24,7 +24,7 @@ use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{Block, CELL_WORDS, HEAD_DROPPED, HEAD_FLAGS, HEAD_ROOT};
 use crate::recorder::memory::claim::{Claim, ClaimError};
 use crate::recorder::memory::entry::{
-    CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
+    CALLSITE, END, EVENT_TIME, EVENT_WORDS, EntryKind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
     LINK_WORDS, RECORD_WORDS, SPAN, SPAN_STATE, SpanState, Tag, cells_for,
 };
 use crate::recorder::memory::fields::Fields;
@@ -46,7 +46,7 @@ use crate::recorder::timer::Timer;
 /// The state that all front ends write to. Fields used for every span come first, for cache
 /// locality.
 #[repr(C)]
-pub(super) struct Recording {
+pub(crate) struct Recording {
     /// Distinguishes the spans of several recorders on one thread.
     pub(super) number: u32,
     pub(super) pool: Pool,
@@ -71,7 +71,7 @@ pub(super) struct Recording {
 
 /// The parent of a new span.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Parent {
+pub(crate) enum Parent {
     /// No parent: the span starts a trace.
     None,
     /// A span of this recorder.
@@ -195,7 +195,7 @@ impl Recording {
         let entry = leased.block.cell(at.cell());
         entry[CALLSITE].store(u64::from(callsite), Ordering::Relaxed);
         entry[SPAN].store(span.0, Ordering::Relaxed);
-        let tag = Tag::new(at.generation(), Kind::Record, cells, words);
+        let tag = Tag::new(at.generation(), EntryKind::Record, cells, words);
         entry[0].store(tag.0, Ordering::Release);
         thread.lease.give_back();
         self.check_watched_fields(span, callsite, fields, words);
@@ -214,7 +214,7 @@ impl Recording {
             }
             claim => claim,
         };
-        self.write_entry(thread, span, claim, (Kind::Record, cells, words), |block, at| {
+        self.write_entry(thread, span, claim, (EntryKind::Record, cells, words), |block, at| {
             block.set(at + CALLSITE, u64::from(callsite));
             block.copy_in(at + RECORD_WORDS, fields.written(words));
         });
@@ -256,11 +256,12 @@ impl Recording {
         let mut fields = thread.scratch.fields();
         visit(&mut fields);
         let words = fields.finish();
-        let is_added = self.add(thread, span, (Kind::Event, EVENT_WORDS, words), |block, at| {
-            block.set(at + CALLSITE, u64::from(callsite));
-            block.set(at + EVENT_TIME, self.timer.clock.now());
-            block.copy_in(at + EVENT_WORDS, fields.written(words));
-        });
+        let is_added =
+            self.add(thread, span, (EntryKind::Event, EVENT_WORDS, words), |block, at| {
+                block.set(at + CALLSITE, u64::from(callsite));
+                block.set(at + EVENT_TIME, self.timer.clock.now());
+                block.copy_in(at + EVENT_WORDS, fields.written(words));
+            });
 
         if is_error && !is_added {
             self.mark_failed(span);
@@ -277,7 +278,7 @@ impl Recording {
         let mut fields = thread.scratch.fields();
         fields.text(0, kind);
         let words = fields.finish();
-        self.add(thread, span, (Kind::Link, LINK_WORDS, words), |block, at| {
+        self.add(thread, span, (EntryKind::Link, LINK_WORDS, words), |block, at| {
             block.set(at + CALLSITE, u64::from(from.flags));
             block.set(at + LINK_TRACE_HIGH, (from.trace_id.0 >> 64) as u64);
             block.set(at + LINK_TRACE_LOW, from.trace_id.0 as u64);
@@ -293,7 +294,7 @@ impl Recording {
         &self,
         thread: &Thread,
         span: SpanRef,
-        (kind, fixed, words): (Kind, usize, usize),
+        (kind, fixed, words): (EntryKind, usize, usize),
         fill: impl FnOnce(&Block, usize),
     ) -> bool {
         let cells = cells_for(fixed + words);
@@ -309,7 +310,7 @@ impl Recording {
         thread: &Thread,
         span: SpanRef,
         claim: Result<Claim, ClaimError>,
-        (kind, cells, words): (Kind, usize, usize),
+        (kind, cells, words): (EntryKind, usize, usize),
         fill: impl FnOnce(&Block, usize),
     ) {
         let Ok(Claim { root, at: address }) = claim else { return self.entry_lost(span) };

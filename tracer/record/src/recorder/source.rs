@@ -6,7 +6,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
-pub use raftlens_formats::export::encode_otlp_protobuf;
+pub use raftlens_formats::internal::export::encode_otlp_protobuf;
 use raftlens_model::TraceSet;
 
 use crate::recorder::timer::Clock;
@@ -24,7 +24,6 @@ pub trait SpanSource: Any + Send + Sync {
 
 /// The time of a dump on two clocks, in nanoseconds.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct DumpTime {
     /// The reading of [`FlightRecorder::monotonic_ns`].
     pub monotonic_ns: u64,

@@ -13,7 +13,7 @@ use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::CELL_WORDS;
 use crate::recorder::memory::claim::{Claim, ClaimError};
 use crate::recorder::memory::entry::{
-    END, Kind, POLL_STATE, SPAN_STATE, SPAN_WORDS, START, SpanState, Tag, WAKE_UP, cells_for,
+    END, EntryKind, POLL_STATE, SPAN_STATE, SPAN_WORDS, START, SpanState, Tag, WAKE_UP, cells_for,
 };
 use crate::recorder::memory::fields::Fields;
 use crate::recorder::memory::lease::LeasedCells;
@@ -109,7 +109,7 @@ impl Recording {
         self.write_span(
             (entry, thread),
             (parent, callsite),
-            Tag::new(span.generation(), Kind::Span, cells, words),
+            Tag::new(span.generation(), EntryKind::Span, cells, words),
         );
         thread.note_created(self.number, span);
         self.check_watched_fields(span, callsite, fields, words);
@@ -166,7 +166,7 @@ impl Recording {
         self.write_span(
             (entry, thread),
             (parent, callsite),
-            Tag::new(span.generation(), Kind::Span, cells, words),
+            Tag::new(span.generation(), EntryKind::Span, cells, words),
         );
         thread.note_created(self.number, span);
         self.check_watched_fields(span, callsite, fields, words);

@@ -11,7 +11,9 @@ use crate::recorder::memory::block::{
     CELL_WORDS, CELLS, FIRST_CELL, HEAD_ATTACHED, HEAD_FLAGS, HEAD_FOLLOWS, HEAD_KEPT, HEAD_LIST,
     HEAD_ROOT, HEAD_TRACE_LOW, HEAD_USED, State,
 };
-use crate::recorder::memory::entry::{END, Kind, LINK_SPAN, SPAN_STATE, START, SpanState, Tag};
+use crate::recorder::memory::entry::{
+    END, EntryKind, LINK_SPAN, SPAN_STATE, START, SpanState, Tag,
+};
 use crate::recorder::memory::pool::TraceEndHandler;
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread;
@@ -100,7 +102,7 @@ impl Recording {
         for block_number in self.pool.chain(root) {
             let block = self.pool.block(block_number);
             self.each_entry(block_number, root, generation, |at, tag| {
-                if tag.kind() != Some(Kind::Span) {
+                if tag.kind() != Some(EntryKind::Span) {
                     return;
                 }
                 let ticks = block.get(at + END).saturating_sub(block.get(at + START));
@@ -291,7 +293,7 @@ impl Recording {
             for number in self.pool.chain(root) {
                 let block = self.pool.block(number);
                 self.each_entry(number, root, generation, |at, tag| {
-                    if tag.kind() == Some(Kind::Link) {
+                    if tag.kind() == Some(EntryKind::Link) {
                         act(block.get(at + LINK_SPAN));
                     }
                 });

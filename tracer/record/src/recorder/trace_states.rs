@@ -2,6 +2,7 @@
 
 use std::sync::{Mutex, OnceLock};
 
+use raftlens_model::internal::threads::lock;
 use tracing::Span;
 
 use crate::context::SAMPLED;
@@ -9,7 +10,6 @@ use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{HEAD_FOLLOWS, HEAD_ROOT};
 use crate::recorder::recording::Recording;
 use crate::recorder::with_recorder;
-use raftlens_model::threads::lock;
 
 /// The root span of the latest trace in a block that had a `tracestate`, with that state.
 type Slot = Mutex<Option<(SpanRef, String)>>;

@@ -3,14 +3,13 @@
 use std::error::Error;
 use std::fmt;
 
+use raftlens_model::{Attribute, Value};
 use tracing::field::{Field, Visit};
 
-use raftlens_model::{Attribute, Value};
-
 #[derive(Debug, Default)]
-pub(super) struct Fields(pub(super) Vec<Attribute>);
+pub(super) struct SimulatedFields(pub(super) Vec<Attribute>);
 
-impl Fields {
+impl SimulatedFields {
     pub(super) fn set(&mut self, key: &str, value: Value) {
         match self.0.iter_mut().find(|attribute| &*attribute.key == key) {
             Some(known) => known.value = value,
@@ -31,7 +30,7 @@ impl Fields {
     }
 }
 
-impl Visit for Fields {
+impl Visit for SimulatedFields {
     fn record_u64(&mut self, field: &Field, value: u64) {
         let value = match i64::try_from(value) {
             Ok(value) => Value::Int(value),

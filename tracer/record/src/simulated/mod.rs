@@ -30,6 +30,7 @@ use std::ops::Range;
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use raftlens_model::TraceSet;
 use tracing::dispatcher::{self, Dispatch};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
@@ -40,14 +41,13 @@ use tracing_core::span::Current;
 use self::spans::Spans;
 use crate::clock::TimeSource;
 use crate::context::TraceContext;
-use raftlens_model::TraceSet;
 
 /// The deterministic recorder. Clones share its state.
 #[derive(Clone)]
-pub struct Recorder(Arc<Recording>);
+pub struct Recorder(Arc<SimulatedRecording>);
 
 /// The subscriber behind a `Recorder`.
-struct Recording {
+struct SimulatedRecording {
     time: Box<dyn TimeSource>,
     window: Range<u64>,
     level: LevelFilter,
@@ -70,7 +70,13 @@ impl Recorder {
     /// Like [`Recorder::new`], with a level filter.
     pub fn with_level(time: impl TimeSource, window: Range<u64>, level: LevelFilter) -> Self {
         let (time, spans) = (Box::new(time), Mutex::default());
-        Recorder(Arc::new(Recording { time, window, level, spans, stream: Mutex::default() }))
+        Recorder(Arc::new(SimulatedRecording {
+            time,
+            window,
+            level,
+            spans,
+            stream: Mutex::default(),
+        }))
     }
 
     /// Runs `act`, and records the spans that it creates on this thread.
@@ -80,7 +86,6 @@ impl Recorder {
 
     /// Like [`Recorder::record`], and sends the spans to `batches` as they close. The last batch has those
     /// that are still open.
-    #[doc(hidden)]
     pub fn stream<T>(
         &self,
         service: &str,
@@ -128,23 +133,25 @@ pub fn follow(span: &tracing::Span, from: TraceContext, kind: &'static str) {
 
 /// Makes the recorder of this thread lose what a killed process of `store` loses: its open spans, and those
 /// that it has not exported. The spans of its clients survive.
-#[doc(hidden)]
 pub fn crash(store: u64) {
     dispatcher::get_default(|dispatch| {
-        if let Some(recording) = dispatch.downcast_ref::<Recording>() {
+        if let Some(recording) = dispatch.downcast_ref::<SimulatedRecording>() {
             recording.spans().crash(store, recording.time.now_ns());
         }
     });
 }
 
-fn with_recording<T>(span: &tracing::Span, act: impl FnOnce(&Recording, &Id) -> T) -> Option<T> {
+fn with_recording<T>(
+    span: &tracing::Span,
+    act: impl FnOnce(&SimulatedRecording, &Id) -> T,
+) -> Option<T> {
     span.with_subscriber(|(id, dispatch)| {
-        dispatch.downcast_ref::<Recording>().map(|recording| act(recording, id))
+        dispatch.downcast_ref::<SimulatedRecording>().map(|recording| act(recording, id))
     })
     .flatten()
 }
 
-impl Recording {
+impl SimulatedRecording {
     fn stream(&self) -> MutexGuard<'_, Option<Stream>> {
         self.stream.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -155,7 +162,7 @@ impl Recording {
     }
 }
 
-impl Subscriber for Recording {
+impl Subscriber for SimulatedRecording {
     fn register_callsite(&self, _: &'static Metadata<'static>) -> Interest {
         // Interest depends on the current time.
         Interest::sometimes()

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_model::conventions::{FILE, LINE, LINK_KIND, SERVICE_NAME};
+use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::internal::view::store_facts;
+use raftlens_model::{
+    ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
+    TraceSet, Value,
+};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata};
 use tracing_core::span::Current;
 
 use super::exporter::Exporter;
-use super::fields::Fields;
+use super::fields::SimulatedFields;
 use crate::context::{SAMPLED, TraceContext};
-use raftlens_model::conventions::{FILE, LINE, LINK_KIND, SERVICE_NAME};
-use raftlens_model::read_stages::StageRole;
-use raftlens_model::view::store_facts;
-use raftlens_model::{
-    ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
-    TraceSet, Value,
-};
 
 /// The states of Raft stores are numbered from here, so that the trace ID of a request does not depend
 /// on which of them are recorded. No run has so many requests.
@@ -111,7 +111,7 @@ impl Spans {
         };
         self.begun += 1;
         let number = self.begun;
-        let mut fields = Fields::default();
+        let mut fields = SimulatedFields::default();
         attributes.record(&mut fields);
         if let (Some(file), Some(line)) = (metadata.file(), metadata.line()) {
             fields.set(FILE, Value::Str(file.into()));
@@ -154,7 +154,7 @@ impl Spans {
 
     pub(super) fn record(&mut self, id: &Id, values: &Record<'_>) {
         if let Some(slot) = self.slot(id) {
-            let mut fields = Fields(std::mem::take(&mut slot.span.attributes));
+            let mut fields = SimulatedFields(std::mem::take(&mut slot.span.attributes));
             values.record(&mut fields);
             slot.span.attributes = fields.0;
         }
@@ -168,7 +168,7 @@ impl Spans {
             None => None,
         };
         let Some(slot) = current.and_then(|id| self.slot(&id)) else { return };
-        let mut fields = Fields::default();
+        let mut fields = SimulatedFields::default();
         event.record(&mut fields);
         let name = fields.event_name(event.metadata().name());
         let attributes = fields.0;

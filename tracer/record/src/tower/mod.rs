@@ -28,10 +28,11 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use http::{Request, Response};
-use spans::{InFlight, client_span, server_span};
 use tower_layer::Layer;
 use tower_service::Service;
 use tracing::Instrument as _;
+
+use spans::{InFlight, client_span, server_span};
 
 /// Records a server span `request` for each request, as the child of its `traceparent` header or as
 /// a new trace; never under the span of the accept loop.
@@ -113,7 +114,7 @@ mod tests {
     use super::*;
     use crate::recorder::FlightRecorder;
     use raftlens_model::SpanKind;
-    use raftlens_model::view::SpanView as _;
+    use raftlens_model::internal::view::SpanView as _;
 
     /// Responds with the status in the request's body.
     struct Echo;

@@ -6,7 +6,7 @@ use axum::extract::MatchedPath;
 use http::header::CONTENT_TYPE;
 use http::{Request, Response, Uri};
 use raftlens_model::SpanKind;
-use raftlens_model::view::{GRPC_CODES, ResponseCode};
+use raftlens_model::internal::view::{GRPC_CODES, ResponseCode};
 use tracing::field::{Empty, display};
 use tracing::{Span, info_span};
 
@@ -55,7 +55,7 @@ pub(super) fn server_span<B>(request: &Request<B>) -> Span {
 }
 
 pub(super) fn client_span<B>(request: &Request<B>) -> Span {
-    let (parent, uri) = (crate::recorder::current_span(), request.uri());
+    let (parent, uri) = (crate::recorder::frontend::tee::current_span(), request.uri());
     let url = uri.scheme().map(|_| display(FullUrl(uri)));
     http_span!(&parent, "call", "client", request, None::<&str>, url.full = url)
 }

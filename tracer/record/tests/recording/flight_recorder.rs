@@ -5,11 +5,12 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::manual_clock::{named, recorded, recorder};
 use raftlens_model::{SpanKind, Status, Value};
 use raftlens_record::recorder::{FlightRecorder, Reason};
 use raftlens_record::{TraceContext, kind};
 use tracing::{Level, info_span};
+
+use crate::manual_clock::{named, recorded, recorder};
 
 #[test]
 fn spans_have_their_fields_times_parents_and_events() {
@@ -358,11 +359,9 @@ fn open_traces_are_copied_consistently_under_concurrent_writes() {
 fn direct_api_records_spans_fields_and_stages() {
     static READ: raftlens_record::recorder::Kind = kind!("read", "key", "region", "retries");
     static INSPECT: raftlens_record::recorder::Kind = kind!("inspect", "lease");
-    static FIRST: raftlens_record::recorder::Kind = kind!("first");
-    static SECOND: raftlens_record::recorder::Kind = kind!("second");
     let (recorder, time) = recorder(|builder| builder);
     recorder.keep_all_for(Duration::from_secs(1 << 20));
-    let mut read = recorder.start(&READ, |values| values.text(0, "k").unsigned(1, u64::MAX));
+    let read = recorder.start(&READ, |values| values.text(0, "k").unsigned(1, u64::MAX));
     let context = read.context();
     std::thread::scope(|threads| {
         threads.spawn(|| {
@@ -372,12 +371,7 @@ fn direct_api_records_spans_fields_and_stages() {
         });
     });
     read.set(|values| values.int(2, 3));
-    for _ in 0..20 {
-        read.mark(&FIRST);
-        time.advance_us(1);
-        read.mark(&SECOND);
-        time.advance_us(2);
-    }
+    time.advance_us(60);
     let propagated = read.trace_context().unwrap();
     drop(read);
     let kept = recorder.kept();
@@ -388,12 +382,6 @@ fn direct_api_records_spans_fields_and_stages() {
     assert_eq!(read.duration_ns(), 65_000);
     let inspect = named(&kept, "inspect");
     assert_eq!((inspect.parent_span_id, inspect.duration_ns()), (Some(read.span_id), 5_000));
-    for (name, length_ns) in [("first", 1_000), ("second", 2_000)] {
-        let stages: Vec<_> = kept.spans.iter().filter(|span| &*span.name == name).collect();
-        assert_eq!(stages.len(), 20);
-        assert!(stages.iter().all(|stage| stage.duration_ns() == length_ns), "{stages:#?}");
-        assert!(stages.iter().all(|stage| stage.parent_span_id == Some(read.span_id)));
-    }
     let ids: std::collections::HashSet<_> = kept.spans.iter().map(|span| span.span_id).collect();
     assert_eq!(ids.len(), kept.spans.len());
 }

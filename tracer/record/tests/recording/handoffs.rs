@@ -3,8 +3,8 @@
 use std::sync::mpsc;
 use std::thread;
 
-use raftlens_formats::format::{Format, read};
-use raftlens_model::assemble::Assembly;
+use raftlens_formats::{Format, read};
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{SpanId, TraceSet};
 use raftlens_record::{Counts, TraceContext, init};
 use tracing::{Dispatch, dispatcher};

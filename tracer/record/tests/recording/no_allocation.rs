@@ -71,10 +71,8 @@ fn recording_a_read_does_not_allocate() {
     static READ: Kind = kind!("read", "number", "mode");
     static STAGE: Kind = kind!("stage");
     let calls = || {
-        let mut read = recorder.start(&READ, |values| values.unsigned(0, 7).text(1, "read_index"));
+        let read = recorder.start(&READ, |values| values.unsigned(0, 7).text(1, "read_index"));
         drop(read.child(&STAGE, |values| values));
-        read.mark(&STAGE);
-        read.mark(&STAGE);
     };
     assert_eq!(allocations(calls), 0);
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use opentelemetry_sdk::trace::{InMemorySpanExporter, SimpleSpanProcessor};
-use raftlens_formats::format::{Format, read};
+use raftlens_formats::{Format, read};
 use raftlens_model::{SpanId, TraceId, TraceSet};
 use raftlens_record::recorder::{Builder, DumpTo, FlightRecorder, KeptCursor, Reason};
 use raftlens_record::{ToExporter, ToProcessor, TraceContext};

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use raftlens_record::recorder::{FlightRecorder, ReadContext, SpanListener};
+use raftlens_record::internal::SpanListener;
+use raftlens_record::recorder::{FlightRecorder, ReadContext};
 use tracing::span::{Attributes, Id};
 use tracing::subscriber::NoSubscriber;
 use tracing::{Event, Metadata};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftlens_model::TraceSet;
-use raftlens_model::view::recorded::{Dropped, KEPT};
+use raftlens_model::internal::view::recorded::{Dropped, KEPT};
 use raftlens_record::recorder::{DumpTo, FlightRecorder};
 use tracing::info_span;
 use tracing::subscriber::set_default;
@@ -46,7 +46,7 @@ fn dump(recorder: &FlightRecorder) -> TraceSet {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("dump.otlp.pb");
     recorder.dump(&DumpTo::otlp_protobuf(&path)).unwrap();
-    raftlens_formats::format::read(&*std::fs::read(path).unwrap()).unwrap().traces
+    raftlens_formats::read(&*std::fs::read(path).unwrap()).unwrap().traces
 }
 
 #[test]

@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use raftlens_model::TraceSet;
-use raftlens_record::recorder::{FlightRecorder, RollingOptions, RollingWriter};
+use raftlens_record::internal::{RollingOptions, RollingWriter};
+use raftlens_record::recorder::FlightRecorder;
 use tracing::info_span;
 use tracing::subscriber::set_default;
 
@@ -43,7 +44,7 @@ fn wait_for(directory: &Path, is_met: impl Fn(&TraceSet) -> bool) -> TraceSet {
     loop {
         let mut traces = TraceSet::default();
         for file in files(directory) {
-            traces.append(raftlens_formats::format::read(&*file).unwrap().traces);
+            traces.append(raftlens_formats::read(&*file).unwrap().traces);
         }
         if is_met(&traces) {
             return traces;
@@ -246,8 +247,7 @@ fn the_files_of_the_user_stay_where_they_are() {
 
 /// Counts the requests in the files of a directory that are traces.
 fn requests_in(directory: &Path) -> u32 {
-    let reports =
-        files(directory).into_iter().flat_map(|file| raftlens_formats::format::read(&*file));
+    let reports = files(directory).into_iter().flat_map(|file| raftlens_formats::read(&*file));
     reports.map(|report| count(&report.traces, "request")).sum()
 }
 

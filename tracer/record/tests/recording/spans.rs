@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use raftlens_formats::format::{Format, read};
+use raftlens_formats::{Format, read};
 use raftlens_model::{Status, Value};
 use raftlens_record::{Counts, ExportError, InitError, TraceContext, init};
 use tracing::dispatcher;

@@ -7,7 +7,6 @@
 mod call_list;
 mod compare;
 pub(crate) mod embedded;
-mod picture;
 mod read;
 #[cfg(test)]
 mod tests;
@@ -15,7 +14,6 @@ mod tests;
 use raftlens_record::model::Span;
 
 pub(crate) use call_list::CallList;
-pub(crate) use picture::is_same_picture;
 
 /// Returns one line for each difference between the calls of `spans` and those that a file records.
 pub(crate) fn changes(file: &str, spans: &[Span]) -> Vec<String> {

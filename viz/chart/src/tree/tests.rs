@@ -176,31 +176,3 @@ fn it_has_the_counts_of_the_program_and_the_chart_of_its_spans_long_test() {
         }
     }
 }
-
-#[test]
-fn only_a_released_picture_has_a_node_for_each_rare_path() {
-    use raftlens_graph::internal::{ContextTree, Scope};
-    use raftlens_record::model::assemble::Assembly;
-    use raftlens_record::model::{Span, SpanId, TraceId, TraceSet};
-
-    let request = |letter: u8| Span {
-        trace_id: TraceId(letter.into()),
-        span_id: SpanId(letter.into()),
-        name: format!("GET /kv/{0}{0}z", char::from(letter)).into(),
-        end_ns: 1_000,
-        ..Span::default()
-    };
-    let spans = Vec::from_iter((b'a'..=b'z').map(request));
-    let has_route = |tree: Option<ContextTree>| {
-        let chart = tree.unwrap().indented_chart().unwrap();
-        chart.nodes().any(|(_, node)| format!("{node:?}").contains("GET /kv/*"))
-    };
-
-    let mut current = ContextTree::default();
-    let traces = TraceSet { resources: vec![Default::default()], spans: spans.clone() };
-    let scope = Scope::new(&traces, &Default::default(), |_| true);
-    current.add(&Assembly::new(&traces), &scope.unwrap());
-
-    assert!(has_route(Some(current)));
-    assert!(!has_route(super::with_span_names(spans)));
-}

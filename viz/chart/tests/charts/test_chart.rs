@@ -222,57 +222,19 @@ fn write_in_child(test: &str, path: &Path) {
     assert!(writer.output().unwrap().status.success());
 }
 
-/// Version 0.1.5 wrote those files, which are indented and have no calls to read.
+/// Version 0.1.4 wrote that file.
 #[cfg(feature = "pdf")]
 #[tokio::test]
-async fn a_picture_of_the_indented_chart_still_matches() {
+async fn a_picture_with_only_pixels_says_how_to_write_it_again() {
     if std::env::var_os("RAFTLENS_UPDATE").is_some() {
         return;
-    }
-
-    for path in ["tests/charts/released/previews.png", "tests/charts/released/previews.pdf"] {
-        let chart = TestChart::start();
-        serve_previews();
-        serve_routes().await;
-        chart.assert_matches(path);
-    }
-}
-
-/// Takes two branches, whose steps that version listed in turns.
-#[cfg(feature = "pdf")]
-fn serve_previews() {
-    for is_cached in [false, true, true] {
-        let _request = info_span!("preview").entered();
-        info_span!("look_up").in_scope(|| {});
-        if is_cached {
-            info_span!("read_copy").in_scope(|| {});
-        } else {
-            info_span!("fetch_page").in_scope(|| info_span!("connect").in_scope(|| {}));
-            info_span!("convert").in_scope(|| {});
-            info_span!("store_copy").in_scope(|| {});
-        }
-    }
-}
-
-/// Version 0.1.4 wrote that file too. The order of the fonts in a new PDF is random, so one match proves little.
-#[cfg(feature = "pdf")]
-#[tokio::test]
-async fn a_pdf_matches_in_every_run_until_the_calls_change() {
-    const RELEASED: &str = "tests/charts/released/routes.pdf";
-    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
-        return;
-    }
-
-    for _ in 0..8 {
-        let chart = TestChart::start();
-        serve_routes().await;
-        chart.assert_matches(RELEASED);
     }
 
     let chart = TestChart::start();
     serve_routes().await;
-    serve_routes().await;
-    let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(RELEASED))).unwrap_err();
+    let path = "tests/charts/released/routes.pdf";
+    let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(path))).unwrap_err();
+
     let message = panic.downcast_ref::<String>().unwrap();
-    assert!(message.contains("the picture has changed"), "{message}");
+    assert!(message.contains("only pixels") && message.contains("RAFTLENS_UPDATE=1"), "{message}");
 }

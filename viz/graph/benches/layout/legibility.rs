@@ -1,16 +1,13 @@
 //! Measures the effective font size of whole-system charts fitted to a laptop screen: ours as
 //! `raftlens draw` collapses it, and `dot`'s layout of the same graph.
 
-use raftlens_graph::{
-    CollapseOptions, DrawOptions, FlowGraph, Format, Options as TraceOptions, draw,
-    fitted_font_size,
-};
+use raftlens_graph::internal::{CollapseOptions, fitted_font_size};
+use raftlens_graph::{DrawOptions, FlowGraph, Format, Options as TraceOptions, draw};
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 
-use crate::Options;
 use crate::corpus::Random;
-use crate::peers;
 use crate::table::{Row, Table};
+use crate::{Options, peers};
 
 /// Size of a laptop screen, and font size of a node name, in points.
 const SCREEN: (f64, f64) = (1440.0, 800.0);

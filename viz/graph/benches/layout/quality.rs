@@ -3,12 +3,11 @@
 
 use std::path::Path;
 
-use raftlens_graph::{Placed, Quality, SizedGraph, layout_violations, quality};
+use raftlens_graph::internal::{Placed, Quality, SizedGraph, layout_violations, quality};
 
-use crate::Options;
 use crate::corpus::{self, Chart, dot};
-use crate::peers;
 use crate::table::{Row, Table};
+use crate::{Options, peers};
 
 /// The baseline engines.
 const PEERS: [&str; 2] = ["dot", "dot, our sizes"];

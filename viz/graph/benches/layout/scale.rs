@@ -3,12 +3,11 @@
 use std::process::Command;
 use std::time::Instant;
 
-use raftlens_graph::quality;
+use raftlens_graph::internal::quality;
 
-use crate::Options;
 use crate::corpus::{dot, layered};
-use crate::peers;
 use crate::table::{Row, Table};
+use crate::{Options, peers};
 
 const SIZES: [usize; 3] = [2_000, 5_000, 10_000];
 

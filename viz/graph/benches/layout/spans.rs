@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use raftlens_graph::{CollapseOptions, DrawOptions, FlowGraph, Options as TraceOptions, draw};
+use raftlens_graph::internal::CollapseOptions;
+use raftlens_graph::{DrawOptions, FlowGraph, Options as TraceOptions, draw};
 use raftlens_model::{ArcStr, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet};
 
 use crate::Options;

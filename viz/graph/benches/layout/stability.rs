@@ -3,12 +3,11 @@
 //! The two layouts are aligned by the median shift of their common nodes, and the metric is the
 //! median remaining displacement. All engines use our node sizes.
 
-use raftlens_graph::{Placed, Point, SizedGraph};
+use raftlens_graph::internal::{Placed, Point, SizedGraph};
 
-use crate::Options;
 use crate::corpus::{self, Chart, Random, dot};
-use crate::peers;
 use crate::table::{Row, Table, mean, median};
+use crate::{Options, peers};
 
 const CHARTS: usize = 200;
 /// Default seed, which selects the node that is removed from each chart.

@@ -27,7 +27,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>, heat: Heat) -> 
     let members = FlowGraph::cluster_members(&clusters, &node_clusters);
     let cluster_names = names::cluster_names(&clusters);
     let heat_map = HeatMap::new(graph, heat);
-    let writer = Writer { graph, source_url, heat_map, names: node_names(graph), cluster_names };
+    let writer = DotWriter { graph, source_url, heat_map, names: node_names(graph), cluster_names };
     let mut stmts = vec![
         syntax::graph_defaults(attributes::for_graph(graph)),
         syntax::node_defaults(attributes::node_defaults()),
@@ -40,7 +40,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>, heat: Heat) -> 
 }
 
 /// Writes one graph. All names are generated up front, so that edges and nodes agree on them.
-struct Writer<'a> {
+struct DotWriter<'a> {
     graph: &'a FlowGraph,
     source_url: Option<&'a str>,
     heat_map: HeatMap,
@@ -48,7 +48,7 @@ struct Writer<'a> {
     cluster_names: Vec<String>,
 }
 
-impl Writer<'_> {
+impl DotWriter<'_> {
     /// Returns the nodes and clusters directly inside `parent`.
     fn statements_in(
         &self,

@@ -1,6 +1,6 @@
 //! Label and tooltip text for nodes and edges, shared by all output formats.
 
-use raftlens_model::text::truncated;
+use raftlens_model::internal::text::truncated;
 
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, FlowNode, NodeId, NodeKind};

@@ -80,9 +80,9 @@ impl Emphasis {
     }
 }
 
+#[doc(hidden)]
 impl FlowGraph {
     /// Whether the chart has a subtitle and the quiet palette of a report.
-    #[doc(hidden)]
     pub fn is_report(&self) -> bool {
         self.annotations.report.is_some()
     }

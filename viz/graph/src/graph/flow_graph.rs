@@ -241,12 +241,6 @@ impl FlowGraph {
         &self.graph[id]
     }
 
-    /// Returns a node for updating its counts.
-    #[doc(hidden)]
-    pub fn node_mut(&mut self, id: NodeId) -> &mut FlowNode {
-        &mut self.graph[id]
-    }
-
     /// Returns the number of failed executions of a node.
     pub fn failures(&self, id: NodeId) -> u64 {
         self.failures.get(&id).copied().unwrap_or(0)
@@ -312,12 +306,6 @@ impl FlowGraph {
         std::iter::successors(newest, |id| self.older_parallel[id.index()])
     }
 
-    /// Returns an edge for updating its counts.
-    #[doc(hidden)]
-    pub fn edge_mut(&mut self, id: EdgeId) -> &mut FlowEdge {
-        &mut self.graph[id]
-    }
-
     /// Returns the number of nodes.
     pub fn node_count(&self) -> usize {
         self.graph.node_count()
@@ -370,8 +358,28 @@ impl FlowGraph {
         selected
     }
 
+    /// Remaps the node indices of authored rank constraints, dropping removed nodes.
+    pub(crate) fn remap_ranks(&mut self, new_ids: &[Option<NodeId>]) {
+        for rank in self.authored.iter_mut().flat_map(|authored| &mut authored.ranks) {
+            rank.boxes = rank.boxes.iter().filter_map(|id| new_ids[id.index()]).collect();
+        }
+    }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl FlowGraph {
+    /// Returns a node for updating its counts.
+    pub fn node_mut(&mut self, id: NodeId) -> &mut FlowNode {
+        &mut self.graph[id]
+    }
+
+    /// Returns an edge for updating its counts.
+    pub fn edge_mut(&mut self, id: EdgeId) -> &mut FlowEdge {
+        &mut self.graph[id]
+    }
+
     /// Adds the failures, timings and emphasis of node `from` in `other` to node `to`.
-    #[doc(hidden)]
     pub fn merge_node_data(&mut self, to: NodeId, other: &FlowGraph, from: NodeId) {
         self.add_failures(to, other.failures(from));
         self.timings.merge_node(to, &other.timings, from);
@@ -379,7 +387,6 @@ impl FlowGraph {
     }
 
     /// Adds the failures, timings and emphasis of edge `from` in `other` to edge `to`.
-    #[doc(hidden)]
     pub fn merge_edge_data(&mut self, to: EdgeId, other: &FlowGraph, from: EdgeId) {
         self.add_edge_failures(to, other.edge_failures(from));
         self.timings.merge_edge(to, &other.timings, from);
@@ -387,7 +394,6 @@ impl FlowGraph {
     }
 
     /// Returns a copy with the graph-level data but no nodes or edges.
-    #[doc(hidden)]
     pub fn empty_copy(&self) -> FlowGraph {
         FlowGraph {
             title: self.title.clone(),
@@ -404,13 +410,6 @@ impl FlowGraph {
             },
             direction: self.direction,
             ..FlowGraph::default()
-        }
-    }
-
-    /// Remaps the node indices of authored rank constraints, dropping removed nodes.
-    pub(crate) fn remap_ranks(&mut self, new_ids: &[Option<NodeId>]) {
-        for rank in self.authored.iter_mut().flat_map(|authored| &mut authored.ranks) {
-            rank.boxes = rank.boxes.iter().filter_map(|id| new_ids[id.index()]).collect();
         }
     }
 }

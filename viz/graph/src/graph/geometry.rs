@@ -24,7 +24,6 @@ pub struct Size {
 
 impl Size {
     /// Returns the largest scale, at most 1, at which this fits into `viewport`.
-    #[doc(hidden)]
     pub fn scale_to_fit(self, viewport: Size) -> f64 {
         let (x_scale, y_scale) =
             (viewport.width / self.width.max(1.0), viewport.height / self.height.max(1.0));

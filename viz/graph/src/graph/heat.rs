@@ -60,9 +60,9 @@ const WARM_SCALE: [(Color, Color); STEPS] = [
     pair(color("#ffbd86", "#6e3d17"), color("#a43b0c", "#ffab55")),
 ];
 
+#[doc(hidden)]
 impl FlowGraph {
     /// Returns the shading that it has unless a user chooses one. A call flow of spans has none.
-    #[doc(hidden)]
     pub fn default_heat(&self) -> Heat {
         if self.is_report() && !self.annotations.is_context_tree { Heat::Share } else { Heat::None }
     }

@@ -10,7 +10,6 @@ pub(crate) const MIN_PRINTED_SHARE: f64 = 0.05;
 
 impl FlowNode {
     /// Appends a line to the note.
-    #[doc(hidden)]
     pub fn add_note(&mut self, line: String) {
         self.note = Some(match self.note.take() {
             Some(note) => format!("{note}\n{line}"),

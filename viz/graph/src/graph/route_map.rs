@@ -7,7 +7,6 @@ use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
 
 /// The horizontal place of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Track {
     /// On the main line.
     Main,
@@ -19,7 +18,6 @@ pub enum Track {
 
 /// A column of figures.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct MapColumn {
     /// Its heading.
     pub title: String,
@@ -33,7 +31,6 @@ pub struct MapColumn {
 
 /// One figure.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct MapCell {
     /// Empty if its row has none in this column.
     pub text: String,
@@ -43,7 +40,6 @@ pub struct MapCell {
 
 /// What the row of a node shows beside its title.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct MapRow {
     /// The horizontal place of the node.
     pub track: Track,
@@ -63,7 +59,6 @@ pub struct MapRow {
 
 /// The rows and columns of a graph. Each edge leads to a later node.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct RouteMap {
     /// One for each node, in order. The figures of the first are the totals, which stand below the last.
     pub rows: Vec<MapRow>,

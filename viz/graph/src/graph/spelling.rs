@@ -2,7 +2,7 @@
 //!
 //! `--show` and hand-written charts use these rules only if nothing has exactly that name.
 
-use raftlens_model::client_names::{first_table, http_method};
+use raftlens_model::internal::client_names::{first_table, http_method};
 
 /// Iterates over the letters and digits of a name, in lower case.
 pub(crate) fn letters(name: &str) -> impl Iterator<Item = char> {
@@ -23,6 +23,7 @@ pub(crate) fn route_key(name: &str) -> Option<String> {
 }
 
 /// Whether two names differ only in case and separators, as `Price cart` and `price_cart` do.
+#[cfg(feature = "source")]
 pub(crate) fn has_same_words(name: &str, other: &str) -> bool {
     letters(name).eq(letters(other)) && letters(name).next().is_some()
 }
@@ -39,7 +40,7 @@ pub(crate) fn is_joined_path(name: &str, path: &str) -> bool {
 #[cfg(feature = "source")]
 pub(crate) fn is_same_service(name: &str, service: &str) -> bool {
     has_same_words(name, service)
-        || has_same_words(name, raftlens_model::pod_names::workload(service))
+        || has_same_words(name, raftlens_model::internal::pod_names::workload(service))
 }
 
 /// Whether a name is the HTTP route of an operation. It may lack the method, and name its parameters otherwise.

@@ -8,7 +8,6 @@ use super::span_source::{
 
 impl SpanSource {
     /// Returns a source that knows only these words.
-    #[doc(hidden)]
     pub fn stored(words: DrawnWords) -> SpanSource {
         SpanSource(Arc::new(words))
     }

@@ -82,7 +82,7 @@ impl Line {
     /// Whether the base direction is right to left, by the first strong character (UAX #9, rules P2
     /// and P3).
     pub(crate) fn is_right_to_left(&self) -> bool {
-        self.text.chars().find_map(direction) == Some(Direction::RightToLeft)
+        self.text.chars().find_map(direction) == Some(TextDirection::RightToLeft)
     }
 
     /// Whether any part is right to left.
@@ -93,11 +93,11 @@ impl Line {
 
 /// Whether `text` has a right-to-left character.
 pub(crate) fn has_right_to_left(text: &str) -> bool {
-    text.chars().any(|character| direction(character) == Some(Direction::RightToLeft))
+    text.chars().any(|character| direction(character) == Some(TextDirection::RightToLeft))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Direction {
+enum TextDirection {
     LeftToRight,
     RightToLeft,
 }
@@ -105,7 +105,7 @@ enum Direction {
 /// Returns a character's strong direction; digits and marks have none. Right to left is decided by
 /// Unicode block: Hebrew to Arabic Extended, their presentation forms, and the right-to-left part
 /// of the first supplementary plane.
-fn direction(character: char) -> Option<Direction> {
+fn direction(character: char) -> Option<TextDirection> {
     match character {
         '\u{590}'..='\u{8ff}'
         | '\u{fb1d}'..='\u{fdff}'
@@ -113,9 +113,9 @@ fn direction(character: char) -> Option<Direction> {
         | '\u{10800}'..='\u{10fff}'
         | '\u{1e800}'..='\u{1efff}' => {
             // Arabic digits and punctuation take the direction of their context.
-            character.is_alphabetic().then_some(Direction::RightToLeft)
+            character.is_alphabetic().then_some(TextDirection::RightToLeft)
         }
-        _ => character.is_alphabetic().then_some(Direction::LeftToRight),
+        _ => character.is_alphabetic().then_some(TextDirection::LeftToRight),
     }
 }
 

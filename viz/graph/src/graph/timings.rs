@@ -98,29 +98,6 @@ impl FlowGraph {
         self.timings.transits.get(&id)
     }
 
-    /// Returns a node's share of the critical paths of all drawn requests, from 0 to 1.
-    #[doc(hidden)]
-    pub fn time_share(&self, id: NodeId) -> Option<f64> {
-        let total_ns = self.annotations.total_ns;
-        let path_ns = self.timings.path_ns.get(&id).filter(|_| total_ns > 0)?;
-        Some(*path_ns as f64 / total_ns as f64)
-    }
-
-    /// Returns the service and the operation of a node, if it is a calling context.
-    #[doc(hidden)]
-    pub fn operation_of(&self, id: NodeId) -> Option<(&str, &str)> {
-        let context =
-            self.timings.contexts.get(&id).filter(|context| !context.operation.is_empty())?;
-        Some((&context.service, &context.operation))
-    }
-
-    /// Returns the mean position of an edge among the calls of its tail.
-    #[doc(hidden)]
-    pub fn mean_call_position(&self, id: EdgeId) -> Option<u128> {
-        // In thousandths, so that close means stay apart.
-        (self.timings.call_positions.get(&id)? * 1_000).checked_div(u128::from(self.edge(id).count))
-    }
-
     /// Whether the latencies of nodes were measured from spans.
     pub(crate) fn is_from_spans(&self) -> bool {
         !self.timings.self_times.is_empty() || self.is_report()
@@ -147,5 +124,29 @@ impl FlowGraph {
             }
         }
         labelled
+    }
+}
+
+// For the other crates of raftlens.
+#[doc(hidden)]
+impl FlowGraph {
+    /// Returns a node's share of the critical paths of all drawn requests, from 0 to 1.
+    pub fn time_share(&self, id: NodeId) -> Option<f64> {
+        let total_ns = self.annotations.total_ns;
+        let path_ns = self.timings.path_ns.get(&id).filter(|_| total_ns > 0)?;
+        Some(*path_ns as f64 / total_ns as f64)
+    }
+
+    /// Returns the service and the operation of a node, if it is a calling context.
+    pub fn operation_of(&self, id: NodeId) -> Option<(&str, &str)> {
+        let context =
+            self.timings.contexts.get(&id).filter(|context| !context.operation.is_empty())?;
+        Some((&context.service, &context.operation))
+    }
+
+    /// Returns the mean position of an edge among the calls of its tail.
+    pub fn mean_call_position(&self, id: EdgeId) -> Option<u128> {
+        // In thousandths, so that close means stay apart.
+        (self.timings.call_positions.get(&id)? * 1_000).checked_div(u128::from(self.edge(id).count))
     }
 }

@@ -50,7 +50,7 @@ impl Layout for Lanes {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Side {
+enum LaneSide {
     Left,
     Right,
 }
@@ -61,7 +61,7 @@ enum RouteShape {
     /// Straight down to the next node in the same column, without a label.
     Down,
     /// Out of `exit`, down on a track beside the head's column, into `entry`.
-    Around { exit: Side, entry: Side, track: usize },
+    Around { exit: LaneSide, entry: LaneSide, track: usize },
 }
 
 /// The routing plan, computed before any coordinates. Gutter `n` is left of column `n`, and one
@@ -95,7 +95,7 @@ impl<'a> Plan<'a> {
         for edge in &graph.arrows {
             let route = plan.plan_route(edge.from, edge.to, edge.label.is_some());
             if let (Some(label), RouteShape::Around { exit, .. }) = (edge.label, route) {
-                let gutter = plan.column[edge.from] + usize::from(exit == Side::Right);
+                let gutter = plan.column[edge.from] + usize::from(exit == LaneSide::Right);
                 plan.label_widths[gutter] = plan.label_widths[gutter].max(label.width + TRACK);
             }
             plan.routes.push(route);
@@ -106,8 +106,8 @@ impl<'a> Plan<'a> {
     fn plan_route(&mut self, from: usize, to: usize, has_label: bool) -> RouteShape {
         let (tail_column, head_column) = (self.column[from], self.column[to]);
         let (exit, entry) = match tail_column.cmp(&head_column) {
-            std::cmp::Ordering::Less => (Side::Right, Side::Left),
-            std::cmp::Ordering::Greater => (Side::Left, Side::Right),
+            std::cmp::Ordering::Less => (LaneSide::Right, LaneSide::Left),
+            std::cmp::Ordering::Greater => (LaneSide::Left, LaneSide::Right),
             std::cmp::Ordering::Equal => {
                 let between =
                     (from.min(to) + 1..from.max(to)).any(|at| self.column[at] == tail_column);
@@ -115,10 +115,10 @@ impl<'a> Plan<'a> {
                 if from < to && !between && !has_label {
                     return RouteShape::Down;
                 }
-                (Side::Right, Side::Right)
+                (LaneSide::Right, LaneSide::Right)
             }
         };
-        let tracks = &mut self.tracks[head_column][usize::from(entry == Side::Right)];
+        let tracks = &mut self.tracks[head_column][usize::from(entry == LaneSide::Right)];
         *tracks += 1;
         RouteShape::Around { exit, entry, track: *tracks }
     }
@@ -194,8 +194,11 @@ impl<'a> Plan<'a> {
                     let to = ends.next(edge.to, *entry);
                     let (left, width) = columns[self.column[edge.to]];
                     let offset = *track as f64 * TRACK;
-                    let x =
-                        if *entry == Side::Left { left - offset } else { left + width + offset };
+                    let x = if *entry == LaneSide::Left {
+                        left - offset
+                    } else {
+                        left + width + offset
+                    };
                     let points = vec![from, Point { x, y: from.y }, Point { x, y: to.y }, to];
                     let column = self.column[edge.from];
                     let label = edge
@@ -214,14 +217,15 @@ impl<'a> Plan<'a> {
         column: usize,
         (left, width): (f64, f64),
         at: Point,
-        exit: Side,
+        exit: LaneSide,
         size: Size,
     ) -> Rect {
-        let tracks =
-            |side: Side| TRACK * (1 + self.tracks[column][usize::from(side == Side::Right)]) as f64;
+        let tracks = |side: LaneSide| {
+            TRACK * (1 + self.tracks[column][usize::from(side == LaneSide::Right)]) as f64
+        };
         let x = match exit {
-            Side::Right => left + width + tracks(Side::Right),
-            Side::Left => left - tracks(Side::Left) - size.width,
+            LaneSide::Right => left + width + tracks(LaneSide::Right),
+            LaneSide::Left => left - tracks(LaneSide::Left) - size.width,
         };
         Rect { x, y: at.y - size.height / 2.0, width: size.width, height: size.height }
     }
@@ -240,21 +244,21 @@ impl<'a> EndpointAllocator<'a> {
         let mut all = vec![[0, 0]; nodes.len()];
         for (edge, route) in plan.graph.arrows.iter().zip(&plan.routes) {
             if let RouteShape::Around { exit, entry, .. } = route {
-                all[edge.from][usize::from(*exit == Side::Right)] += 1;
-                all[edge.to][usize::from(*entry == Side::Right)] += 1;
+                all[edge.from][usize::from(*exit == LaneSide::Right)] += 1;
+                all[edge.to][usize::from(*entry == LaneSide::Right)] += 1;
             }
         }
         EndpointAllocator { nodes, assigned: vec![[0, 0]; all.len()], total: all }
     }
 
-    fn next(&mut self, node: usize, side: Side) -> Point {
-        let side_index = usize::from(side == Side::Right);
+    fn next(&mut self, node: usize, side: LaneSide) -> Point {
+        let side_index = usize::from(side == LaneSide::Right);
         let (all, assigned) = (self.total[node][side_index], self.assigned[node][side_index]);
         self.assigned[node][side_index] += 1;
         let rect = &self.nodes[node];
         let spacing = ENDPOINT_SPACING.min(rect.height / (all + 1) as f64);
         let y = rect.center().y + (assigned as f64 - (all as f64 - 1.0) / 2.0) * spacing;
-        let x = if side == Side::Left { rect.x } else { rect.right() };
+        let x = if side == LaneSide::Left { rect.x } else { rect.right() };
         Point { x, y }
     }
 }

@@ -13,7 +13,7 @@ use std::iter::Sum;
 use std::ops::Add;
 
 use super::geometry::{Direction, Placed, Point, Rect, SizedGraph};
-use grid::Grid;
+use grid::QualityGrid;
 use shapes::{Bounds, bend, distance, intersection, is_finite, length, length_inside};
 
 /// Minimum length inside an unrelated node, in points, for an edge to count as passing through it.
@@ -133,7 +133,7 @@ pub fn quality(graph: &SizedGraph, placed: &Placed) -> Quality {
 }
 
 /// A routed edge.
-struct Route {
+struct QualityRoute {
     from: usize,
     to: usize,
     points: Vec<Point>,
@@ -145,7 +145,7 @@ struct Route {
 struct Drawing {
     nodes: Vec<Option<Rect>>,
     clusters: Vec<Option<Rect>>,
-    routes: Vec<Route>,
+    routes: Vec<QualityRoute>,
     /// The enclosing clusters of each node.
     node_clusters: Vec<Vec<usize>>,
     parents: Vec<Option<usize>>,
@@ -165,7 +165,7 @@ impl Drawing {
             let points = edge.flattened();
             let (from, to) = (ends(sized.from)?, ends(sized.to)?);
             let bounds = Bounds::from_points(&points);
-            Some(Route { from, to, points, bounds })
+            Some(QualityRoute { from, to, points, bounds })
         });
         // Follow only smaller indices, so that a cluster inside itself cannot loop forever.
         let parent = |index: usize| graph.clusters[index].parent.filter(|parent| *parent < index);
@@ -192,7 +192,7 @@ impl Drawing {
         entries.filter_map(|(index, rect)| Some((index, Bounds::from_rect(rect.as_ref()?))))
     }
 
-    fn is_back_edge(&self, route: &Route, direction: Direction) -> bool {
+    fn is_back_edge(&self, route: &QualityRoute, direction: Direction) -> bool {
         let (Some(tail), Some(head)) = (&self.nodes[route.from], &self.nodes[route.to]) else {
             return false;
         };
@@ -220,7 +220,7 @@ impl Drawing {
 
     /// Counts all edge crossings, and those between edges without a shared node.
     fn crossings(&self, cell: f64) -> (usize, usize) {
-        let mut grid = Grid::new(cell);
+        let mut grid = QualityGrid::new(cell);
         let mut segments = Vec::new();
         for (index, route) in self.routes.iter().enumerate() {
             for segment in route.points.windows(2) {
@@ -275,15 +275,15 @@ impl Drawing {
         })
     }
 
-    fn grid_of_nodes(&self, cell: f64) -> Grid {
-        let mut grid = Grid::new(cell);
+    fn grid_of_nodes(&self, cell: f64) -> QualityGrid {
+        let mut grid = QualityGrid::new(cell);
         for (index, rect) in self.all_nodes() {
             grid.add_area(Bounds::from_rect(rect), index);
         }
         grid
     }
 
-    fn through_nodes(&self, grid: &Grid) -> usize {
+    fn through_nodes(&self, grid: &QualityGrid) -> usize {
         let mut hits = 0;
         let mut lengths_by_node: HashMap<usize, f64> = HashMap::new();
         let mut near = Vec::new();
@@ -334,7 +334,7 @@ impl Drawing {
         hits
     }
 
-    fn node_overlaps(&self, grid: &Grid) -> usize {
+    fn node_overlaps(&self, grid: &QualityGrid) -> usize {
         let mut pairs = HashSet::new();
         let bounds = |index: usize| {
             self.nodes[index].as_ref().map(|rect| Bounds::from_rect(rect).inset(0.5))

@@ -4,7 +4,7 @@
 //! middle. This module orders the children of each level (the root and each cluster) starting from
 //! the entry point, and `graphviz` passes them to `dot` in that order.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::geometry::SizedGraph;
 

@@ -33,7 +33,7 @@ pub(crate) struct Corner {
 pub(crate) fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> {
     points.windows(3).enumerate().map(|(index, three)| {
         let [before, at, after] = [three[0], three[1], three[2]];
-        let (back, forward) = (Leg::new(at, before), Leg::new(at, after));
+        let (back, forward) = (RoundingLeg::new(at, before), RoundingLeg::new(at, after));
         let cross = back.x * forward.y - back.y * forward.x;
         let bisector_length = (back.x + forward.x).hypot(back.y + forward.y);
         if cross.abs() < STRAIGHT_SINE && bisector_length < 1.0 {
@@ -51,17 +51,17 @@ pub(crate) fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> 
 }
 
 /// One of the two segments at a corner: its direction from the corner, and its length.
-struct Leg {
+struct RoundingLeg {
     x: f64,
     y: f64,
     length: f64,
 }
 
-impl Leg {
-    fn new(at: Point, other: Point) -> Leg {
+impl RoundingLeg {
+    fn new(at: Point, other: Point) -> RoundingLeg {
         let (x, y) = (other.x - at.x, other.y - at.y);
         let length = x.hypot(y).max(1e-6);
-        Leg { x: x / length, y: y / length, length }
+        RoundingLeg { x: x / length, y: y / length, length }
     }
 
     /// Returns the length available for rounding. The next corner gets the other half, and an

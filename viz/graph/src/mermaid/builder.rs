@@ -7,11 +7,11 @@ use std::collections::{HashMap, HashSet};
 
 use super::cursor::Cursor;
 use super::error::{MAX_DEPTH, MAX_EDGES};
-use super::label::Markup;
-use super::link::Link;
+use super::label::LabelMarkup;
+use super::link::MermaidLink;
 use super::node::Mention;
 use super::style::Colors;
-use super::{Edge, Flowchart, MermaidError, MermaidErrorKind, Node, Subgraph};
+use super::{Flowchart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode, MermaidSubgraph};
 use crate::graph::geometry::Direction;
 
 /// A subgraph whose `end` has not been read.
@@ -25,12 +25,12 @@ struct OpenSubgraph<'a> {
 #[derive(Default)]
 pub(super) struct Builder<'a> {
     pub(super) skipped_lines: Vec<usize>,
-    nodes: Vec<Node>,
+    nodes: Vec<MermaidNode>,
     node_indices: HashMap<&'a str, usize>,
-    edges: Vec<Edge>,
+    edges: Vec<MermaidEdge>,
     edge_ids: HashSet<&'a str>,
 
-    subgraphs: Vec<Subgraph>,
+    subgraphs: Vec<MermaidSubgraph>,
     subgraph_starts: Vec<Cursor<'a>>,
     subgraph_indices: HashMap<String, usize>,
     open: Vec<OpenSubgraph<'a>>,
@@ -57,7 +57,7 @@ impl<'a> Builder<'a> {
 
         let index = *self.node_indices.entry(id).or_insert(self.nodes.len());
         if index == self.nodes.len() {
-            self.nodes.push(Node { id: id.to_owned(), line, ..Node::default() });
+            self.nodes.push(MermaidNode { id: id.to_owned(), line, ..MermaidNode::default() });
         }
 
         let node = &mut self.nodes[index];
@@ -84,7 +84,7 @@ impl<'a> Builder<'a> {
     pub(super) fn connect(
         &mut self,
         sources: &[usize],
-        link: &Link<'a>,
+        link: &MermaidLink<'a>,
         targets: &[usize],
     ) -> Result<(), MermaidError> {
         if sources.len().saturating_mul(targets.len()) > MAX_EDGES - self.edges.len() {
@@ -94,7 +94,7 @@ impl<'a> Builder<'a> {
         self.edge_ids.extend(link.id);
         for &from in sources {
             for &to in targets {
-                self.edges.push(Edge { from, to, ..link.edge.clone() });
+                self.edges.push(MermaidEdge { from, to, ..link.edge.clone() });
             }
         }
         Ok(())
@@ -104,7 +104,7 @@ impl<'a> Builder<'a> {
         &mut self,
         start: Cursor<'a>,
         id: Option<String>,
-        title: &Markup,
+        title: &LabelMarkup,
     ) -> Result<(), MermaidError> {
         if self.open.len() == MAX_DEPTH {
             return Err(start.error(MermaidErrorKind::TooDeep));
@@ -116,7 +116,7 @@ impl<'a> Builder<'a> {
         }
         if index == self.subgraphs.len() {
             let (id, title) = (id.unwrap_or_default(), title.lines().join("\n"));
-            self.subgraphs.push(Subgraph { id, title, ..Subgraph::default() });
+            self.subgraphs.push(MermaidSubgraph { id, title, ..MermaidSubgraph::default() });
             self.subgraph_starts.push(start);
         }
         self.open.push(OpenSubgraph { index, start, members: Vec::new() });

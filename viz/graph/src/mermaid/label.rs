@@ -6,30 +6,30 @@ use crate::input::from_dot::label::entities;
 
 /// A label as written, without its quotes.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Markup {
+pub(super) struct LabelMarkup {
     pub(super) text: String,
     pub(super) is_markdown: bool,
 }
 
-impl Markup {
+impl LabelMarkup {
     /// Reads a quoted string or a Markdown string, if one is next.
-    pub(super) fn read_quoted(cursor: &mut Cursor<'_>) -> Result<Markup, MermaidError> {
+    pub(super) fn read_quoted(cursor: &mut Cursor<'_>) -> Result<LabelMarkup, MermaidError> {
         cursor.take_while(char::is_whitespace);
         let start = *cursor;
         if !cursor.eat("\"") {
-            return Ok(Markup::default());
+            return Ok(LabelMarkup::default());
         }
 
         let Some(text) = cursor.take_through("\"") else {
             return Err(start.error(MermaidErrorKind::UnclosedQuote));
         };
-        Ok(Markup::from_string(text))
+        Ok(LabelMarkup::from_string(text))
     }
 
     /// Interprets the content of a string, which is Markdown if backticks enclose it.
-    pub(super) fn from_string(text: &str) -> Markup {
+    pub(super) fn from_string(text: &str) -> LabelMarkup {
         let markdown = text.strip_prefix('`').and_then(|text| text.strip_suffix('`'));
-        Markup { text: markdown.unwrap_or(text).to_owned(), is_markdown: markdown.is_some() }
+        LabelMarkup { text: markdown.unwrap_or(text).to_owned(), is_markdown: markdown.is_some() }
     }
 
     /// Reads a label and its closing bracket; `start` is the position of the opening bracket.
@@ -38,8 +38,8 @@ impl Markup {
         cursor: &mut Cursor<'a>,
         start: Cursor<'a>,
         closers: &[&'static str],
-    ) -> Result<(Markup, &'static str), MermaidError> {
-        let mut markup = Markup::read_quoted(cursor)?;
+    ) -> Result<(LabelMarkup, &'static str), MermaidError> {
+        let mut markup = LabelMarkup::read_quoted(cursor)?;
         loop {
             if let Some(closer) = closers.iter().find(|closer| cursor.eat(closer)) {
                 return Ok((markup, closer));

@@ -2,16 +2,16 @@
 
 use super::cursor::Cursor;
 use super::error::MAX_TEXT_BYTES;
-use super::label::Markup;
+use super::label::LabelMarkup;
 use super::node::read_id;
-use super::{Edge, MermaidError, MermaidErrorKind};
+use super::{MermaidEdge, MermaidError, MermaidErrorKind};
 
-pub(super) struct Link<'a> {
+pub(super) struct MermaidLink<'a> {
     pub(super) start: Cursor<'a>,
     /// The `e1` of `e1@-->`.
     pub(super) id: Option<&'a str>,
     /// The edge to create for each pair of nodes, without its endpoints.
-    pub(super) edge: Edge,
+    pub(super) edge: MermaidEdge,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -34,7 +34,9 @@ const LABEL_OPENERS: [(&str, Stroke); 3] =
     [("--", Stroke::Normal), ("==", Stroke::Thick), ("-.", Stroke::Dotted)];
 
 /// Reads a link if one is next, which may be on a later line. Otherwise consumes nothing.
-pub(super) fn read_link<'a>(cursor: &mut Cursor<'a>) -> Result<Option<Link<'a>>, MermaidError> {
+pub(super) fn read_link<'a>(
+    cursor: &mut Cursor<'a>,
+) -> Result<Option<MermaidLink<'a>>, MermaidError> {
     let mut ahead = *cursor;
     ahead.skip_trivia();
     let start = ahead;
@@ -63,7 +65,7 @@ pub(super) fn read_link<'a>(cursor: &mut Cursor<'a>) -> Result<Option<Link<'a>>,
         (Some("<"), Some('>')) | (Some("x"), Some('x')) | (Some("o"), Some('o'))
     );
     let label = markup.lines().join("\n");
-    let edge = Edge {
+    let edge = MermaidEdge {
         line: start.line,
         label: (!label.is_empty()).then_some(label),
         is_dotted: arrow.stroke == Stroke::Dotted,
@@ -71,10 +73,10 @@ pub(super) fn read_link<'a>(cursor: &mut Cursor<'a>) -> Result<Option<Link<'a>>,
         is_invisible: arrow.stroke == Stroke::Invisible,
         is_directed: arrow.head.is_some() && !is_bidirectional,
         is_bidirectional,
-        ..Edge::default()
+        ..MermaidEdge::default()
     };
     *cursor = ahead;
-    Ok(Some(Link { start, id, edge }))
+    Ok(Some(MermaidLink { start, id, edge }))
 }
 
 /// Reads a complete arrow of any length, such as `-->`, `===` or `-..-x`, if one is next.
@@ -107,13 +109,13 @@ fn read_arrow(cursor: &mut Cursor<'_>) -> Option<Arrow> {
 }
 
 /// Reads `|label|` if it is next.
-fn read_piped_label(cursor: &mut Cursor<'_>) -> Result<Markup, MermaidError> {
+fn read_piped_label(cursor: &mut Cursor<'_>) -> Result<LabelMarkup, MermaidError> {
     cursor.skip_trivia();
     let start = *cursor;
     if !cursor.eat("|") {
-        return Ok(Markup::default());
+        return Ok(LabelMarkup::default());
     }
-    Ok(Markup::read_enclosed(cursor, start, &["|"])?.0)
+    Ok(LabelMarkup::read_enclosed(cursor, start, &["|"])?.0)
 }
 
 /// Reads the `label -->` of `-- label -->`; `start` is the position of the link.
@@ -121,8 +123,8 @@ fn read_inline_label<'a>(
     cursor: &mut Cursor<'a>,
     start: Cursor<'a>,
     stroke: Stroke,
-) -> Result<(Arrow, Markup), MermaidError> {
-    let mut markup = Markup::read_quoted(cursor)?;
+) -> Result<(Arrow, LabelMarkup), MermaidError> {
+    let mut markup = LabelMarkup::read_quoted(cursor)?;
     while let Some(character) = cursor.peek() {
         let mut ahead = *cursor;
         if let Some(arrow) = read_arrow(&mut ahead).filter(|arrow| arrow.stroke == stroke) {

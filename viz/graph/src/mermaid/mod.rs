@@ -23,7 +23,7 @@ use crate::graph::geometry::Direction;
 
 pub(crate) use error::{MermaidError, MermaidErrorKind};
 pub(crate) use parser::parse;
-pub(crate) use shape::Shape;
+pub(crate) use shape::MermaidShape;
 
 /// A flowchart. Nodes, edges and subgraphs are in the order of their first mention.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,34 +31,34 @@ pub(crate) struct Flowchart {
     /// The title in the front matter.
     pub(crate) title: Option<String>,
     pub(crate) direction: Direction,
-    pub(crate) nodes: Vec<Node>,
-    pub(crate) edges: Vec<Edge>,
-    pub(crate) subgraphs: Vec<Subgraph>,
+    pub(crate) nodes: Vec<MermaidNode>,
+    pub(crate) edges: Vec<MermaidEdge>,
+    pub(crate) subgraphs: Vec<MermaidSubgraph>,
     /// The 1-based lines of the unknown statements, which were skipped.
     pub(crate) skipped_lines: Vec<usize>,
 }
 
 /// A node, with all its declarations merged.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Node {
+pub(crate) struct MermaidNode {
     pub(crate) id: String,
     /// The 1-based line of the last declaration with a label, or else of the first mention.
     pub(crate) line: usize,
     /// The non-empty lines of the last label, as plain text. Without a label, Mermaid shows the ID.
     pub(crate) label: Option<Vec<String>>,
-    pub(crate) shape: Shape,
+    pub(crate) shape: MermaidShape,
     /// The index of the innermost subgraph that contains the node.
     pub(crate) subgraph: Option<usize>,
     /// Whether the ID is that of a subgraph, which Mermaid draws instead of a node.
     pub(crate) is_subgraph: bool,
-    markup: Option<label::Markup>,
+    markup: Option<label::LabelMarkup>,
     syntax: node::ShapeSyntax,
     colors: style::Colors,
 }
 
 /// An edge between two indices of [`Flowchart::nodes`].
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Edge {
+pub(crate) struct MermaidEdge {
     pub(crate) from: usize,
     pub(crate) to: usize,
     /// The 1-based line of the arrow.
@@ -76,7 +76,7 @@ pub(crate) struct Edge {
 
 /// A subgraph. Blocks with the same ID are merged.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Subgraph {
+pub(crate) struct MermaidSubgraph {
     /// The ID as written, or the one that Mermaid generates, such as `subGraph0`.
     pub(crate) id: String,
     /// The title as plain text, with `\n` between its lines.

@@ -2,10 +2,10 @@
 
 use super::cursor::Cursor;
 use super::error::MAX_TEXT_BYTES;
-use super::label::Markup;
+use super::label::LabelMarkup;
 use super::link::read_link;
 use super::shape::BRACKETS;
-use super::{MermaidError, MermaidErrorKind, Shape};
+use super::{MermaidError, MermaidErrorKind, MermaidShape};
 
 /// How the shape of a node was written.
 #[derive(Debug, Clone, PartialEq)]
@@ -21,10 +21,10 @@ impl Default for ShapeSyntax {
 }
 
 impl ShapeSyntax {
-    pub(super) fn shape(&self) -> Shape {
+    pub(super) fn shape(&self) -> MermaidShape {
         match self {
-            ShapeSyntax::Brackets { open, close } => Shape::from_brackets(open, close),
-            ShapeSyntax::Metadata { name } => Shape::from_name(name),
+            ShapeSyntax::Brackets { open, close } => MermaidShape::from_brackets(open, close),
+            ShapeSyntax::Metadata { name } => MermaidShape::from_name(name),
         }
     }
 }
@@ -34,7 +34,7 @@ impl ShapeSyntax {
 pub(super) struct Mention<'a> {
     pub(super) id: &'a str,
     pub(super) line: usize,
-    pub(super) markup: Option<Markup>,
+    pub(super) markup: Option<LabelMarkup>,
     pub(super) syntax: Option<ShapeSyntax>,
     pub(super) class: Option<&'a str>,
 }
@@ -73,7 +73,7 @@ pub(super) fn read_mention<'a>(cursor: &mut Cursor<'a>) -> Result<Mention<'a>, M
     cursor.skip_spaces();
     let bracket = *cursor;
     if let Some((open, closers)) = BRACKETS.into_iter().find(|(open, _)| cursor.eat(open)) {
-        let (markup, close) = Markup::read_enclosed(cursor, bracket, closers)?;
+        let (markup, close) = LabelMarkup::read_enclosed(cursor, bracket, closers)?;
         mention.markup = Some(markup);
         mention.syntax = Some(ShapeSyntax::Brackets { open, close });
     }
@@ -114,7 +114,7 @@ fn read_metadata(cursor: &mut Cursor<'_>, mention: &mut Mention<'_>) -> Result<(
 
         match key.trim().trim_matches(['"', '\'']) {
             "shape" => mention.syntax = Some(ShapeSyntax::Metadata { name: value }),
-            "label" if !value.is_empty() => mention.markup = Some(Markup::from_string(&value)),
+            "label" if !value.is_empty() => mention.markup = Some(LabelMarkup::from_string(&value)),
             "labelType" => is_markdown = value == "markdown",
             _ => {}
         }

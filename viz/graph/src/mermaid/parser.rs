@@ -3,7 +3,7 @@
 use super::builder::Builder;
 use super::cursor::Cursor;
 use super::error::{MAX_BYTES, MAX_TEXT_BYTES};
-use super::label::Markup;
+use super::label::LabelMarkup;
 use super::link::read_link;
 use super::node::{read_id, read_mention};
 use super::style::Colors;
@@ -28,7 +28,7 @@ pub(crate) fn parse(text: &str) -> Result<Flowchart, MermaidError> {
     cursor.take_while(source::is_keyword_character);
     let direction = read_direction(&mut cursor);
 
-    let mut parser = Parser { cursor, builder: Builder::default() };
+    let mut parser = MermaidParser { cursor, builder: Builder::default() };
     loop {
         parser.cursor.skip_trivia();
         if parser.cursor.rest.is_empty() {
@@ -55,12 +55,12 @@ fn read_direction(cursor: &mut Cursor<'_>) -> Direction {
     direction
 }
 
-struct Parser<'a> {
+struct MermaidParser<'a> {
     cursor: Cursor<'a>,
     builder: Builder<'a>,
 }
 
-impl<'a> Parser<'a> {
+impl<'a> MermaidParser<'a> {
     fn statement(&mut self) -> Result<(), MermaidError> {
         let start = self.cursor;
         let word = read_id(&mut self.cursor);
@@ -147,16 +147,16 @@ impl<'a> Parser<'a> {
 
     /// Reads the header of a subgraph: `id`, `id [title]`, `a title` or `"a title"`.
     fn subgraph(&mut self, start: Cursor<'a>) -> Result<(), MermaidError> {
-        let mut name = Markup::default();
+        let mut name = LabelMarkup::default();
         if self.cursor.rest.starts_with('"') {
-            name = Markup::read_quoted(&mut self.cursor)?;
+            name = LabelMarkup::read_quoted(&mut self.cursor)?;
         }
         name.text.push_str(self.cursor.take_while(|next| !"[;\n".contains(next)));
         let id = name.text.trim().to_owned();
 
         let bracket = self.cursor;
         if self.cursor.eat("[") {
-            let (title, _) = Markup::read_enclosed(&mut self.cursor, bracket, &["]"])?;
+            let (title, _) = LabelMarkup::read_enclosed(&mut self.cursor, bracket, &["]"])?;
             self.arguments();
             return self.builder.open_subgraph(start, Some(id), &title);
         }

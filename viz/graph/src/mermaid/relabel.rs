@@ -1,9 +1,9 @@
 //! Writes the statement that adds a line to the label of a node.
 
-use super::label::{Markup, tag_start};
+use super::label::{LabelMarkup, tag_start};
 use super::node::ShapeSyntax;
 use super::source::is_keyword_character;
-use super::{Flowchart, Node};
+use super::{Flowchart, MermaidNode};
 use crate::graph::text::printable;
 
 /// The names of the shapes that Mermaid draws without their label.
@@ -11,7 +11,7 @@ const SHAPES_WITHOUT_LABEL: &str = "sm-circ start small-circle fr-circ stop fram
     hourglass collate bolt com-link lightning-bolt f-circ junction filled-circle cross-circ summary \
     crossed-circle";
 
-impl Node {
+impl MermaidNode {
     /// Whether Mermaid draws the label of this node, and so the line that [`Flowchart::relabel`] adds.
     pub(crate) fn shows_label(&self) -> bool {
         if self.is_subgraph {
@@ -63,7 +63,7 @@ fn shape_value(name: &str) -> String {
 }
 
 /// Returns the author's markup in a form that is safe within quotes and before a `<br>`.
-fn quotable(markup: &Markup) -> String {
+fn quotable(markup: &LabelMarkup) -> String {
     let mut text = markup.single_line().replace('"', "#quot;");
     if text.starts_with('`') {
         // After the quote, a backtick would start a Markdown string.

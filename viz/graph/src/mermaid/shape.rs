@@ -2,7 +2,7 @@
 
 /// The shape of a node. Mermaid's rarer shapes map to the nearest of these.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Shape {
+pub(crate) enum MermaidShape {
     #[default]
     Rectangle,
     Rounded,
@@ -44,74 +44,80 @@ pub(super) const BRACKETS: [(&str, &[&str]); 13] = [
 ];
 
 /// The names and aliases for `@{ shape: … }`, from the table of shapes in Mermaid's manual.
-const NAMES: [(Shape, &str); 16] = [
-    (Shape::Rounded, "rounded event delay half-rounded-rectangle"),
-    (Shape::Stadium, "stadium terminal pill"),
-    (Shape::Subroutine, "fr-rect subprocess subproc framed-rectangle subroutine"),
+const NAMES: [(MermaidShape, &str); 16] = [
+    (MermaidShape::Rounded, "rounded event delay half-rounded-rectangle"),
+    (MermaidShape::Stadium, "stadium terminal pill"),
+    (MermaidShape::Subroutine, "fr-rect subprocess subproc framed-rectangle subroutine"),
     (
-        Shape::Cylinder,
+        MermaidShape::Cylinder,
         "cyl db database cylinder h-cyl das horizontal-cylinder lin-cyl disk lined-cylinder",
     ),
     (
-        Shape::Circle,
+        MermaidShape::Circle,
         "circle circ sm-circ start small-circle f-circ junction filled-circle cross-circ summary crossed-circle",
     ),
-    (Shape::DoubleCircle, "dbl-circ double-circle doublecircle fr-circ stop framed-circle"),
-    (Shape::Asymmetric, "odd"),
-    (Shape::Rhombus, "diam decision diamond question"),
-    (Shape::Hexagon, "hex hexagon prepare"),
-    (Shape::Parallelogram, "lean-r lean-right in-out lean-l lean-left out-in"),
-    (Shape::Trapezoid, "trap-b priority trapezoid-bottom trapezoid"),
-    (Shape::InvertedTrapezoid, "trap-t manual trapezoid-top inv-trapezoid"),
-    (Shape::Triangle, "tri extract triangle flip-tri manual-file flipped-triangle"),
+    (MermaidShape::DoubleCircle, "dbl-circ double-circle doublecircle fr-circ stop framed-circle"),
+    (MermaidShape::Asymmetric, "odd"),
+    (MermaidShape::Rhombus, "diam decision diamond question"),
+    (MermaidShape::Hexagon, "hex hexagon prepare"),
+    (MermaidShape::Parallelogram, "lean-r lean-right in-out lean-l lean-left out-in"),
+    (MermaidShape::Trapezoid, "trap-b priority trapezoid-bottom trapezoid"),
+    (MermaidShape::InvertedTrapezoid, "trap-t manual trapezoid-top inv-trapezoid"),
+    (MermaidShape::Triangle, "tri extract triangle flip-tri manual-file flipped-triangle"),
     (
-        Shape::Document,
+        MermaidShape::Document,
         "doc document docs documents st-doc stacked-document tag-doc tagged-document lin-doc lined-document",
     ),
     (
-        Shape::Storage,
+        MermaidShape::Storage,
         "win-pane internal-storage window-pane bow-rect stored-data bow-tie-rectangle datastore data-store folder directory bucket flag paper-tape",
     ),
-    (Shape::Text, "text brace comment brace-l brace-r braces"),
+    (MermaidShape::Text, "text brace comment brace-l brace-r braces"),
 ];
 
-impl Shape {
+impl MermaidShape {
     /// Whether the shape stands for a condition.
     pub(crate) fn is_decision(self) -> bool {
-        matches!(self, Shape::Rhombus | Shape::Hexagon)
+        matches!(self, MermaidShape::Rhombus | MermaidShape::Hexagon)
     }
 
     /// Whether the shape stands for data rather than for a step.
     pub(crate) fn is_data(self) -> bool {
-        matches!(self, Shape::Cylinder | Shape::Document | Shape::Parallelogram | Shape::Storage)
+        matches!(
+            self,
+            MermaidShape::Cylinder
+                | MermaidShape::Document
+                | MermaidShape::Parallelogram
+                | MermaidShape::Storage
+        )
     }
 
-    pub(super) fn from_brackets(open: &str, close: &str) -> Shape {
+    pub(super) fn from_brackets(open: &str, close: &str) -> MermaidShape {
         match (open, close) {
-            ("(((", _) => Shape::DoubleCircle,
-            ("((", _) => Shape::Circle,
-            ("([", _) => Shape::Stadium,
-            ("(-", _) => Shape::Ellipse,
-            ("(", _) => Shape::Rounded,
-            ("[[", _) => Shape::Subroutine,
-            ("[(", _) => Shape::Cylinder,
-            ("[/", "\\]") => Shape::Trapezoid,
-            ("[\\", "/]") => Shape::InvertedTrapezoid,
-            ("[/" | "[\\", _) => Shape::Parallelogram,
-            ("{{", _) => Shape::Hexagon,
-            ("{", _) => Shape::Rhombus,
-            (">", _) => Shape::Asymmetric,
-            _ => Shape::Rectangle,
+            ("(((", _) => MermaidShape::DoubleCircle,
+            ("((", _) => MermaidShape::Circle,
+            ("([", _) => MermaidShape::Stadium,
+            ("(-", _) => MermaidShape::Ellipse,
+            ("(", _) => MermaidShape::Rounded,
+            ("[[", _) => MermaidShape::Subroutine,
+            ("[(", _) => MermaidShape::Cylinder,
+            ("[/", "\\]") => MermaidShape::Trapezoid,
+            ("[\\", "/]") => MermaidShape::InvertedTrapezoid,
+            ("[/" | "[\\", _) => MermaidShape::Parallelogram,
+            ("{{", _) => MermaidShape::Hexagon,
+            ("{", _) => MermaidShape::Rhombus,
+            (">", _) => MermaidShape::Asymmetric,
+            _ => MermaidShape::Rectangle,
         }
     }
 
     /// Returns the shape with this name. An unknown name is a rectangle, as Mermaid keeps adding shapes.
-    pub(super) fn from_name(name: &str) -> Shape {
+    pub(super) fn from_name(name: &str) -> MermaidShape {
         for (shape, names) in NAMES {
             if names.split(' ').any(|known| known == name) {
                 return shape;
             }
         }
-        Shape::Rectangle
+        MermaidShape::Rectangle
     }
 }

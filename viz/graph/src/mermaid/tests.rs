@@ -197,7 +197,7 @@ fn relabel_adds_one_line_of_text() {
 fn subgraphs_and_symbols_show_no_label() {
     let chart = chart("a --> b@{ shape: doc } --> c@{ shape: fork } --> s\nsubgraph s\nend");
     assert_eq!(
-        Vec::from_iter(chart.nodes.iter().map(Node::shows_label)),
+        Vec::from_iter(chart.nodes.iter().map(MermaidNode::shows_label)),
         [true, true, false, false]
     );
 }

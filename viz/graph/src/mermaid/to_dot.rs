@@ -3,14 +3,14 @@
 use std::collections::HashMap;
 
 use super::style::Colors;
-use super::{Edge, Flowchart, Node, Shape};
+use super::{Flowchart, MermaidEdge, MermaidNode, MermaidShape};
 use crate::dot::escape::quoted;
 
 /// Maximum length of a label, in characters. Escaped, it fits Graphviz's 16,384 bytes for a string.
 const MAX_LABEL_CHARACTERS: usize = 3_000;
 
 /// A step in the depth-first traversal of the subgraphs.
-enum Step {
+enum ToDotStep {
     Open(usize),
     Close,
 }
@@ -36,13 +36,13 @@ impl Flowchart {
         }
         lines.extend(statements.remove(&None).unwrap_or_default());
 
-        let mut children: HashMap<Option<usize>, Vec<Step>> = HashMap::new();
+        let mut children: HashMap<Option<usize>, Vec<ToDotStep>> = HashMap::new();
         for (index, subgraph) in self.subgraphs.iter().enumerate().rev() {
-            children.entry(subgraph.parent).or_default().push(Step::Open(index));
+            children.entry(subgraph.parent).or_default().push(ToDotStep::Open(index));
         }
         let mut stack = children.remove(&None).unwrap_or_default();
         while let Some(step) = stack.pop() {
-            let Step::Open(index) = step else {
+            let ToDotStep::Open(index) = step else {
                 lines.push("}".to_owned());
                 continue;
             };
@@ -53,7 +53,7 @@ impl Flowchart {
                 cluster_attributes(&subgraph.title, &subgraph.colors)
             ));
             lines.extend(statements.remove(&Some(index)).unwrap_or_default());
-            stack.push(Step::Close);
+            stack.push(ToDotStep::Close);
             stack.extend(children.remove(&Some(index)).unwrap_or_default());
         }
 
@@ -84,7 +84,7 @@ impl Flowchart {
 }
 
 /// Quotes the ID of a node, which contains no quote or control character.
-fn name(node: &Node) -> String {
+fn name(node: &MermaidNode) -> String {
     // DOT keeps backslashes in a name, but a final one would escape the closing quote.
     if node.id.ends_with('\\') {
         return quoted(&node.id);
@@ -107,19 +107,19 @@ fn label(text: &str) -> String {
 }
 
 /// Returns the statement for a node; `title` is that of the empty subgraph that it stands for.
-fn node_statement(node: &Node, title: Option<&str>) -> String {
+fn node_statement(node: &MermaidNode, title: Option<&str>) -> String {
     let text = node.label.as_ref().map_or_else(|| node.id.clone(), |lines| lines.join("\n"));
     let mut attributes =
         format!("label={}, shape={}", label(title.unwrap_or(&text)), dot_shape(node.shape));
 
-    let is_rounded = matches!(node.shape, Shape::Rounded | Shape::Stadium);
+    let is_rounded = matches!(node.shape, MermaidShape::Rounded | MermaidShape::Stadium);
     attributes += match (is_rounded, node.colors.fill.is_some()) {
         (true, true) => ", style=\"rounded,filled\"",
         (true, false) => ", style=rounded",
         (false, true) => ", style=filled",
         (false, false) => "",
     };
-    if node.shape == Shape::Subroutine {
+    if node.shape == MermaidShape::Subroutine {
         attributes += ", peripheries=2";
     }
 
@@ -145,7 +145,7 @@ fn cluster_attributes(title: &str, colors: &Colors) -> String {
 }
 
 /// Returns the bracketed attributes of an edge, or nothing if it has the defaults.
-fn edge_attributes(edge: &Edge) -> String {
+fn edge_attributes(edge: &MermaidEdge) -> String {
     let mut attributes =
         Vec::from_iter(edge.label.iter().map(|text| format!("label={}", label(text))));
     for (applies, attribute) in [
@@ -166,21 +166,24 @@ fn edge_attributes(edge: &Edge) -> String {
     format!(" [{}]", attributes.join(", "))
 }
 
-fn dot_shape(shape: Shape) -> &'static str {
+fn dot_shape(shape: MermaidShape) -> &'static str {
     match shape {
-        Shape::Rectangle | Shape::Rounded | Shape::Stadium | Shape::Subroutine => "box",
-        Shape::Cylinder | Shape::Storage => "cylinder",
-        Shape::Circle => "circle",
-        Shape::DoubleCircle => "doublecircle",
-        Shape::Ellipse => "ellipse",
-        Shape::Asymmetric => "cds",
-        Shape::Rhombus => "diamond",
-        Shape::Hexagon => "hexagon",
-        Shape::Parallelogram => "parallelogram",
-        Shape::Trapezoid => "trapezium",
-        Shape::InvertedTrapezoid => "invtrapezium",
-        Shape::Triangle => "triangle",
-        Shape::Document => "note",
-        Shape::Text => "plaintext",
+        MermaidShape::Rectangle
+        | MermaidShape::Rounded
+        | MermaidShape::Stadium
+        | MermaidShape::Subroutine => "box",
+        MermaidShape::Cylinder | MermaidShape::Storage => "cylinder",
+        MermaidShape::Circle => "circle",
+        MermaidShape::DoubleCircle => "doublecircle",
+        MermaidShape::Ellipse => "ellipse",
+        MermaidShape::Asymmetric => "cds",
+        MermaidShape::Rhombus => "diamond",
+        MermaidShape::Hexagon => "hexagon",
+        MermaidShape::Parallelogram => "parallelogram",
+        MermaidShape::Trapezoid => "trapezium",
+        MermaidShape::InvertedTrapezoid => "invtrapezium",
+        MermaidShape::Triangle => "triangle",
+        MermaidShape::Document => "note",
+        MermaidShape::Text => "plaintext",
     }
 }

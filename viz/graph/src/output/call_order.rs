@@ -1,6 +1,6 @@
 //! Numbers the calls of a node where the layout could not keep them in time order.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind};
 use crate::graph::style::end_label_size;

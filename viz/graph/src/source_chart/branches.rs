@@ -1,6 +1,6 @@
 //! The conditions under which a step runs: the branches around it, and the jumps that skip it.
 
-use raftlens_source::outline::{BlockKind, Jump, Outline, TextRange};
+use raftlens_source::internal::outline::{BlockKind, Jump, Outline, TextRange};
 
 use super::comments::{negation, without_block_comments, without_self};
 use super::hand_offs::Site;

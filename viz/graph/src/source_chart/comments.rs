@@ -1,7 +1,7 @@
 //! Text taken from a source file: comments, conditions and field declarations.
 
-use raftlens_source::naming::words;
-use raftlens_source::outline::TextRange;
+use raftlens_source::internal::naming::words;
+use raftlens_source::internal::outline::TextRange;
 
 /// Most lines of one attribute, or of a statement before a call, that are skipped to find a comment.
 const MAX_SKIPPED_LINES: usize = 12;

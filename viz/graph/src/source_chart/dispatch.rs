@@ -1,8 +1,8 @@
 //! Narrows and joins the edges of calls through a trait.
 
-use raftlens_source::outline::{NameId, SelfType, Step, StepKind};
+use raftlens_source::internal::outline::{NameId, SelfType, Step, StepKind};
 
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::relevance::Noise;
 use super::site_names::SiteName;
 use super::{CallFlowOptions, SourceModel};
@@ -29,10 +29,10 @@ impl Program<'_> {
     pub(super) fn on_type(
         &self,
         step: &Step,
-        mut edge: Edge,
+        mut edge: ProgramEdge,
         self_type: Option<NameId>,
-    ) -> Option<Edge> {
-        let (Some(self_type), Node::Function(callee)) = (self_type, &edge.to) else {
+    ) -> Option<ProgramEdge> {
+        let (Some(self_type), ProgramNode::Function(callee)) = (self_type, &edge.to) else {
             return Some(edge);
         };
         let callee = *callee;
@@ -47,15 +47,15 @@ impl Program<'_> {
             if count(wanted) > 0 && self.outline(callee).self_type != wanted {
                 return None;
             }
-            if count(wanted) == 1 && edge.kind == Relation::Dispatch {
-                edge.kind = Relation::Call;
+            if count(wanted) == 1 && edge.kind == ProgramRelation::Dispatch {
+                edge.kind = ProgramRelation::Call;
                 edge.weight = self.without_alternatives(edge.weight, declared);
             }
         }
 
         let mut steps = self.outline(callee).steps.iter();
         if steps.any(|step| step.context.self_type == SelfType::Inherited) {
-            edge.to = Node::Provided(callee, self_type);
+            edge.to = ProgramNode::Provided(callee, self_type);
         }
         Some(edge)
     }
@@ -66,14 +66,18 @@ impl Program<'_> {
     }
 
     /// Replaces the edges of each call that has many implementations by one edge to the trait's method.
-    pub(super) fn join_implementations(&self, function: usize, edges: Vec<Edge>) -> Vec<Edge> {
-        let step = |edge: &Edge| edge.step.map(|step| &self.outline(function).steps[step]);
-        let dispatch = |edge: &Edge| step(edge)?.context.dispatch;
+    pub(super) fn join_implementations(
+        &self,
+        function: usize,
+        edges: Vec<ProgramEdge>,
+    ) -> Vec<ProgramEdge> {
+        let step = |edge: &ProgramEdge| edge.step.map(|step| &self.outline(function).steps[step]);
+        let dispatch = |edge: &ProgramEdge| step(edge)?.context.dispatch;
 
         let mut joined = Vec::new();
         for call in edges.chunk_by(|a, b| dispatch(a).is_some() && dispatch(a) == dispatch(b)) {
             let callees = || {
-                let is_real = |edge: &&Edge| edge.noise != Some(Noise::TestDouble);
+                let is_real = |edge: &&ProgramEdge| edge.noise != Some(Noise::TestDouble);
                 call.iter().filter(is_real).filter(|edge| edge.to.function().is_some())
             };
             let strongest =
@@ -83,8 +87,8 @@ impl Program<'_> {
                 (Some(edge), Some(StepKind::Call { declared: Some(declared), .. }))
                     if self.is_one_node(function, *declared, &Vec::from_iter(callees())) =>
                 {
-                    joined.push(Edge {
-                        to: Node::Method(*declared),
+                    joined.push(ProgramEdge {
+                        to: ProgramNode::Method(*declared),
                         weight: self.without_alternatives(edge.weight, *declared),
                         condition: None,
                         ..edge.clone()
@@ -97,7 +101,7 @@ impl Program<'_> {
     }
 
     /// Whether a call of a trait's method in `caller` is drawn as that method, and not as its `callees`.
-    fn is_one_node(&self, caller: usize, declared: usize, callees: &[&Edge]) -> bool {
+    fn is_one_node(&self, caller: usize, declared: usize, callees: &[&ProgramEdge]) -> bool {
         if !self.is_map {
             return callees.len() > MAX_IMPLEMENTATIONS
                 && self.joined_methods.as_ref().is_none_or(|all| all.contains(&declared));
@@ -111,12 +115,16 @@ impl Program<'_> {
     }
 
     /// Returns the edges from a trait's method to its implementations.
-    pub(super) fn implementation_edges(&self, declared: usize) -> Vec<Edge> {
+    pub(super) fn implementation_edges(&self, declared: usize) -> Vec<ProgramEdge> {
         let all = self.relevance.all_implementations(declared).into_iter();
         let edge = |function: usize| {
             let noise = self.relevance.is_test_double(function).then_some(Noise::TestDouble);
             let weight = self.relevance.work_weight((function, 0));
-            Edge::new(Node::Function(function), Relation::Call, (weight, noise))
+            ProgramEdge::new(
+                ProgramNode::Function(function),
+                ProgramRelation::Call,
+                (weight, noise),
+            )
         };
         all.filter(|function| !self.is_copy(*function)).map(edge).collect()
     }

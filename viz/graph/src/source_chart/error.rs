@@ -168,7 +168,6 @@ impl CallFlowError {
     }
 
     /// Returns the single errors that it consists of.
-    #[doc(hidden)]
     pub fn parts(&self) -> &[CallFlowError] {
         match self {
             Self::Several(errors) => errors,

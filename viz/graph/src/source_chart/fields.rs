@@ -1,8 +1,8 @@
 //! The fields of structs as nodes: their names, and what a step does with one.
 
-use raftlens_source::data_flow::{Access, Input, Origin};
-use raftlens_source::naming;
-use raftlens_source::outline::{NameId, StepKind};
+use raftlens_source::internal::data_flow::{Access, Input, Origin};
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{NameId, StepKind};
 
 use super::SourceModel;
 use super::program::Program;

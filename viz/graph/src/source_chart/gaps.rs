@@ -5,13 +5,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, Boundary, NameId, Step, StepKind};
-use raftlens_source::std_names::is_std;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{BlockKind, Boundary, NameId, Step, StepKind};
+use raftlens_source::internal::std_names::is_std;
 
 use super::names::Pattern;
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::relevance::Relevance;
 use super::search::{dijkstra, successors};
 
@@ -25,7 +25,7 @@ const MAX_GAPS: usize = 3;
 const CANDIDATE_COST: u32 = 10;
 
 /// Returns an edge to each function that an unresolved call of `node` could name.
-pub(super) fn guesses(program: &Program<'_>, node: &Node) -> Vec<Edge> {
+pub(super) fn guesses(program: &Program<'_>, node: &ProgramNode) -> Vec<ProgramEdge> {
     let Some((function, block)) = node.body() else { return Vec::new() };
     let (outline, functions) = (program.outline(function), &program.model.graph.functions);
 
@@ -46,8 +46,16 @@ pub(super) fn guesses(program: &Program<'_>, node: &Node) -> Vec<Edge> {
             fits && candidate.has_body && !program.relevance.is_test_double(**callee)
         };
         for callee in program.relevance.named(&call.name).iter().filter(may_run) {
-            let edge = Edge::new(Node::Function(*callee), Relation::Inferred, (1.0, None));
-            edges.push(Edge { step: Some(index), condition: step.context.condition, ..edge });
+            let edge = ProgramEdge::new(
+                ProgramNode::Function(*callee),
+                ProgramRelation::Inferred,
+                (1.0, None),
+            );
+            edges.push(ProgramEdge {
+                step: Some(index),
+                condition: step.context.condition,
+                ..edge
+            });
         }
     }
     edges
@@ -63,9 +71,9 @@ fn is_open_trait(call: &Boundary) -> bool {
 /// that std has too, such as `get`, is followed only to a function for which `is_goal` holds.
 pub(super) fn with_guesses(
     program: &Program<'_>,
-    node: &Node,
-    is_goal: &dyn Fn(&Node) -> bool,
-) -> Vec<(Node, u32)> {
+    node: &ProgramNode,
+    is_goal: &dyn Fn(&ProgramNode) -> bool,
+) -> Vec<(ProgramNode, u32)> {
     let mut next = successors(program, node);
     for edge in guesses(program, node) {
         let Some(callee) = edge.to.function() else { continue };
@@ -82,20 +90,20 @@ pub(super) fn with_guesses(
 struct Candidates<'a, 'm> {
     program: &'a Program<'m>,
     /// Closures and functions that are stored or passed as values.
-    values: Vec<Node>,
+    values: Vec<ProgramNode>,
     /// Functions that receive from a channel.
-    receivers: Vec<Node>,
+    receivers: Vec<ProgramNode>,
     /// Functions that run when their task is woken or notified.
-    sleepers: Vec<Node>,
+    sleepers: Vec<ProgramNode>,
     /// By type, the methods that the compiler or another crate may call, such as `drop` and `next`.
-    implicit: HashMap<NameId, Vec<Node>>,
+    implicit: HashMap<NameId, Vec<ProgramNode>>,
 }
 
 /// Describes the unresolved calls below `roots` that could lead to `targets`, nearest first.
 pub(super) fn nearest(program: &Program<'_>, roots: &[usize], target: &Pattern<'_>) -> Vec<String> {
     let candidates = Candidates::new(program);
-    let roots: Vec<Node> = roots.iter().copied().map(Node::Function).collect();
-    let next = |node: &Node| {
+    let roots: Vec<ProgramNode> = roots.iter().copied().map(ProgramNode::Function).collect();
+    let next = |node: &ProgramNode| {
         let assumed = candidates.gaps(node).into_iter().flat_map(|(.., callees)| callees);
         successors(program, node)
             .into_iter()
@@ -103,13 +111,13 @@ pub(super) fn nearest(program: &Program<'_>, roots: &[usize], target: &Pattern<'
             .collect::<Vec<_>>()
     };
     let forward = dijkstra(&roots, next);
-    let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
+    let mut before: HashMap<ProgramNode, Vec<(ProgramNode, u32)>> = HashMap::new();
     for node in forward.keys() {
         next(node)
             .into_iter()
             .for_each(|(to, cost)| before.entry(to).or_default().push((node.clone(), cost)));
     }
-    let ends: Vec<Node> =
+    let ends: Vec<ProgramNode> =
         forward.keys().filter(|node| target.is_target(program, node)).cloned().collect();
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut found: Vec<(u32, String)> = Vec::new();
@@ -161,27 +169,30 @@ impl<'a, 'm> Candidates<'a, 'm> {
         let graph = &program.model.graph;
         let own_names: HashSet<&String> = graph.names.iter().map(|item| &item.name).collect();
         for (index, outline) in program.model.outlines.functions.iter().enumerate() {
-            found.receivers.extend(outline.has_receiver.then_some(Node::Function(index)));
+            found.receivers.extend(outline.has_receiver.then_some(ProgramNode::Function(index)));
             let is_foreign = graph.functions[index]
                 .of_trait
                 .as_ref()
                 .is_some_and(|name| !own_names.contains(name));
             if let Some(id) = outline.self_type.filter(|_| is_foreign) {
-                found.implicit.entry(id).or_default().push(Node::Function(index));
+                found.implicit.entry(id).or_default().push(ProgramNode::Function(index));
             }
             let is_poll =
                 program.model.graph.functions[index].of_trait.as_deref() == Some("Future");
             let waits = |step: &Step| matches!(&step.kind, StepKind::Boundary(call) if call.name == "notified" || call.owner.as_deref() == Some("Condvar"));
             found.sleepers.extend(
-                (is_poll || outline.steps.iter().any(waits)).then_some(Node::Function(index)),
+                (is_poll || outline.steps.iter().any(waits))
+                    .then_some(ProgramNode::Function(index)),
             );
             found.values.extend(outline.steps.iter().filter_map(|step| match step.kind {
-                StepKind::Call { to, .. } if step.context.is_reference => Some(Node::Function(to)),
+                StepKind::Call { to, .. } if step.context.is_reference => {
+                    Some(ProgramNode::Function(to))
+                }
                 StepKind::Closure(block) => {
                     let closure = &outline.blocks[block];
                     let escapes =
                         closure.kind == BlockKind::Callback || closure.passed_to.is_some();
-                    escapes.then_some(Node::Callback((index, block)))
+                    escapes.then_some(ProgramNode::Callback((index, block)))
                 }
                 _ => None,
             }));
@@ -190,7 +201,7 @@ impl<'a, 'm> Candidates<'a, 'm> {
     }
 
     /// Returns the calls of `node` that may run code to which it has no edge, each with that code.
-    fn gaps(&self, node: &Node) -> Vec<(usize, &'a Step, Vec<Node>)> {
+    fn gaps(&self, node: &ProgramNode) -> Vec<(usize, &'a Step, Vec<ProgramNode>)> {
         let Some((function, block)) = node.body() else { return Vec::new() };
         let (outline, functions) =
             (self.program.outline(function), &self.program.model.graph.functions);
@@ -225,7 +236,7 @@ impl<'a, 'm> Candidates<'a, 'm> {
                     boundary.is_unresolved || is_untyped || is_implementation
                 };
                 let named = self.program.relevance.named(&boundary.name).iter();
-                named.filter(may_run).copied().map(Node::Function).collect()
+                named.filter(may_run).copied().map(ProgramNode::Function).collect()
             }
             _ => Vec::new(),
         };

@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{BlockKind, NameId, Outline, Step, StepKind};
 
 use super::SourceModel;
 

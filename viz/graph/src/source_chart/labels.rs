@@ -2,22 +2,22 @@
 
 use std::collections::HashMap;
 
-use raftlens_source::cfg::ConditionId;
+use raftlens_source::internal::cfg::ConditionId;
 
-use super::program::{Node, Program};
+use super::program::{Program, ProgramNode};
 
 /// Returns the labels for `node`, from the shortest to the most specific. `caller` is the function that
 /// it is drawn below, and `line` the line that it links to. `edge_cfg` is the condition on its edge.
 pub(super) fn candidates(
     program: &Program<'_>,
-    node: &Node,
+    node: &ProgramNode,
     caller: Option<usize>,
     name: String,
     line: u32,
     edge_cfg: Option<ConditionId>,
 ) -> Vec<String> {
     let (functions, mut labels) = (&program.model.graph.functions, Vec::new());
-    if let Node::Function(index) = node {
+    if let ProgramNode::Function(index) = node {
         let function = &functions[*index];
         // The type is named where it changes.
         if caller.is_some_and(|caller| functions[caller].owner == function.owner) {
@@ -43,7 +43,7 @@ pub(super) fn candidates(
         labels.push(name.clone());
     }
     // The frames tell apart the places that return one variant.
-    if !matches!(node, Node::Returned(..)) {
+    if !matches!(node, ProgramNode::Returned(..)) {
         labels.push(format!("{name} (line {line})"));
     }
     labels

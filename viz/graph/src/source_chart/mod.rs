@@ -25,7 +25,6 @@ mod options;
 mod path_times;
 mod patterns;
 mod program;
-#[doc(hidden)]
 pub mod recipe;
 mod relevance;
 mod render;
@@ -43,7 +42,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
-use raftlens_source::outline::{Outlines, Step, StepContext, StepKind};
+use raftlens_source::internal::outline::{Outlines, Step, StepContext, StepKind};
 
 use crate::graph::flow_graph::FlowGraph;
 use crate::input::from_source::{
@@ -52,7 +51,7 @@ use crate::input::from_source::{
 use crate::input::from_trace::similar_names;
 pub use error::CallFlowError;
 pub use options::{CallFlowOptions, Notes, Style};
-pub(super) use options::{Emphasis, HiddenEdge, StatedEdge};
+pub(super) use options::{HiddenEdge, OptionEmphasis, StatedEdge};
 use program::Program;
 use relevance::Noise;
 use select::Selection;
@@ -163,23 +162,22 @@ impl SourceModel {
         paths: &[PathBuf],
         features: &Features,
     ) -> Result<SourceModel, SourceError> {
-        raftlens_source::read(paths, features).map(SourceModel::new)
+        raftlens_source::internal::read(paths, features).map(SourceModel::new)
     }
 
     /// Reads like [`SourceModel::read_with_features`], and keeps a large source in a cache directory.
-    #[doc(hidden)]
     pub fn read_cached(
         paths: &[PathBuf],
         features: &Features,
         directory: Option<PathBuf>,
     ) -> Result<SourceModel, SourceError> {
-        match directory.and_then(raftlens_source::Cache::new) {
+        match directory.and_then(raftlens_source::internal::Cache::new) {
             Some(cache) => cache.read(paths, features).map(SourceModel::new),
             None => SourceModel::read_with_features(paths, features),
         }
     }
 
-    fn new(source: raftlens_source::Source) -> SourceModel {
+    fn new(source: raftlens_source::internal::Source) -> SourceModel {
         let (graph, outlines) = read::split(source);
         SourceModel { graph, outlines }
     }
@@ -187,11 +185,6 @@ impl SourceModel {
     /// Returns the call graph.
     pub fn graph(&self) -> &SourceGraph {
         &self.graph
-    }
-
-    /// Returns the call graph and drops the rest.
-    pub fn into_graph(self) -> SourceGraph {
-        self.graph
     }
 
     /// Corrects the calls by `index`, as [`SourceGraph::correct`] does.
@@ -287,7 +280,7 @@ impl SourceModel {
     }
 
     /// As [`SourceModel::call_flow`], but omits short notes, and then the lowest-ranked nodes, so that
-    /// `fits` accepts the chart if possible. It may test the [`fitted_font_size`](crate::fitted_font_size).
+    /// `fits` accepts the chart if possible. It may test the [`fitted_font_size`](crate::internal::fitted_font_size).
     ///
     /// # Errors
     /// As for [`SourceModel::call_flow`].
@@ -330,7 +323,6 @@ impl SourceModel {
     }
 
     /// Returns the paths at which the functions that `name` means are defined.
-    #[doc(hidden)]
     pub fn definitions(&self, name: &str) -> BTreeSet<String> {
         let functions =
             self.find_functions(name).into_iter().map(|index| &self.graph.functions[index]);

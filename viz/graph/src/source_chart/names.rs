@@ -1,10 +1,10 @@
 //! Matches the names that people type with the nodes of a program.
 
-use raftlens_source::outline::{NameId, StepKind};
+use raftlens_source::internal::outline::{NameId, StepKind};
 
 use super::SourceModel;
 use super::fields::find_fields;
-use super::program::{Edge, External, Node, Program};
+use super::program::{External, Program, ProgramEdge, ProgramNode};
 use crate::input::from_source::aliases::{self, ends_with};
 use crate::input::from_trace::similar_names;
 
@@ -83,7 +83,12 @@ impl<'a> Pattern<'a> {
     }
 
     /// Whether it names the callee of an edge of `tail`, and the receiver of that call if it has one.
-    pub(super) fn matches_call(&self, program: &Program<'_>, tail: &Node, edge: &Edge) -> bool {
+    pub(super) fn matches_call(
+        &self,
+        program: &Program<'_>,
+        tail: &ProgramNode,
+        edge: &ProgramEdge,
+    ) -> bool {
         let step = tail
             .body()
             .zip(edge.step)
@@ -93,31 +98,33 @@ impl<'a> Pattern<'a> {
         self.matches(program, &edge.to) && self.receiver.is_none_or(is_on_receiver)
     }
 
-    pub(super) fn matches(&self, program: &Program<'_>, node: &Node) -> bool {
+    pub(super) fn matches(&self, program: &Program<'_>, node: &ProgramNode) -> bool {
         let (graph, text) = (&program.model.graph, aliases::without_decoration(self.text));
         match node {
-            Node::Function(index) | Node::Provided(index, _) | Node::Handler((index, _)) => {
+            ProgramNode::Function(index)
+            | ProgramNode::Provided(index, _)
+            | ProgramNode::Handler((index, _)) => {
                 self.functions.contains(index) || ends_with(&graph.functions[*index].name, text)
             }
-            Node::Method(index) => {
+            ProgramNode::Method(index) => {
                 self.declarations.contains(index) || ends_with(&graph.functions[*index].name, text)
             }
-            Node::Callback((index, _)) => {
+            ProgramNode::Callback((index, _)) => {
                 let owner = text.strip_suffix("::{closure}").or(text.strip_prefix("closure in "));
                 owner.is_some_and(|owner| ends_with(&graph.functions[*index].name, owner))
             }
-            Node::Data(id) | Node::Returned(_, id) => {
+            ProgramNode::Data(id) | ProgramNode::Returned(_, id) => {
                 let name = &graph.names[*id].name;
                 ends_with(name, text) || self.aliased_data.contains(name)
             }
-            Node::Field(id) => self.fields.contains(id),
-            Node::Gap(_, callee) => {
+            ProgramNode::Field(id) => self.fields.contains(id),
+            ProgramNode::Gap(_, callee) => {
                 let is_on_receiver = self.receiver.is_some() && text.ends_with(callee.as_str());
                 callee == self.text.trim_end_matches(" ?")
                     || last_segment(callee) == text
                     || is_on_receiver
             }
-            Node::Boundary(external) => {
+            ProgramNode::Boundary(external) => {
                 let name = program.name(node);
                 // The modules of a foreign path are not recorded, so `std::fs::write` is `fs::write`.
                 let is_longer = external.receiver.is_none()
@@ -138,15 +145,15 @@ impl<'a> Pattern<'a> {
     }
 
     /// As [`Pattern::matches`], but a function of the source excludes foreign ones of the same name.
-    pub(super) fn is_target(&self, program: &Program<'_>, node: &Node) -> bool {
+    pub(super) fn is_target(&self, program: &Program<'_>, node: &ProgramNode) -> bool {
         match node.displayed_as() {
-            Node::Function(index) => self.functions.contains(&index),
+            ProgramNode::Function(index) => self.functions.contains(&index),
             _ => self.functions.is_empty() && self.matches(program, node),
         }
     }
 
     /// Whether it names the node, its type or one of its modules.
-    pub(super) fn covers(&self, program: &Program<'_>, node: &Node) -> bool {
+    pub(super) fn covers(&self, program: &Program<'_>, node: &ProgramNode) -> bool {
         let index = node.function().or(node.body().map(|(function, _)| function));
         let function = index.map(|index| &program.model.graph.functions[index]);
         let plain = function.map(|function| format!("{}::{}", function.module, function.name));
@@ -156,10 +163,11 @@ impl<'a> Pattern<'a> {
     }
 
     /// Returns the only function, struct or variant of the source that it names.
-    pub(super) fn definition(&self, program: &Program<'_>) -> Option<Node> {
-        let data = program.model.outlines.data.keys().map(|id| Node::Data(*id));
-        let mut found: Vec<Node> = data.filter(|node| program.name(node) == self.text).collect();
-        found.extend(self.functions.iter().copied().map(Node::Function));
+    pub(super) fn definition(&self, program: &Program<'_>) -> Option<ProgramNode> {
+        let data = program.model.outlines.data.keys().map(|id| ProgramNode::Data(*id));
+        let mut found: Vec<ProgramNode> =
+            data.filter(|node| program.name(node) == self.text).collect();
+        found.extend(self.functions.iter().copied().map(ProgramNode::Function));
         found.pop().filter(|_| found.is_empty())
     }
 
@@ -167,7 +175,7 @@ impl<'a> Pattern<'a> {
     pub(super) fn similar<'n>(
         &self,
         program: &Program<'_>,
-        nodes: impl Iterator<Item = &'n Node>,
+        nodes: impl Iterator<Item = &'n ProgramNode>,
     ) -> Vec<String> {
         // A field that no name means has no node, so a misspelled one is compared with those of its type.
         let owner =
@@ -186,9 +194,9 @@ impl<'a> Pattern<'a> {
 
 impl Program<'_> {
     /// Returns the name by which an author would ask for a node.
-    pub(super) fn label(&self, node: &Node) -> String {
+    pub(super) fn label(&self, node: &ProgramNode) -> String {
         match node {
-            Node::Boundary(External { receiver: Some(receiver), name, .. }) => {
+            ProgramNode::Boundary(External { receiver: Some(receiver), name, .. }) => {
                 format!("{receiver}.{name}")
             }
             _ => self.name(node),
@@ -196,8 +204,8 @@ impl Program<'_> {
     }
 
     /// Whether `predicate` holds for any function of the source, or for anything that one calls or builds.
-    pub(super) fn has_node(&self, predicate: impl Fn(&Node) -> bool) -> bool {
-        let functions = || (0..self.model.graph.functions.len()).map(Node::Function);
+    pub(super) fn has_node(&self, predicate: impl Fn(&ProgramNode) -> bool) -> bool {
+        let functions = || (0..self.model.graph.functions.len()).map(ProgramNode::Function);
         functions().any(|node| predicate(&node))
             || functions().any(|node| self.edges(&node).iter().any(|edge| predicate(&edge.to)))
     }

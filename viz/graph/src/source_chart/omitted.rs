@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::Pattern;
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::relevance::Noise;
 use super::select::Selection;
 use super::site_names::SiteName;
@@ -19,9 +19,11 @@ const MAX_NAMED: usize = 3;
 /// Counts the callees of the drawn functions that have no node, by reason.
 pub(super) fn count_collapsed(program: &Program<'_>, tree: &SiteTree) -> Collapsed {
     let displayed = tree.displayed();
-    let mut reasons: BTreeMap<Node, Option<Noise>> = BTreeMap::new();
-    for call in tree.calls.iter().filter(|call| !matches!(call.node, Node::Method(_))) {
-        for edge in program.edges(&call.node).iter().filter(|edge| edge.kind != Relation::Invoke) {
+    let mut reasons: BTreeMap<ProgramNode, Option<Noise>> = BTreeMap::new();
+    for call in tree.calls.iter().filter(|call| !matches!(call.node, ProgramNode::Method(_))) {
+        for edge in
+            program.edges(&call.node).iter().filter(|edge| edge.kind != ProgramRelation::Invoke)
+        {
             let callee = edge.to.displayed_as();
             if !displayed.contains(&callee) && !tree.hidden.contains(&edge.to) {
                 let reason = reasons.entry(callee).or_insert(edge.noise);
@@ -33,7 +35,7 @@ pub(super) fn count_collapsed(program: &Program<'_>, tree: &SiteTree) -> Collaps
     let mut collapsed = Collapsed::default();
     for (node, reason) in reasons {
         match (node, reason) {
-            (Node::Gap(..), None) => collapsed.unresolved += 1,
+            (ProgramNode::Gap(..), None) => collapsed.unresolved += 1,
             _ => collapsed.add(reason),
         }
     }
@@ -57,14 +59,14 @@ pub(super) fn other_callers(
         options.hide.iter().map(|entry| SiteName::new(program.model, entry).callee).collect();
     let displayed = tree.displayed();
     let drawn = selection.selected.iter().filter(|node| node.body().is_some());
-    let mut undrawn: BTreeSet<Node> =
+    let mut undrawn: BTreeSet<ProgramNode> =
         drawn.flat_map(|node| certain_callees(program, node)).collect();
     undrawn.retain(|node| {
         let is_hidden = hidden.iter().any(|pattern| pattern.covers(program, node));
         !is_hidden && !selection.displayed.contains(&node.displayed_as())
     });
 
-    let mut callers: BTreeMap<&Node, BTreeSet<String>> = BTreeMap::new();
+    let mut callers: BTreeMap<&ProgramNode, BTreeSet<String>> = BTreeMap::new();
     for callee in &undrawn {
         let below = nodes_below(program, callee);
         for step in selection.named.values().flatten() {
@@ -74,7 +76,7 @@ pub(super) fn other_callers(
         }
     }
 
-    let line = |(step, names): (&Node, BTreeSet<String>)| {
+    let line = |(step, names): (&ProgramNode, BTreeSet<String>)| {
         format!("not drawn: {} also runs in {}", program.label(step), short_list(names))
     };
     let mut lines: Vec<String> = match options.is_map() && callers.len() > 1 {
@@ -110,7 +112,7 @@ fn short_list(names: BTreeSet<String>) -> String {
 }
 
 /// Returns what a function reaches within [`SEARCH_DEPTH`] resolved calls.
-fn nodes_below(program: &Program<'_>, node: &Node) -> BTreeSet<Node> {
+fn nodes_below(program: &Program<'_>, node: &ProgramNode) -> BTreeSet<ProgramNode> {
     let mut found = BTreeSet::new();
     let mut level = vec![node.clone()];
     for _ in 0..SEARCH_DEPTH {
@@ -121,7 +123,8 @@ fn nodes_below(program: &Program<'_>, node: &Node) -> BTreeSet<Node> {
 }
 
 /// Returns the callees that are resolved, and are no noise.
-pub(super) fn certain_callees(program: &Program<'_>, node: &Node) -> Vec<Node> {
-    let is_certain = |edge: &&Edge| edge.kind == Relation::Call && edge.noise.is_none();
+pub(super) fn certain_callees(program: &Program<'_>, node: &ProgramNode) -> Vec<ProgramNode> {
+    let is_certain =
+        |edge: &&ProgramEdge| edge.kind == ProgramRelation::Call && edge.noise.is_none();
     program.edges(node).iter().filter(is_certain).map(|edge| edge.to.clone()).collect()
 }

@@ -55,7 +55,7 @@ pub struct CallFlowOptions {
     pub(crate) hidden_edges: Vec<HiddenEdge>,
     /// Short labels, by a piece of the condition that they replace.
     pub(crate) conditions: BTreeMap<String, String>,
-    pub(crate) emphasis: Emphasis,
+    pub(crate) emphasis: OptionEmphasis,
 }
 
 /// The two views of one selection of calls.
@@ -71,7 +71,7 @@ pub enum Style {
 
 /// The names of what an author points out.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Emphasis {
+pub(crate) struct OptionEmphasis {
     pub(crate) highlight: Vec<String>,
     /// Functions whose body is their note.
     pub(crate) quote: Vec<String>,
@@ -102,7 +102,7 @@ impl Default for CallFlowOptions {
             edges: Vec::new(),
             hidden_edges: Vec::new(),
             conditions: BTreeMap::new(),
-            emphasis: Emphasis::default(),
+            emphasis: OptionEmphasis::default(),
         }
     }
 }

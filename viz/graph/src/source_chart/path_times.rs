@@ -24,7 +24,7 @@ const SITE_PREFIX: &str = "raftlens.site.";
 
 /// The function that a span stands for.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Callee<'a> {
+struct PathTimeCallee<'a> {
     name: &'a str,
     /// Its index; none for a function of another crate, which the span names.
     function: Option<usize>,
@@ -51,7 +51,7 @@ struct Position<'a> {
 struct Matcher<'a> {
     chart: &'a FlowGraph,
     /// The function of each node that has any span.
-    callees: HashMap<NodeId, Callee<'a>>,
+    callees: HashMap<NodeId, PathTimeCallee<'a>>,
     /// The names of the functions that lead to a root.
     root_callers: HashSet<&'a str>,
     /// The sites that a path can start with, and those that can follow each site.
@@ -82,7 +82,10 @@ impl Sites {
     }
 
     /// Returns the function of each span, and warnings about those that have no place.
-    fn callees<'a>(&'a self, model: &'a SourceModel) -> (Vec<Option<Callee<'a>>>, Vec<String>) {
+    fn callees<'a>(
+        &'a self,
+        model: &'a SourceModel,
+    ) -> (Vec<Option<PathTimeCallee<'a>>>, Vec<String>) {
         let all = Places::new(model);
         let mut places = all.find_all(&Vec::from_iter(&self.all));
 
@@ -96,7 +99,7 @@ impl Sites {
         let callee = |site: usize| {
             let function = places[site].as_ref().ok()?.function;
             let name = function.map(|function| &*model.graph.functions[function].name);
-            Some(Callee { name: name.or(stated_function(&self.all[site]))?, function })
+            Some(PathTimeCallee { name: name.or(stated_function(&self.all[site]))?, function })
         };
 
         let mut counts = vec![0; self.all.len()];
@@ -111,7 +114,6 @@ impl Sites {
 
 impl SourceModel {
     /// Returns the name of the function whose spans have the most time.
-    #[doc(hidden)]
     pub fn longest_function(&self, traces: &TraceSet) -> Option<String> {
         let sites = Sites::new(traces);
         let mut totals: HashMap<usize, u128> = HashMap::new();
@@ -134,7 +136,6 @@ impl SourceModel {
     ///
     /// # Errors
     /// Fails if there are no spans.
-    #[doc(hidden)]
     pub fn add_times(
         &self,
         chart: &mut FlowGraph,
@@ -223,13 +224,17 @@ fn walk<T: Copy + Default>(traces: &TraceSet, mut visit: impl FnMut(usize, T) ->
 }
 
 impl<'a> Matcher<'a> {
-    fn new(model: &SourceModel, chart: &'a FlowGraph, spans: &[Option<Callee<'a>>]) -> Matcher<'a> {
-        let distinct: HashSet<&Callee<'a>> = spans.iter().flatten().collect();
+    fn new(
+        model: &SourceModel,
+        chart: &'a FlowGraph,
+        spans: &[Option<PathTimeCallee<'a>>],
+    ) -> Matcher<'a> {
+        let distinct: HashSet<&PathTimeCallee<'a>> = spans.iter().flatten().collect();
 
         let mut callees = HashMap::new();
         for (id, node) in chart.nodes().filter(|(_, node)| node.kind == NodeKind::Function) {
             let is_external = chart.annotations.mark(&node.identity) == Some(Mark::External);
-            let is_own = |callee: &&&Callee<'a>| match callee.function {
+            let is_own = |callee: &&&PathTimeCallee<'a>| match callee.function {
                 Some(function) => {
                     let declared = &model.graph.functions[function];
                     !is_external
@@ -270,10 +275,10 @@ impl<'a> Matcher<'a> {
     fn match_functions(
         &self,
         traces: &TraceSet,
-        spans: &[Option<Callee<'a>>],
+        spans: &[Option<PathTimeCallee<'a>>],
         roots: Option<&HashSet<NodeId>>,
     ) -> Vec<Option<NodeId>> {
-        let mut by_callee: HashMap<Callee<'a>, NodeId> = HashMap::new();
+        let mut by_callee: HashMap<PathTimeCallee<'a>, NodeId> = HashMap::new();
         for (id, callee) in &self.callees {
             by_callee.entry(*callee).and_modify(|first| *first = *id.min(first)).or_insert(*id);
         }
@@ -294,7 +299,7 @@ impl<'a> Matcher<'a> {
         &mut self,
         model: &'a SourceModel,
         traces: &TraceSet,
-        spans: &[Option<Callee<'a>>],
+        spans: &[Option<PathTimeCallee<'a>>],
     ) -> Vec<Option<NodeId>> {
         self.find_candidates(model);
 
@@ -346,7 +351,7 @@ impl<'a> Matcher<'a> {
         self.root_callers = caller_names(model, &entry_names);
     }
 
-    fn find_site(&mut self, callee: Callee<'a>, above: Position<'_>) -> Option<NodeId> {
+    fn find_site(&mut self, callee: PathTimeCallee<'a>, above: Position<'_>) -> Option<NodeId> {
         let is_own = |candidate: &&Candidate<'_>| self.callees[&candidate.site] == callee;
         let is_on_path = |candidate: &&Candidate<'_>| {
             above.other_function.is_none_or(|other| candidate.via.contains(&other))

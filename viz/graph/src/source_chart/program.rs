@@ -7,8 +7,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
-use raftlens_source::cfg::ConditionId;
-use raftlens_source::outline::{NameId, Outline, Step, StepKind};
+use raftlens_source::internal::cfg::ConditionId;
+use raftlens_source::internal::outline::{NameId, Outline, Step, StepKind};
 
 use super::comments::SourceText;
 use super::dispatch::shown_methods;
@@ -35,7 +35,7 @@ const OTHER_BUILD: f64 = 0.5;
 
 /// A node of the graph.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) enum Node {
+pub(super) enum ProgramNode {
     Function(usize),
     /// A provided method of a trait, called on this type. It is drawn as its function.
     Provided(usize, NameId),
@@ -68,33 +68,35 @@ pub(super) struct External {
     pub(super) receiver: Option<String>,
 }
 
-impl Node {
+impl ProgramNode {
     /// Returns the node that represents this one in the chart.
-    pub(super) fn displayed_as(&self) -> Node {
-        self.function().map_or_else(|| self.clone(), Node::Function)
+    pub(super) fn displayed_as(&self) -> ProgramNode {
+        self.function().map_or_else(|| self.clone(), ProgramNode::Function)
     }
 
     /// Returns the function that it is drawn as.
     pub(super) fn function(&self) -> Option<usize> {
         match self {
-            Node::Function(function)
-            | Node::Provided(function, _)
-            | Node::Method(function)
-            | Node::Handler((function, _)) => Some(*function),
+            ProgramNode::Function(function)
+            | ProgramNode::Provided(function, _)
+            | ProgramNode::Method(function)
+            | ProgramNode::Handler((function, _)) => Some(*function),
             _ => None,
         }
     }
 
     /// Whether it is called, and not built or stored.
     pub(super) fn is_call(&self) -> bool {
-        self.function().is_some() || matches!(self, Node::Boundary(_))
+        self.function().is_some() || matches!(self, ProgramNode::Boundary(_))
     }
 
     /// Returns the block whose steps are this node's edges.
     pub(super) fn body(&self) -> Option<Site> {
         match self {
-            Node::Function(function) | Node::Provided(function, _) => Some((*function, 0)),
-            Node::Handler(site) | Node::Callback(site) => Some(*site),
+            ProgramNode::Function(function) | ProgramNode::Provided(function, _) => {
+                Some((*function, 0))
+            }
+            ProgramNode::Handler(site) | ProgramNode::Callback(site) => Some(*site),
             _ => None,
         }
     }
@@ -102,7 +104,7 @@ impl Node {
 
 /// The kind of control or data flow along an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Relation {
+pub(super) enum ProgramRelation {
     Call,
     /// To one of several implementations of a trait method.
     Dispatch,
@@ -130,9 +132,9 @@ pub(super) enum Relation {
 
 /// An edge, with the step that causes it.
 #[derive(Clone, Debug)]
-pub(super) struct Edge {
-    pub(super) to: Node,
-    pub(super) kind: Relation,
+pub(super) struct ProgramEdge {
+    pub(super) to: ProgramNode,
+    pub(super) kind: ProgramRelation,
     /// Index of the step in its outline; none for an edge that leaves a message.
     pub(super) step: Option<usize>,
     /// Importance relative to the tail, between 0 and 1.
@@ -145,13 +147,17 @@ pub(super) struct Edge {
     pub(super) via: Vec<usize>,
 }
 
-impl Edge {
-    pub(super) fn new(to: Node, kind: Relation, (weight, noise): Rating) -> Edge {
-        Edge { to, kind, step: None, weight, noise, condition: None, via: Vec::new() }
+impl ProgramEdge {
+    pub(super) fn new(
+        to: ProgramNode,
+        kind: ProgramRelation,
+        (weight, noise): Rating,
+    ) -> ProgramEdge {
+        ProgramEdge { to, kind, step: None, weight, noise, condition: None, via: Vec::new() }
     }
 }
 
-/// A source seen as a graph of [`Node`]s.
+/// A source seen as a graph of [`ProgramNode`]s.
 pub(super) struct Program<'a> {
     pub(super) model: &'a SourceModel,
     pub(super) relevance: Relevance<'a>,
@@ -177,9 +183,9 @@ pub(super) struct Program<'a> {
     kept_wrappers: Option<Vec<usize>>,
     texts: RefCell<HashMap<&'a str, Rc<SourceText<'a>>>>,
     ranks: RefCell<HashMap<usize, Rc<[usize]>>>,
-    all_edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
-    direct_edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
-    edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
+    all_edges: RefCell<HashMap<ProgramNode, Rc<[ProgramEdge]>>>,
+    direct_edges: RefCell<HashMap<ProgramNode, Rc<[ProgramEdge]>>>,
+    edges: RefCell<HashMap<ProgramNode, Rc<[ProgramEdge]>>>,
 }
 
 impl<'a> Program<'a> {
@@ -241,21 +247,23 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the qualified name of a node, such as `Queue::push`.
-    pub(super) fn name(&self, node: &Node) -> String {
+    pub(super) fn name(&self, node: &ProgramNode) -> String {
         let graph = &self.model.graph;
         match node {
-            Node::Function(function)
-            | Node::Provided(function, _)
-            | Node::Method(function)
-            | Node::Handler((function, _)) => graph.functions[*function].typed_name(),
-            Node::Callback((function, _)) => {
+            ProgramNode::Function(function)
+            | ProgramNode::Provided(function, _)
+            | ProgramNode::Method(function)
+            | ProgramNode::Handler((function, _)) => graph.functions[*function].typed_name(),
+            ProgramNode::Callback((function, _)) => {
                 format!("{}::{{closure}}", graph.functions[*function].name)
             }
-            Node::Data(id) | Node::Returned(_, id) => graph.names[*id].name.clone(),
-            Node::Field(id) => self.field_name(*id),
-            Node::Boundary(External { owner: Some(owner), name, .. }) => format!("{owner}::{name}"),
-            Node::Boundary(External { name, .. }) => name.clone(),
-            Node::Gap(_, callee) => format!("{callee} ?"),
+            ProgramNode::Data(id) | ProgramNode::Returned(_, id) => graph.names[*id].name.clone(),
+            ProgramNode::Field(id) => self.field_name(*id),
+            ProgramNode::Boundary(External { owner: Some(owner), name, .. }) => {
+                format!("{owner}::{name}")
+            }
+            ProgramNode::Boundary(External { name, .. }) => name.clone(),
+            ProgramNode::Gap(_, callee) => format!("{callee} ?"),
         }
     }
 

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, Boundary, NameId, Outline, Step};
-use raftlens_source::std_names::is_std;
-use raftlens_source::std_types::is_builder_setter;
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{BlockKind, Boundary, NameId, Outline, Step};
+use raftlens_source::internal::std_names::is_std;
+use raftlens_source::internal::std_types::is_builder_setter;
 
 use super::SourceModel;
 use super::hand_offs::Site;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap};
 
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::relevance::Noise;
 
 /// Path costs: a call, an inferred edge or a call of another build, and an edge that is usually collapsed.
@@ -12,10 +12,10 @@ const INFERRED_COST: u32 = 5;
 const NOISE_COST: u32 = 20;
 
 /// Returns the nodes that `node` leads to, with the cost of each edge.
-pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)> {
-    let cost = |edge: &Edge| match (edge.noise, edge.kind) {
-        (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => NOISE_COST,
-        (_, Relation::Receive | Relation::ByName) => INFERRED_COST,
+pub(super) fn successors(program: &Program<'_>, node: &ProgramNode) -> Vec<(ProgramNode, u32)> {
+    let cost = |edge: &ProgramEdge| match (edge.noise, edge.kind) {
+        (Some(Noise::TestDouble | Noise::Logging), _) | (_, ProgramRelation::Invoke) => NOISE_COST,
+        (_, ProgramRelation::Receive | ProgramRelation::ByName) => INFERRED_COST,
         _ if program.is_in_other_build(edge) => INFERRED_COST,
         _ => CALL_COST,
     };
@@ -29,10 +29,10 @@ pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)>
 
 /// Returns the reversed edges of `nodes`.
 pub(super) fn predecessors<'n>(
-    nodes: impl Iterator<Item = &'n Node>,
-    successors: impl Fn(&Node) -> Vec<(Node, u32)>,
-) -> HashMap<Node, Vec<(Node, u32)>> {
-    let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
+    nodes: impl Iterator<Item = &'n ProgramNode>,
+    successors: impl Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>,
+) -> HashMap<ProgramNode, Vec<(ProgramNode, u32)>> {
+    let mut before: HashMap<ProgramNode, Vec<(ProgramNode, u32)>> = HashMap::new();
     for node in nodes {
         for (next, cost) in successors(node) {
             before.entry(next).or_default().push((node.clone(), cost));
@@ -46,25 +46,25 @@ pub(super) fn predecessors<'n>(
 pub(super) struct Reached {
     pub(super) cost: u32,
     pub(super) depth: usize,
-    pub(super) previous: Option<Node>,
+    pub(super) previous: Option<ProgramNode>,
 }
 
 pub(super) fn dijkstra(
-    starts: &[Node],
-    next: impl Fn(&Node) -> Vec<(Node, u32)>,
-) -> BTreeMap<Node, Reached> {
+    starts: &[ProgramNode],
+    next: impl Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>,
+) -> BTreeMap<ProgramNode, Reached> {
     dijkstra_until(starts, &next, &|_| false)
 }
 
 /// Searches no further than the nearest nodes for which `is_goal` holds.
 pub(super) fn dijkstra_until(
-    starts: &[Node],
-    next: &dyn Fn(&Node) -> Vec<(Node, u32)>,
-    is_goal: &dyn Fn(&Node) -> bool,
-) -> BTreeMap<Node, Reached> {
+    starts: &[ProgramNode],
+    next: &dyn Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>,
+    is_goal: &dyn Fn(&ProgramNode) -> bool,
+) -> BTreeMap<ProgramNode, Reached> {
     let mut max_cost = u32::MAX;
     let start =
-        |node: &Node| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
+        |node: &ProgramNode| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
     let mut queue: BinaryHeap<_> = starts.iter().map(start).collect();
     let mut reached = BTreeMap::new();
     while let Some(Reverse((found, node))) = queue.pop() {
@@ -91,8 +91,11 @@ pub(super) fn dijkstra_until(
 }
 
 /// Returns the path from a start of the search to `node`.
-pub(super) fn path_to<'r>(reached: &'r BTreeMap<Node, Reached>, node: &'r Node) -> Vec<&'r Node> {
-    let mut path: Vec<&Node> =
+pub(super) fn path_to<'r>(
+    reached: &'r BTreeMap<ProgramNode, Reached>,
+    node: &'r ProgramNode,
+) -> Vec<&'r ProgramNode> {
+    let mut path: Vec<&ProgramNode> =
         std::iter::successors(Some(node), |node| reached[*node].previous.as_ref()).collect();
     path.reverse();
     path

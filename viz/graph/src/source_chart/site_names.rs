@@ -4,13 +4,13 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::SourceModel;
 use super::condition_labels::find_piece;
 use super::hand_offs::Site;
 use super::names::Pattern;
-use super::program::{Edge, Node, Program};
+use super::program::{Program, ProgramEdge, ProgramNode};
 use super::relevance::Relevance;
 
 /// Separates a caller from its callee.
@@ -137,19 +137,24 @@ impl<'a> SiteName<'a> {
         &self,
         program: &Program<'_>,
         other: &SiteName<'_>,
-        node: &Node,
+        node: &ProgramNode,
     ) -> bool {
         let is_qualified = self.callee.text.ends_with(&format!("::{}", other.callee.text));
         is_qualified && self.callee.matches(program, node)
     }
 
     /// Whether it names `tail` as its caller.
-    pub(super) fn has_caller(&self, program: &Program<'_>, tail: &Node) -> bool {
+    pub(super) fn has_caller(&self, program: &Program<'_>, tail: &ProgramNode) -> bool {
         self.caller.as_ref().is_some_and(|caller| caller.matches(program, tail))
     }
 
     /// Whether it names the call that `edge` of `tail` stands for.
-    pub(super) fn matches(&self, program: &Program<'_>, tail: &Node, edge: &Edge) -> bool {
+    pub(super) fn matches(
+        &self,
+        program: &Program<'_>,
+        tail: &ProgramNode,
+        edge: &ProgramEdge,
+    ) -> bool {
         let is_caller = |caller: &Pattern<'_>| caller.matches(program, tail);
         if !self.callee.matches_call(program, tail, edge) || !self.caller.iter().all(is_caller) {
             return false;
@@ -185,7 +190,7 @@ pub(super) fn is_under(program: &Program<'_>, branch: Site, code: &str) -> bool 
 }
 
 /// Returns the positions, in the order of execution, of the calls of `tail` that `pattern` names.
-fn call_ranks(program: &Program<'_>, tail: &Node, pattern: &Pattern<'_>) -> BTreeSet<usize> {
+fn call_ranks(program: &Program<'_>, tail: &ProgramNode, pattern: &Pattern<'_>) -> BTreeSet<usize> {
     let Some((function, _)) = tail.body() else { return BTreeSet::new() };
     let (ranks, edges) = (program.ranks(function), program.all_edges(tail));
 
@@ -199,15 +204,19 @@ fn call_ranks(program: &Program<'_>, tail: &Node, pattern: &Pattern<'_>) -> BTre
 }
 
 /// Returns the ordinal by which `#` picks each of `edges`; none for the only call of a callee.
-pub(super) fn ordinals(program: &Program<'_>, tail: &Node, edges: &[Edge]) -> Vec<Option<usize>> {
+pub(super) fn ordinals(
+    program: &Program<'_>,
+    tail: &ProgramNode,
+    edges: &[ProgramEdge],
+) -> Vec<Option<usize>> {
     let Some((function, _)) = tail.body() else { return vec![None; edges.len()] };
     let ranks = program.ranks(function);
 
-    let mut calls: Vec<(&Node, Option<usize>)> =
+    let mut calls: Vec<(&ProgramNode, Option<usize>)> =
         edges.iter().map(|edge| (&edge.to, edge.step.map(|step| ranks[step]))).collect();
     calls.order();
 
-    let ordinal = |edge: &Edge| {
+    let ordinal = |edge: &ProgramEdge| {
         let first = calls.partition_point(|(node, _)| *node < &edge.to);
         let end = calls.partition_point(|(node, _)| *node <= &edge.to);
         let own = calls.binary_search(&(&edge.to, edge.step.map(|step| ranks[step]))).ok()?;

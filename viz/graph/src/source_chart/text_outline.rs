@@ -2,13 +2,13 @@
 
 use std::collections::HashSet;
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::cfg::ConditionId;
-use raftlens_source::outline::StepKind;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::cfg::ConditionId;
+use raftlens_source::internal::outline::StepKind;
 
 use super::comments::first_sentence;
 use super::hand_offs::Site;
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, call_sites, site_names};
 
@@ -22,8 +22,8 @@ enum Row {
 }
 
 struct StepRow {
-    node: Node,
-    relation: Relation,
+    node: ProgramNode,
+    relation: ProgramRelation,
     cfg: Option<ConditionId>,
     /// Its position among the calls of its callee in this function, if there are several.
     ordinal: Option<usize>,
@@ -51,8 +51,8 @@ impl SourceModel {
             .iter()
             .rev()
             .filter(|(_, parent)| parent.is_none() || options.root.is_none());
-        let root_row = |(node, _): &(Node, _)| {
-            let (node, relation) = (node.clone(), Relation::Call);
+        let root_row = |(node, _): &(ProgramNode, _)| {
+            let (node, relation) = (node.clone(), ProgramRelation::Call);
             (0, Row::Step(StepRow { node, relation, cfg: None, ordinal: None, calls_from_root: 0 }))
         };
         let mut stack: Vec<(usize, Row)> = roots.map(root_row).collect();
@@ -69,7 +69,8 @@ impl SourceModel {
             };
 
             let is_drawn = drawn.contains(&node.displayed_as());
-            let is_passed = matches!(node, Node::Function(function) if passed.contains(&function));
+            let is_passed =
+                matches!(node, ProgramNode::Function(function) if passed.contains(&function));
             let is_open = options.max_depth.map_or(is_drawn || is_passed, |limit| depth < limit);
             let below = rows(&program, &node, depth + 1);
             let mut line = program.label(&node);
@@ -93,8 +94,8 @@ impl SourceModel {
 }
 
 /// Returns the steps of `node` under their conditions, each with its level, and then its minor calls and fields.
-fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usize, Row)> {
-    let mut edges: Vec<Edge> = program.all_edges(node).to_vec();
+fn rows(program: &Program<'_>, node: &ProgramNode, calls_from_root: usize) -> Vec<(usize, Row)> {
+    let mut edges: Vec<ProgramEdge> = program.all_edges(node).to_vec();
     edges.retain(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)));
     if let Some((function, _)) = node.body() {
         let ranks = program.ranks(function);
@@ -106,12 +107,12 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
     let ordinals = site_names::ordinals(program, node, &edges);
     for (edge, ordinal) in edges.into_iter().zip(ordinals) {
         // An external constant or variant is recorded like a function that is passed by name.
-        if matches!(&edge.to, Node::Boundary(external) if external.name.starts_with(char::is_uppercase))
+        if matches!(&edge.to, ProgramNode::Boundary(external) if external.name.starts_with(char::is_uppercase))
         {
             continue;
         }
         if edge.noise.is_some() {
-            let list = if edge.kind == Relation::Use { &mut fields } else { &mut minor };
+            let list = if edge.kind == ProgramRelation::Use { &mut fields } else { &mut minor };
             let label = minor_label(program, node, &edge);
             list.extend((!list.contains(&label)).then_some(label));
             continue;
@@ -125,7 +126,7 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
         for (level, site) in branches.iter().enumerate().filter(|(_, site)| !open.contains(site)) {
             rows.push((level, Row::Text(format!("[{}]", program.branch_title(*site)))));
         }
-        let Edge { to: node, kind: relation, condition: cfg, .. } = edge;
+        let ProgramEdge { to: node, kind: relation, condition: cfg, .. } = edge;
         let step = StepRow { node, relation, cfg, ordinal, calls_from_root };
         rows.push((branches.len(), Row::Step(step)));
         open = branches;
@@ -141,7 +142,7 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
 
 /// Returns the name of a minor call. A method such as `unwrap` gets no type, because the recorded one is
 /// that inside any lock result or smart pointer.
-fn minor_label(program: &Program<'_>, caller: &Node, edge: &Edge) -> String {
+fn minor_label(program: &Program<'_>, caller: &ProgramNode, edge: &ProgramEdge) -> String {
     if let Some(((function, _), step)) = caller.body().zip(edge.step)
         && let StepKind::Boundary(call) = &program.outline(function).steps[step].kind
         && call.is_method
@@ -152,22 +153,22 @@ fn minor_label(program: &Program<'_>, caller: &Node, edge: &Edge) -> String {
     program.label(&edge.to)
 }
 
-fn kind(node: &Node, relation: Relation) -> &'static str {
+fn kind(node: &ProgramNode, relation: ProgramRelation) -> &'static str {
     match (node, relation) {
-        (Node::Boundary(_), _) => " (external)",
-        (Node::Returned(..), _) => " (returned)",
-        (Node::Field(_), _) => " (field)",
-        (_, Relation::Build) => " (built)",
-        (_, Relation::Dispatch) => " (trait)",
-        (_, Relation::ByName) => " (by name)",
-        (_, Relation::Receive | Relation::Invoke) => " (inferred hand-off)",
+        (ProgramNode::Boundary(_), _) => " (external)",
+        (ProgramNode::Returned(..), _) => " (returned)",
+        (ProgramNode::Field(_), _) => " (field)",
+        (_, ProgramRelation::Build) => " (built)",
+        (_, ProgramRelation::Dispatch) => " (trait)",
+        (_, ProgramRelation::ByName) => " (by name)",
+        (_, ProgramRelation::Receive | ProgramRelation::Invoke) => " (inferred hand-off)",
         _ => "",
     }
 }
 
 /// Returns the first sentence of a function's comment, as a trailing comment.
-fn summary(program: &Program<'_>, node: &Node) -> Option<String> {
-    let Node::Function(index) = node else { return None };
+fn summary(program: &Program<'_>, node: &ProgramNode) -> Option<String> {
+    let ProgramNode::Function(index) = node else { return None };
     let function = &program.model.graph.functions[*index];
     let comment = program.text(&function.file).item_comment(function.line)?;
     Some(format!("  // {}", first_sentence(&comment.text)))

@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
-use raftlens_source::data_flow::{Flow, Input, Origin};
-use raftlens_source::outline::{NameId, Outline, StepKind};
+use raftlens_source::internal::data_flow::{Flow, Input, Origin};
+use raftlens_source::internal::outline::{NameId, Outline, StepKind};
 
-use super::program::{Node, Program};
+use super::program::{Program, ProgramNode};
 use super::select::Selection;
 use super::unfold::SiteTree;
 
@@ -47,8 +47,12 @@ pub(super) fn passed_values<'a>(
         by_function.entry(function).or_default().extend(own);
     }
 
-    let bodies =
-        by_function.into_iter().map(|(function, calls)| Body { program, tree, function, calls });
+    let bodies = by_function.into_iter().map(|(function, calls)| ValueBody {
+        program,
+        tree,
+        function,
+        calls,
+    });
 
     // Any drawn call ends the way of a value, but only a named one has its edge.
     let is_named = |call: usize| selection.is_named(&tree.calls[call].node);
@@ -65,14 +69,14 @@ fn building_step(outline: &Outline, step: usize) -> Option<usize> {
 }
 
 /// The drawn calls of one function, each after its step.
-struct Body<'p, 'a> {
+struct ValueBody<'p, 'a> {
     program: &'p Program<'a>,
     tree: &'p SiteTree,
     function: usize,
     calls: Vec<(usize, usize)>,
 }
 
-impl<'a> Body<'_, 'a> {
+impl<'a> ValueBody<'_, 'a> {
     fn values(&self) -> Vec<PassedValue<'a>> {
         // What the result of each call without a node was computed from, by its first step.
         let mut carried: HashMap<usize, BTreeSet<Producer<'a>>> = HashMap::new();
@@ -106,7 +110,7 @@ impl<'a> Body<'_, 'a> {
     /// Returns the drawn calls among `steps`. A record stands for its constructor, which shares its step.
     fn calls_in(&self, steps: &Range<usize>) -> Vec<usize> {
         let within = self.calls.iter().filter(|(step, _)| steps.contains(step));
-        let is_record = |call: &usize| matches!(self.tree.calls[*call].node, Node::Data(_));
+        let is_record = |call: &usize| matches!(self.tree.calls[*call].node, ProgramNode::Data(_));
         let (records, others): (Vec<usize>, Vec<usize>) =
             within.map(|(_, call)| *call).partition(is_record);
         if records.is_empty() { others } else { records }

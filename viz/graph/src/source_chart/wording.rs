@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use raftlens_model::text::truncated;
-use raftlens_source::outline::{BlockKind, Exit, Jump, ShortCircuit, TextRange};
+use raftlens_model::internal::text::truncated;
+use raftlens_source::internal::outline::{BlockKind, Exit, Jump, ShortCircuit, TextRange};
 
 use super::comments::{is_one_term, negated_group, negation};
 use super::hand_offs::Site;

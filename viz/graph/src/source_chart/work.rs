@@ -8,8 +8,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 
-use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, Boundary, Step, StepKind};
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{BlockKind, Boundary, Step, StepKind};
 
 use super::SourceModel;
 use super::hand_offs::Site;

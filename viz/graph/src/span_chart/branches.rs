@@ -15,7 +15,7 @@ const MAX_CALLEES: usize = 200;
 const SIGNIFICANCE: f64 = 0.01;
 
 /// Successive callees, all of which run only in the calls that make one of them.
-pub(super) struct Block {
+pub(super) struct BranchBlock {
     /// Their positions among their siblings.
     pub(super) callees: Range<usize>,
     /// The callee with the most calls; `None` for a single one that is no branch.
@@ -104,7 +104,7 @@ impl Steps<'_> {
 
     /// Divides successive callees into blocks, within `count` calls of their caller. A callee that is `None`
     /// belongs to no block. The largest block is formed first.
-    pub(super) fn blocks(&self, callees: &[Option<CallId>], count: u64) -> Vec<Block> {
+    pub(super) fn blocks(&self, callees: &[Option<CallId>], count: u64) -> Vec<BranchBlock> {
         let mut blocks = Vec::new();
         let mut open = Vec::from_iter(std::iter::once(0..callees.len()));
 
@@ -118,14 +118,14 @@ impl Steps<'_> {
                 });
             let largest = heads.rev().max_by_key(|(_, call)| self.calls[*call].distinct_callers);
             let Some((at, head)) = largest else {
-                blocks.extend(range.map(|at| Block { callees: at..at + 1, head: None }));
+                blocks.extend(range.map(|at| BranchBlock { callees: at..at + 1, head: None }));
                 continue;
             };
 
             let is_member = |at: &usize| callees[*at].is_some_and(|it| self.is_within(it, head));
             let start = at - (range.start..at).rev().take_while(is_member).count();
             let end = at + (at..range.end).take_while(is_member).count();
-            blocks.push(Block { callees: start..end, head: Some(head) });
+            blocks.push(BranchBlock { callees: start..end, head: Some(head) });
             open.extend([range.start..start, end..range.end]);
         }
 
@@ -134,7 +134,7 @@ impl Steps<'_> {
     }
 
     /// Returns how many of the first blocks are the branches of one decision in `count` calls; at least one.
-    pub(super) fn count_branches(&self, blocks: &[Block], count: u64) -> usize {
+    pub(super) fn count_branches(&self, blocks: &[BranchBlock], count: u64) -> usize {
         let mut heads: Vec<CallId> = Vec::new();
         for head in blocks.iter().map_while(|block| block.head) {
             if !heads.iter().all(|earlier| self.are_disjoint(*earlier, head)) {

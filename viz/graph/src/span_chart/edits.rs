@@ -13,7 +13,6 @@ use crate::graph::flow_graph::{FlowGraph, NodeId};
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "stored-words", derive(serde::Serialize, serde::Deserialize), serde(default))]
-#[doc(hidden)]
 pub struct Edits {
     /// Steps, modules and services whose callees go to their callers.
     pub hide: Vec<String>,
@@ -47,7 +46,6 @@ pub struct Edits {
 
 /// The reason that a chart cannot have a named step.
 #[derive(Debug, Error, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum StepError {
     /// A name to expand matches nothing.
     #[error(transparent)]

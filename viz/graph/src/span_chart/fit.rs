@@ -1,7 +1,7 @@
 //! Grows the chart of a calling context tree until it fills a page.
 
 use raftlens_model::TraceSet;
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 
 use super::contexts::ContextTree;
 use super::edits::{Edits, StepError, unused_hide};
@@ -107,12 +107,6 @@ impl ContextTree {
         // Only a named step can fail.
         let chart = self.chart(&Limits::default(), &set_title);
         Ok(chart.map_err(|_| FromTraceError::Empty)?.graph)
-    }
-
-    /// Builds the indented chart that versions up to 0.1.5 drew by default.
-    pub fn indented_chart(&self) -> Option<FlowGraph> {
-        let edits = Edits { is_indented: true, ..Edits::default() };
-        Some(self.chart(&Limits { edits, ..Limits::default() }, &|_| {}).ok()?.graph)
     }
 
     /// Builds the largest chart within `limits`. `describe` adds what takes room beside the nodes.

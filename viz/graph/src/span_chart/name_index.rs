@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use raftlens_model::client_names::first_table;
-use raftlens_model::pod_names::workload;
+use raftlens_model::internal::client_names::first_table;
+use raftlens_model::internal::pod_names::workload;
 
 use super::contexts::Operation;
 use super::names::{

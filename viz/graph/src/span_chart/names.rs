@@ -4,9 +4,9 @@
 use std::collections::{HashMap, HashSet};
 
 #[cfg(feature = "source")]
-use raftlens_model::pod_names::workload;
-use raftlens_model::read_stages::StageRole;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::pod_names::workload;
+use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, Value};
 
 use super::contexts::{ContextId, ContextTree, Operation};

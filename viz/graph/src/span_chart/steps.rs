@@ -49,7 +49,7 @@ pub(super) struct Step<'a> {
 
 /// An edge of the chart, or the way into a root.
 #[derive(Default)]
-pub(super) struct Call<'a> {
+pub(super) struct StepCall<'a> {
     pub(super) caller: Option<StepId>,
     pub(super) step: StepId,
     /// Its first context, and the least number of calls between a root and any of them.
@@ -81,7 +81,7 @@ pub(super) struct Call<'a> {
     pub(super) is_shown: bool,
 }
 
-impl Call<'_> {
+impl StepCall<'_> {
     /// Whether it mostly goes to another process, and its caller waits for the answer.
     pub(super) fn is_awaited_remote(&self) -> bool {
         self.arrivals.are_most(self.arrivals.answered) && !self.arrivals.are_most(self.detached)
@@ -102,13 +102,11 @@ impl Call<'_> {
 pub(super) struct Steps<'a> {
     pub(super) tree: &'a ContextTree,
     pub(super) steps: Vec<Step<'a>>,
-    pub(super) calls: Vec<Call<'a>>,
+    pub(super) calls: Vec<StepCall<'a>>,
     /// By context. A client span without a node has the call of its server span.
     pub(super) call_of: Vec<CallId>,
     /// For each two calls in ascending order: the number of spans of their caller that make both.
     pub(super) together: HashMap<(CallId, CallId), u64>,
-    /// Whether its chart must be the very picture that the PNG and PDF files of tests of up to version 0.1.5 have.
-    pub(super) is_as_released: bool,
     /// Whether the spans are one run, whose steps have a total time, and not repeated requests.
     pub(super) has_totals: bool,
 }
@@ -137,7 +135,6 @@ impl<'a> Steps<'a> {
             calls: Vec::new(),
             call_of: vec![0; callees.len()],
             together: HashMap::default(),
-            is_as_released: tree.is_timeless && words.edits.is_indented,
             has_totals: tree.subject != Subject::Requests,
         };
         let mut codes = shared_code(tree, &callees);
@@ -157,16 +154,12 @@ impl<'a> Steps<'a> {
             context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
         });
         let placed = Vec::from_iter(placed);
-        if !steps.is_as_released {
-            steps.count_together(&placed);
-        }
+        steps.count_together(&placed);
         steps.order_calls(&placed, &|id| {
             if is_shown[id] { words.call(id).position } else { Vec::new() }
         });
 
-        if !steps.is_as_released {
-            (0..steps.steps.len()).for_each(|step| steps.keep_branches_together(step));
-        }
+        (0..steps.steps.len()).for_each(|step| steps.keep_branches_together(step));
         steps.find_concurrent();
         if tree.is_timeless {
             steps.sort_concurrent_by_name();
@@ -247,13 +240,13 @@ impl<'a> Steps<'a> {
                 });
             }
             self.steps[step].callers.push(call);
-            self.calls.push(Call {
+            self.calls.push(StepCall {
                 caller,
                 step,
                 context: id,
                 depth: context.depth,
                 is_after_recursion: true,
-                ..Call::default()
+                ..StepCall::default()
             });
         }
     }
@@ -385,7 +378,7 @@ impl<'a> Steps<'a> {
         // A wrapper ends after its step. A call that often does not is no wrapper in its other overlaps either.
         // Lying within the other is no such evidence, since two operations may call each other.
         let mut counts = proven.clone();
-        for (&(inner, outer), count) in enclosed.iter().filter(|_| !self.is_as_released) {
+        for (&(inner, outer), count) in enclosed.iter() {
             let counterexamples = [&proven, &ties].map(|counts| counts.get(&(outer, inner)));
             if inner != outer && is_usual(outer, counterexamples.into_iter().flatten().sum()) {
                 *counts.entry((inner, outer)).or_default() += count;

@@ -4,7 +4,7 @@
 //! declares each node that ran again, with one more line in its label.
 
 use super::findings::Findings;
-use super::read::{ChartEnd, ChartFile, ChartLanguage, Place};
+use super::read::{ChartEnd, ChartFile, ChartLanguage, ReadPlace};
 use crate::dot::escape;
 use crate::dot::preprocess::Macros;
 use crate::graph::authored::{DotAttribute, Shape};
@@ -121,7 +121,7 @@ impl ChartFile {
                 continue;
             }
 
-            let Place { offset, margin, indentation } = end.place.as_ref()?;
+            let ReadPlace { offset, margin, indentation } = end.place.as_ref()?;
             text.push_str(self.text.get(copied..*offset)?);
             copied = *offset;
 

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! The documented charts determine the nodes and the edges. Nodes of one identity (`Peer::inspect`) are one,
-//! whatever their clusters. [`check`](crate::check) finds them in the source and in the run, and adds the undrawn
+//! whatever their clusters. [`check`](crate::internal::check) finds them in the source and in the run, and adds the undrawn
 //! calls between them. What a run lacks is unknown, and is not marked.
 
 use std::collections::HashMap;
@@ -43,7 +43,6 @@ pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
 }
 
 /// Draws some checked charts as one graph.
-#[doc(hidden)]
 pub fn merge_checked(title: &str, charts: &[WrittenChart], findings: &[Findings]) -> FlowGraph {
     let mut graph = FlowGraph::new(title);
     let mut ids = HashMap::new();

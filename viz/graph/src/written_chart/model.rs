@@ -26,12 +26,12 @@ pub(super) struct WrittenNode {
     pub(super) label: Vec<String>,
     /// The name that a comment binds it to.
     pub(super) binding: Option<String>,
-    pub(super) role: Role,
+    pub(super) role: ModelRole,
 }
 
 /// What the shape or the class of a node says about it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum ModelRole {
     #[default]
     Step,
     /// A store, a document or a frame. Its label may look like code, and be none.

@@ -1,6 +1,6 @@
 //! Lists the names that a node of a hand-written chart may stand for, the most specific first.
 
-use super::model::{Role, WrittenChart, has_class};
+use super::model::{ModelRole, WrittenChart, has_class};
 use crate::graph::spelling::letters;
 use crate::input::chart::ChartNode;
 
@@ -45,7 +45,7 @@ impl Names {
     pub(super) fn new(chart: &WrittenChart, node: usize) -> Names {
         let (declared, written) = (&chart.chart.boxes[node], &chart.nodes[node]);
         let mut names = Names::default();
-        if written.role == Role::Ignored {
+        if written.role == ModelRole::Ignored {
             return names;
         }
 

@@ -7,9 +7,9 @@ use std::collections::{BTreeSet, HashSet};
 
 use super::evidence::in_code::{InCode, WrongNode};
 use super::evidence::in_spans::InSpans;
-use super::evidence::{Evidence, Relation};
+use super::evidence::{Evidence, EvidenceRelation};
 use super::findings::{Findings, Found, Remark};
-use super::model::{Meaning, Role, WrittenChart};
+use super::model::{Meaning, ModelRole, WrittenChart};
 use super::names::{Match, Names};
 use super::paths::{Paths, edges_towards};
 use crate::written_chart::check::{CheckOptions, Mismatch};
@@ -31,8 +31,8 @@ pub(super) struct Judge<'a> {
 /// What the source and the spans say about one edge.
 #[derive(Clone, Default)]
 struct Relations {
-    code: Relation,
-    spans: Relation,
+    code: EvidenceRelation,
+    spans: EvidenceRelation,
 }
 
 impl Relations {
@@ -146,9 +146,12 @@ impl Judge<'_> {
 
     fn count_sibling_arrows(&self, relations: &[Relations]) -> usize {
         let edges = self.chart.edges.iter().zip(relations);
-        edges
-            .filter(|(edge, relations)| edge.meaning == Meaning::Arrow && relations.are_siblings())
-            .count()
+        let arrows = edges.filter(|(edge, _)| edge.meaning == Meaning::Arrow);
+        let in_order = arrows.clone().filter(|(_, it)| it.are_siblings()).count();
+
+        // One arrow against the order may be a call that this run did not make.
+        let reversed = arrows.filter(|(_, it)| !it.are_siblings() && it.spans.precedes).count();
+        in_order + if reversed > 1 { reversed } else { 0 }
     }
 
     fn is_sequence(&self, relations: &[Relations]) -> bool {
@@ -282,7 +285,7 @@ impl Judge<'_> {
 
         self.findings.unknown_nodes.push(Remark {
             candidates: candidates.cloned().unwrap_or_default(),
-            is_expected: written.role == Role::Ignored
+            is_expected: written.role == ModelRole::Ignored
                 || self.chart.chart.boxes[node].is_external(),
             ..Remark::new(written.line, title, format!("node {title} {reason}"))
         });

@@ -8,7 +8,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use raftlens_graph::{AuthoredGraph, DotOptions, DrawOptions, FlowGraph, Format, draw};
+use raftlens_graph::internal::AuthoredGraph;
+use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Format, draw};
 use serde_json::Value;
 
 /// The structure that both parsers must agree on.

@@ -1,7 +1,8 @@
 //! Style attributes in DOT files: sizes, peripheries, fonts, arrowheads and links. Unsupported
 //! styles are simplified and counted.
 
-use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Size, draw, sized};
+use raftlens_graph::internal::{Size, sized};
+use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, draw};
 
 fn read(text: &str) -> FlowGraph {
     FlowGraph::from_dot(text.as_bytes(), &DotOptions::default()).unwrap()

@@ -5,9 +5,9 @@
 #[allow(dead_code, unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
 mod target;
 
-use crate::corpus;
+use raftlens_graph::internal::{Embedded, Layout, Placed, Size, SizedGraph, SizedNode};
 
-use raftlens_graph::{Embedded, Layout, Placed, Size, SizedGraph, SizedNode};
+use crate::corpus;
 
 const ROUNDS: u64 = 400;
 

@@ -8,8 +8,10 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use raftlens_graph::internal::Chart;
+use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
+
 use crate::fixtures::{add_node, chart, connect, data};
-use raftlens_graph::{Chart, DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
 
 /// One of everything: kinds, nesting, ports, both edges, a loop, and text that needs escaping.
 fn everything() -> FlowGraph {

@@ -7,12 +7,13 @@
     reason = "a test stops, and says what it skips"
 )]
 
-use crate::fixtures::{add_node, connect};
-use raftlens_graph::{
-    DotOptions, DrawOptions, EdgeHints, EdgeKind, Embedded, FlowGraph, Format, Layout, LayoutError,
-    NodeKind, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, draw, layout_violations,
-    sized,
+use raftlens_graph::internal::{
+    EdgeHints, Embedded, Layout, LayoutError, Point, Size, SizedCluster, SizedEdge, SizedGraph,
+    SizedNode, layout_violations, sized,
 };
+use raftlens_graph::{DotOptions, DrawOptions, EdgeKind, FlowGraph, Format, NodeKind, draw};
+
+use crate::fixtures::{add_node, connect};
 
 /// Renders every format, and asserts a valid layout and well-formed XML.
 fn check(what: &str, graph: &FlowGraph) -> String {
@@ -21,7 +22,8 @@ fn check(what: &str, graph: &FlowGraph) -> String {
     assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new(), "{what}");
     let format = |format| DrawOptions { format, ..DrawOptions::default() };
     let dot = draw(graph, &format(Format::Dot)).unwrap();
-    let chart = raftlens_graph::Chart::parse(&dot).unwrap_or_else(|e| panic!("{what}: {e}\n{dot}"));
+    let chart = raftlens_graph::internal::Chart::parse(&dot)
+        .unwrap_or_else(|e| panic!("{what}: {e}\n{dot}"));
     assert_eq!(chart.boxes.len(), graph.node_count(), "{what}");
     assert_eq!(chart.arrows.len(), graph.edge_count(), "{what}");
     let svg = draw(graph, &format(Format::Svg)).unwrap();
@@ -426,7 +428,7 @@ fn a_hundred_thousand_nodes_long_test() {
 #[test]
 #[ignore = "long: a large input"]
 fn oversized_graphs_are_rejected_immediately_long_test() {
-    use raftlens_graph::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
+    use raftlens_graph::internal::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
     let nodes = vec![SizedNode::default(); 250_001];
     let error = Embedded.place(&SizedGraph { boxes: nodes, ..SizedGraph::default() }).unwrap_err();
     assert!(matches!(error, LayoutError::TooLarge { boxes: 250_001, arrows: 0 }), "{error}");

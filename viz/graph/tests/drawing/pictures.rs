@@ -1,10 +1,12 @@
 //! PNG and PDF output: text without installed fonts, size limits and errors.
 
-use crate::fixtures::chart;
+use raftlens_graph::internal::PictureFonts;
 use raftlens_graph::{
-    DrawOptions, FlowGraph, FlowNode, PictureError, PictureFonts, PictureOptions, draw, pdf, png,
+    DrawOptions, FlowGraph, FlowNode, PictureError, PictureOptions, draw, pdf, png,
 };
 use resvg::tiny_skia::Pixmap;
+
+use crate::fixtures::chart;
 
 /// No font but the built-in one.
 fn builtin_font_only(scale: Option<f64>) -> PictureOptions {

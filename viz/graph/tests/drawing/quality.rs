@@ -1,9 +1,11 @@
 //! Checks hard constraints of the embedded layout on the first charts of the `benches/layout`
 //! corpus. The benchmark measures the other quality metrics.
 
-use crate::corpus;
+use raftlens_graph::internal::{
+    Embedded, Layout, Point, Quality, Rect, layout_violations, quality,
+};
 
-use raftlens_graph::{Embedded, Layout, Point, Quality, Rect, layout_violations, quality};
+use crate::corpus;
 
 const CHARTS: usize = 60;
 

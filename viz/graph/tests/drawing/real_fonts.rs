@@ -9,7 +9,8 @@
 
 use std::path::PathBuf;
 
-use raftlens_graph::{DrawOptions, FlowGraph, FlowNode, draw, sized};
+use raftlens_graph::internal::sized;
+use raftlens_graph::{DrawOptions, FlowGraph, FlowNode, draw};
 
 /// Returns the Linux font directories, and an optional configured one.
 fn dirs() -> Vec<PathBuf> {

@@ -2,9 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
+use raftlens_graph::internal::{
+    Embedded, Graphviz, Layout, Placed, SizedGraph, layout_violations, sized,
+};
+use raftlens_graph::{DrawOptions, FlowGraph, Format, draw};
+
 use crate::fixtures::{CHARTS, chart};
-use raftlens_graph::{DrawOptions, Embedded, FlowGraph, Format, Graphviz, draw, layout_violations};
-use raftlens_graph::{Layout, Placed, SizedGraph, sized};
 
 /// The entry node of each chart. It must be left of every node that it reaches.
 const ENTRIES: [(&str, &str); 6] = [

@@ -29,7 +29,7 @@ pub(super) struct Value {
 
 /// What a variable holds.
 #[derive(Default)]
-struct Binding {
+struct ValueBinding {
     /// The block that declares it.
     block: usize,
     origins: Vec<Origin>,
@@ -41,7 +41,7 @@ pub(super) struct Values {
     /// The origins of the operands that were evaluated and not yet used.
     stack: Vec<Value>,
     /// For each variable of the walker, by position.
-    bindings: Vec<Binding>,
+    bindings: Vec<ValueBinding>,
     /// The literal Booleans among the arguments of the latest call.
     flags: Vec<(usize, bool)>,
     /// The number of steps after the arguments of the latest call; later ones are that call's own.
@@ -72,8 +72,8 @@ impl Walker<'_, '_> {
     /// Declares the variable that was just added, without any origin.
     pub(super) fn declare_variable(&mut self) {
         let bindings = &mut self.values.bindings;
-        bindings.resize_with(self.variables.len() - 1, Binding::default);
-        bindings.push(Binding { block: self.recorder.block, origins: Vec::new() });
+        bindings.resize_with(self.variables.len() - 1, ValueBinding::default);
+        bindings.push(ValueBinding { block: self.recorder.block, origins: Vec::new() });
     }
 
     /// Binds a pattern to a value of type `ty` that comes from `origins`.

@@ -1,7 +1,7 @@
 //! A call that may run a function of the source is never counted as external, and a call on a type that
 //! is known to be external always is.
 
-use raftlens_source::outline::StepKind;
+use raftlens_source::internal::outline::StepKind;
 
 use crate::{Outcome, outcome, read_crate};
 

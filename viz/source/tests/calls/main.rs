@@ -3,7 +3,8 @@
 mod cells;
 mod guesses;
 
-use raftlens_source::{Features, Source, read};
+use raftlens_source::Features;
+use raftlens_source::internal::{Source, read};
 
 /// How a call was recorded.
 #[derive(Debug, PartialEq, Eq)]

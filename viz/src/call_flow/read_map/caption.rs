@@ -1,16 +1,15 @@
 //! Writes the title, the subtitle and the legend of the map.
 
-use raftlens_graph::internal::{ReportSummary, units};
-use raftlens_graph::{FlowGraph, Tone};
+use raftlens_graph::FlowGraph;
+use raftlens_graph::internal::{ReportSummary, Tone, units};
 use raftlens_tracer::analysis::Finding;
-
-use crate::call_flow::sample::SAMPLE;
-use crate::canvas::with_arrows;
 
 use super::stops::Stop;
 use super::tally::Tally;
 use super::way::Recording;
 use super::{CallFlowOptions, MIXED_REQUESTS, ReadMap, View};
+use crate::call_flow::sample::SAMPLE;
+use crate::canvas::with_arrows;
 
 /// Writes a count with its noun.
 pub(super) fn counted(count: u64, noun: &str) -> String {

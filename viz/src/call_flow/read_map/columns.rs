@@ -2,16 +2,15 @@
 //!
 //! A mean is over all reads of its column, also those that did not pass the row. So a column adds up to its total.
 
-use raftlens_graph::internal::{MapCell, MapColumn, RouteMap, change_between, units};
-use raftlens_graph::{FlowGraph, Latency, NodeId};
+use raftlens_graph::internal::{Latency, MapCell, MapColumn, RouteMap, change_between, units};
+use raftlens_graph::{FlowGraph, NodeId};
 use raftlens_tracer::analysis::Finding;
-
-use crate::canvas::with_arrows;
 
 use super::caption::counted;
 use super::stops::Stop;
 use super::tally::{Tally, Visits};
-use super::{ReadMap, Row, View};
+use super::{ReadMap, ReadMapRow, View};
+use crate::canvas::with_arrows;
 
 fn column(title: &str, words: [&'static str; 2], has_bars: bool) -> MapColumn {
     MapColumn { title: title.to_owned(), words, has_bars, is_accent: false }
@@ -24,13 +23,13 @@ fn time(ns: u64) -> String {
 
 impl Tally {
     /// Returns its time in each row, in nanoseconds; `None` where it has no read, or the row no time.
-    fn times_ns(&self, rows: &[Row]) -> Vec<Option<u128>> {
-        let visits = |row: &Row| self.visits(*row).filter(|_| row.has_time());
+    fn times_ns(&self, rows: &[ReadMapRow]) -> Vec<Option<u128>> {
+        let visits = |row: &ReadMapRow| self.visits(*row).filter(|_| row.has_time());
         rows.iter().map(|row| visits(row).map(|visits| visits.times.sum_ns())).collect()
     }
 
     /// Returns its mean time in each row, in nanoseconds.
-    fn means_ns(&self, rows: &[Row]) -> Vec<Option<u64>> {
+    fn means_ns(&self, rows: &[ReadMapRow]) -> Vec<Option<u64>> {
         let count = u128::from(self.count().max(1));
         let mean = |sum_ns: u128| u64::try_from((sum_ns + count / 2) / count).unwrap_or(u64::MAX);
         self.times_ns(rows).into_iter().map(|sum_ns| sum_ns.map(mean)).collect()
@@ -38,7 +37,12 @@ impl Tally {
 }
 
 impl ReadMap<'_> {
-    pub(super) fn add_columns(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
+    pub(super) fn add_columns(
+        &self,
+        rows: &[ReadMapRow],
+        graph: &mut FlowGraph,
+        map: &mut RouteMap,
+    ) {
         let columns = match self.view() {
             View::All => self.distribution_columns(rows),
             View::Finding | View::Difference => self.mean_columns(rows),
@@ -73,7 +77,7 @@ impl ReadMap<'_> {
     }
 
     /// Returns the p50 and the p99 of the reads in each row, and its share of the time. One read has only its time.
-    fn distribution_columns(&self, rows: &[Row]) -> Vec<(MapColumn, Vec<MapCell>)> {
+    fn distribution_columns(&self, rows: &[ReadMapRow]) -> Vec<(MapColumn, Vec<MapCell>)> {
         let all = &self.reference;
         let cells = |figure: fn(&Latency) -> Option<u64>| {
             let visits = rows.iter().map(|row| all.visits(*row).filter(|_| row.has_time()));
@@ -98,7 +102,7 @@ impl ReadMap<'_> {
     }
 
     /// Returns the mean time of two groups in each row. Their bars have one scale.
-    fn mean_columns(&self, rows: &[Row]) -> Vec<(MapColumn, Vec<MapCell>)> {
+    fn mean_columns(&self, rows: &[ReadMapRow]) -> Vec<(MapColumn, Vec<MapCell>)> {
         let columns = if self.view() == View::Difference {
             [
                 column("before: mean", ["mean before: ", ""], true),
@@ -139,7 +143,7 @@ impl ReadMap<'_> {
     }
 
     /// Gives each node whose times differ significantly between two runs the class of that change.
-    fn mark_changes(&self, rows: &[Row], graph: &mut FlowGraph) {
+    fn mark_changes(&self, rows: &[ReadMapRow], graph: &mut FlowGraph) {
         for (index, row) in rows.iter().enumerate().skip(1).filter(|(_, row)| row.has_time()) {
             if let Some((before, after)) =
                 self.reference.visits(*row).zip(self.subject.visits(*row))
@@ -151,7 +155,12 @@ impl ReadMap<'_> {
     }
 
     /// Marks the wait and the exit that a finding explains.
-    pub(super) fn mark_finding(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
+    pub(super) fn mark_finding(
+        &self,
+        rows: &[ReadMapRow],
+        graph: &mut FlowGraph,
+        map: &mut RouteMap,
+    ) {
         let Some(finding) = self.finding else { return };
         let (wait, exit) = (self.explained_row(), self.explained_exit(finding));
 
@@ -178,26 +187,26 @@ impl ReadMap<'_> {
     }
 
     /// Returns the row in which the finding's reads spent most of the wait that it explains.
-    fn explained_row(&self) -> Option<Row> {
+    fn explained_row(&self) -> Option<ReadMapRow> {
         if self.view() == View::All {
-            return self.explained_wait().map(|state| Row::Stop(Stop::Wait(state)));
+            return self.explained_wait().map(|state| ReadMapRow::Stop(Stop::Wait(state)));
         }
 
         let blamed = self.blamed_ns.iter().filter(|(_, ns)| **ns > 0);
         let ((index, is_exit), _) = blamed.max_by_key(|(_, ns)| **ns)?;
-        Some(if *is_exit { Row::Exit(*index) } else { Row::Stop(Stop::at(*index)) })
+        Some(if *is_exit { ReadMapRow::Exit(*index) } else { ReadMapRow::Stop(Stop::at(*index)) })
     }
 
     /// Returns the exit at which most of the finding's reads got the error that it explains.
-    fn explained_exit(&self, finding: &Finding) -> Option<Row> {
+    fn explained_exit(&self, finding: &Finding) -> Option<ReadMapRow> {
         let error = finding.exit.as_deref()?;
         let counts =
             self.subject.exits.iter().map(|(index, exit)| (exit.errors.count(error), *index));
-        counts.filter(|(count, _)| *count > 0).max().map(|(_, index)| Row::Exit(index))
+        counts.filter(|(count, _)| *count > 0).max().map(|(_, index)| ReadMapRow::Exit(index))
     }
 
     /// Says how many reads of the subject waited in a row and for how long, which their mean does not show.
-    fn waits_in(&self, row: Row, visits: &Visits) -> Option<String> {
+    fn waits_in(&self, row: ReadMapRow, visits: &Visits) -> Option<String> {
         let mean_ns = visits.times.sum_ns().checked_div(u128::from(visits.waited))?;
         let (mean, longest) =
             (time(u64::try_from(mean_ns).unwrap_or(u64::MAX)), time(visits.max_ns));
@@ -206,8 +215,8 @@ impl ReadMap<'_> {
 
         let count = counted(visits.waited, self.noun);
         Some(match row {
-            Row::Stop(_) => format!("{count} waited here for {how_long}"),
-            Row::Exit(_) => format!("{count} then waited without a response for {how_long}"),
+            ReadMapRow::Stop(_) => format!("{count} waited here for {how_long}"),
+            ReadMapRow::Exit(_) => format!("{count} then waited without a response for {how_long}"),
         })
     }
 }

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_graph::internal::{MapRow, Mark, RouteMap, Track, units};
-use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
+use raftlens_graph::internal::{MapRow, Mark, RouteMap, Tone, Track, units};
+use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::model::read_stages::StageRole;
+use raftlens_tracer::internal::model::read_stages::StageRole;
 
 use super::stops::{Stop, Stops};
 use super::tally::{Exit, OTHERS, Tally, TextCounts, Visits};
 use super::way::{Branch, Recording};
-use super::{ReadMap, Row, View};
+use super::{ReadMap, ReadMapRow, View};
 
 /// Maximum number of errors in the node of an exit, and of reasons on the edge to `route`.
 const MAX_ERRORS: usize = 3;
@@ -28,10 +28,10 @@ struct Traffic {
 
 impl Tally {
     /// Returns its reads in a row, if it has any.
-    pub(super) fn visits(&self, row: Row) -> Option<&Visits> {
+    pub(super) fn visits(&self, row: ReadMapRow) -> Option<&Visits> {
         let visits = match row {
-            Row::Stop(stop) => self.at(stop),
-            Row::Exit(index) => &self.exits.get(&index)?.visits,
+            ReadMapRow::Stop(stop) => self.at(stop),
+            ReadMapRow::Exit(index) => &self.exits.get(&index)?.visits,
         };
         Some(visits).filter(|visits| visits.times.count() > 0)
     }
@@ -45,15 +45,15 @@ impl ReadMap<'_> {
     }
 
     /// Returns the rows from top to bottom.
-    pub(super) fn rows(&self) -> Vec<Row> {
+    pub(super) fn rows(&self) -> Vec<ReadMapRow> {
         let mut rows = Vec::new();
         for stop in self.shown().iter() {
-            rows.push(Row::Stop(stop));
+            rows.push(ReadMapRow::Stop(stop));
             if [&self.reference, &self.subject]
                 .iter()
                 .any(|it| it.exits.contains_key(&stop.index()))
             {
-                rows.push(Row::Exit(stop.index()));
+                rows.push(ReadMapRow::Exit(stop.index()));
             }
         }
         rows
@@ -68,12 +68,12 @@ impl ReadMap<'_> {
     }
 
     /// Adds a node for each row, and the edges between them.
-    pub(super) fn draw_line(&self, rows: &[Row], graph: &mut FlowGraph) -> RouteMap {
+    pub(super) fn draw_line(&self, rows: &[ReadMapRow], graph: &mut FlowGraph) -> RouteMap {
         let mut map = RouteMap::default();
         for row in rows {
             let (mut node, map_row) = match *row {
-                Row::Stop(stop) => self.stop_node(stop, graph),
-                Row::Exit(index) => self.exit_node(index),
+                ReadMapRow::Stop(stop) => self.stop_node(stop, graph),
+                ReadMapRow::Exit(index) => self.exit_node(index),
             };
             for visits in self.counted().iter().filter_map(|tally| tally.visits(*row)) {
                 node.calls += visits.times.count();
@@ -85,7 +85,7 @@ impl ReadMap<'_> {
                 node.latency = Default::default();
             }
             let id = graph.add_node(node);
-            if let Row::Exit(index) = row {
+            if let ReadMapRow::Exit(index) = row {
                 graph.add_failures(id, self.exit(*index).errors.total());
             }
             map.rows.push(map_row);
@@ -253,11 +253,11 @@ impl ReadMap<'_> {
         self.stop_node(stop, &mut FlowGraph::default()).0.identity
     }
 
-    fn add_edges(&self, rows: &[Row], graph: &mut FlowGraph, map: &mut RouteMap) {
+    fn add_edges(&self, rows: &[ReadMapRow], graph: &mut FlowGraph, map: &mut RouteMap) {
         for ((from, to), traffic) in self.traffic(rows) {
-            let has_failed = matches!(rows[to], Row::Exit(_));
+            let has_failed = matches!(rows[to], ReadMapRow::Exit(_));
             let is_call =
-                [from, to].iter().all(|at| matches!(rows[*at], Row::Stop(Stop::Stage(_))));
+                [from, to].iter().all(|at| matches!(rows[*at], ReadMapRow::Stop(Stop::Stage(_))));
             let mut edge = FlowEdge::new(if is_call { EdgeKind::Call } else { EdgeKind::Data });
             edge.tone = if has_failed { Tone::Wrong } else { Tone::Plain };
 
@@ -267,13 +267,13 @@ impl ReadMap<'_> {
             edge.count = if is_difference { subject } else { reference + subject };
 
             edge.words = self.branch_names(&traffic);
-            if traffic.is_lease && rows[to] == Row::Stop(Stop::Wait(WaitState::ApplyLag)) {
+            if traffic.is_lease && rows[to] == ReadMapRow::Stop(Stop::Wait(WaitState::ApplyLag)) {
                 // It starts together with the line of the lease reads that need not wait.
                 edge.words
                     .iter_mut()
                     .for_each(|word| *word = word.replace("valid", "valid, apply lag"));
             }
-            if rows[to] == Row::Stop(Stop::ROUTE) {
+            if rows[to] == ReadMapRow::Stop(Stop::ROUTE) {
                 edge.words = self.reasons();
             }
 
@@ -299,21 +299,24 @@ impl ReadMap<'_> {
     }
 
     /// Counts the reads between each two rows.
-    fn traffic(&self, rows: &[Row]) -> BTreeMap<(usize, usize), Traffic> {
-        let position = |row: Row| rows.iter().position(|own| *own == row);
+    fn traffic(&self, rows: &[ReadMapRow]) -> BTreeMap<(usize, usize), Traffic> {
+        let position = |row: ReadMapRow| rows.iter().position(|own| *own == row);
 
         let mut edges: BTreeMap<(usize, usize), Traffic> = BTreeMap::new();
         for (side, tally) in [&self.reference, &self.subject].into_iter().enumerate() {
             for ((passed, branch), count) in &tally.ways {
-                let mut way = Vec::from_iter(passed.among(self.shown()).iter().map(Row::Stop));
-                if let Some(Row::Stop(last)) = way.last().filter(|_| !passed.has(Stop::Response)) {
-                    way.push(Row::Exit(last.index()));
+                let mut way =
+                    Vec::from_iter(passed.among(self.shown()).iter().map(ReadMapRow::Stop));
+                if let Some(ReadMapRow::Stop(last)) =
+                    way.last().filter(|_| !passed.has(Stop::Response))
+                {
+                    way.push(ReadMapRow::Exit(last.index()));
                 }
 
                 let fork = way.iter().rposition(|row| branch.can_begin_at(*row));
                 for (at, ends) in way.windows(2).enumerate() {
                     // An exit is no branch.
-                    let is_exit = matches!(ends[1], Row::Exit(_));
+                    let is_exit = matches!(ends[1], ReadMapRow::Exit(_));
                     let name = branch.name().filter(|_| fork == Some(at) && !is_exit);
                     let Some(ends) = position(ends[0]).zip(position(ends[1])) else { continue };
 
@@ -355,13 +358,15 @@ impl Branch {
     }
 
     /// Whether a row may be the last before this branch.
-    fn can_begin_at(self, row: Row) -> bool {
+    fn can_begin_at(self, row: ReadMapRow) -> bool {
         use StageRole::{Attempt, Inspect, Propose, ReadIndex};
 
         match (self, row) {
-            (Branch::LocalLease, Row::Stop(stop)) => stop == Stop::Wait(WaitState::LocalReader),
-            (Branch::Direct, Row::Stop(stop)) => stop == Stop::Request,
-            (_, Row::Stop(Stop::Stage(role))) => {
+            (Branch::LocalLease, ReadMapRow::Stop(stop)) => {
+                stop == Stop::Wait(WaitState::LocalReader)
+            }
+            (Branch::Direct, ReadMapRow::Stop(stop)) => stop == Stop::Request,
+            (_, ReadMapRow::Stop(Stop::Stage(role))) => {
                 matches!(role, Propose | Inspect | ReadIndex | Attempt)
             }
             _ => false,
@@ -369,26 +374,26 @@ impl Branch {
     }
 }
 
-impl Row {
+impl ReadMapRow {
     pub(super) fn is_wait(self) -> bool {
         match self {
-            Row::Stop(Stop::Wait(state)) => state != WaitState::LocalReader,
-            Row::Stop(stop) => matches!(
+            ReadMapRow::Stop(Stop::Wait(state)) => state != WaitState::LocalReader,
+            ReadMapRow::Stop(stop) => matches!(
                 stop,
                 Stop::Engine | Stop::ReadPool | Stop::LeaderRetry | Stop::Statement(_)
             ),
-            Row::Exit(_) => true,
+            ReadMapRow::Exit(_) => true,
         }
     }
 
     /// Whether reads spend time in it. The time of the other stages is part of a row nearby.
     pub(super) fn has_time(self) -> bool {
         match self {
-            Row::Stop(Stop::Stage(role)) => {
+            ReadMapRow::Stop(Stop::Stage(role)) => {
                 matches!(role, StageRole::Propose | StageRole::ApplyReads)
             }
-            Row::Stop(Stop::Response | Stop::Snapshot | Stop::SafeTs) => false,
-            Row::Stop(_) | Row::Exit(_) => true,
+            ReadMapRow::Stop(Stop::Response | Stop::Snapshot | Stop::SafeTs) => false,
+            ReadMapRow::Stop(_) | ReadMapRow::Exit(_) => true,
         }
     }
 }

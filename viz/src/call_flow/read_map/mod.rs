@@ -19,13 +19,12 @@ use std::collections::BTreeMap;
 use raftlens_graph::internal::span_to_node;
 use raftlens_graph::{FlowGraph, FlowNode};
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::inputs::TraceIds;
-use raftlens_tracer::analysis::spans::Attribution;
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::WaitState;
+use raftlens_tracer::internal::analysis::inputs::TraceIds;
+use raftlens_tracer::internal::analysis::spans::Attribution;
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::read_stages::STAGES;
 use raftlens_tracer::model::conventions::FUNCTION;
-use raftlens_tracer::model::read_stages::STAGES;
-use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_tracer::model::{Span, TraceSet, WaitState};
 
 use super::sample::is_of_tail_sample;
 use super::{CallFlowOptions, IsNormal};
@@ -49,7 +48,7 @@ enum View {
 
 /// A row of the map: a stop, or the exit after the stop with an index.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Row {
+enum ReadMapRow {
     Stop(Stop),
     Exit(usize),
 }

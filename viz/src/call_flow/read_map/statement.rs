@@ -4,9 +4,9 @@
 
 use raftlens_graph::internal::Mark;
 use raftlens_graph::{FlowGraph, FlowNode};
-use raftlens_tracer::analysis::figures::StatementRow::{self, *};
-use raftlens_tracer::analysis::figures::StatementTimes;
-use raftlens_tracer::analysis::spans::Attribution;
+use raftlens_tracer::internal::analysis::figures::StatementRow::{self, *};
+use raftlens_tracer::internal::analysis::figures::StatementTimes;
+use raftlens_tracer::internal::analysis::spans::Attribution;
 
 use super::stops::Stop;
 use super::way::Way;

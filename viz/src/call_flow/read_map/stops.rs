@@ -4,8 +4,8 @@ use std::sync::LazyLock;
 
 use raftlens_graph::internal::Track;
 use raftlens_tracer::analysis::WaitState::{self, *};
-use raftlens_tracer::analysis::figures::StatementRow;
-use raftlens_tracer::model::read_stages::{self, STAGES, StageRole};
+use raftlens_tracer::internal::analysis::figures::StatementRow;
+use raftlens_tracer::internal::model::read_stages::{self, STAGES, StageRole};
 
 use Stop::{
     Call, Engine, LeaderLease, LeaderRetry, ReadPool, Request, Response, SafeTs, Snapshot, Stage,

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_graph::Latency;
+use raftlens_graph::internal::Latency;
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::analysis::figures::StatementTimes;
-use raftlens_tracer::analysis::spans::{Attribution, SharedRounds};
+use raftlens_tracer::internal::analysis::figures::StatementTimes;
+use raftlens_tracer::internal::analysis::spans::{Attribution, SharedRounds};
 
 use super::stops::{Stop, Stops};
 use super::way::{Branch, Outcome, Recording, Way};

@@ -7,11 +7,11 @@ use std::ops::Range;
 
 use foldhash::HashSet;
 use raftlens_tracer::analysis::WaitState::{self, *};
-use raftlens_tracer::analysis::spans::{Attribution, Share, is_read};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::internal::analysis::spans::{Attribution, Share, is_read};
+use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::read_stages::{STAGES, StageRole};
+use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::model::Span;
-use raftlens_tracer::model::read_stages::{STAGES, StageRole};
-use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::stops::Stop::{
     self, Engine, LeaderLease, LeaderRetry, ReadPool, Request, Response, SafeTs, Snapshot, Stage,
@@ -404,7 +404,7 @@ fn mode(read: &Attribution) -> &str {
 }
 
 fn is_retried_by_client(read: &Attribution) -> bool {
-    read.facts.has_outer_steps() && mode(read) == "read_index_retried"
+    read.facts.has_client_side_steps() && mode(read) == "read_index_retried"
 }
 
 /// Adds a wait to `places`. The parts of it that lie in a call go to the stop of that call, and the rest to `stop`.

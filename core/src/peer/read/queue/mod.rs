@@ -16,7 +16,7 @@ use crate::ids::RegionId;
 use crate::peer::quorum::Quorum;
 use crate::request::ReadCommand;
 use crate::request::callback::RaftCommand;
-use crate::rules::{Rule, RuleId, Rules};
+use crate::rules::{Rule, Rules};
 use crate::trace::context::TraceContext;
 use crate::trace::spans::{data, enter_function, record};
 
@@ -175,7 +175,7 @@ impl<S> ReadIndexQueue<S> {
     /// The newest request, if it is still in flight. Only this one can be joined (rule B6).
     pub(crate) fn back_mut(&mut self) -> Option<&mut ReadIndexRequest<S>> {
         let _span = enter_function!("back_mut", "Peer/if is_leader", "ReadIndexQueue::back_mut");
-        let is_confirmed = self.ready_cnt == self.reads.len() && self.rules.holds(RuleId::B6);
+        let is_confirmed = self.ready_cnt == self.reads.len() && self.rules.holds(Rule::B6);
         if is_confirmed { None } else { self.reads.back_mut() }
     }
 

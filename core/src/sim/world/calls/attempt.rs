@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::CallEvent;
 use super::client::Call;
-use super::read_pool::{QueueWait, Work};
+use super::read_pool::{QueueWait, ReadPoolWork};
 use crate::clock::Clock as _;
 use crate::engine::Engine as _;
 use crate::error::Error;
@@ -21,7 +21,7 @@ use crate::sim::disk::{Disk, DiskSnapshot};
 use crate::sim::world::World;
 use crate::sim::world::node::PollStage;
 use crate::sim::world::requests::OpId;
-use crate::sim::world::waiting::{Receiver, Response};
+use crate::sim::world::waiting::{Response, WaitingReceiver};
 use crate::trace::context::TraceContext;
 
 /// The time for each key of `keys=`, in nanoseconds. It is round, so that a script can state a duration.
@@ -61,9 +61,9 @@ pub(super) struct Served {
 }
 
 /// The outcome of a task.
-enum Progress {
+enum AttemptProgress {
     Done(Result<Served, Error>),
-    Routed(Receiver),
+    Routed(WaitingReceiver),
 }
 
 impl World {
@@ -117,7 +117,7 @@ impl World {
         &mut self,
         op: OpId,
         response: Option<Box<ReadResponse<DiskSnapshot>>>,
-    ) -> Option<(Work, u64)> {
+    ) -> Option<(ReadPoolWork, u64)> {
         let node = self.request(op).node;
         let call = self.calls.open.get(&op)?;
         let span = call.spans.attempt().clone();
@@ -125,22 +125,23 @@ impl World {
 
         let checked = stale_ts.map(|read_ts| self.check_stale_read(op, read_ts, &span));
         let (progress, until_ns) = self.on_reader_thread(node, |world| match (response, checked) {
-            (Some(response), _) => Progress::Done(world.read_engine(op, *response, false)),
+            (Some(response), _) => AttemptProgress::Done(world.read_engine(op, *response, false)),
             (None, Some(checked)) => {
-                Progress::Done(checked.and_then(|()| world.read_without_raft(op)))
+                AttemptProgress::Done(checked.and_then(|()| world.read_without_raft(op)))
             }
             (None, None) => world.ask_for_snapshot(op, &span),
         });
 
         let task_ns = until_ns.map_or(0, |until_ns| until_ns - self.now_ns());
-        let mut work = Work::Snapshots;
+        let mut work = ReadPoolWork::Snapshots;
         let phase = match progress {
-            Progress::Done(result) => {
-                work =
-                    result.as_ref().map_or(Work::Gets, |served| Work::of(&served.waits, task_ns));
+            AttemptProgress::Done(result) => {
+                work = result
+                    .as_ref()
+                    .map_or(ReadPoolWork::Gets, |served| ReadPoolWork::of(&served.waits, task_ns));
                 Phase::Working(result)
             }
-            Progress::Routed(receiver) => {
+            AttemptProgress::Routed(receiver) => {
                 if let Some(at_ns) = until_ns {
                     self.delay_route(op, at_ns);
                 }
@@ -211,22 +212,24 @@ impl World {
         }
     }
 
-    fn ask_for_snapshot(&self, op: OpId, span: &tracing::Span) -> Progress {
+    fn ask_for_snapshot(&self, op: OpId, span: &tracing::Span) -> AttemptProgress {
         let request = self.request(op);
         let region = RegionId(request.region);
         let (Some(running), Some(header)) = (&self.node(request.node).running, request.header())
         else {
-            return Progress::Done(Err(Error::RegionNotFound(region)));
+            return AttemptProgress::Done(Err(Error::RegionNotFound(region)));
         };
 
         let context = SnapContext { header, ..SnapContext::default() };
         let reader = &running.handles[request.reader.map_or(0, |client| client + 1)];
         match reader.submit_within(span, &context) {
-            ResponseSlot::Ready(response) => Progress::Done(self.read_engine(op, response, false)),
-            ResponseSlot::Pending(receiver) => {
-                Progress::Routed(Receiver::Read(receiver, tracing::Span::none()))
+            ResponseSlot::Ready(response) => {
+                AttemptProgress::Done(self.read_engine(op, response, false))
             }
-            ResponseSlot::Empty => Progress::Done(Err(Error::Stopped(region))),
+            ResponseSlot::Pending(receiver) => {
+                AttemptProgress::Routed(WaitingReceiver::Read(receiver, tracing::Span::none()))
+            }
+            ResponseSlot::Empty => AttemptProgress::Done(Err(Error::Stopped(region))),
         }
     }
 

@@ -30,7 +30,7 @@ pub(in crate::sim) use self::read_pool::{PoolSize, ReadPool};
 pub(in crate::sim) use self::safe_ts::SafeTs;
 use self::safe_ts::Update;
 pub(in crate::sim) use self::spans::STALE_READ;
-use self::versions::Versions;
+use self::versions::CallVersions;
 use crate::sim::world::World;
 use crate::sim::world::requests::OpId;
 
@@ -62,7 +62,6 @@ pub(in crate::sim) struct ReadOptions {
 }
 
 /// The simulator's own record of a call's waits and retries so far.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct CallRecord {
@@ -110,7 +109,7 @@ pub(in crate::sim) struct Calls {
     /// The client's region cache.
     routes: Vec<Route>,
     /// The former values of each key; `None` in a world without stale reads.
-    pub(in crate::sim) versions: Option<Versions>,
+    pub(in crate::sim) versions: Option<CallVersions>,
     /// Draws the jitter of backoffs, and the loss of safe-ts updates.
     rng: SmallRng,
 }
@@ -167,7 +166,6 @@ impl World {
     }
 
     /// Returns the record of a read's pool waits and retries; `None` if it is subject to neither.
-    #[doc(hidden)]
     pub fn call_record(&self, op: OpId) -> Option<&CallRecord> {
         Some(&self.request(op).call.as_ref()?.record)
     }

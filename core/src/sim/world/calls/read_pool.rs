@@ -25,7 +25,7 @@ pub(in crate::sim) struct PoolSize {
 
 /// The kind of work that occupies a thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Work {
+pub(super) enum ReadPoolWork {
     Gets,
     Scans,
     CacheMisses,
@@ -33,37 +33,37 @@ pub(super) enum Work {
     Snapshots,
 }
 
-impl Work {
+impl ReadPoolWork {
     /// Classifies a task that kept its thread for `task_ns` nanoseconds by what the engine has counted.
-    pub(super) fn of(waits: &ReadWaits, task_ns: u64) -> Work {
+    pub(super) fn of(waits: &ReadWaits, task_ns: u64) -> ReadPoolWork {
         // Besides reading the engine, a task only takes its snapshot.
         if whole_ns(waits.engine) < task_ns / 2 {
-            return Work::Snapshots;
+            return ReadPoolWork::Snapshots;
         }
 
         let usage = waits.usage;
         match usage.keys {
-            Some(keys) if usage.tombstones > keys => Work::Tombstones,
-            Some(_) => Work::Scans,
-            None if usage.block_reads > 0 => Work::CacheMisses,
-            None => Work::Gets,
+            Some(keys) if usage.tombstones > keys => ReadPoolWork::Tombstones,
+            Some(_) => ReadPoolWork::Scans,
+            None if usage.block_reads > 0 => ReadPoolWork::CacheMisses,
+            None => ReadPoolWork::Gets,
         }
     }
 
     /// The value of the attribute `wait.state`.
     pub(super) fn as_str(self) -> &'static str {
         match self {
-            Work::Gets => "gets",
-            Work::Scans => "scans",
-            Work::CacheMisses => "cache_misses",
-            Work::Tombstones => "tombstones",
-            Work::Snapshots => "snapshots",
+            ReadPoolWork::Gets => "gets",
+            ReadPoolWork::Scans => "scans",
+            ReadPoolWork::CacheMisses => "cache_misses",
+            ReadPoolWork::Tombstones => "tombstones",
+            ReadPoolWork::Snapshots => "snapshots",
         }
     }
 }
 
 /// The time of all threads by their work, in nanoseconds.
-type BusyTimes = BTreeMap<Work, u64>;
+type BusyTimes = BTreeMap<ReadPoolWork, u64>;
 
 /// The state of one pool.
 #[derive(Debug, Default)]
@@ -71,7 +71,7 @@ pub(in crate::sim) struct ReadPool {
     /// The waiting calls, each with the number of its attempt.
     queue: VecDeque<(OpId, usize)>,
     /// The work of each busy thread, and its end in nanoseconds.
-    busy: Vec<(Work, u64)>,
+    busy: Vec<(ReadPoolWork, u64)>,
     /// The whole length of all tasks that have begun.
     begun: BusyTimes,
 }
@@ -91,9 +91,10 @@ impl ReadPool {
     }
 
     /// Returns the work that has taken most of the threads' time since they had the times `before`.
-    fn main_work(&self, before: &BusyTimes, now_ns: u64) -> Option<Work> {
-        let since =
-            |(work, ns): (Work, u64)| (ns.saturating_sub(*before.get(&work).unwrap_or(&0)), work);
+    fn main_work(&self, before: &BusyTimes, now_ns: u64) -> Option<ReadPoolWork> {
+        let since = |(work, ns): (ReadPoolWork, u64)| {
+            (ns.saturating_sub(*before.get(&work).unwrap_or(&0)), work)
+        };
         let (ns, work) = self.busy_times(now_ns).into_iter().map(since).max()?;
         (ns > 0).then_some(work)
     }

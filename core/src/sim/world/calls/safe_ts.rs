@@ -8,12 +8,12 @@ use std::collections::VecDeque;
 
 use rand::Rng;
 
-use super::versions::Versions;
+use super::versions::CallVersions;
 use super::{CallEvent, spans};
 use crate::error::{Error, reason};
 use crate::ids::RegionId;
 use crate::peer::Peer;
-use crate::rules::RuleId;
+use crate::rules::Rule;
 use crate::sim::clock::whole_ns;
 use crate::sim::disk::Disk;
 use crate::sim::world::World;
@@ -103,7 +103,7 @@ impl SafeTs {
 impl World {
     /// Keeps old values and advances the safe-ts from now on.
     pub(in crate::sim) fn enable_stale_reads(&mut self) {
-        self.calls.versions = Some(Versions::default());
+        self.calls.versions = Some(CallVersions::default());
         self.schedule_call(whole_ns(self.calls.config.advance_ts), CallEvent::AdvanceTs);
     }
 
@@ -190,7 +190,7 @@ impl World {
         attempt: &tracing::Span,
     ) -> Result<(), Error> {
         let (now_ns, interval_ns) = (self.now_ns(), whole_ns(self.calls.config.advance_ts));
-        let is_checked = self.config.rules.holds(RuleId::P14);
+        let is_checked = self.config.rules.holds(Rule::P14);
         let running = self.node_mut(node).running.as_mut().ok_or(Error::Stopped(region))?;
         let peer = &running.fsms.get(&region).ok_or(Error::RegionNotFound(region))?.peer;
         if !peer.is_initialized() || !peer.has_complete_data() {

@@ -16,7 +16,7 @@ use tracing::field::Empty;
 
 use super::attempt::Served;
 use super::backoff::BackoffKind;
-use super::read_pool::{PoolSize, Work};
+use super::read_pool::{PoolSize, ReadPoolWork};
 use super::safe_ts::Lag;
 use crate::error::Error;
 use crate::local_reader::reject::RejectReason;
@@ -155,8 +155,8 @@ pub(super) fn read_pool(attempt: &Span, size: Option<PoolSize>, queued: usize) -
 }
 
 /// Ends that wait, with the work that kept the threads busy.
-pub(super) fn end_read_pool(span: Span, work: Option<Work>) {
-    span.record("wait.state", work.map(Work::as_str));
+pub(super) fn end_read_pool(span: Span, work: Option<ReadPoolWork>) {
+    span.record("wait.state", work.map(ReadPoolWork::as_str));
 }
 
 /// Records the check of a stale read, with its `lag` if it was refused.

@@ -12,7 +12,7 @@ use crate::apply::Applied;
 use crate::sim::oracle::{ApplyEvent, successful_command};
 
 #[derive(Debug)]
-struct Version {
+struct CallVersion {
     value: Option<Vec<u8>>,
     /// When reads had to begin to see it, in nanoseconds of true time; `None` until then.
     commit_ts: Option<u64>,
@@ -28,15 +28,15 @@ struct Unstamped {
 
 /// The versions of all keys.
 #[derive(Debug, Default)]
-pub(in crate::sim) struct Versions {
+pub(in crate::sim) struct CallVersions {
     /// Oldest first.
-    of_keys: BTreeMap<Vec<u8>, Vec<Version>>,
+    of_keys: BTreeMap<Vec<u8>, Vec<CallVersion>>,
     /// The highest index of each region that any node has applied.
     applied: BTreeMap<u64, u64>,
     unstamped: BTreeMap<u64, Vec<Unstamped>>,
 }
 
-impl Versions {
+impl CallVersions {
     /// Adds the writes in some applied entries.
     pub(in crate::sim) fn add(
         &mut self,
@@ -54,7 +54,7 @@ impl Versions {
                 let versions = self.of_keys.entry(mutation.key.clone()).or_default();
                 let (log_index, position) = (entry.index, versions.len());
                 unstamped.push(Unstamped { log_index, key: mutation.key, position });
-                versions.push(Version { value: mutation.value, commit_ts: None });
+                versions.push(CallVersion { value: mutation.value, commit_ts: None });
             }
         }
         *known = last_index.max(*known);

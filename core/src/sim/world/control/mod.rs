@@ -17,7 +17,7 @@ pub use self::queries::ReplicaView;
 pub use self::stopped_read::StoppedRead;
 use crate::config::Consistency;
 use crate::local_reader::snapshot_cache::ThreadReadId;
-use crate::rules::RuleId;
+use crate::rules::Rule;
 use crate::sim::clock::whole_ns;
 use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
@@ -91,10 +91,10 @@ impl World {
     /// The disabled rules that strict consistency masks in this world.
     pub(in crate::sim) fn covered_rules(&self) -> Vec<&'static str> {
         let is_strict = self.config.core.consistency == Consistency::Strict;
-        let is_covered = |rule: &&RuleId| {
+        let is_covered = |rule: &&Rule| {
             is_strict && rule.is_covered_by_strict() && !self.config.rules.holds(**rule)
         };
-        RuleId::ALL.iter().filter(is_covered).map(|rule| rule.id()).collect()
+        Rule::ALL.iter().filter(is_covered).map(|rule| rule.id()).collect()
     }
 
     /// The number of clients. Each has its own reader thread on every node.

@@ -142,12 +142,6 @@ impl World {
         (read_cost.tombstones, read_cost.tombstone_ns) = (tombstones, whole_ns(each));
     }
 
-    /// The former name of [`World::add_tombstones`].
-    #[deprecated = "use `add_tombstones`"]
-    pub fn litter(&mut self, node: u64, tombstones: u64, each: Duration) {
-        self.add_tombstones(node, tombstones, each);
-    }
-
     /// Makes each poll of a region occupy the node's Raft thread for `span`; zero removes it.
     pub fn burden_raft(&mut self, node: u64, region: u64, span: Duration) {
         let span_ns = whole_ns(span);

@@ -8,7 +8,7 @@ use crate::request::callback::{Callback, ResponseSlot};
 use crate::sim::disk::Disk;
 use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, Request, RequestBody};
-use crate::sim::world::waiting::Receiver;
+use crate::sim::world::waiting::WaitingReceiver;
 
 /// A local read that has passed its checks and is paused before its snapshot.
 pub struct StoppedRead {
@@ -80,7 +80,7 @@ impl World {
             let asked = LocalRead { request: &request, read_id: None, slot, callback, deadline };
             reader.router().reader().answer(checked, asked);
         }
-        self.wait_for(op, Receiver::Read(receiver, tracing::Span::none()));
+        self.wait_for(op, WaitingReceiver::Read(receiver, tracing::Span::none()));
         op
     }
 }

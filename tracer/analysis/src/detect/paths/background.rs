@@ -1,15 +1,15 @@
 //! Recognizes the other spans of a Raft store, such as its start-up and its maintenance.
 //!
 //! They are roots like any request, but no client waits for them. One that blocks the Raft loop is
-//! found from the requests that it delayed, in `account/timeline/blockers.rs`.
+//! found from the requests that it delayed, in `attribution/timeline/blockers.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanKind, TraceId};
 
-use crate::account::raft::attribution::is_store_span;
+use crate::attribution::raft::attribution::is_store_span;
 use crate::prepare::processes::Processes;
 use crate::results::finding::Finding;
 

@@ -5,4 +5,4 @@ pub(crate) mod on_paths;
 pub(crate) mod operation_ids;
 pub mod path_totals;
 pub(crate) mod walked;
-pub(crate) mod workload;
+pub mod workload;

@@ -4,16 +4,16 @@ use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_model::TraceId;
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::sketch::Sketch;
-use raftlens_model::view::{SpanSet, SpanView};
 
-use crate::account::ledger::Ledger;
-use crate::account::slack::{Times, add_up, headroom_ns};
-use crate::account::what_if::{Outcome, WhatIf};
+use crate::attribution::path_breakdown::PathBreakdown;
+use crate::attribution::slack::{Times, add_up, headroom_ns};
+use crate::attribution::what_if::{WhatIf, WhatIfOutcome};
 use crate::detect::paths::walked::WalkedRequest;
 use crate::results::tables::Operation;
-use crate::stats::regression_gate::Outcomes;
+use crate::stats::regression_gate::RegressionGateOutcomes;
 
 /// The aggregates over critical paths, other than the per-operation totals.
 #[derive(Debug, Default)]
@@ -21,13 +21,13 @@ pub(super) struct OnPaths {
     /// The latency in nanoseconds below which a request enters only `begun` and `all`.
     threshold_ns: Option<u64>,
     /// The latencies and failures by the operation of the request.
-    pub(super) begun: HashMap<u32, Outcomes, RandomState>,
+    pub(super) begun: HashMap<u32, RegressionGateOutcomes, RandomState>,
     /// The longest request.
     pub(super) longest: Option<Longest>,
     /// The latencies of all requests; `durations` has those that reach the threshold.
     pub(super) all: Sketch,
     pub(super) durations: Sketch,
-    pub(super) outcomes: Vec<Outcome>,
+    pub(super) outcomes: Vec<WhatIfOutcome>,
     /// The number of requests whose root span has a missing parent.
     pub(super) without_root: usize,
     /// The number of requests with async work after their path, and its total in nanoseconds.
@@ -45,20 +45,20 @@ pub(super) struct Longest {
 
 /// The critical-path time and span count of one operation in one request.
 #[derive(Clone, Copy, Default)]
-struct Part {
+struct OnPathPart {
     ns: u64,
     spans: usize,
 }
 
 impl OnPaths {
     pub(super) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
-        let outcomes = what_if.iter().map(Outcome::new).collect();
+        let outcomes = what_if.iter().map(WhatIfOutcome::new).collect();
         OnPaths { threshold_ns, outcomes, ..OnPaths::default() }
     }
 
     /// Whether a request reaches the latency threshold.
     pub(super) fn counts(&self, walked: &WalkedRequest) -> bool {
-        walked.ledger.duration_ns >= self.threshold_ns.unwrap_or(0)
+        walked.breakdown.duration_ns >= self.threshold_ns.unwrap_or(0)
     }
 
     /// Adds a request whose operation ids are indices into `operations`.
@@ -68,11 +68,11 @@ impl OnPaths {
         walked: &WalkedRequest,
         operations: &mut [Operation],
     ) {
-        let WalkedRequest { ledger, times, slacks, count, .. } = walked;
-        let Ledger { path, outlasted_ns, .. } = ledger;
+        let WalkedRequest { breakdown, times, slacks, count, .. } = walked;
+        let PathBreakdown { path, outlasted_ns, .. } = breakdown;
         let Some(span) = assembly.traces().view(path.root) else { return };
         let duration_ns = path.duration_ns();
-        let operation = ledger.operation();
+        let operation = breakdown.operation();
         let outcomes = self.begun.entry(operation).or_default();
         outcomes.durations.add_many(duration_ns, *count);
         outcomes.failed += u64::from(span.has_failed()) * count;
@@ -89,12 +89,13 @@ impl OnPaths {
             let (requests, ns) = self.outlasted;
             self.outlasted = (requests + 1, ns.saturating_add(*outlasted_ns));
         }
-        let id = |span: usize| Some(ledger.spans.get(ledger.place(span)?)?.operation as usize);
+        let id =
+            |span: usize| Some(breakdown.spans.get(breakdown.place(span)?)?.operation as usize);
         let parts =
-            times.iter().filter_map(|(at, ns)| Some((id(*at)?, Part { ns: *ns, spans: 1 })));
-        let mut parts: Vec<(usize, Part)> = parts.collect();
+            times.iter().filter_map(|(at, ns)| Some((id(*at)?, OnPathPart { ns: *ns, spans: 1 })));
+        let mut parts: Vec<(usize, OnPathPart)> = parts.collect();
         add_up(&mut parts, |sum, part| {
-            *sum = Part { ns: sum.ns + part.ns, spans: sum.spans + part.spans }
+            *sum = OnPathPart { ns: sum.ns + part.ns, spans: sum.spans + part.spans }
         });
         for (id, part) in &parts {
             if let Some(operation) = operations.get_mut(*id) {

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 use raftlens_model::ArcStr;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::{OperationName, shape};
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::{OperationName, shape};
+use raftlens_model::internal::view::{SpanSet, SpanView};
 
 use crate::prepare::names::operation_of;
 use crate::results::tables::Operation;

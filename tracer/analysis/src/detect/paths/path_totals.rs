@@ -11,34 +11,34 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::routes::{RequestCount, shared_routes};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::threads::Threads;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::redact::Redaction;
-use raftlens_model::routes::{RequestCount, shared_routes};
 use raftlens_model::sketch::Sketch;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::threads::Threads;
-use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, TraceId};
 
-use crate::account::critical_path::CriticalPath;
-use crate::account::ledger::queues::late_start_ns;
-use crate::account::stacks::Stacks;
-use crate::account::what_if::{Outcome, WhatIf};
+use crate::attribution::critical_path::CriticalPath;
+use crate::attribution::path_breakdown::queues::late_start_ns;
+use crate::attribution::stacks::Stacks;
+use crate::attribution::what_if::{WhatIf, WhatIfOutcome};
 use crate::detect::paths::background::Background;
 use crate::detect::paths::on_paths::OnPaths;
 use crate::detect::paths::operation_ids::OperationIds;
 use crate::detect::paths::walked::WalkedRequest;
 use crate::detect::paths::workload::OperationName;
-use crate::plugins::{Search, ServiceDetector as _, ServiceRules};
-use crate::prepare::attributes::AttributeIds;
-use crate::prepare::attributes::Attributes;
+use crate::extensions::{self, Search, ServiceState};
+use crate::prepare::attributes::{AttributeIds, Attributes};
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::wanted::Wanted;
-use crate::requests::reasons::{CallsBetween, Reasons};
+use crate::prepare::window::linked_traces::LinkedTracePart;
+use crate::requests::reasons::Reasons;
 use crate::results::budget::Budget;
 use crate::results::report::Report;
-pub use crate::results::tables::Operation;
-use crate::stats::regression_gate::{Outcomes, WorseThan};
+pub(crate) use crate::results::tables::Operation;
+use crate::stats::regression_gate::{RegressionGateOutcomes, WorseThan};
 
 impl Operation {
     fn to_name(&self) -> OperationName {
@@ -55,9 +55,9 @@ pub struct PathTotals {
     merged: BTreeMap<u32, u32>,
     on_paths: OnPaths,
     /// The requests before `period_ns`, by operation.
-    earlier: BTreeMap<u32, Outcomes>,
+    earlier: BTreeMap<u32, RegressionGateOutcomes>,
     /// The requests of the baseline, by the identity of their operation.
-    baseline: BTreeMap<(String, String), Outcomes>,
+    baseline: BTreeMap<(String, String), RegressionGateOutcomes>,
     stacks: Option<Stacks>,
     defects: Defects,
     /// The defects of each trace, if requests are retained.
@@ -70,15 +70,15 @@ pub struct PathTotals {
     keeps_requests: bool,
     requests: Vec<Unclassified>,
     /// The detector that finds the causes, and the conditions of its search.
-    services: ServiceRules,
-    pub(crate) search: Search,
+    services: ServiceState,
+    pub search: Search,
     /// Computed on first use, since a baseline may be set after the stream has ended.
     reasons: OnceLock<Reasons>,
     /// Whether the input is an export of slow requests, and the report of its source if that applies.
     pub(crate) is_export: bool,
     /// Whether a profiler wrote the input.
-    pub(crate) is_profile: bool,
-    pub(crate) source_report: Option<Report>,
+    pub is_profile: bool,
+    pub source_report: Option<Report>,
 }
 
 /// A retained request, until its threshold is known.
@@ -98,7 +98,7 @@ struct Unclassified {
 impl PathTotals {
     pub(crate) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf], threads: &Threads) -> Self {
         PathTotals {
-            services: ServiceRules::start(threshold_ns, threads),
+            services: ServiceState(extensions::services().start(threshold_ns, threads)),
             on_paths: OnPaths::new(threshold_ns, what_if),
             threshold_ns,
             ..PathTotals::default()
@@ -111,26 +111,26 @@ impl PathTotals {
         assembly: &Assembly<'_, S>,
         walked: &mut WalkedRequest,
     ) -> bool {
-        let Some(root) = assembly.traces().view(walked.ledger.path.root) else { return false };
+        let Some(root) = assembly.traces().view(walked.breakdown.path.root) else { return false };
         let period_ns = self.period_ns.clone().unwrap_or(0..u64::MAX);
         if root.start_ns() >= period_ns.end && self.period_ns.is_some() {
             return false;
         }
-        for node in &mut walked.ledger.spans {
+        for node in &mut walked.breakdown.spans {
             node.operation = self.id(assembly, node.span);
         }
         if root.start_ns() >= period_ns.start && self.on_paths.counts(walked) {
-            self.add_stacks(assembly, &walked.ledger.path);
+            self.add_stacks(assembly, &walked.breakdown.path);
         }
 
         if self.keeps_requests && root.start_ns() >= period_ns.start {
             self.requests.push(Unclassified {
                 trace_id: root.trace_id(),
                 span_id: root.span_id(),
-                operation: walked.ledger.operation(),
+                operation: walked.breakdown.operation(),
                 start_ns: root.start_ns(),
-                duration_ns: walked.ledger.path.duration_ns(),
-                late_ns: late_start_ns(assembly, &walked.ledger),
+                duration_ns: walked.breakdown.path.duration_ns(),
+                late_ns: late_start_ns(assembly, &walked.breakdown),
                 has_failed: root.has_failed(),
             });
         }
@@ -138,35 +138,40 @@ impl PathTotals {
     }
 
     /// Adds requests whose operations have ids.
-    pub(crate) fn add<S: SpanSet>(
+    pub(crate) fn add(
         &mut self,
-        assembly: &Assembly<'_, S>,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
         requests: &[WalkedRequest],
         attributes: Attributes<'_>,
     ) {
         let since_ns = self.period_ns.as_ref().map_or(0, |period| period.start);
         for request in requests {
             let median_ns = || self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
-            self.services.add(assembly, (&request.ledger, request.weight), attributes, median_ns);
+            self.services.add(
+                assembly,
+                (&request.breakdown, request.weight),
+                attributes,
+                &median_ns,
+            );
 
-            let Some(root) = assembly.traces().view(request.ledger.path.root) else { continue };
+            let Some(root) = assembly.traces().view(request.breakdown.path.root) else { continue };
             if root.start_ns() >= since_ns {
                 self.on_paths.add(assembly, request, &mut self.operations);
             } else {
-                let outcomes = self.earlier.entry(request.ledger.operation()).or_default();
-                outcomes.durations.add_many(request.ledger.path.duration_ns(), request.count);
+                let outcomes = self.earlier.entry(request.breakdown.operation()).or_default();
+                outcomes.durations.add_many(request.breakdown.path.duration_ns(), request.count);
                 outcomes.failed += u64::from(root.has_failed()) * request.count;
             }
         }
     }
 
     /// Sets latency thresholds in nanoseconds, by the service and name of the root span.
-    pub(crate) fn slow_from(&mut self, limits_ns: impl Iterator<Item = ([String; 2], u64)>) {
+    pub(crate) fn slow_from(&mut self, limits_ns: &[([String; 2], u64)]) {
         self.services.set_counted_thresholds(limits_ns);
     }
 
     /// Returns the report, for a later stage to complete.
-    pub(crate) fn reasons_mut(&mut self) -> &mut Reasons {
+    pub fn reasons_mut(&mut self) -> &mut Reasons {
         self.reasons();
         self.reasons.get_mut().expect("the report has just been computed")
     }
@@ -216,17 +221,7 @@ impl PathTotals {
         }
     }
 
-    /// Returns the critical paths as folded stacks, if they were kept. Each line has the operations
-    /// from the root down, separated by `;`, followed by the self time in microseconds.
-    pub fn stacks(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        self.each_stack(&mut |line| lines.push(line.to_owned()));
-        lines.sort_unstable();
-        lines
-    }
-
     /// Calls `emit` with each line of [`stacks`](Self::stacks), without holding them all.
-    #[doc(hidden)]
     pub fn each_stack(&self, emit: &mut dyn FnMut(&str)) {
         if let Some(stacks) = &self.stacks {
             stacks.each_line(&|id| self.label(id as usize), emit);
@@ -305,7 +300,7 @@ impl PathTotals {
 
     /// Makes `before` the baseline.
     pub(crate) fn compare_with(&mut self, before: &PathTotals) {
-        self.services.set_baseline(&before.services);
+        self.services.set_baseline(&*before.services);
         self.baseline = before.by_identity(&before.on_paths.begun);
         self.reasons = OnceLock::new();
         self.source_report = None;
@@ -331,11 +326,6 @@ impl PathTotals {
         for operation in &mut self.operations {
             operation.name = (&*redaction.text(&operation.name)).into();
         }
-    }
-
-    /// Returns the service graph, the most frequent edge first.
-    pub(crate) fn calls_between(&self) -> Vec<CallsBetween> {
-        self.services.calls_between()
     }
 
     /// Returns the service and the operation, such as `payment POST bank`.
@@ -375,7 +365,7 @@ impl PathTotals {
     }
 
     /// Replaces the retained requests with those of another input.
-    pub(crate) fn adopt_requests(&mut self, sample: PathTotals) {
+    pub fn adopt_requests(&mut self, sample: PathTotals) {
         // Operations are numbered per input, and so these requests have no median.
         self.requests = sample
             .requests
@@ -448,7 +438,7 @@ impl PathTotals {
     }
 
     /// Returns the what-if results in the order of the settings.
-    pub fn outcomes(&self) -> &[Outcome] {
+    pub fn outcomes(&self) -> &[WhatIfOutcome] {
         &self.on_paths.outcomes
     }
 }

@@ -1,15 +1,15 @@
 //! The critical path and slack of one request. Requests are independent, so this runs in parallel.
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 
-use crate::account::ledger::Ledger;
-use crate::account::slack::{Times, slacks, times_on_path};
+use crate::attribution::path_breakdown::PathBreakdown;
+use crate::attribution::slack::{Times, slacks, times_on_path};
 use crate::stats::span_hash;
 
 /// A request whose critical path is known.
 pub(crate) struct WalkedRequest {
-    pub(crate) ledger: Ledger,
+    pub(crate) breakdown: PathBreakdown,
     /// The critical-path time of each span, in nanoseconds.
     pub(super) times: Times,
     /// The slack of each span off the critical path, in nanoseconds.
@@ -26,11 +26,11 @@ pub(crate) fn walk<S: SpanSet>(
     root: usize,
     weight: f64,
 ) -> WalkedRequest {
-    let ledger = Ledger::new(assembly, root);
-    let times = times_on_path(&ledger.path);
+    let breakdown = PathBreakdown::new(assembly, root);
+    let times = times_on_path(&breakdown.path);
     let slacks = slacks(assembly, root, &times);
     let hash =
         assembly.traces().view(root).map_or(0, |span| span_hash(span.trace_id(), span.span_id()));
     let count = (weight + f64::from(hash as u32) / 2_f64.powi(32)) as u64;
-    WalkedRequest { ledger, times, slacks, weight, count }
+    WalkedRequest { breakdown, times, slacks, weight, count }
 }

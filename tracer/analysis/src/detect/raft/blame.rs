@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::evidence::on_store;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::errors::KnownError;
-use crate::account::raft::route::LinkId;
-use crate::account::timeline::Timelines;
-use crate::account::timeline::store::{Activity, ActivityKind};
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::errors::KnownError;
+use crate::attribution::raft::route::LinkId;
+use crate::attribution::timeline::Timelines;
+use crate::attribution::timeline::store::{Activity, ActivityKind};
 use crate::requests::chain::Chain;
 use crate::requests::explanation::{Subject, confidence};
 use crate::requests::holdup::Holdup;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::links::LinkSet;
 use crate::results::place::Place;
@@ -20,7 +20,7 @@ use crate::stats::periods::Period;
 /// What one rule concludes. Requests are grouped by its typed fields; the sentence is only printed.
 #[derive(Clone)]
 pub(crate) struct Blame {
-    pub(super) cause: CauseId,
+    pub(super) cause: Cause,
     pub(super) at_fault: Option<Place>,
     pub(super) subject: Option<Subject>,
     pub(super) sentence: String,
@@ -44,7 +44,7 @@ pub(crate) struct Blame {
 
 impl Blame {
     /// A cause without a place.
-    pub(super) fn new(cause: CauseId, sentence: impl Into<String>) -> Blame {
+    pub(super) fn new(cause: Cause, sentence: impl Into<String>) -> Blame {
         Blame {
             cause,
             at_fault: None,
@@ -63,7 +63,7 @@ impl Blame {
     }
 
     /// A recorded holdup of some stores. Without any, it is on all, and none of them is at fault.
-    pub(super) fn held_up(cause: CauseId, holdup: Holdup, stores: &[i64]) -> Blame {
+    pub(super) fn held_up(cause: Cause, holdup: Holdup, stores: &[i64]) -> Blame {
         let mut places = stores.iter().copied().map(Place::Store);
         Blame {
             at_fault: places.next(),
@@ -77,7 +77,7 @@ impl Blame {
 
     /// A fault of the network on some links, whose words follow `what`.
     pub(super) fn of_links(what: &str, links: BTreeSet<LinkId>) -> Blame {
-        let mut blame = Blame::new(CauseId::QuorumNetwork, what);
+        let mut blame = Blame::new(Cause::QuorumNetwork, what);
         blame.set_links(links);
         blame.sentence = format!("{what} {}", LinkSet::new(&blame.places()).describe());
         blame
@@ -122,14 +122,14 @@ impl Blame {
         let blame = Blame::new(error.cause, format!("{}{}", error.sentence, on_store(store)));
         match error.cause {
             // The usual advice is for a read that is merely slow.
-            CauseId::Engine => blame.on(store).advising("check that store's disk for I/O errors"),
+            Cause::Engine => blame.on(store).advising("check that store's disk for I/O errors"),
             _ => blame.on(store),
         }
     }
 
     pub(super) fn slow_fsync(store: impl Into<Option<i64>>) -> Blame {
         let store = store.into();
-        Blame::new(CauseId::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
+        Blame::new(Cause::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
     }
 
     /// Blames the applies of the store that served a request.
@@ -143,14 +143,14 @@ impl Blame {
             // A request has no role if it never left the mailbox, or if the store's own RPC forwards it.
             None => facts.store.is_some() && timelines.leader_of(request) != facts.store,
         };
-        let cause = if is_replica { CauseId::ApplyLagReplica } else { CauseId::ApplyLagLeader };
+        let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
         Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
     }
 
     /// Whether it is a wait for a thread that no activity explains. A busy machine adds a little of
     /// that to every step of every request.
     pub(super) fn is_scheduling(&self) -> bool {
-        matches!(self.cause, CauseId::RuntimeStall | CauseId::PollerBusy | CauseId::QuorumVoter)
+        matches!(self.cause, Cause::RuntimeStall | Cause::PollerBusy | Cause::QuorumVoter)
             && self.evidence.is_empty()
     }
 

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 
 use raftlens_model::WaitState;
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
 
 use super::blame::Blame;
-use crate::account::timeline::store::Activity;
+use crate::attribution::timeline::store::Activity;
 
 /// A part of a request's time above what is normal, and its cause.
 #[derive(Clone)]

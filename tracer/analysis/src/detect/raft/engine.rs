@@ -3,10 +3,10 @@
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::engine::counted;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::engine::counted;
 use crate::detect::raft::evidence::on_store;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 
 /// The cost of one block read in scanned keys: measured as 7 µs from the page cache against 0.3 µs.
@@ -18,7 +18,7 @@ const KEYS_PER_BLOCK: u64 = 24;
 pub(crate) fn engine_cause(read: &Attribution) -> Blame {
     let on = on_store(read.facts.store);
     let Some(used) = read.facts.engine else {
-        return Blame::new(CauseId::Engine, format!("slow engine read{on}")).on(read.facts.store);
+        return Blame::new(Cause::Engine, format!("slow engine read{on}")).on(read.facts.store);
     };
     let half = read.in_state_ns(WaitState::EngineRead) / 2;
     let scanned = used.keys.unwrap_or(0).saturating_add(used.tombstones);
@@ -27,20 +27,20 @@ pub(crate) fn engine_cause(read: &Attribution) -> Blame {
     if used.block_reads > 0 && by_blocks {
         let blocks = counted(used.block_reads, "block");
         let sentence = format!("block cache misses{on}: {blocks} read");
-        return Blame::new(CauseId::EngineBlocks, sentence).on(read.facts.store);
+        return Blame::new(Cause::EngineBlocks, sentence).on(read.facts.store);
     }
     let found = used.keys.unwrap_or(0);
     if used.tombstones > found {
         let (passed, found) = (counted(used.tombstones, "tombstone"), counted(found, "key"));
         let sentence = format!("scan{on} skipped {passed} to return {found}");
-        return Blame::new(CauseId::EngineTombstones, sentence).on(read.facts.store);
+        return Blame::new(Cause::EngineTombstones, sentence).on(read.facts.store);
     }
     if found > 0 {
         let sentence = format!("large scan{on}: {}", counted(found, "key"));
-        return Blame::new(CauseId::Engine, sentence).on(read.facts.store);
+        return Blame::new(Cause::Engine, sentence).on(read.facts.store);
     }
 
     // The engine counted no work, so its thread may just as well have had no CPU.
     let sentence = format!("slow engine read{on}, without cache misses or tombstones");
-    Blame::new(CauseId::Engine, sentence).on(read.facts.store).at_most(Confidence::Possible)
+    Blame::new(Cause::Engine, sentence).on(read.facts.store).at_most(Confidence::Possible)
 }

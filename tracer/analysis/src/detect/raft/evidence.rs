@@ -1,13 +1,13 @@
 //! The evidence lines of a verdict, and the phrases that verdicts share.
 
 use raftlens_model::WaitState;
-use raftlens_model::duration::write_duration;
-use raftlens_model::read_stages::StageRole;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::read_stages::StageRole;
 
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::engine::EngineUse;
-use crate::account::raft::facts::{Ack, Facts, MailboxWait, RETRIED, ThreadActivity, WRITE};
-use crate::account::timeline::store::MIN_SLOW_NS;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::engine::EngineUse;
+use crate::attribution::raft::facts::{Ack, Facts, MailboxWait, RETRIED, ThreadActivity, WRITE};
+use crate::attribution::timeline::store::MIN_SLOW_NS;
 use crate::requests::holdup::Holdup;
 use crate::results::wait_labels::reject_label;
 

@@ -1,17 +1,19 @@
 //! The verdict on a read or write that failed, or that succeeded only after a failed attempt.
 
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::store_facts::FactKind;
 use raftlens_model::{ArcStr, WaitState};
 
 use super::blame::Blame;
-use super::outer::refusal_cause;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::errors::{is_cancellation, is_region_mismatch, is_timeout, known_error};
+use super::client_side::refusal_cause;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::errors::{
+    is_cancellation, is_region_mismatch, is_timeout, known_error,
+};
 use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::explanation::Subject;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 
 /// The verdict on a request whose client went away before it was slow.
@@ -38,7 +40,7 @@ pub(super) fn failure_cause(
 ) -> Blame {
     let (facts, error_type) = (&read.facts, read.facts.error_type.as_deref());
     if facts.has_stale_term() {
-        return Blame::new(CauseId::Refused, REJECTED);
+        return Blame::new(Cause::Refused, REJECTED);
     }
     if let Some(blame) = refusal_cause(facts) {
         return blame;
@@ -51,19 +53,17 @@ pub(super) fn failure_cause(
     };
 
     match error.cause {
-        CauseId::LeaderChange
-            if facts.is_traced_write() && error_type == Some("leader_changed") =>
-        {
-            Blame::new(CauseId::LeaderChange, "leader election during the write")
+        Cause::LeaderChange if facts.is_traced_write() && error_type == Some("leader_changed") => {
+            Blame::new(Cause::LeaderChange, "leader election during the write")
         }
         // Its epoch was current when it was proposed.
-        CauseId::EpochChange if facts.is_traced_write() && facts.role.is_some() => {
-            Blame::new(CauseId::SplitOrMerge, "region split or merge during the write")
+        Cause::EpochChange if facts.is_traced_write() && facts.role.is_some() => {
+            Blame::new(Cause::SplitOrMerge, "region split or merge during the write")
         }
-        CauseId::NoLeader | CauseId::LeaderChange => leader_error(read, error.cause, context)
+        Cause::NoLeader | Cause::LeaderChange => leader_error(read, error.cause, context)
             .unwrap_or_else(|| Blame::of_error(error, facts.store).at_most(Confidence::Likely)),
         // Many errors have this cause, and each keeps its own sentence.
-        CauseId::Refused => Blame {
+        Cause::Refused => Blame {
             subject: facts.error_type.clone().map(Subject::Error),
             help: error_type.is_some_and(is_region_mismatch).then_some(REGION_MISMATCH_HELP),
             ..Blame::of_error(error, facts.store)
@@ -76,9 +76,9 @@ pub(super) fn failure_cause(
 fn unknown_error(code: Option<&ArcStr>) -> Blame {
     // OpenTelemetry's `_OTHER` stands for any error.
     let blame = match code.filter(|code| **code != "_OTHER" && !is_cancellation(code)) {
-        Some(code) => Blame::new(CauseId::Refused, format!("{REJECTED} with `{code}`"))
+        Some(code) => Blame::new(Cause::Refused, format!("{REJECTED} with `{code}`"))
             .about(Subject::Error(code.clone())),
-        None => Blame::new(CauseId::Refused, REJECTED),
+        None => Blame::new(Cause::Refused, REJECTED),
     };
     if code.is_some_and(|code| is_cancellation(code)) {
         blame
@@ -94,7 +94,7 @@ fn timeout_cause(read: &Attribution, wait: Blame, context: &ReadBaseline) -> Bla
     {
         let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
         return Blame::new(
-            CauseId::Deadline,
+            Cause::Deadline,
             format!("timed out after {waited}, below the p50 of {median}"),
         );
     }
@@ -102,10 +102,10 @@ fn timeout_cause(read: &Attribution, wait: Blame, context: &ReadBaseline) -> Bla
     // A request that ran into its deadline has the cause of its wait, if that is known.
     let is_in_quorum = read.in_state_ns(WaitState::Quorum) > read.duration_ns / 2;
     match wait.cause {
-        CauseId::QuorumSlow if is_in_quorum && wait.at_fault.is_none() && !facts.asked_leader() => {
-            Blame::new(CauseId::QuorumSlow, "timed out waiting for a quorum")
+        Cause::QuorumSlow if is_in_quorum && wait.at_fault.is_none() && !facts.asked_leader() => {
+            Blame::new(Cause::QuorumSlow, "timed out waiting for a quorum")
         }
-        CauseId::Unknown => Blame::new(CauseId::Deadline, "deadline exceeded"),
+        Cause::Unknown => Blame::new(Cause::Deadline, "deadline exceeded"),
         _ => wait,
     }
 }
@@ -113,13 +113,13 @@ fn timeout_cause(read: &Attribution, wait: Blame, context: &ReadBaseline) -> Bla
 /// Says what an error shows about the leader. It speaks only for its own store, and proves no election.
 pub(super) fn leader_error(
     read: &Attribution,
-    cause: CauseId,
+    cause: Cause,
     context: &ReadBaseline,
 ) -> Option<Blame> {
     let (facts, timelines) = (&read.facts, &context.around.spans.timelines);
     let store = facts.store?;
-    if cause == CauseId::NoLeader || facts.first_error() == Some("leader_changed") {
-        let blame = Blame::new(CauseId::NoLeader, format!("store {store} knew no leader"));
+    if cause == Cause::NoLeader || facts.first_error() == Some("leader_changed") {
+        let blame = Blame::new(Cause::NoLeader, format!("store {store} knew no leader"));
         return Some(blame.naming(store).at_most(Confidence::Likely).advising(
             "check that this store reaches the others, and that a majority of the voters is up",
         ));
@@ -137,10 +137,10 @@ pub(super) fn leader_error(
         let sentence = format!(
             "requests still sent to store {store}, a former leader, and not to store {leader}"
         );
-        Blame::new(CauseId::StaleLeader, sentence)
+        Blame::new(Cause::StaleLeader, sentence)
     } else {
         let sentence = format!("requests sent to store {store}, whose leader is store {leader}");
-        Blame::new(CauseId::Refused, sentence)
+        Blame::new(Cause::Refused, sentence)
             .advising("send them to the leader that the error names, or use replica reads")
     };
     Some(blame.naming(store))

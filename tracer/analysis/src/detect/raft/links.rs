@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
-use crate::account::raft::attribution::Attribution;
-use crate::account::timeline::Timelines;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::timeline::Timelines;
 
 /// Blames each direction that was as slow as the late message of a verdict, on the links that the request needed.
 pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, blame: &mut Blame) {

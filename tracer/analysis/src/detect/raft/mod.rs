@@ -2,16 +2,16 @@
 
 pub(crate) mod blame;
 mod charges;
+mod client_side;
 pub(crate) mod engine;
 pub(crate) mod evidence;
 pub(crate) mod failures;
 mod links;
 mod network;
-mod outer;
 pub(crate) mod quorum;
-pub(crate) mod surroundings;
+pub mod surroundings;
 mod threads;
 mod untraced;
-pub(crate) mod verdict;
+pub mod verdict;
 pub(crate) mod waits;
 pub(crate) mod walk;

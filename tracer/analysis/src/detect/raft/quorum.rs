@@ -7,20 +7,20 @@
 use std::collections::BTreeSet;
 
 use raftlens_model::WaitState;
-use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::internal::view::store_facts::FactKind;
 
 use super::blame::Blame;
 use super::charges::{Charge, Charges};
 use super::verdict::ReadBaseline;
-use super::waits::Wait;
+use super::waits::RaftWait;
 use super::{network, threads};
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::Ack;
-use crate::account::raft::route::Transit;
-use crate::account::timeline::Timelines;
-use crate::account::timeline::states::PeerRole;
-use crate::account::timeline::store::ActivityKind;
-use crate::results::cause::CauseId;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::Ack;
+use crate::attribution::raft::route::Transit;
+use crate::attribution::timeline::Timelines;
+use crate::attribution::timeline::states::PeerRole;
+use crate::attribution::timeline::store::ActivityKind;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::{Place, list_stores};
 use crate::stats::periods::{Period, length};
@@ -56,7 +56,7 @@ pub(super) fn name_missing_voters(request: &Attribution, timelines: &Timelines, 
     let Some(quorum) = timelines.quorum_of(request) else { return };
     let is_on_voters = match &blame.at_fault {
         Some(place) => place.store_id() != timelines.leader_of(request),
-        None => blame.cause == CauseId::QuorumSlow,
+        None => blame.cause == Cause::QuorumSlow,
     };
     let missing: Vec<i64> = quorum.missing().collect();
     if !is_on_voters || missing.is_empty() {
@@ -104,23 +104,23 @@ pub(super) fn needless_quorum(read: &Attribution, context: &ReadBaseline) -> Opt
         context.quorum_ns.is_some_and(|p50_ns| wait_ns > p50_ns.saturating_mul(SLOW_RATIO));
 
     if !is_slow && (reject == Some("suspect") || lease == Some("suspect")) {
-        return Some(Blame::new(CauseId::LeaseSuspect, "lease suspect, fell back to ReadIndex"));
+        return Some(Blame::new(Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex"));
     }
     if !is_slow && matches!(reject, Some("lease_expire" | "no_lease")) {
-        return Some(Blame::new(CauseId::LeaseExpired, "lease expired, fell back to ReadIndex"));
+        return Some(Blame::new(Cause::LeaseExpired, "lease expired, fell back to ReadIndex"));
     }
     (reject == Some("applied_term")).then(|| {
-        Blame::new(CauseId::NewLeader, "the new leader had not yet applied an entry of its term")
+        Blame::new(Cause::NewLeader, "the new leader had not yet applied an entry of its term")
     })
 }
 
 /// One round of heartbeats or appends.
-struct Round {
+struct QuorumRound {
     leader: i64,
     period: Period,
 }
 
-impl Wait<'_> {
+impl RaftWait<'_> {
     /// Charges a wait for a quorum, which may include the way to the leader and back.
     pub(super) fn charge_quorum(&self, charges: &mut Charges) {
         let request = self.request;
@@ -137,8 +137,10 @@ impl Wait<'_> {
 
         // The fsyncs of a write divide its round into several waits.
         let last = request.shares.iter().rfind(|share| share.state == self.state);
-        let mut round =
-            Round { leader, period: start_ns..last.map_or(0, |share| share.to_ns).max(start_ns) };
+        let mut round = QuorumRound {
+            leader,
+            period: start_ns..last.map_or(0, |share| share.to_ns).max(start_ns),
+        };
         let is_answered = request.in_state_ns(WaitState::LeaderAnswer) > 0;
         let Some(follower) = request.facts.store.filter(|store| *store != leader && !is_answered)
         else {
@@ -182,13 +184,13 @@ impl Wait<'_> {
         self.charge_store(ack.store, &self.period, &mut rest_ns, charges);
 
         let late = Blame::new(
-            CauseId::QuorumVoter,
+            Cause::QuorumVoter,
             format!("late ack from store {} (link or voter)", ack.store),
         );
         charges.add(late.on(ack.store).at_most(Confidence::Possible), self.state, rest_ns);
     }
 
-    fn charge_round(&self, round: &Round, charges: &mut Charges) {
+    fn charge_round(&self, round: &QuorumRound, charges: &mut Charges) {
         let Some(ack) = ending_ack(self.request, self.timelines, &round.period) else {
             let recorded = self.timelines.quorum_of(self.request).map(|quorum| quorum.completed_by);
             let voter = recorded
@@ -225,7 +227,7 @@ impl Wait<'_> {
     }
 
     /// Charges the round trip of one ack.
-    fn charge_ack(&self, round: &Round, ack: &Ack, charges: &mut Charges) {
+    fn charge_ack(&self, round: &QuorumRound, ack: &Ack, charges: &mut Charges) {
         let Some(legs) = ack.legs(round.leader, round.period.start) else {
             let arrived_ns = ack.at_ns.saturating_sub(ack.at_leader.map_or(0, |wait| wait.wait_ns));
             self.charge_queue(&(arrived_ns..ack.at_ns), ack.at_leader.as_ref(), charges);
@@ -249,7 +251,7 @@ impl Wait<'_> {
     }
 
     /// Iterates over the other voters that had not acked in the first half of the round.
-    fn late_voters(&self, round: &Round, completing: &Ack) -> impl Iterator<Item = i64> {
+    fn late_voters(&self, round: &QuorumRound, completing: &Ack) -> impl Iterator<Item = i64> {
         let followers = self.timelines.links.followers(round.leader, self.request.facts.region);
         let quorum = self.timelines.quorum_of(self.request);
         followers.filter(move |voter| {
@@ -261,7 +263,7 @@ impl Wait<'_> {
     }
 
     /// Returns the main cause of a late voter.
-    fn lateness(&self, round: &Round, voter: i64) -> Option<Charge> {
+    fn lateness(&self, round: &QuorumRound, voter: i64) -> Option<Charge> {
         let ack = self
             .request
             .first_acks(round.period.start)
@@ -276,7 +278,7 @@ impl Wait<'_> {
     }
 
     /// Returns the time that a far voter added by completing the quorum, and why no nearer one did.
-    fn detour(&self, round: &Round, completing: &Ack) -> Option<Charge> {
+    fn detour(&self, round: &QuorumRound, completing: &Ack) -> Option<Charge> {
         let links = &self.timelines.links;
         let rtt_ns = |voter| self.normal(links.normal_rtt_ns(round.leader, voter));
         let usual_ns = links.normal_quorum_ns(round.leader, self.request.facts.region)?;
@@ -315,7 +317,7 @@ impl Wait<'_> {
             (None, voter) => {
                 let sentence =
                     format!("no timely ack from store {voter}, which usually completes the quorum");
-                Blame::new(CauseId::QuorumVoter, sentence).on(voter).at_most(Confidence::Possible)
+                Blame::new(Cause::QuorumVoter, sentence).on(voter).at_most(Confidence::Possible)
             }
         };
         causes.for_each(|other| blame.share_with(&other.blame));

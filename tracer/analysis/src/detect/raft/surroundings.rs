@@ -7,16 +7,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
-use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::sampling::Selection;
-use crate::account::timeline::Timelines;
-use crate::account::timeline::history::History;
-use crate::account::timeline::write::{reassign, split_write};
-use crate::plugins::LogRules;
+use crate::attribution::raft::attribution::{Attribution, Share};
+use crate::attribution::raft::sampling::SamplingSelection;
+use crate::attribution::timeline::Timelines;
+use crate::attribution::timeline::history::History;
+use crate::attribution::timeline::write::{reassign, split_write};
+use crate::extensions::LogState;
 use crate::prepare::roles::Role;
 use crate::requests::request::Leaders;
 use crate::stats::periods::length;
@@ -25,23 +25,23 @@ use crate::stats::periods::length;
 const MAX_SELECTIONS: usize = 1 << 18;
 
 /// The context from the other reads and spans of an input.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub struct Surroundings {
     /// By region: the longest wait of a read until its leader stepped down, in nanoseconds.
     stepped_down: BTreeMap<i64, u64>,
     pub(crate) spans: SpanContext,
     /// The events in the nodes' logs.
-    pub(crate) logs: LogRules,
+    pub(crate) logs: LogState,
 }
 
 /// The context from spans outside the reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct SpanContext {
+pub struct SpanContext {
     pub(crate) timelines: Timelines,
     /// Only if the input may be drawn.
-    pub(crate) history: Option<History>,
+    pub history: Option<History>,
     /// The selection of each tail-sampled read and write, by end time and trace.
-    selections: BTreeMap<(u64, TraceId), Selection>,
+    selections: BTreeMap<(u64, TraceId), SamplingSelection>,
 }
 
 impl SpanContext {
@@ -53,7 +53,7 @@ impl SpanContext {
                 let role = Role::from_span(span);
                 has_raft_spans |= role.is_some();
                 if matches!(role, Some(Role::Read | Role::Write)) {
-                    let selection = Selection::new(assembly, at);
+                    let selection = SamplingSelection::new(assembly, at);
                     let key = (span.end_ns().max(span.start_ns()), span.trace_id());
                     self.selections.extend(selection.map(|selection| (key, selection)));
                 }
@@ -101,7 +101,7 @@ impl SpanContext {
     }
 
     /// Returns how a read was selected, if the input is tail-sampled.
-    pub(crate) fn selection(&self, read: &Attribution) -> Option<Selection> {
+    pub(crate) fn selection(&self, read: &Attribution) -> Option<SamplingSelection> {
         self.selections.get(&(read.end_ns(), read.trace_id)).copied()
     }
 
@@ -144,7 +144,7 @@ impl Surroundings {
     }
 
     /// Takes the events of the nodes' logs.
-    pub(crate) fn take_logs(&mut self, logs: LogRules) {
+    pub(crate) fn take_logs(&mut self, logs: LogState) {
         self.logs = logs;
     }
 
@@ -195,10 +195,10 @@ impl Surroundings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::account::raft::attribution::Share;
-    use crate::account::raft::facts::Ack;
-    use crate::account::raft::facts::Facts;
-    use crate::account::raft::facts::ReadKind;
+    use crate::attribution::raft::attribution::Share;
+    use crate::attribution::raft::facts::Ack;
+    use crate::attribution::raft::facts::Facts;
+    use crate::attribution::raft::facts::ReadKind;
     use raftlens_model::TraceId;
     use raftlens_model::WaitState;
 

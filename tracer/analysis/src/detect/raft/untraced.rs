@@ -8,15 +8,15 @@ use raftlens_model::WaitState;
 use super::blame::Blame;
 use super::charges::{Charge, Charges};
 use super::evidence::{on_store, store_or};
-use super::waits::Wait;
+use super::waits::RaftWait;
 use super::{network, threads};
-use crate::account::raft::route::Transit;
-use crate::account::timeline::coverage::Observed;
-use crate::account::timeline::links::MAX_FOLLOWERS;
-use crate::results::cause::CauseId;
+use crate::attribution::raft::route::Transit;
+use crate::attribution::timeline::coverage::Observed;
+use crate::attribution::timeline::links::MAX_FOLLOWERS;
+use crate::results::cause::Cause;
 use crate::stats::periods::{self, length};
 
-impl Wait<'_> {
+impl RaftWait<'_> {
     /// Charges a wait for `leader` and its quorum. The ack of `voter` ended it, if that is known.
     pub(super) fn charge_untraced(
         &self,
@@ -96,14 +96,14 @@ impl Wait<'_> {
                 has_arrival_time: false,
             };
             let mut its_own = Charges::default();
-            Wait { period, ..self.clone() }.charge_transit(&transit, &mut its_own);
+            RaftWait { period, ..self.clone() }.charge_transit(&transit, &mut its_own);
             let Some(Charge { blame, .. }) = its_own.largest() else { continue };
 
             let mut covered_ns: u64 =
                 delays.iter().map(|delay| periods::subtract(&mut open, delay)).sum();
 
             // A slow link delays every message alike, however little they overlap.
-            if blame.cause == CauseId::QuorumNetwork {
+            if blame.cause == Cause::QuorumNetwork {
                 covered_ns = covered_ns.max(length(delay));
             }
             charges.add(blame, self.state, covered_ns.min(*rest_ns));
@@ -224,7 +224,7 @@ impl Wait<'_> {
                     "no recorded span accounts for the slow write{}",
                     on_store(facts.store)
                 );
-                return Blame::new(CauseId::Unknown, sentence).naming(facts.store);
+                return Blame::new(Cause::Unknown, sentence).naming(facts.store);
             }
             (false, Some(voter)) => {
                 format!("slow quorum, which ended with the ack of store {voter}")
@@ -234,7 +234,7 @@ impl Wait<'_> {
             }
             (false, None) => format!("slow quorum{on} (the slow voter is unknown)"),
         };
-        Blame::new(CauseId::QuorumSlow, sentence)
+        Blame::new(Cause::QuorumSlow, sentence)
             .naming(voter.filter(|_| !facts.is_write()).or(facts.store))
     }
 }

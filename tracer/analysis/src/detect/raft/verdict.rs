@@ -1,39 +1,36 @@
 //! The verdict on a read or write: its cause in one sentence, with evidence.
 //!
 //! Its waits (`waits.rs`) and its outcome (`failures.rs`) give a symptom, and `walk/` follows that through
-//! the states of the stores to a fault. Without any evidence, the verdict is [`CauseId::Unknown`].
+//! the states of the stores to a fault. Without any evidence, the verdict is [`Cause::Unknown`].
 
 use std::collections::BTreeMap;
 
 use raftlens_model::WaitState;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::SpanSet;
+use raftlens_model::internal::duration::write_duration;
 
 use super::blame::Blame;
 use super::charges::{Charge, Charges};
+use super::client_side::{add_sleeps, is_replaced_by, refusal_cause};
 use super::links::blame_slow_links;
 use super::network::late_read_index;
-use super::outer::{add_sleeps, is_replaced_by, refusal_cause};
 use super::quorum::{name_missing_voters, needless_quorum, silent_voters};
 use super::threads::mailbox_cause;
-use super::waits::{Reference, Wait, follow, is_followed};
+use super::waits::{RaftWait, Reference, follow, is_followed};
 use super::walk::walk_back;
-use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::errors::{STORAGE_ERROR, is_timeout, known_error};
-use crate::account::raft::facts::{Facts, RETRIED, ReadKind};
+use crate::attribution::raft::attribution::{Attribution, Share};
+use crate::attribution::raft::errors::{STORAGE_ERROR, is_timeout, known_error};
+use crate::attribution::raft::facts::{Facts, RETRIED, ReadKind};
 use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
 use crate::detect::raft::failures::{CANCELLED, failure_cause, leader_error, was_slow};
 use crate::detect::raft::surroundings::Surroundings;
-use crate::plugins::LogRules;
 use crate::requests::explanation::{Explanation, Subject};
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::stats::periods::{length, overlap};
 use crate::stats::{lower_median, median};
 
 /// The baseline and context that the reads of one input are judged against.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub struct ReadBaseline {
     /// The median quorum wait of the reads that had one, in nanoseconds.
     pub quorum_ns: Option<u64>,
@@ -47,28 +44,6 @@ pub struct ReadBaseline {
 const MIN_QUORUM_WAITS: usize = 8;
 
 impl ReadBaseline {
-    /// Computes the baseline of `reads`.
-    pub fn from_reads(reads: &[Attribution]) -> ReadBaseline {
-        let mut baseline = BaselineBuilder::default();
-        reads.iter().for_each(|read| baseline.add(read));
-        ReadBaseline { around: Surroundings::from_reads(reads), ..baseline.build() }
-    }
-
-    /// Adds the events in the nodes' logs.
-    pub fn with_logs(mut self, logs: LogRules) -> ReadBaseline {
-        self.around.take_logs(logs);
-        self
-    }
-
-    /// Adds what the spans outside the reads show: slow disks, blocked workers, stalls, and whether
-    /// the input was tail-sampled.
-    #[must_use]
-    pub fn with_spans<S: SpanSet>(mut self, assembly: &Assembly<'_, S>) -> ReadBaseline {
-        self.around.spans.observe(std::slice::from_ref(assembly));
-        self.around.spans.timelines.settle();
-        self
-    }
-
     /// Returns the time that requests like `request` typically spend in `state`, in nanoseconds. It is
     /// known for the waits that include a round trip, and is negligible for the others.
     pub(super) fn typical_ns(&self, request: &Attribution, state: WaitState) -> u64 {
@@ -80,15 +55,9 @@ impl ReadBaseline {
         .unwrap_or(0)
     }
 
-    /// Splits the waits of a write by the fsyncs and applies of its store, which are outside its
-    /// trace, as the analysis does. A read is returned unchanged.
-    pub fn split_write(&self, request: Attribution) -> Attribution {
-        if request.facts.is_write() { self.around.spans.complete(request) } else { request }
-    }
-
     /// Adds the waits that only the spans outside a request's trace show: the fsyncs and applies of a
     /// write, and the time in the socket of a stalled store. Doing so again changes nothing.
-    pub(crate) fn complete(&self, request: Attribution) -> Attribution {
+    pub fn complete(&self, request: Attribution) -> Attribution {
         let request = self.around.spans.complete(request);
         self.around.spans.with_socket_wait(&request).unwrap_or(request)
     }
@@ -140,7 +109,7 @@ impl BaselineBuilder {
 
 /// Explains the latency or the failure of a traced read or write, whose waits are
 /// [complete](ReadBaseline::complete).
-pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation {
+pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation {
     let facts = &read.facts;
     let main = main_charge(read, context);
     let state = main.as_ref().map(|charge| charge.state);
@@ -164,7 +133,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
     let mut blame = match (error, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
-            Blame::new(CauseId::Refused, CANCELLED)
+            Blame::new(Cause::Refused, CANCELLED)
         }
         _ if blame.blocker.is_some() && !is_rejected => blame,
         (Some(error), _) => failure_cause(read, error, blame, context),
@@ -193,7 +162,7 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     let id = facts.specific_cause(blame.cause);
     evidence.append(&mut blame.evidence);
     add_facts(facts, blame.holdup(), &mut evidence);
-    if id == CauseId::Unknown {
+    if id == Cause::Unknown {
         evidence.clear();
     }
 
@@ -249,7 +218,8 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     use WaitState::{Applying, Backoff, EngineRead, EngineSnapshot};
 
     let period = read.longest_interval(state).unwrap_or_default();
-    let wait = Wait::new(read, context, &Share { state, from_ns: period.start, to_ns: period.end });
+    let wait =
+        RaftWait::new(read, context, &Share { state, from_ns: period.start, to_ns: period.end });
 
     // A follower that is still on its first attempt waits for a message that was lost.
     let is_first_attempt = read.facts.mode.as_deref() != Some(RETRIED);
@@ -271,7 +241,7 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     // Whatever span the state machine runs in, only the disk overrides apply lag.
     let blocked = charges.largest().filter(|charge| charge.ns > length(&period) / 2);
     match blocked {
-        Some(Charge { blame, .. }) if blame.cause == CauseId::DiskSync => blame,
+        Some(Charge { blame, .. }) if blame.cause == Cause::DiskSync => blame,
         Some(Charge { blame, .. }) if state != WaitState::ApplyLag && blame.blocker.is_some() => {
             blame
         }
@@ -282,7 +252,7 @@ fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
 }
 
 /// Whether a store records its applies, and those cover less than half of a wait.
-fn is_applier_idle(wait: &Wait<'_>, store: i64) -> bool {
+fn is_applier_idle(wait: &RaftWait<'_>, store: i64) -> bool {
     let Some(timeline) = wait.timelines.store(store) else { return false };
     if !timeline.records_applies() {
         return false;
@@ -306,21 +276,16 @@ fn unfinished_cause(
         // Until the leader shows a sign of life, its link is no more likely at fault than itself.
         Some(WaitState::NoAnswer) if facts.asked_leader() && !has_live_leader(read, context) => {
             let follower = store_or(facts.store, "a follower");
-            Blame::new(
-                CauseId::StillWaits,
-                format!("ReadIndex from {follower} has no response yet"),
-            )
-            .naming(facts.store)
-            .advising("check that the leader is up, and the network to it")
+            Blame::new(Cause::StillWaits, format!("ReadIndex from {follower} has no response yet"))
+                .naming(facts.store)
+                .advising("check that the leader is up, and the network to it")
         }
         // The voter that handled its heartbeat last is not at fault for that.
         Some(WaitState::Quorum) if wait.cause.is_coarse() && facts.mode.is_none() => {
             still_waiting(facts, open_span).on(None)
         }
         // What its thread does is recorded only when the read leaves the mailbox.
-        Some(WaitState::Mailbox)
-            if wait.cause == CauseId::PollerBusy && wait.at_fault.is_none() =>
-        {
+        Some(WaitState::Mailbox) if wait.cause == Cause::PollerBusy && wait.at_fault.is_none() => {
             still_waiting(facts, open_span)
         }
         Some(WaitState::Unattributed) | None => still_waiting(facts, open_span),
@@ -341,13 +306,13 @@ fn still_waiting(facts: &Facts, open_span: &str) -> Blame {
         Some((stage, store)) => (&**stage, store.or(facts.store)),
         None => (open_span, facts.store),
     };
-    Blame::new(CauseId::StillWaits, format!("still waiting after `{stage}`{}", on_store(store)))
+    Blame::new(Cause::StillWaits, format!("still waiting after `{stage}`{}", on_store(store)))
         .on(store)
         .about(Subject::Span(stage.into()))
 }
 
 fn unknown() -> Blame {
-    Blame::new(CauseId::Unknown, "no recorded span accounts for the time")
+    Blame::new(Cause::Unknown, "no recorded span accounts for the time")
 }
 
 fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
@@ -359,11 +324,11 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     let on = on_store(facts.store);
     match state {
         WaitState::EngineSnapshot => {
-            Blame::new(CauseId::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
+            Blame::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
         }
         WaitState::EngineRead => engine_cause(read),
         WaitState::PollBatch => {
-            Blame::new(CauseId::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
+            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
                 .on(facts.store)
         }
 
@@ -387,30 +352,30 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         }
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
-            Blame::new(CauseId::SnapshotInstall, format!("{replica} was installing a snapshot"))
+            Blame::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
                 .on(facts.store)
         }
         WaitState::HeadOfLine => {
-            Blame::new(CauseId::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
+            Blame::new(Cause::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
         }
         WaitState::LocalReader | WaitState::Wake => {
-            Blame::new(CauseId::RuntimeStall, format!("caller thread{on} off-CPU"))
+            Blame::new(Cause::RuntimeStall, format!("caller thread{on} off-CPU"))
                 .on(facts.store)
                 .about(Subject::Caller)
         }
         WaitState::Propose | WaitState::Answer => {
-            Blame::new(CauseId::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)
+            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)
         }
         // A failed ReadIndex attempt, and the pause before the next one.
         WaitState::NoAnswer | WaitState::Backoff => {
             match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
                 Some(error) => leader_error(read, error.cause, context)
-                    .filter(|blame| blame.cause == CauseId::StaleLeader)
+                    .filter(|blame| blame.cause == Cause::StaleLeader)
                     .unwrap_or_else(|| Blame::of_error(error, facts.store)),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
                     let retried = if facts.error.is_none() { " and was retried" } else { "" };
-                    Blame::new(CauseId::QuorumSlow, format!("{attempt}{on} failed{retried}"))
+                    Blame::new(Cause::QuorumSlow, format!("{attempt}{on} failed{retried}"))
                         .naming(facts.store)
                 }
                 None => unknown(),

@@ -13,14 +13,14 @@ use raftlens_model::WaitState;
 use super::blame::Blame;
 use super::charges::Charges;
 use super::verdict::{ReadBaseline, explain_traced};
-use super::{network, outer, threads};
-use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::facts::MailboxWait;
-use crate::account::raft::route::Transit;
-use crate::account::timeline::Timelines;
-use crate::account::timeline::coverage::Observed;
-use crate::account::timeline::store::{ActivityKind, LONG_NS};
-use crate::results::cause::CauseId;
+use super::{client_side, network, threads};
+use crate::attribution::raft::attribution::{Attribution, Share};
+use crate::attribution::raft::facts::MailboxWait;
+use crate::attribution::raft::route::Transit;
+use crate::attribution::timeline::Timelines;
+use crate::attribution::timeline::coverage::Observed;
+use crate::attribution::timeline::store::{ActivityKind, LONG_NS};
+use crate::results::cause::Cause;
 use crate::stats::periods::{Period, intersection, length, overlap};
 
 /// A part of less than 1/N of a request is not followed.
@@ -37,7 +37,7 @@ pub(super) enum Reference {
 
 /// One interval of a request, and the context in which it is followed.
 #[derive(Clone)]
-pub(super) struct Wait<'a> {
+pub(super) struct RaftWait<'a> {
     pub(super) request: &'a Attribution,
     pub(super) context: &'a ReadBaseline,
     pub(super) timelines: &'a Timelines,
@@ -65,7 +65,7 @@ pub(super) fn follow(
 ) -> Charges {
     let mut charges = Charges::default();
     for share in request.shares.iter().filter(|share| is_followed(share.state)) {
-        let wait = Wait { reference, ..Wait::new(request, context, share) };
+        let wait = RaftWait { reference, ..RaftWait::new(request, context, share) };
         if wait.matters(length(&wait.period)) {
             wait.charge(&mut charges);
         }
@@ -88,7 +88,7 @@ impl SteadyCost {
 
         // Without pipelining, a message waits for the round trip before it.
         let is_link =
-            |blame: &Blame| matches!(blame.cause, CauseId::QuorumNetwork | CauseId::ReadIndexLate);
+            |blame: &Blame| matches!(blame.cause, Cause::QuorumNetwork | Cause::ReadIndexLate);
         let in_transit_ns =
             Some(charges.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
         let on_stores_ns = charges.sum_ns(|blame| {
@@ -118,7 +118,7 @@ impl SteadyCost {
 pub(crate) fn is_in_recorded_fault(request: &Attribution, context: &ReadBaseline) -> bool {
     // Without recorded waits, the fault of an answered request is an inference, and may be a small part.
     let timelines = &context.around.spans.timelines;
-    outer::is_held_up_outside(request)
+    client_side::is_held_up_outside(request)
         || timelines.states.has_facts
             && (timelines.is_self_accounting || !request.facts.is_answered())
             && request.duration_ns >= LONG_NS
@@ -137,15 +137,15 @@ fn distance_ns(request: &Attribution, timelines: &Timelines) -> u64 {
     hop_ns.saturating_add(quorum_ns).min(request.duration_ns)
 }
 
-impl<'a> Wait<'a> {
+impl<'a> RaftWait<'a> {
     pub(super) fn new(
         request: &'a Attribution,
         context: &'a ReadBaseline,
         share: &Share,
-    ) -> Wait<'a> {
+    ) -> RaftWait<'a> {
         let timelines = &context.around.spans.timelines;
         let period = share.from_ns..share.to_ns;
-        Wait {
+        RaftWait {
             request,
             context,
             timelines,
@@ -156,8 +156,8 @@ impl<'a> Wait<'a> {
     }
 
     /// Returns a part of this wait.
-    pub(super) fn during(&self, period: &Period) -> Wait<'a> {
-        Wait { period: intersection(&self.period, period), ..self.clone() }
+    pub(super) fn during(&self, period: &Period) -> RaftWait<'a> {
+        RaftWait { period: intersection(&self.period, period), ..self.clone() }
     }
 
     pub(super) fn matters(&self, ns: u64) -> bool {
@@ -185,7 +185,7 @@ impl<'a> Wait<'a> {
                 self.charge_queue(&self.period, recorded, charges);
             }
             WaitState::Queue if facts.has_read_pool() => {
-                charges.add(outer::read_pool_cause(facts), self.state, ns);
+                charges.add(client_side::read_pool_cause(facts), self.state, ns);
             }
             WaitState::Mailbox => self.charge_queue(&self.period, facts.stay.as_ref(), charges),
             _ => self.charge_queue(&self.period, None, charges),

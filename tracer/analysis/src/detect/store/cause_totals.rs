@@ -4,16 +4,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
-use crate::account::raft::attribution::Attribution;
-use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::detect::store::chains::Chains;
 use crate::detect::store::tail::{Slowdown, TailTest};
 use crate::detect::store::wait_totals::WaitSite;
 use crate::requests::explanation::{Explanation, Subject};
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::bursts::Bursts;
@@ -28,12 +28,12 @@ const MIN_WAIT_FRACTION: u64 = 5;
 /// A cause, as one detector found it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CauseKey {
-    pub(crate) cause: CauseId,
+    pub(crate) cause: Cause,
     pub(crate) is_logged: bool,
 }
 
 impl CauseKey {
-    pub(crate) fn traced(cause: CauseId) -> CauseKey {
+    pub(crate) fn traced(cause: Cause) -> CauseKey {
         CauseKey { cause, is_logged: false }
     }
 }

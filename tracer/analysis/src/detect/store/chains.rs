@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use crate::account::raft::attribution::Attribution;
+use crate::attribution::raft::attribution::Attribution;
 use crate::requests::chain::Chain;
-use crate::results::cause::{Cause, CauseId};
+use crate::results::cause::Cause;
 use crate::results::figures::count;
 use crate::results::place::Place;
 use crate::stats::periods::length;
@@ -18,7 +18,7 @@ const MAX_FAULTS: usize = 256;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Chains {
     faults: Vec<Harm>,
-    causes: BTreeSet<CauseId>,
+    causes: BTreeSet<Cause>,
     /// The number of requests with a chain.
     requests: u64,
 }
@@ -119,7 +119,7 @@ impl Chains {
     }
 
     /// Iterates over the causes in any chain.
-    pub(super) fn causes(&self) -> impl Iterator<Item = CauseId> {
+    pub(super) fn causes(&self) -> impl Iterator<Item = Cause> {
         self.causes.iter().copied()
     }
 

@@ -11,13 +11,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::sketch::Sketch;
-use raftlens_model::view::{Key, SpanSet, SpanView};
 
-use crate::account::timeline::store::LONG_NS;
-use crate::results::cause::CauseId;
+use crate::attribution::timeline::store::LONG_NS;
+use crate::results::cause::Cause;
 use crate::stats::significance::ln_binomial_tail;
 use crate::tuning::TUNING;
 
@@ -105,11 +105,9 @@ impl StoreSpans {
     }
 
     /// Returns the longest wait with this cause that CPU scheduling may explain, in nanoseconds.
-    pub(crate) fn noise_ns(&self, cause: CauseId) -> u64 {
-        let is_separate = matches!(
-            cause,
-            CauseId::QuorumNetwork | CauseId::ApplyLagLeader | CauseId::ApplyLagReplica
-        );
+    pub(crate) fn noise_ns(&self, cause: Cause) -> u64 {
+        let is_separate =
+            matches!(cause, Cause::QuorumNetwork | Cause::ApplyLagLeader | Cause::ApplyLagReplica);
         if self.has_stalls && is_separate { MIN_RECORDED_STALL_NS } else { TUNING.min_stall_ns }
     }
 

@@ -10,10 +10,10 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, WaitState};
 
-use crate::account::raft::attribution::Attribution;
+use crate::attribution::raft::attribution::Attribution;
 pub use crate::results::tables::Difference;
 use crate::results::wait_labels::wait_label;
 
@@ -31,7 +31,6 @@ const BATCHES: usize = 32;
 
 impl Difference {
     /// Returns the name in reports. It may change between releases; [`what`](Self::what) does not.
-    #[doc(hidden)]
     pub fn label(&self) -> String {
         let state = WaitState::ALL.iter().find(|state| self.what == wait_name(**state));
         match (state, &*self.what) {

@@ -12,12 +12,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use raftlens_model::WaitState;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::cause_totals::{CauseKey, CauseTotals};
 use super::episodes::{CONCURRENT_NS, Episode};
 use super::read_totals::ReadTotals;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::place::Place;
 use crate::stats::periods::{self, Period, overlap, touching, widened};
 
@@ -29,8 +29,8 @@ const TINY_EXCESS_DIVISOR: u64 = 10;
 const TINY_LATENCY_DIVISOR: u64 = 4;
 
 /// Reads or writes that have one cause and one main place at fault.
-pub(super) struct Group<'a> {
-    pub(super) cause: CauseId,
+pub(super) struct FaultGroup<'a> {
+    pub(super) cause: Cause,
     /// All reads, or all writes.
     pub(super) population: &'a ReadTotals,
     pub(super) totals: CauseTotals,
@@ -44,25 +44,25 @@ pub(super) struct Group<'a> {
 #[derive(Default)]
 pub(super) struct Faults<'a> {
     /// The groups of each fault, the one with the most requests first.
-    pub(super) faults: Vec<Vec<Group<'a>>>,
+    pub(super) faults: Vec<Vec<FaultGroup<'a>>>,
     /// The requests that belong to none.
     pub(super) noise: CauseTotals,
 }
 
 /// An episode, with what it was counted under.
 #[derive(Clone, Copy)]
-struct Counted<'a> {
-    cause: CauseId,
+struct CountedFault<'a> {
+    cause: Cause,
     main_place: &'a Option<Place>,
     population: &'a ReadTotals,
     episode: &'a Episode,
 }
 
-impl<'a> Group<'a> {
-    fn new(episodes: &[Counted<'a>]) -> Group<'a> {
-        let Counted { cause, main_place, population, .. } = episodes[0];
+impl<'a> FaultGroup<'a> {
+    fn new(episodes: &[CountedFault<'a>]) -> FaultGroup<'a> {
+        let CountedFault { cause, main_place, population, .. } = episodes[0];
         let (mut totals, mut periods) = (CauseTotals::default(), Vec::new());
-        for Counted { episode, .. } in episodes {
+        for CountedFault { episode, .. } in episodes {
             totals.absorb(&episode.totals);
 
             // A request that is rejected at once takes no time.
@@ -74,16 +74,16 @@ impl<'a> Group<'a> {
             totals.tail.rule_out_tail();
         }
         let places = totals.at_fault();
-        Group { cause, population, totals, main_place, places, periods }
+        FaultGroup { cause, population, totals, main_place, places, periods }
     }
 
-    fn shares_place(&self, other: &Group<'_>) -> bool {
+    fn shares_place(&self, other: &FaultGroup<'_>) -> bool {
         self.main_place == other.main_place
             || self.places.iter().any(|it| other.places.contains(it))
     }
 
     /// Whether both have one store, or one link in any direction.
-    fn shares_link(&self, other: &Group<'_>) -> bool {
+    fn shares_link(&self, other: &FaultGroup<'_>) -> bool {
         let is_shared =
             |own: &Place| other.places.iter().any(|it| it.undirected() == own.undirected());
         self.main_place == other.main_place || self.places.iter().any(is_shared)
@@ -99,7 +99,7 @@ impl<'a> Group<'a> {
         !touching(&self.periods, &widened(period, gap_ns)).is_empty()
     }
 
-    fn is_same_fault(&self, other: &Group<'_>) -> bool {
+    fn is_same_fault(&self, other: &FaultGroup<'_>) -> bool {
         let is_within = |gap_ns| other.periods.iter().any(|it| self.is_near(it, gap_ns));
 
         // The two directions of a link have two faults if one is over before the other begins.
@@ -112,7 +112,7 @@ impl<'a> Group<'a> {
         // A store that is known to be down may have been silent before for another reason.
         let kind = self.cause.fault_kind();
         kind == other.cause.fault_kind()
-            && kind != CauseId::StoreUnreachable
+            && kind != Cause::StoreUnreachable
             && self.main_place.is_some()
             && self.shares_link(other)
             && is_within(0)
@@ -122,7 +122,7 @@ impl<'a> Group<'a> {
 /// Returns the faults. A cause that does not stand out of the ordinary latency tail has none.
 pub(super) fn faults<'a>(populations: [&'a ReadTotals; 2]) -> Faults<'a> {
     let mut found = Faults::default();
-    let mut by_kind: BTreeMap<CauseId, Vec<Counted<'a>>> = BTreeMap::new();
+    let mut by_kind: BTreeMap<Cause, Vec<CountedFault<'a>>> = BTreeMap::new();
 
     for population in populations {
         for ((cause, main_place), episodes) in &population.episodes {
@@ -131,7 +131,7 @@ pub(super) fn faults<'a>(populations: [&'a ReadTotals; 2]) -> Faults<'a> {
 
             for episode in episodes.iter() {
                 if stands_out && !is_only_held(episode) {
-                    let counted = Counted { cause: *cause, main_place, population, episode };
+                    let counted = CountedFault { cause: *cause, main_place, population, episode };
                     by_kind.entry(cause.fault_kind()).or_default().push(counted);
                 } else {
                     found.noise.absorb(&episode.totals);
@@ -148,7 +148,7 @@ pub(super) fn faults<'a>(populations: [&'a ReadTotals; 2]) -> Faults<'a> {
 
 impl<'a> Faults<'a> {
     /// Adds the episodes of one kind of fault.
-    fn add_kind(&mut self, episodes: Vec<Counted<'a>>) {
+    fn add_kind(&mut self, episodes: Vec<CountedFault<'a>>) {
         let (large, tiny) = split_tiny(episodes);
 
         // The cause stands out, so its largest fault does too. Any other must show that itself.
@@ -184,7 +184,7 @@ impl<'a> Faults<'a> {
         }
     }
 
-    fn add_noise(&mut self, groups: &[Group<'_>]) {
+    fn add_noise(&mut self, groups: &[FaultGroup<'_>]) {
         for group in groups {
             self.noise.absorb(&group.totals);
         }
@@ -195,12 +195,11 @@ impl<'a> Faults<'a> {
 fn is_only_held(episode: &Episode) -> bool {
     let places = episode.totals.places();
     let Some(main) = places.first() else { return false };
-    main.explanation.id == CauseId::Unknown
-        && main.explanation.wait_state == Some(WaitState::Mailbox)
+    main.explanation.id == Cause::Unknown && main.explanation.wait_state == Some(WaitState::Mailbox)
 }
 
 /// Divides the episodes of one kind of fault into those of its large faults, and the tiny ones.
-fn split_tiny(episodes: Vec<Counted<'_>>) -> (Vec<Counted<'_>>, Vec<Counted<'_>>) {
+fn split_tiny(episodes: Vec<CountedFault<'_>>) -> (Vec<CountedFault<'_>>, Vec<CountedFault<'_>>) {
     let all = || episodes.iter().map(|it| &it.episode.totals);
     let least_excess_ns = all().map(|it| it.excess_ns).max().unwrap_or(0) / TINY_EXCESS_DIVISOR;
     let least_latency_ns = all().map(|it| it.max_ns).max().unwrap_or(0) / TINY_LATENCY_DIVISOR;
@@ -215,7 +214,7 @@ fn split_tiny(episodes: Vec<Counted<'_>>) -> (Vec<Counted<'_>>, Vec<Counted<'_>>
     // A fault may delay writes for long and reads only a little, or the reverse.
     let groups = group(large.clone());
     large.extend(tiny.extract_if(.., |it| {
-        let has_place = |group: &Group<'_>| {
+        let has_place = |group: &FaultGroup<'_>| {
             group.main_place == it.main_place
                 || it.main_place.as_ref().is_some_and(|place| {
                     group.places.iter().any(|it| it.undirected() == place.undirected())
@@ -228,24 +227,25 @@ fn split_tiny(episodes: Vec<Counted<'_>>) -> (Vec<Counted<'_>>, Vec<Counted<'_>>
 }
 
 /// Adds up the episodes that were counted under one key.
-fn group(mut episodes: Vec<Counted<'_>>) -> Vec<Group<'_>> {
-    let key = |it: &Counted<'_>| (it.population.are_writes, it.cause, it.main_place.clone());
+fn group(mut episodes: Vec<CountedFault<'_>>) -> Vec<FaultGroup<'_>> {
+    let key = |it: &CountedFault<'_>| (it.population.are_writes, it.cause, it.main_place.clone());
     episodes.order_by_key(key);
-    episodes.chunk_by(|one, other| key(one) == key(other)).map(Group::new).collect()
+    episodes.chunk_by(|one, other| key(one) == key(other)).map(FaultGroup::new).collect()
 }
 
 /// Returns the connected components of the groups, by descending excess time.
-fn connect(groups: Vec<Group<'_>>) -> Vec<Vec<Group<'_>>> {
-    let mut faults: Vec<Vec<Group<'_>>> = Vec::new();
+fn connect(groups: Vec<FaultGroup<'_>>) -> Vec<Vec<FaultGroup<'_>>> {
+    let mut faults: Vec<Vec<FaultGroup<'_>>> = Vec::new();
     for group in groups {
-        let is_same = |fault: &mut Vec<Group<'_>>| fault.iter().any(|it| it.is_same_fault(&group));
+        let is_same =
+            |fault: &mut Vec<FaultGroup<'_>>| fault.iter().any(|it| it.is_same_fault(&group));
         let mut fault: Vec<_> = faults.extract_if(.., is_same).flatten().collect();
         fault.push(group);
         fault.order_by_key(|group| Reverse(group.totals.count));
         faults.push(fault);
     }
 
-    let excess_ns = |fault: &Vec<Group<'_>>| {
+    let excess_ns = |fault: &Vec<FaultGroup<'_>>| {
         fault.iter().map(|group| group.totals.excess_ns).fold(0, u64::saturating_add)
     };
     faults.order_by_key(|fault| Reverse(excess_ns(fault)));
@@ -253,7 +253,7 @@ fn connect(groups: Vec<Group<'_>>) -> Vec<Vec<Group<'_>>> {
 }
 
 /// Whether a fault is more than the ordinary latency tail, by its requests or by the spans of its store.
-fn stands_out(fault: &[Group<'_>]) -> bool {
+fn stands_out(fault: &[FaultGroup<'_>]) -> bool {
     fault.iter().any(|group| {
         let of_cause = group.population.causes.get(&CauseKey::traced(group.cause));
         let store = group.main_place.as_ref().and_then(Place::store_id);

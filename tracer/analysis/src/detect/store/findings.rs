@@ -3,19 +3,18 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::faults::{Faults, Group, faults};
+use super::faults::{FaultGroup, Faults, faults};
 use super::{headline, outages, placement};
-use crate::account::timeline::load::Load;
-use crate::account::timeline::store::MIN_SLOW_NS;
+use crate::attribution::timeline::load::Load;
+use crate::attribution::timeline::store::MIN_SLOW_NS;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
-use crate::results::cause::{Cause, CauseId};
-use crate::results::cause_table::CauseRow;
-use crate::results::cause_table::LargestStep;
+use crate::results::cause::Cause;
+use crate::results::cause_table::{CauseRow, LargestStep};
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::figures::count;
@@ -41,7 +40,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     let traced = reads.causes.iter().chain(&writes.causes).filter(|(key, _)| !key.is_logged);
     let excess_ns: f64 = traced.map(|(_, totals)| totals.excess_ns as f64).sum();
     let grouped = faults([reads, writes]).faults;
-    let faults = Vec::from_iter(grouped.iter().map(|groups| Fault::new(groups, &grouped)));
+    let faults = Vec::from_iter(grouped.iter().map(|groups| FindingFault::new(groups, &grouped)));
 
     // A failed request counts at least as much as the average request of any finding, however quickly
     // it failed.
@@ -93,7 +92,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
 /// Returns the wait in which the slow requests without a finding spent the most time.
 pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Option<LargestStep> {
     let Faults { faults, noise: mut tail } = faults([reads, writes]);
-    for group in faults.iter().flatten().filter(|group| group.cause == CauseId::Unknown) {
+    for group in faults.iter().flatten().filter(|group| group.cause == Cause::Unknown) {
         tail.merge(&group.totals);
     }
 
@@ -148,9 +147,9 @@ fn doubt_network(findings: &mut [Finding]) {
 }
 
 /// The requests that met one fault.
-struct Fault<'a> {
+struct FindingFault<'a> {
     /// The cause of most of them.
-    cause: CauseId,
+    cause: Cause,
     /// The reads and then the writes, if there are any.
     parts: Vec<Affected<'a>>,
     /// Whether they have only that cause, and no other fault has it.
@@ -166,17 +165,17 @@ struct Affected<'a> {
     totals: CauseTotals,
 }
 
-impl<'a> Fault<'a> {
+impl<'a> FindingFault<'a> {
     /// Adds up the groups of one of `all` faults.
-    fn new(groups: &[Group<'a>], all: &[Vec<Group<'a>>]) -> Fault<'a> {
+    fn new(groups: &[FaultGroup<'a>], all: &[Vec<FaultGroup<'a>>]) -> FindingFault<'a> {
         let cause = groups[0].cause;
         let with_cause = all.iter().flatten().filter(|group| group.cause == cause).count();
         let is_whole_cause =
             with_cause == groups.len() && groups.iter().all(|it| it.cause == cause);
-        let partitions = groups.iter().filter(|group| group.cause == CauseId::Partition);
+        let partitions = groups.iter().filter(|group| group.cause == Cause::Partition);
         let cut_links = partitions.flat_map(|group| group.totals.at_fault()).collect();
 
-        let mut fault = Fault { cause, parts: Vec::new(), is_whole_cause, cut_links };
+        let mut fault = FindingFault { cause, parts: Vec::new(), is_whole_cause, cut_links };
 
         for (noun, are_writes) in [("read", false), ("write", true)] {
             let own: Vec<_> =
@@ -195,14 +194,13 @@ impl<'a> Fault<'a> {
 }
 
 /// Returns the finding on a fault. In its harm, a failed request counts as at least `failure_ns` nanoseconds.
-#[allow(deprecated, reason = "fills a released field")]
 fn finding(
-    fault: Fault<'_>,
+    fault: FindingFault<'_>,
     all_excess_ns: f64,
     failure_ns: u64,
     load: Option<&Load>,
 ) -> Option<Finding> {
-    let Fault { cause, mut parts, is_whole_cause, cut_links } = fault;
+    let FindingFault { cause, mut parts, is_whole_cause, cut_links } = fault;
     let key = CauseKey::traced(cause);
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
@@ -228,7 +226,7 @@ fn finding(
     let main = places.first()?;
     let callers = callers(&totals);
     let mut at_fault = totals.at_fault();
-    if [cause, main.explanation.id].contains(&CauseId::Partition)
+    if [cause, main.explanation.id].contains(&Cause::Partition)
         && at_fault.iter().any(|it| cut_links.contains(it))
     {
         at_fault.retain(|place| cut_links.contains(place));
@@ -279,7 +277,7 @@ fn finding(
     finding.max_ns = totals.max_ns;
 
     // A client that cancels a request has not been failed.
-    let failures = if cause == CauseId::Cancelled { 0 } else { totals.failed };
+    let failures = if cause == Cause::Cancelled { 0 } else { totals.failed };
     let shortfall_ns = failures.saturating_mul(failure_ns).saturating_sub(totals.failed_excess_ns);
     finding.harm_ns = totals.excess_ns.saturating_add(shortfall_ns);
     finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
@@ -324,8 +322,8 @@ fn finding(
 }
 
 /// Returns the label of a cause and those of its consequences.
-fn chain_labels(cause: CauseId, parts: &[Affected<'_>]) -> Vec<String> {
-    let mut causes: BTreeSet<CauseId> =
+fn chain_labels(cause: Cause, parts: &[Affected<'_>]) -> Vec<String> {
+    let mut causes: BTreeSet<Cause> =
         parts.iter().flat_map(|part| part.totals.chains.causes()).collect();
     causes.retain(|other| *other != cause && other.is_consequence());
     [cause].iter().chain(&causes).map(|cause| cause.as_str().to_owned()).collect()
@@ -339,7 +337,7 @@ fn callers(totals: &CauseTotals) -> Vec<String> {
 }
 
 /// Estimates the p99 without a cause, unless the input favours slow requests.
-fn estimate(cause: CauseId, totals: &ReadTotals) -> Option<Estimate> {
+fn estimate(cause: Cause, totals: &ReadTotals) -> Option<Estimate> {
     if totals.is_tail_sampled || totals.logged > 0 {
         return None;
     }
@@ -369,7 +367,6 @@ fn novelty(cause: CauseKey, parts: &[Affected<'_>]) -> Option<Novelty> {
 
 /// Reports a significant rise over the baseline that no new cause accounts for, as when all reads
 /// take half as long again. It names the wait state with the most excess time.
-#[allow(deprecated, reason = "fills a released field")]
 fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
     // A log has only the slow requests, so its latencies cannot be compared.
     if totals.logged > 0 {

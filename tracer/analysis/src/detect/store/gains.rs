@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use raftlens_model::sketch::Sketch;
 
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::stats::median;
 use crate::stats::periods::{self, Period, length};
 
@@ -24,7 +24,7 @@ const MARGIN_NS: u64 = 100_000_000;
 pub(super) struct Sample {
     pub(super) period: Period,
     /// The cause, if it was slow or failed.
-    pub(super) cause: Option<CauseId>,
+    pub(super) cause: Option<Cause>,
     /// The normal latency of such requests, in nanoseconds.
     pub(super) typical_ns: u64,
 }
@@ -42,13 +42,13 @@ struct Without {
 #[derive(Debug, Default)]
 pub(crate) struct Gains {
     all: Sketch,
-    causes: BTreeMap<CauseId, Without>,
+    causes: BTreeMap<Cause, Without>,
 }
 
 impl Gains {
     /// Adds a block of requests.
     pub(super) fn add(&mut self, samples: &[Sample]) {
-        let mut found: BTreeMap<CauseId, u128> = BTreeMap::new();
+        let mut found: BTreeMap<Cause, u128> = BTreeMap::new();
         for sample in samples {
             if let Some(cause) = sample.cause {
                 *found.entry(cause).or_default() += u128::from(length(&sample.period));
@@ -57,7 +57,7 @@ impl Gains {
 
         // A cause with less than a tenth of the time may be a symptom of another.
         let total_ns: u128 = found.values().sum();
-        let mut major: Vec<CauseId> = found
+        let mut major: Vec<Cause> = found
             .keys()
             .copied()
             .filter(|cause| !cause.is_coarse() && found[cause] >= total_ns / 10)
@@ -78,7 +78,7 @@ impl Gains {
     }
 
     /// Returns the latencies without a cause, if there are enough requests.
-    pub(crate) fn without(&self, cause: CauseId) -> Option<&Sketch> {
+    pub(crate) fn without(&self, cause: Cause) -> Option<&Sketch> {
         let Without { outside, replaced } = self.causes.get(&cause)?;
         [outside, replaced].into_iter().find(|latencies| latencies.count() >= MIN_REQUESTS)
     }
@@ -86,7 +86,7 @@ impl Gains {
 
 impl Without {
     /// Adds a block of requests. `major` are its distinct faults, the largest first.
-    fn add(&mut self, cause: CauseId, major: &[CauseId], samples: &[Sample]) {
+    fn add(&mut self, cause: Cause, major: &[Cause], samples: &[Sample]) {
         // With sampled spans, only some requests of the main fault get more than a guess.
         let is_main = major.first() == Some(&cause);
         let is_affected = |sample: &Sample| {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::cause_totals::{CauseTotals, PlaceTotals};
 use crate::requests::chain::LEADER_TRANSFER;
 use crate::requests::explanation::{Explanation, Subject};
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::figures::count;
 use crate::results::links::LinkSet;
 use crate::results::place::{Place, list_stores};
@@ -14,7 +14,7 @@ use crate::results::place::{Place, list_stores};
 const MAX_CHARS: usize = 80;
 
 /// Names the cause and its places, in the most specific words that fit. `groups` descend by excess time.
-pub(super) fn headline(cause: CauseId, groups: &[&PlaceTotals], at_fault: &[Place]) -> String {
+pub(super) fn headline(cause: Cause, groups: &[&PlaceTotals], at_fault: &[Place]) -> String {
     let verdicts = main_verdicts(groups, at_fault);
     let Some(main) = verdicts.first() else { return String::new() };
 
@@ -23,7 +23,7 @@ pub(super) fn headline(cause: CauseId, groups: &[&PlaceTotals], at_fault: &[Plac
     }
 
     // The sentence on a lost ReadIndex has no room for the links of a wider fault.
-    let is_partial = main.id == CauseId::ReadIndexLate && cause != main.id;
+    let is_partial = main.id == Cause::ReadIndexLate && cause != main.id;
     let own_words = if is_partial { None } else { in_own_words(&verdicts, at_fault) };
 
     let named = by_name(if is_partial { cause } else { main.id }, at_fault);
@@ -92,7 +92,7 @@ fn in_own_words(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
 /// Describes a fault whose words change with the number of its places.
 fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String> {
     let main = verdicts[0];
-    if main.id == CauseId::Partition {
+    if main.id == Cause::Partition {
         let was_cut_off = main.chain.as_ref().map(|chain| chain.fault.store);
         let links = Some(LinkSet::new(at_fault)).filter(|links| !links.is_empty())?;
         return Some(links.describe_partition(was_cut_off));
@@ -109,16 +109,14 @@ fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
 
     let names = list_stores(&stores);
     match main.id {
-        CauseId::DiskSync => Some(format!("slow Raft log fsync on {names}")),
-        CauseId::MemberDown if verdicts.len() == stores.len() => {
+        Cause::DiskSync => Some(format!("slow Raft log fsync on {names}")),
+        Cause::MemberDown if verdicts.len() == stores.len() => {
             Some(format!("{names} each went down"))
         }
         // A voter that was silent beside one that was down need not have been down itself.
-        CauseId::MemberDown | CauseId::StoreUnreachable => {
-            Some(format!("{names} stopped responding"))
-        }
-        CauseId::QuorumVoter => Some(format!("{names} slow to ack")),
-        CauseId::RuntimeStall if main.blocker.is_some() && main.subject.is_none() => {
+        Cause::MemberDown | Cause::StoreUnreachable => Some(format!("{names} stopped responding")),
+        Cause::QuorumVoter => Some(format!("{names} slow to ack")),
+        Cause::RuntimeStall if main.blocker.is_some() && main.subject.is_none() => {
             Some(format!("{names} stalled (blocked worker, GC pause or CPU starvation)"))
         }
         _ => None,
@@ -126,7 +124,7 @@ fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
 }
 
 /// Returns the name of a cause with all of its places.
-fn by_name(cause: CauseId, at_fault: &[Place]) -> String {
+fn by_name(cause: Cause, at_fault: &[Place]) -> String {
     let name = cause.traced_name();
     match list(at_fault) {
         Some(links) if matches!(at_fault[0], Place::Link(_)) => format!("{name} {links}"),

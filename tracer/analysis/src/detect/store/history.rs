@@ -1,10 +1,10 @@
 //! Adds a judged read or write to the history of the stores.
 
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::quorum::Quorum;
-use crate::account::timeline::history::{History, Judged, Track};
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::quorum::Quorum;
+use crate::attribution::timeline::history::{History, Judged, Track};
 use crate::requests::explanation::Explanation;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::place::Place;
 use crate::stats::periods::Period;
 
@@ -42,9 +42,8 @@ pub(super) fn add(
 /// Returns the period in which a place is known to have been at fault for a `wait`.
 fn period_of_fault(verdict: &Explanation, place: &Place, wait: &Period) -> Option<Period> {
     // An outage rejects most requests at once, so their waits would not show how long it lasted.
-    let is_down = verdict.id.fault_kind() == CauseId::StoreUnreachable;
-    let Some(chain) =
-        verdict.chain.as_ref().filter(|_| is_down || verdict.id == CauseId::Partition)
+    let is_down = verdict.id.fault_kind() == Cause::StoreUnreachable;
+    let Some(chain) = verdict.chain.as_ref().filter(|_| is_down || verdict.id == Cause::Partition)
     else {
         return Some(wait.clone());
     };

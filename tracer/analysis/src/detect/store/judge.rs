@@ -16,19 +16,19 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::ops::Range;
 
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::stored_verdicts::StoredVerdict;
+use raftlens_model::internal::view::SpanSet;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::stored_verdicts::StoredVerdict;
-use raftlens_model::view::SpanSet;
 use raftlens_model::{ArcStr, SpanId};
 
 use super::gains::Sample;
 use super::norms::Norm;
-use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::facts::ReadKind;
-use crate::account::raft::logged::EVENT;
-use crate::account::raft::sampling::Selection;
-use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
+use crate::attribution::raft::attribution::{Attribution, Share};
+use crate::attribution::raft::facts::ReadKind;
+use crate::attribution::raft::logged::EVENT;
+use crate::attribution::raft::sampling::SamplingSelection;
+use crate::attribution::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, explain_traced};
 use crate::detect::raft::waits::is_in_recorded_fault;
@@ -36,7 +36,7 @@ use crate::detect::raft::walk::outages::outages;
 use crate::detect::retention::thin;
 use crate::detect::store::read_totals::{Limit, ReadTotals};
 use crate::detect::store::tail::{Runs, Slowdown};
-use crate::plugins::{LogDetector as _, LogRules};
+use crate::extensions;
 use crate::prepare::wanted::{SLOWEST_PER_GROUP, TraceIds, Wanted};
 use crate::requests::explanation::Explanation;
 use crate::requests::request::{Class, InStore, Request};
@@ -55,9 +55,9 @@ const TAIL_RATIO: u64 = 2 * SLOW;
 
 /// Buffers, judges and counts the reads of a stream.
 #[derive(Debug)]
-pub(crate) struct ReadJudge {
+pub struct ReadJudge {
     threshold_ns: Option<u64>,
-    pub(crate) totals: ReadTotals,
+    pub totals: ReadTotals,
     /// The start times of the reads to count, in nanoseconds since the Unix epoch.
     period_ns: Range<u64>,
     block: Vec<Pending>,
@@ -76,7 +76,7 @@ pub(crate) struct ReadJudge {
 
 /// A read that waits for its block to be judged.
 #[derive(Debug)]
-pub(crate) struct Pending {
+pub struct Pending {
     pub(crate) read: Attribution,
     pub(crate) span: SpanId,
     /// The verdict that an export stored with it.
@@ -86,7 +86,7 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    pub(crate) fn new(read: Attribution, span: SpanId, stored: Option<StoredVerdict>) -> Pending {
+    pub fn new(read: Attribution, span: SpanId, stored: Option<StoredVerdict>) -> Pending {
         Pending { read, span, stored: stored.map(Box::new), caller: None }
     }
 }
@@ -150,11 +150,6 @@ impl ReadJudge {
         self.totals.request_count()
     }
 
-    /// Returns the events of the nodes' logs so far.
-    pub(crate) fn logs(&mut self) -> &mut LogRules {
-        &mut self.totals.logs
-    }
-
     /// Adds the fsyncs of a round to the totals.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
         self.totals.store_spans.observe(parts, &self.period_ns);
@@ -167,7 +162,7 @@ impl ReadJudge {
     }
 
     /// Whether a read with this start is counted. A period without an end has every later time.
-    pub(crate) fn is_in_period(&self, start_ns: u64) -> bool {
+    pub fn is_in_period(&self, start_ns: u64) -> bool {
         self.period_ns.contains(&start_ns.min(u64::MAX - 1))
     }
 
@@ -183,7 +178,7 @@ impl ReadJudge {
     }
 
     /// Adds a read. `spans` has observed its round, and is shared with the other judge.
-    pub(crate) fn add(&mut self, pending: Pending, spans: &mut SpanContext) {
+    pub fn add(&mut self, pending: Pending, spans: &mut SpanContext) {
         if !self.is_in_period(pending.read.start_ns) {
             return self.add_outside_period(&pending.read, spans);
         }
@@ -212,7 +207,7 @@ impl ReadJudge {
     }
 
     /// Adds an event that is judged like a request, but is not counted as one.
-    pub(crate) fn add_stand_in(&mut self, event: Attribution, spans: &mut SpanContext) {
+    pub fn add_stand_in(&mut self, event: Attribution, spans: &mut SpanContext) {
         self.baseline.add_context(&event);
         self.push(Pending::new(event, SpanId::default(), None), spans);
     }
@@ -296,8 +291,9 @@ impl ReadJudge {
         }
 
         // A caller's wait for the store gets the cause of the store's own requests.
-        let callers: Vec<Pending> =
-            block.extract_if(.., |pending| LogRules::is_of_caller(&pending.read)).collect();
+        let callers: Vec<Pending> = block
+            .extract_if(.., |pending| extensions::logs().is_of_caller(&pending.read))
+            .collect();
         let mut results = BlockResults::default();
         for pending in block.drain(..).chain(callers) {
             self.judge(pending, &mut context, &mut results);
@@ -451,7 +447,7 @@ impl ReadJudge {
         own.filter(|own| own.threshold_ns < reference.threshold_ns).unwrap_or(reference)
     }
 
-    fn is_slow(&self, pending: &Pending, selection: Option<Selection>, norm: Norm) -> bool {
+    fn is_slow(&self, pending: &Pending, selection: Option<SamplingSelection>, norm: Norm) -> bool {
         if let Some(stored) = &pending.stored
             && self.is_automatic()
             && !is_from_recorder(stored, selection)
@@ -469,7 +465,12 @@ impl ReadJudge {
         }
     }
 
-    fn class(&self, pending: &Pending, is_slow: bool, selection: Option<Selection>) -> Class {
+    fn class(
+        &self,
+        pending: &Pending,
+        is_slow: bool,
+        selection: Option<SamplingSelection>,
+    ) -> Class {
         let facts = &pending.read.facts;
         if facts.error.is_some() {
             return Class::Failed;
@@ -495,14 +496,14 @@ impl ReadJudge {
     fn explain(
         &self,
         pending: &Pending,
-        selection: Option<Selection>,
+        selection: Option<SamplingSelection>,
         context: &mut ReadBaseline,
     ) -> Explanation {
         let (read, totals) = (&pending.read, &self.totals);
         let logged = context
             .around
             .logs
-            .judge(read, |cause| totals.keeps_requests || totals.is_among_slowest(read, cause));
+            .judge(read, &|cause| totals.keeps_requests || totals.is_among_slowest(read, cause));
         let own =
             logged.unwrap_or_else(|| explain_traced(&context.complete(read.clone()), context));
 
@@ -523,7 +524,7 @@ impl ReadJudge {
     fn slowdown(
         &self,
         pending: &Pending,
-        selection: Option<Selection>,
+        selection: Option<SamplingSelection>,
         norm: Norm,
         polling_ns: u64,
     ) -> Slowdown {
@@ -556,7 +557,11 @@ impl ReadJudge {
 
     /// Returns the threshold of the flight recorder that kept a read, in nanoseconds, if it is so low that
     /// the recorder keeps the ordinary tail too.
-    fn kept_tail_ns(&self, read: &Attribution, selection: Option<Selection>) -> Option<u64> {
+    fn kept_tail_ns(
+        &self,
+        read: &Attribution,
+        selection: Option<SamplingSelection>,
+    ) -> Option<u64> {
         if read.facts.error.is_some() || read.facts.is_retried() || !selection?.is_slow {
             return None;
         }
@@ -660,7 +665,7 @@ fn bytes_of(read: &Attribution) -> usize {
 }
 
 /// Whether a flight recorder stored the verdict, knowing only one process and a few kept reads.
-fn is_from_recorder(stored: &StoredVerdict, selection: Option<Selection>) -> bool {
+fn is_from_recorder(stored: &StoredVerdict, selection: Option<SamplingSelection>) -> bool {
     selection.is_some() && stored.is_tail.is_none()
 }
 

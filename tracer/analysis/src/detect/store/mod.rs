@@ -10,7 +10,7 @@ pub(crate) mod findings;
 mod gains;
 mod headline;
 mod history;
-pub(crate) mod judge;
+pub mod judge;
 mod norms;
 mod outages;
 pub(crate) mod placement;

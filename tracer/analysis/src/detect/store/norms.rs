@@ -9,9 +9,9 @@
 use std::collections::BTreeMap;
 
 use super::judge::automatic_threshold_ns;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::ReadKind;
-use crate::account::timeline::store::LONG_NS;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::ReadKind;
+use crate::attribution::timeline::store::LONG_NS;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::detect::raft::waits::SteadyCost;
 use crate::stats::median;

@@ -4,34 +4,34 @@ use std::collections::BTreeMap;
 
 use crate::detect::raft::walk::outages::Outage;
 use crate::requests::holdup::Holdup;
-use crate::results::cause::{Cause, CauseId};
+use crate::results::cause::Cause;
 use crate::results::figures::duration;
 use crate::results::finding::Finding;
 use crate::results::place::{Place, list_stores};
 use crate::stats::periods::{self, is_concurrent, length, touching};
 
 /// The outages that are one fault.
-struct Fault<'a> {
+struct OutageFault<'a> {
     outages: Vec<&'a Outage>,
     /// The longest of them, with the places and the headline of all.
     main: Outage,
 }
 
-impl<'a> Fault<'a> {
-    fn new(outages: Vec<&'a Outage>) -> Option<Fault<'a>> {
+impl<'a> OutageFault<'a> {
+    fn new(outages: Vec<&'a Outage>) -> Option<OutageFault<'a>> {
         let longest = outages.iter().max_by_key(|it| length(&it.fault.period))?;
-        Some(Fault { main: (*longest).clone(), outages })
+        Some(OutageFault { main: (*longest).clone(), outages })
     }
 
     /// Whether both are stalls of one kind, on different stores at the same time.
-    fn is_shared_with(&self, other: &Fault<'_>) -> bool {
+    fn is_shared_with(&self, other: &OutageFault<'_>) -> bool {
         let (own, other) = (&self.main, &other.main);
-        (own.fault.cause, other.fault.cause) == (CauseId::RuntimeStall, CauseId::RuntimeStall)
+        (own.fault.cause, other.fault.cause) == (Cause::RuntimeStall, Cause::RuntimeStall)
             && own.holdup == other.holdup
             && is_concurrent(&own.fault.period, &other.fault.period)
     }
 
-    fn join(&mut self, other: Fault<'a>) {
+    fn join(&mut self, other: OutageFault<'a>) {
         self.outages.extend(other.outages);
 
         let main = &mut self.main;
@@ -50,7 +50,7 @@ impl<'a> Fault<'a> {
 
 /// Adds the outages to the findings on a store, which are sorted by harm.
 pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
-    for Fault { outages, main } in faults(all) {
+    for OutageFault { outages, main } in faults(all) {
         let known = findings.iter().position(|finding| is_about(finding, &main));
         let finding = known.map_or_else(|| finding(&main, &outages), |at| findings.remove(at));
 
@@ -74,15 +74,15 @@ pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
 }
 
 /// Groups outages by their cause and places, and joins the stalls that several stores had at once.
-fn faults(all: &[Outage]) -> Vec<Fault<'_>> {
+fn faults(all: &[Outage]) -> Vec<OutageFault<'_>> {
     let mut alike: BTreeMap<_, Vec<&Outage>> = BTreeMap::new();
     for outage in all {
         let key = (outage.fault.cause.fault_kind(), &outage.at_fault, outage.holdup);
         alike.entry(key).or_default().push(outage);
     }
 
-    let mut faults: Vec<Fault<'_>> = Vec::new();
-    for fault in alike.into_values().filter_map(Fault::new) {
+    let mut faults: Vec<OutageFault<'_>> = Vec::new();
+    for fault in alike.into_values().filter_map(OutageFault::new) {
         match faults.iter_mut().find(|known| known.is_shared_with(&fault)) {
             Some(known) => known.join(fault),
             None => faults.push(fault),
@@ -101,14 +101,14 @@ fn is_about(finding: &Finding, outage: &Outage) -> bool {
     }
 
     // Holdups share their labels with each other, and with the noise of a machine.
-    let has_cause = finding.cause_id().map(CauseId::fault_kind) == Some(fault.cause.fault_kind());
+    let has_cause = finding.cause_id().map(Cause::fault_kind) == Some(fault.cause.fault_kind());
     if names_store && has_cause && outage.holdup.is_none() {
         return true;
     }
 
     let is_election = matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader));
     let has_met = match fault.cause {
-        CauseId::LeaderChange => is_election || !finding.chain.is_empty(),
+        Cause::LeaderChange => is_election || !finding.chain.is_empty(),
         _ => names_store && finding.max_ns >= length(&fault.period) / 2,
     };
     has_met && is_concurrent
@@ -129,13 +129,13 @@ fn finding(main: &Outage, all: &[&Outage]) -> Finding {
         (_, Some(Holdup::ProcessPause)) => format!("no thread ran {how_long}"),
         (_, Some(Holdup::BlockedRuntime)) => format!("it ran no task {how_long}"),
         (_, Some(Holdup::CpuStarvation)) => format!("a thread waited for a CPU {how_long}"),
-        (CauseId::LeaderChange, _) => format!(
+        (Cause::LeaderChange, _) => format!(
             "store {store} has no span and sends no message for 12 s, or until the input ends"
         ),
-        (CauseId::StoreUnreachable | CauseId::OutOfSpace, _) => {
+        (Cause::StoreUnreachable | Cause::OutOfSpace, _) => {
             format!("its peers did not hear from it {how_long}")
         }
-        (CauseId::Engine | CauseId::EngineBlocks, _) if fault.name == "engine reads" => {
+        (Cause::Engine | Cause::EngineBlocks, _) if fault.name == "engine reads" => {
             format!("engine reads blocked the callers' runtime {how_long}")
         }
         _ if main.at_fault.len() != 1 => format!("their Raft threads were held up {how_long}"),

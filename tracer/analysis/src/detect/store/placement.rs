@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use raftlens_model::{TraceId, WaitState};
 
 use super::read_totals::ReadTotals;
-use crate::account::raft::attribution::Attribution;
-use crate::account::timeline::Timelines;
-use crate::account::timeline::store::LONG_NS;
-use crate::results::cause::CauseId;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::timeline::Timelines;
+use crate::attribution::timeline::store::LONG_NS;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::figures::{count, duration};
 use crate::results::finding::{Finding, Novelty, ShareOf};
@@ -55,7 +55,6 @@ impl Placement {
 }
 
 /// Returns the finding if 95% of the normal reads went to followers that are far from one leader.
-#[allow(deprecated, reason = "fills a released field")]
 pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let ((leader, busiest), main) =
         totals.placement.0.iter().max_by_key(|(_, remote)| remote.reads)?;
@@ -69,7 +68,7 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let followers: Vec<i64> = remotes().map(|((_, follower), _)| *follower).collect();
     let rtt = duration(main.rtt_ns);
     let headline = format!("the leader, store {leader}, is far from its clients (RTT {rtt})");
-    let mut finding = Finding::from_cause(CauseId::LeaderPlacement, headline, Confidence::Likely);
+    let mut finding = Finding::from_cause(Cause::LeaderPlacement, headline, Confidence::Likely);
     finding.at_fault = vec![Place::Store(*leader)];
     finding.place = Some(format!("store {leader}"));
     finding.wait_state = Some(WaitState::AskLeader);
@@ -98,7 +97,7 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     ];
 
     // The table has the advice for any cluster, and a finding can name the store.
-    let advice = CauseId::LeaderPlacement.next_step();
+    let advice = Cause::LeaderPlacement.next_step();
     finding.help =
         vec![advice.replace("the store that serves most reads", &format!("store {busiest}"))];
     Some(finding)

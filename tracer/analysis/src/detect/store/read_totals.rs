@@ -7,9 +7,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::recorded::Dropped;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use super::episodes::Episodes;
@@ -17,13 +17,13 @@ use super::gains::Gains;
 use super::judge::Pending;
 use super::norms::{Norms, Series};
 use super::placement::{self, Placement};
-use crate::account::SpanKey;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::{Facts, ReadKind};
-use crate::account::raft::shared_rounds::SharedRounds;
-use crate::account::timeline::history::History;
-use crate::account::timeline::load::Load;
-use crate::account::what_if::{Outcome, WhatIf};
+use crate::attribution::SpanKey;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::{Facts, ReadKind};
+use crate::attribution::raft::shared_rounds::SharedRounds;
+use crate::attribution::timeline::history::History;
+use crate::attribution::timeline::load::Load;
+use crate::attribution::what_if::{WhatIf, WhatIfOutcome};
 use crate::detect::raft::walk::outages::Outage;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::component_test::{StoreSpans, waits_stand_out};
@@ -32,17 +32,16 @@ use crate::detect::store::extend_range;
 use crate::detect::store::process_totals::ProcessTotals;
 use crate::detect::store::tail::{Runs, Slowdown};
 use crate::detect::store::wait_totals::WaitTotals;
-use crate::plugins::LogRules;
+use crate::extensions::LogState;
 use crate::requests::explanation::Explanation;
 use crate::requests::request::Request;
 use crate::results::budget::{Budget, Population};
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::gap::Gap;
 use crate::results::place::Place;
 use crate::results::tables::Difference;
 pub use crate::results::tables::{GroupBy, StateTotal};
-use crate::results::verdict::Verdict;
-use crate::stats::regression_gate::{Outcomes, WorseThan};
+use crate::stats::regression_gate::{RegressionGateOutcomes, WorseThan};
 pub use group::Group;
 
 /// Maximum number of distinct sentences and locations counted per group.
@@ -61,7 +60,7 @@ pub struct JudgedRead {
     /// The latency breakdown. Its `root` index is no longer valid.
     pub read: Attribution,
     /// The verdict.
-    pub verdict: Verdict,
+    pub verdict: Explanation,
 }
 
 impl JudgedRead {
@@ -91,9 +90,9 @@ pub struct ReadTotals {
     group_by: GroupBy,
     keep: usize,
     /// The events of the nodes' logs, if the reads are from logs.
-    pub(crate) logs: LogRules,
+    pub logs: LogState,
     /// The latencies and failures per kind.
-    kinds: BTreeMap<ReadKind, Outcomes>,
+    kinds: BTreeMap<ReadKind, RegressionGateOutcomes>,
     pub(crate) limits: BTreeMap<ReadKind, Limit>,
     /// The number of requests by read mode, and by the reason for which the local reader rejected them.
     pub(crate) modes: BTreeMap<[Option<ArcStr>; 2], u64>,
@@ -113,7 +112,7 @@ pub struct ReadTotals {
     states: Vec<Sketch>,
     pub(crate) shared_rounds: SharedRounds,
     durations: Sketch,
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<WhatIfOutcome>,
     time_range_ns: Option<(u64, u64)>,
     pub(crate) are_writes: bool,
     waits: WaitTotals,
@@ -136,10 +135,10 @@ pub struct ReadTotals {
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
     /// The traced ones among those, by their main place at fault and their time too.
-    pub(super) episodes: BTreeMap<(CauseId, Option<Place>), Episodes>,
+    pub(super) episodes: BTreeMap<(Cause, Option<Place>), Episodes>,
     pub(crate) baseline: Option<BaselineTotals>,
     /// The number of reads that are from logs.
-    pub(crate) logged: usize,
+    pub logged: usize,
     /// Whether some were left out of the medians, because they met a recorded fault.
     pub(crate) has_recorded_faults: bool,
     /// Whether some were tail-sampled.
@@ -148,15 +147,15 @@ pub struct ReadTotals {
     pub(crate) process_totals: ProcessTotals,
     /// Whether to retain `requests`.
     pub(crate) keeps_requests: bool,
-    pub(crate) requests: Vec<Request>,
+    pub requests: Vec<Request>,
     /// The second records of requests, each with the record that stands for the request.
-    pub(crate) joined: Vec<[SpanKey; 2]>,
+    pub joined: Vec<[SpanKey; 2]>,
 }
 
 /// The aggregates of a baseline that reads are compared with.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BaselineTotals {
-    pub(crate) kinds: BTreeMap<ReadKind, Outcomes>,
+    pub(crate) kinds: BTreeMap<ReadKind, RegressionGateOutcomes>,
     /// The threshold of each kind, in nanoseconds.
     pub(crate) limits_ns: BTreeMap<ReadKind, u64>,
     /// The durations of each wait state, in the order of [`WaitState::ALL`].
@@ -175,7 +174,7 @@ impl ReadTotals {
             group_by,
             keep: keep.max(1),
             states: vec![Sketch::default(); WaitState::ALL.len()],
-            outcomes: what_if.iter().map(Outcome::new).collect(),
+            outcomes: what_if.iter().map(WhatIfOutcome::new).collect(),
             ..ReadTotals::default()
         }
     }
@@ -207,7 +206,7 @@ impl ReadTotals {
     pub(super) fn add_outcomes(
         &mut self,
         read: &Attribution,
-        cause: Option<CauseId>,
+        cause: Option<Cause>,
         excess_ns: u64,
     ) {
         for outcome in &mut self.outcomes {
@@ -264,7 +263,7 @@ impl ReadTotals {
     }
 
     /// Adds a slow or failed read to its group, or an event that stands in for one.
-    pub(crate) fn add_to_group(&mut self, read: &Attribution, explanation: &Explanation) {
+    pub fn add_to_group(&mut self, read: &Attribution, explanation: &Explanation) {
         let (number, keep) = (self.judged(), self.keep);
         if let Some(group) = self.group(&read.facts, explanation.label) {
             group.count_kinds(read, explanation);
@@ -309,7 +308,7 @@ impl ReadTotals {
             if !has_tail && (is_main || !totals.chains.is_empty()) {
                 totals.tail.rule_out_tail();
             }
-            if cause.counted_as() == CauseId::DiskSync {
+            if cause.counted_as() == Cause::DiskSync {
                 let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
                 totals.evidence = self.store_spans.slow_fsyncs(before);
                 let blamed = totals.blamed_stores();
@@ -421,7 +420,7 @@ impl ReadTotals {
     }
 
     /// Whether a slow read would be reported as one of the slowest of its group.
-    pub(crate) fn is_among_slowest(&self, read: &Attribution, cause: CauseId) -> bool {
+    pub(crate) fn is_among_slowest(&self, read: &Attribution, cause: Cause) -> bool {
         let group = match self.group_by {
             GroupBy::Cause => self.groups.get(cause.as_str()),
             GroupBy::Region | GroupBy::Store | GroupBy::Mode => None,
@@ -430,11 +429,6 @@ impl ReadTotals {
             let last = group.slowest.last().map_or(0, |slowest| slowest.read.duration_ns);
             group.slowest.len() < self.keep || last < read.duration_ns
         })
-    }
-
-    /// The events of the nodes' logs, if the reads are from logs.
-    pub fn logs(&self) -> &LogRules {
-        &self.logs
     }
 
     /// Returns the group of a read, or counts the read as ungrouped.
@@ -467,7 +461,6 @@ impl ReadTotals {
     }
 
     /// Returns the number of reads alone.
-    #[doc(hidden)]
     pub fn request_count(&self) -> usize {
         self.count
     }
@@ -553,7 +546,7 @@ impl ReadTotals {
     }
 
     /// Returns the what-if results, in the order requested.
-    pub fn outcomes(&self) -> &[Outcome] {
+    pub fn outcomes(&self) -> &[WhatIfOutcome] {
         &self.outcomes
     }
 
@@ -565,7 +558,7 @@ impl ReadTotals {
     /// As [`compare`](Self::compare), given the outcomes of the baseline.
     pub(crate) fn compare_kinds(
         &self,
-        before: &BTreeMap<ReadKind, Outcomes>,
+        before: &BTreeMap<ReadKind, RegressionGateOutcomes>,
         tolerance: f64,
         into: &mut WorseThan,
     ) {
@@ -580,7 +573,3 @@ impl ReadTotals {
         }
     }
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed to `JudgedRead`"]
-pub type Told = JudgedRead;

@@ -18,10 +18,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::ReadKind;
-use crate::results::cause::CauseId;
-use crate::results::cause_id::Flag;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::ReadKind;
+use crate::results::cause::Cause;
+use crate::results::cause_row::Flag;
 use crate::stats::significance::ln_binomial_tail;
 use crate::tuning::TUNING;
 
@@ -64,7 +64,7 @@ pub(crate) enum Slowdown {
 
 impl TailTest {
     /// Adds a slow read with its automatic threshold, or `None` if something else made it slow.
-    pub(crate) fn add(&mut self, cause: CauseId, latency_ns: u64, threshold_ns: Option<u64>) {
+    pub(crate) fn add(&mut self, cause: Cause, latency_ns: u64, threshold_ns: Option<u64>) {
         let Some(threshold_ns) = threshold_ns.filter(|_| cause.has(Flag::Scheduling)) else {
             return self.decide();
         };
@@ -76,7 +76,7 @@ impl TailTest {
         // Even an idle machine takes a thread off its CPU for a time slice now and then. So a shorter delay
         // has to be in another wait, and has to hit several reads.
         let is_thread =
-            matches!(cause, CauseId::RuntimeStall | CauseId::PollerBusy | CauseId::QuorumVoter);
+            matches!(cause, Cause::RuntimeStall | Cause::PollerBusy | Cause::QuorumVoter);
         if latency_ns >= threshold_ns.saturating_mul(OUTLIER_WIDTH) {
             self.has_long_outlier |= latency_ns >= TUNING.min_store_wait_ns;
             self.outliers += usize::from(!is_thread && !cause.is_coarse());
@@ -122,17 +122,17 @@ impl TailTest {
 #[derive(Debug, Default)]
 pub(crate) struct Runs(BTreeMap<(ReadKind, Option<i64>, Option<i64>), Vec<Sample>>);
 
-type Sample = (Range<u64>, Option<CauseId>);
+type Sample = (Range<u64>, Option<Cause>);
 
 impl Runs {
     /// Adds a read, with its cause if it was slow.
-    pub(crate) fn add(&mut self, read: &Attribution, cause: Option<CauseId>) {
+    pub(crate) fn add(&mut self, read: &Attribution, cause: Option<Cause>) {
         let series = (read.facts.asked, read.facts.store, read.facts.region);
         self.0.entry(series).or_default().push((read.start_ns..read.end_ns(), cause));
     }
 
     /// Returns the causes that persist in some series.
-    pub(crate) fn persistent_causes(self) -> BTreeSet<CauseId> {
+    pub(crate) fn persistent_causes(self) -> BTreeSet<Cause> {
         let reads = self.0.values().map(Vec::len).sum();
         self.0.into_values().flat_map(|series| persistent_causes(series, reads)).collect()
     }
@@ -140,10 +140,10 @@ impl Runs {
 
 /// Applies the longest-run test to one series. A run of `k` reads with a cause that a fraction `p` of
 /// them have starts at one of `reads` places with a probability of at most `reads * p^k`.
-fn persistent_causes(mut series: Vec<Sample>, reads: usize) -> Vec<CauseId> {
+fn persistent_causes(mut series: Vec<Sample>, reads: usize) -> Vec<Cause> {
     series.sort_unstable_by_key(|(time_ns, cause)| (time_ns.start, time_ns.end, *cause));
     // By cause: its number of reads, and its longest run.
-    let mut causes: BTreeMap<CauseId, (usize, usize)> = BTreeMap::new();
+    let mut causes: BTreeMap<Cause, (usize, usize)> = BTreeMap::new();
     for run in series.chunk_by(|a, b| a.1 == b.1) {
         let Some(cause) = run.first().and_then(|(_, cause)| *cause) else { continue };
         let (mut sequential, mut idle_from_ns) = (0, 0);
@@ -172,7 +172,7 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    fn stands_out(cause: CauseId, threshold_ms: u64, latencies_ms: &[u64]) -> bool {
+    fn stands_out(cause: Cause, threshold_ms: u64, latencies_ms: &[u64]) -> bool {
         let mut test = TailTest::default();
         latencies_ms.iter().for_each(|ms| test.add(cause, ms * MS, Some(threshold_ms * MS)));
         test.stands_out()
@@ -184,25 +184,25 @@ mod tests {
             let mut rng = SmallRng::seed_from_u64(seed);
             let tail = |_| (5.0 / rng.random_range(0.11..1.0_f64)) as u64;
             let latencies: Vec<u64> = (0..seed + 1).map(tail).collect();
-            assert!(!stands_out(CauseId::QuorumNetwork, 5, &latencies), "seed {seed}");
+            assert!(!stands_out(Cause::QuorumNetwork, 5, &latencies), "seed {seed}");
         }
     }
 
     #[test]
     fn a_second_mode_or_an_extreme_read_stands_out() {
-        assert!(stands_out(CauseId::QuorumNetwork, 1, &[20; 4]));
-        assert!(stands_out(CauseId::QuorumNetwork, 1, &[2, 2, 60]));
-        assert!(!stands_out(CauseId::QuorumNetwork, 1, &[2, 2, 40]), "one short hiccup");
-        assert!(!stands_out(CauseId::QuorumNetwork, 1, &[4; 100]), "one time slice each");
-        assert!(!stands_out(CauseId::QuorumNetwork, 30, &[40, 60, 90]), "a noisy machine");
-        assert!(stands_out(CauseId::QuorumNetwork, 240, &[250, 400]), "a fault on a noisy machine");
+        assert!(stands_out(Cause::QuorumNetwork, 1, &[20; 4]));
+        assert!(stands_out(Cause::QuorumNetwork, 1, &[2, 2, 60]));
+        assert!(!stands_out(Cause::QuorumNetwork, 1, &[2, 2, 40]), "one short hiccup");
+        assert!(!stands_out(Cause::QuorumNetwork, 1, &[4; 100]), "one time slice each");
+        assert!(!stands_out(Cause::QuorumNetwork, 30, &[40, 60, 90]), "a noisy machine");
+        assert!(stands_out(Cause::QuorumNetwork, 240, &[250, 400]), "a fault on a noisy machine");
     }
 
     #[test]
     fn a_protocol_event_or_an_explicit_threshold_always_stands_out() {
-        assert!(stands_out(CauseId::LeaseExpired, 1, &[1]));
+        assert!(stands_out(Cause::LeaseExpired, 1, &[1]));
         let mut test = TailTest::default();
-        test.add(CauseId::QuorumNetwork, MS, None);
+        test.add(Cause::QuorumNetwork, MS, None);
         assert!(test.stands_out());
     }
 
@@ -210,7 +210,7 @@ mod tests {
     fn only_sequential_slow_reads_in_a_row_persist() {
         let persists = |interval_ms: u64, is_slow: &dyn Fn(u64) -> bool| {
             let sample = |number: u64| {
-                let cause = is_slow(number).then_some(CauseId::QuorumNetwork);
+                let cause = is_slow(number).then_some(Cause::QuorumNetwork);
                 let start_ns = number * interval_ms * MS;
                 (start_ns..start_ns + if cause.is_some() { 5 * MS } else { 1 }, cause)
             };

@@ -6,9 +6,9 @@ use std::fmt;
 use foldhash::fast::RandomState;
 use raftlens_model::{ArcStr, WaitState};
 
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::ReadKind;
-use crate::plugins::{LogDetector as _, LogRules};
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::ReadKind;
+use crate::extensions;
 use crate::results::budget::BudgetRow;
 use crate::results::finding::Component;
 use crate::results::wait_labels::{STORAGE_CALL, wait_label};
@@ -35,8 +35,10 @@ impl WaitSite {
     /// Returns the place at which `read` waited in `state`.
     pub(crate) fn new(read: &Attribution, state: WaitState) -> WaitSite {
         let facts = &read.facts;
-        match (LogRules::wait_place(facts, state), state, facts.store, facts.leader) {
-            (Some(node), ..) if LogRules::is_storage_call(facts, state) => WaitSite::Client(node),
+        match (extensions::logs().wait_place(facts, state), state, facts.store, facts.leader) {
+            (Some(node), ..) if extensions::logs().is_storage_call(facts, state) => {
+                WaitSite::Client(node)
+            }
             (Some(node), ..) => WaitSite::Node(node),
             (_, WaitState::HopMailbox, own, _) => {
                 let longest = facts.hop_stays.iter().max_by_key(|stay| stay.wait_ns);

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 /// Sentinel for "unbounded", small enough that sums do not overflow.
 const NONE: i64 = i64::MAX / 4;

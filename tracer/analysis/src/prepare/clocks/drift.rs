@@ -21,7 +21,7 @@ const MIN_GAIN_NS: i64 = 1_000_000;
 
 /// What one message says about the offset of a clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Sample {
+pub(super) struct DriftSample {
     /// When the message left or arrived, on that clock.
     pub(super) at_ns: u64,
     /// The bound on how far it is ahead of the other clock, in nanoseconds.
@@ -31,31 +31,31 @@ pub(super) struct Sample {
 
 /// A period with one offset, apart from the drift.
 #[derive(Clone, Copy, Debug)]
-struct Segment {
+struct DriftSegment {
     from_ns: u64,
     interval: Interval,
 }
 
 /// The offset of one clock from another over time.
 #[derive(Clone, Debug)]
-pub(super) struct Track {
+pub(super) struct DriftTrack {
     origin_ns: u64,
     /// Nanoseconds per nanosecond.
     pub(super) drift: f64,
-    segments: Vec<Segment>,
+    segments: Vec<DriftSegment>,
 }
 
-impl Track {
+impl DriftTrack {
     /// Returns the simplest track that fits the samples, if they support one.
-    pub(super) fn fit(mut samples: Vec<Sample>) -> Option<Track> {
+    pub(super) fn fit(mut samples: Vec<DriftSample>) -> Option<DriftTrack> {
         samples.sort_unstable();
-        let stepped = Track::with_drift(&samples, 0.0)?;
+        let stepped = DriftTrack::with_drift(&samples, 0.0)?;
         if samples.len() < MIN_MESSAGES {
             return (stepped.segments.len() == 1).then_some(stepped);
         }
 
         // On a long link, a constant offset fits a drifting clock too, in a narrower corridor.
-        let drifting = Track::with_drift(&samples, best_drift(&samples, stepped.origin_ns))?;
+        let drifting = DriftTrack::with_drift(&samples, best_drift(&samples, stepped.origin_ns))?;
         let is_better = drifting.width_ns() > stepped.width_ns().map(|ns| ns + MIN_GAIN_NS);
         let track = if is_better { drifting } else { stepped };
         (track.segments.len() * MIN_MESSAGES <= samples.len()).then_some(track)
@@ -67,8 +67,9 @@ impl Track {
         Some(only.interval.at_most_ns? - only.interval.at_least_ns?)
     }
 
-    fn with_drift(samples: &[Sample], drift: f64) -> Option<Track> {
-        let mut track = Track { origin_ns: samples.first()?.at_ns, drift, segments: Vec::new() };
+    fn with_drift(samples: &[DriftSample], drift: f64) -> Option<DriftTrack> {
+        let mut track =
+            DriftTrack { origin_ns: samples.first()?.at_ns, drift, segments: Vec::new() };
 
         for sample in samples {
             let bound_ns = sample.bound_ns - drifted_ns(drift, track.origin_ns, sample.at_ns);
@@ -79,7 +80,7 @@ impl Track {
                 }
                 _ => track
                     .segments
-                    .push(Segment { from_ns: sample.at_ns, interval: narrow(UNBOUNDED) }),
+                    .push(DriftSegment { from_ns: sample.at_ns, interval: narrow(UNBOUNDED) }),
             }
         }
         Some(track)
@@ -121,7 +122,7 @@ fn drifted_ns(drift: f64, origin_ns: u64, at_ns: u64) -> i64 {
 }
 
 /// Returns the drift with the widest corridor.
-fn best_drift(samples: &[Sample], origin_ns: u64) -> f64 {
+fn best_drift(samples: &[DriftSample], origin_ns: u64) -> f64 {
     let width_ns = |drift| {
         let corridor = samples.iter().fold(UNBOUNDED, |interval, sample| {
             narrowed(

@@ -29,9 +29,9 @@ mod tree;
 use std::collections::{BTreeSet, HashMap};
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{Resource, SpanKind, TraceId, TraceSet, find};
 
 use crate::prepare::clocks::bounds::Bounds;
@@ -99,7 +99,7 @@ struct Messages {
 }
 
 /// The node index of each span of a part.
-struct Nodes(Vec<usize>);
+struct ClockNodes(Vec<usize>);
 
 /// The skew correction of each span of a set, in nanoseconds.
 #[derive(Debug)]
@@ -126,7 +126,7 @@ impl Clocks {
         let collect = |part: &Assembly<'_, S>| {
             self.collect_messages(&mut messages, part, |at| is_new(part.traces(), at))
         };
-        let nodes: Vec<Nodes> = parts.iter().map(collect).collect();
+        let nodes: Vec<ClockNodes> = parts.iter().map(collect).collect();
         let earlier = self.tree.take();
         if !self.settle(&messages) {
             return None;
@@ -147,7 +147,7 @@ impl Clocks {
         messages: &mut Messages,
         assembly: &Assembly<'_, S>,
         is_new: impl Fn(usize) -> bool,
-    ) -> Nodes {
+    ) -> ClockNodes {
         let nodes = self.nodes_of(assembly, messages);
         // Messages need at least two nodes.
         let receivers = if self.names.len() < 2 { 0..0 } else { 0..nodes.len() };
@@ -162,7 +162,7 @@ impl Clocks {
                 }
             });
         }
-        Nodes(nodes)
+        ClockNodes(nodes)
     }
 
     /// Updates the estimates with the messages of all parts. Returns whether spans need shifting.
@@ -311,8 +311,8 @@ impl Clocks {
     }
 
     /// Returns the corrections for a part whose messages have been collected.
-    fn shifts<S: SpanSet>(&self, assembly: &Assembly<'_, S>, nodes: &Nodes) -> Shifts {
-        let Nodes(nodes) = nodes;
+    fn shifts<S: SpanSet>(&self, assembly: &Assembly<'_, S>, nodes: &ClockNodes) -> Shifts {
+        let ClockNodes(nodes) = nodes;
         if let Some(tree) = &self.tree {
             let spans = assembly.traces().views().zip(nodes);
             return Shifts(
@@ -448,9 +448,9 @@ fn each_message<S: SpanSet>(
 }
 
 /// Collects the messages of all parts with their times.
-fn samples<S: SpanSet>(parts: &[Assembly<'_, S>], nodes: &[Nodes]) -> Samples {
+fn samples<S: SpanSet>(parts: &[Assembly<'_, S>], nodes: &[ClockNodes]) -> Samples {
     let mut samples = Samples::default();
-    for (assembly, Nodes(nodes)) in parts.iter().zip(nodes) {
+    for (assembly, ClockNodes(nodes)) in parts.iter().zip(nodes) {
         for (to, span) in assembly.traces().views().enumerate() {
             each_message(assembly, nodes, to, |from, ns, response| {
                 samples.add(nodes[from], nodes[to], span.start_ns(), ns);

@@ -5,22 +5,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::drift::{Sample, Track};
+use super::drift::{DriftSample, DriftTrack};
 
 /// The samples of each clock against each other one, by the indices of both.
 #[derive(Default)]
-pub(super) struct Samples(BTreeMap<(usize, usize), Vec<Sample>>);
+pub(super) struct Samples(BTreeMap<(usize, usize), Vec<DriftSample>>);
 
 impl Samples {
     /// Adds a message that `to` received at `received_ns`, with an apparent latency of `ns`.
     pub(super) fn add(&mut self, from: usize, to: usize, received_ns: u64, ns: i64) {
         let sent_ns = received_ns.saturating_add_signed(-ns);
-        self.0.entry((to, from)).or_default().push(Sample {
+        self.0.entry((to, from)).or_default().push(DriftSample {
             at_ns: received_ns,
             bound_ns: ns,
             is_upper: true,
         });
-        self.0.entry((from, to)).or_default().push(Sample {
+        self.0.entry((from, to)).or_default().push(DriftSample {
             at_ns: sent_ns,
             bound_ns: -ns,
             is_upper: false,
@@ -30,7 +30,7 @@ impl Samples {
 
 /// The reference of each clock but the roots, and the offset from it.
 #[derive(Debug)]
-pub(super) struct Tree(pub(super) BTreeMap<usize, (usize, Track)>);
+pub(super) struct Tree(pub(super) BTreeMap<usize, (usize, DriftTrack)>);
 
 impl Tree {
     /// Returns `None` unless every edge has a track, and some clock moved.
@@ -44,7 +44,7 @@ impl Tree {
             let Some((&(node, reference), _)) = next else { break };
 
             placed.extend([node, reference]);
-            tree.insert(node, (reference, Track::fit(samples.remove(&(node, reference))?)?));
+            tree.insert(node, (reference, DriftTrack::fit(samples.remove(&(node, reference))?)?));
         }
         tree.values().any(|(_, track)| track.has_moved()).then_some(Tree(tree))
     }

@@ -3,15 +3,14 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
-use raftlens_model::read_stages::StageRole;
-use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use super::{Defect, DefectKind};
 use crate::prepare::roles::Role;
 
 /// Returns the defect if reads waited for a quorum or for the Raft thread, and none has its `propose`.
-#[doc(hidden)]
 pub fn cut_off_stages(traces: &TraceSet) -> Option<Defect> {
     let with_role = |role: StageRole| {
         let name = role.name();

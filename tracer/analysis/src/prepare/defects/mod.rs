@@ -19,7 +19,7 @@
 //! stores follow a convention of their own, and are left alone.
 //!
 //! ```
-//! # use raftlens_analysis::explain::defects;
+//! # use raftlens_analysis::internal::prepare::defects;
 //! # let mut traces = raftlens_model::TraceSet::default();
 //! for defect in defects::repair(&mut traces) {
 //!     println!("{}: {}", defect.kind.label(), defect.description);
@@ -34,10 +34,10 @@ pub(crate) mod workers;
 
 use std::collections::BTreeMap;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::threads::Threads;
-use raftlens_model::view::SpanSet;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::threads::Threads;
+use raftlens_model::internal::view::SpanSet;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 use serde::{Serialize, Serializer};
 
@@ -81,7 +81,7 @@ raftlens_model::enum_table! {
     }
 
     /// Every kind.
-    pub(crate) const ALL;
+    pub const ALL;
     /// Returns the term used in reports.
     pub fn label = 0;
     /// Returns the usual fix.
@@ -131,7 +131,7 @@ pub(crate) enum Repair {
 
 /// One occurrence of a defect. Spans are indices into the span set.
 #[derive(Debug)]
-pub(crate) struct Occurrence {
+pub(crate) struct DefectOccurrence {
     pub(crate) span: usize,
     pub(crate) defect: Defect,
     pub(crate) repairs: Vec<(usize, Repair)>,
@@ -167,7 +167,7 @@ impl Defects {
 pub(crate) fn find<S: SpanSet + Sync>(
     parts: &[Assembly<'_, S>],
     threads: &Threads,
-) -> Vec<Vec<Occurrence>> {
+) -> Vec<Vec<DefectOccurrence>> {
     let mut found = threads.map(parts, signs::find);
     roots::find(parts, &mut found);
     recorded::find(parts, &mut found);

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::stream_roots::SESSION_NS;
-use raftlens_model::view::recorded::Dropped;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::stream_roots::SESSION_NS;
+use raftlens_model::internal::view::recorded::Dropped;
+use raftlens_model::internal::view::{SpanSet, SpanView};
 
-use super::{Defect, DefectKind, Occurrence};
+use super::{Defect, DefectKind, DefectOccurrence};
 use crate::prepare::names::label_of;
 use crate::tuning::TUNING;
 
 /// Adds the occurrences of each part.
-pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occurrence>]) {
+pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<DefectOccurrence>]) {
     let roots: usize = parts.iter().map(|assembly| assembly.roots().count()).sum();
     let has_few_roots = roots < TUNING.min_median_requests;
 
@@ -22,7 +22,7 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occur
             let mut add = |kind, operation: String, description| {
                 let (example, size_ns) = (span.trace_id(), span.duration_ns());
                 let defect = Defect { kind, operation, description, count: 1, example, size_ns };
-                found.push(Occurrence { span: at, defect, repairs: Vec::new() });
+                found.push(DefectOccurrence { span: at, defect, repairs: Vec::new() });
             };
             let name = || label_of(assembly, at);
 

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::operation_names::shape;
-use raftlens_model::stream_roots::{SESSION_NS, is_declared, is_session};
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::stream_roots::{SESSION_NS, is_declared, is_session};
+use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
-use super::{Defect, DefectKind, Occurrence, Repair};
+use super::{Defect, DefectKind, DefectOccurrence, Repair};
 use crate::prepare::names::{label_of, service_of};
 use crate::tuning::TUNING;
 
@@ -28,7 +28,7 @@ struct Root<V> {
 }
 
 /// Adds the streams and the duplicate roots to the occurrences of their parts.
-pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occurrence>]) {
+pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<DefectOccurrence>]) {
     let mut roots = Vec::new();
     for (part, assembly) in parts.iter().enumerate() {
         let all = assembly
@@ -54,7 +54,7 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Occur
         };
         let repairs =
             assembly.descendants(root.at).into_iter().map(|at| (at, Repair::Remove)).collect();
-        found[root.part].push(Occurrence { span: root.at, defect, repairs });
+        found[root.part].push(DefectOccurrence { span: root.at, defect, repairs });
     };
 
     for root in streams(parts, &roots) {

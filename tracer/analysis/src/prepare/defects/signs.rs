@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::assemble::{Assembly, Place};
-use raftlens_model::duration::write_duration;
-use raftlens_model::operation_names::shape;
-use raftlens_model::profile::is_inferred;
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::internal::assemble::{Assembly, Place};
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::profile::is_inferred;
+use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanId, SpanKind, TraceId};
 
-use super::{Defect, DefectKind, Occurrence, Repair};
+use super::{Defect, DefectKind, DefectOccurrence, Repair};
 use crate::prepare::names::label_of;
 
 const MS: u64 = 1_000_000;
@@ -35,7 +35,7 @@ const EXPORT_DELAY_NS: u64 = 5_000 * MS;
 type Orphans = Vec<(u64, u64, usize)>;
 
 /// Returns the defects of a span set, in time linear in its spans.
-pub(crate) fn find<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<Occurrence> {
+pub(crate) fn find<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<DefectOccurrence> {
     let (signs, mut found) = (Signs { assembly }, Vec::new());
     for (at, span) in assembly.traces().views().enumerate() {
         let children = assembly.children(at).len();
@@ -84,17 +84,17 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
         (kind, span, size_ns): (DefectKind, usize, u64),
         description: &str,
         repairs: Vec<(usize, Repair)>,
-    ) -> Option<Occurrence> {
+    ) -> Option<DefectOccurrence> {
         let view =
             self.view(span).filter(|view| !view.has(Key::Store) && !view.has(Key::LogRequest))?;
         let name = label_of(self.assembly, span);
         let (description, example) = (format!("{name} {description}"), view.trace_id());
         let operation = shape(&name).unwrap_or(name);
         let defect = Defect { kind, operation, description, count: 1, example, size_ns };
-        Some(Occurrence { span, defect, repairs })
+        Some(DefectOccurrence { span, defect, repairs })
     }
 
-    fn invalid_duration(&self, at: usize) -> Option<Occurrence> {
+    fn invalid_duration(&self, at: usize) -> Option<DefectOccurrence> {
         let span = self.view(at)?;
         let (start_ns, end_ns) = (span.start_ns(), span.end_ns());
         let first_ns = self.children(at).map(|(_, child)| child.start_ns()).min();
@@ -120,7 +120,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
 
     /// Clock skew would move the whole span and its children. An idle poll ends when the message
     /// arrives, and all that it does with the message comes after that.
-    fn idle_poll(&self, at: usize) -> Option<Occurrence> {
+    fn idle_poll(&self, at: usize) -> Option<DefectOccurrence> {
         let span = self.view(at)?;
         let linked = self.assembly.follows(at).iter().map(|link| link.from);
         let senders = linked.chain(self.assembly.parent(at)).filter_map(|at| self.view(at));
@@ -145,7 +145,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
 
     /// Background work keeps busy until it is done, and a workflow's steps are not calls. Leaked
     /// spans are scattered, with long idle times between them.
-    fn leaked_context(&self, at: usize) -> Option<Occurrence> {
+    fn leaked_context(&self, at: usize) -> Option<DefectOccurrence> {
         let parent = self.view(at).filter(|span| span.kind() != SpanKind::Producer)?;
         let late_ns = parent.end_ns().saturating_add(LATE_NS);
         self.view(*self.assembly.children(at).last()?).filter(|last| last.start_ns() >= late_ns)?;
@@ -185,7 +185,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
 
     /// Parallel calls overlap in any way, start together, and often have one name. Nested ones form
     /// a laminar family, in which each span is mostly covered by those within it.
-    fn flat_hierarchy(&self, at: usize) -> Option<Occurrence> {
+    fn flat_hierarchy(&self, at: usize) -> Option<DefectOccurrence> {
         let resource = self.view(at)?.resource();
         // The enclosing siblings of the current one, outermost first.
         let mut around: Vec<(usize, S::View<'b>)> = Vec::new();
@@ -227,7 +227,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
     }
 
     /// Server spans with one missing parent only have a caller that is not traced.
-    fn open_parents(&self) -> Vec<Occurrence> {
+    fn open_parents(&self) -> Vec<DefectOccurrence> {
         let mut families: BTreeMap<(TraceId, SpanId), Orphans> = BTreeMap::new();
         for at in self.assembly.orphans() {
             if let Some(span) = self.view(at)

@@ -1,6 +1,7 @@
 //! Joins the threads of a profile, and reports each worker that was given a parent as a defect.
 
-use raftlens_model::{TraceSet, profile};
+use raftlens_model::TraceSet;
+use raftlens_model::internal::profile;
 
 use super::{Defect, DefectKind, Defects};
 use crate::prepare::names::service_of;

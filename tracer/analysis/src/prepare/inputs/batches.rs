@@ -7,12 +7,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::path::{Path, PathBuf};
 
-use raftlens_formats::format::LogSource;
-use raftlens_formats::format::files::{FileList, FileSet, describe_overlaps};
-use raftlens_formats::format::{self, Format, Notice, SpanStream, Warning};
+use raftlens_formats::internal::format::files::{FileList, FileSet, describe_overlaps};
+use raftlens_formats::internal::format::{self, LogSource, Notice};
+use raftlens_formats::{Format, SpanStream, Warning};
 use raftlens_model::TraceSet;
+use raftlens_model::internal::repair::{Repairs, repair};
 use raftlens_model::redact::Redactors;
-use raftlens_model::repair::{Repairs, repair};
 
 use super::{Input, InputError, InputNote, Reader, Reading, describe_warning, list_names};
 use crate::prepare::inputs::directory::{Directory, files_below};
@@ -238,7 +238,11 @@ impl Inputs {
             if inputs.all.is_empty() || !error.is_unrelated() && !inputs.is_of_found_file(&error) {
                 return Err(error);
             }
-            inputs.note(InputNote::Line(error.skipped()));
+            if error.is_unrelated() {
+                inputs.note(InputNote::Line(error.skipped()));
+            } else {
+                inputs.skip_damaged(&error);
+            }
         }
         inputs.may_overlap = inputs.all.len() > 1;
         Ok(inputs)
@@ -276,6 +280,12 @@ impl Inputs {
     fn is_of_found_file(&self, error: &InputError) -> bool {
         matches!(error, InputError::Format { input, .. } | InputError::Open { input, .. }
             if self.found.contains(input))
+    }
+
+    fn skip_damaged(&mut self, error: &InputError) {
+        let warning = Warning::DamagedFile(error.to_string());
+        self.note(InputNote::Line(warning.to_string()));
+        self.warnings.push(warning);
     }
 
     fn enqueue(&mut self, position: Position) {
@@ -382,9 +392,7 @@ impl Inputs {
                     None
                 }
                 Err(error) if self.all.len() > 1 && self.is_of_found_file(&error) => {
-                    self.note(InputNote::Line(format!(
-                        "{error}; the rest of that file is skipped"
-                    )));
+                    self.skip_damaged(&error);
                     None
                 }
                 next => next?,

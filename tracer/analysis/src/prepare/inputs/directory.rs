@@ -4,8 +4,9 @@ use std::fs::{self, File};
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
-use raftlens_formats::format::{self, InputFormat, ReadOptions};
-use raftlens_model::sorting::Order as _;
+use raftlens_formats::internal::format;
+use raftlens_formats::{InputFormat, ReadOptions};
+use raftlens_model::internal::sorting::Order as _;
 
 use super::open_error;
 use crate::prepare::inputs::InputError;

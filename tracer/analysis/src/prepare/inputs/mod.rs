@@ -8,11 +8,12 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
-use raftlens_formats::format::{self, FormatError, InputFormat, ReadOptions, SpanStream, Warning};
+use raftlens_formats::internal::format;
+use raftlens_formats::{FormatError, InputFormat, ReadOptions, SpanStream, Warning};
 use raftlens_model::TraceSet;
+use raftlens_model::internal::repair::untraced_callers;
+use raftlens_model::internal::threads::Threads;
 use raftlens_model::redact::Redaction;
-use raftlens_model::repair::untraced_callers;
-use raftlens_model::threads::Threads;
 
 use crate::prepare::mapping::SpanMapping;
 use crate::results::figures::count;
@@ -84,7 +85,6 @@ pub enum InputError {
 
 impl InputError {
     /// Whether the input has nothing to analyze, which is no reason to give up on other inputs.
-    #[doc(hidden)]
     pub fn is_unrelated(&self) -> bool {
         match self {
             InputError::Format { error, .. } => error.is_unrelated(),
@@ -93,13 +93,12 @@ impl InputError {
     }
 
     /// Returns the note for an [unrelated](Self::is_unrelated) input.
-    #[doc(hidden)]
     pub fn skipped(&self) -> String {
         match self {
             InputError::Format { input, error: FormatError::Empty } => {
                 format!("{input}: skipped an empty file")
             }
-            InputError::Format { input, error } if error.is_unrelated() => {
+            InputError::Format { input, .. } => {
                 format!("{input}: skipped, because it has no trace or log line that raftlens knows")
             }
             other => format!("{other}; skipped"),

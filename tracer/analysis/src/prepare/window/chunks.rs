@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::mem;
 
 use foldhash::fast::RandomState;
-use raftlens_model::fingerprint::Fingerprinter;
-use raftlens_model::union_find::UnionFind;
+use raftlens_model::internal::fingerprint::Fingerprinter;
+use raftlens_model::internal::union_find::UnionFind;
 use raftlens_model::{Resource, Span, TraceId, TraceSet};
 
 /// The least number of spans that are added between two chunks; about 2 MB, which fit the CPU cache.

@@ -6,13 +6,13 @@
 
 use std::mem;
 
-use raftlens_model::client_names::ClientSpanNames;
-use raftlens_model::view::polls::{self, Polls};
-use raftlens_model::view::quorum::{self, RecordedQuorum};
-use raftlens_model::view::recorded::{self, Dropped, Sampling};
-use raftlens_model::view::store_facts::{self, StoreFact, ThreadTimes};
-use raftlens_model::view::targets::is_peer_key;
-use raftlens_model::view::{
+use raftlens_model::internal::client_names::ClientSpanNames;
+use raftlens_model::internal::view::polls::{self, Polls};
+use raftlens_model::internal::view::quorum::{self, RecordedQuorum};
+use raftlens_model::internal::view::recorded::{self, Dropped, Sampling};
+use raftlens_model::internal::view::store_facts::{self, StoreFact, ThreadTimes};
+use raftlens_model::internal::view::targets::is_peer_key;
+use raftlens_model::internal::view::{
     Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap, masked_warnings,
 };
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
@@ -117,7 +117,7 @@ struct CompactLink {
 
 /// Compact span records, in arrival order.
 #[derive(Debug, Default)]
-pub(crate) struct CompactSpans {
+pub struct CompactSpans {
     records: Vec<CompactSpan>,
     /// The slot of each span's trace among the open traces.
     traces: Vec<u32>,
@@ -133,7 +133,7 @@ pub(crate) struct CompactSpans {
     keys: KeyCache,
     names: ClientSpanNames,
     /// The resources that the spans refer to.
-    pub(crate) resources: Vec<Resource>,
+    pub resources: Vec<Resource>,
     pub(crate) filter: Filter,
 }
 
@@ -369,7 +369,7 @@ impl CompactSpans {
 
 /// A span record with access to its attributes and links.
 #[derive(Clone, Copy)]
-pub(crate) struct CompactSpanView<'a> {
+pub struct CompactSpanView<'a> {
     all: &'a CompactSpans,
     record: &'a CompactSpan,
 }

@@ -2,7 +2,7 @@
 //! repeated name needs no string comparison.
 
 use raftlens_model::ArcStr;
-use raftlens_model::view::Key;
+use raftlens_model::internal::view::Key;
 
 /// The base-2 logarithm of the number of slots, which exceeds the names in typical traces.
 const SLOTS_LOG2: u32 = 8;

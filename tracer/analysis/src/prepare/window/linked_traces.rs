@@ -6,8 +6,8 @@
 //! the same part (by union-find), so the results are the same as for the whole window.
 
 use raftlens_model::Resource;
-use raftlens_model::union_find::UnionFind;
-use raftlens_model::view::{LinkView, SpanSet, SpanView};
+use raftlens_model::internal::union_find::UnionFind;
+use raftlens_model::internal::view::{LinkView, SpanSet, SpanView};
 
 use crate::prepare::filter::Filter;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
@@ -87,28 +87,31 @@ impl Parts {
     }
 
     /// Returns each part as a span set.
-    pub(crate) fn each<'a>(&'a self, records: &'a CompactSpans) -> impl Iterator<Item = Part<'a>> {
+    pub(crate) fn each<'a>(
+        &'a self,
+        records: &'a CompactSpans,
+    ) -> impl Iterator<Item = LinkedTracePart<'a>> {
         let ranges = self.starts.windows(2);
-        ranges.map(|range| Part { records, spans: &self.spans[range[0]..range[1]] })
+        ranges.map(|range| LinkedTracePart { records, spans: &self.spans[range[0]..range[1]] })
     }
 }
 
 /// One part of the window.
 #[derive(Clone, Copy)]
-pub(crate) struct Part<'a> {
+pub struct LinkedTracePart<'a> {
     records: &'a CompactSpans,
     /// The spans of the part, as indices into `records`.
     pub(crate) spans: &'a [u32],
 }
 
-impl Part<'_> {
+impl LinkedTracePart<'_> {
     /// Returns the filter that the spans were matched against.
     pub(crate) fn filter(&self) -> &Filter {
         &self.records.filter
     }
 
     /// Whether span `at` of the part is set in `chosen`, a mask over all spans of the window.
-    pub(crate) fn is_among(&self, chosen: &[bool], at: usize) -> bool {
+    pub fn is_among(&self, chosen: &[bool], at: usize) -> bool {
         let at = self.spans.get(at).map(|index| *index as usize);
         at.and_then(|index| chosen.get(index)).is_some_and(|flag| *flag)
     }
@@ -120,7 +123,7 @@ impl Part<'_> {
     }
 }
 
-impl SpanSet for Part<'_> {
+impl SpanSet for LinkedTracePart<'_> {
     type View<'b>
         = CompactSpanView<'b>
     where

@@ -10,7 +10,7 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_model::fingerprint::Fingerprinter;
+use raftlens_model::internal::fingerprint::Fingerprinter;
 use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
 use crate::prepare::attributes::numbering::AttributeNumbering;

@@ -6,28 +6,29 @@
 
 use std::sync::OnceLock;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use serde::Deserialize;
 
-use crate::plugins::{LogDetector as _, LogRules, ServiceDetector as _, ServiceRules};
+use crate::extensions;
 use crate::prepare::defects::DefectKind;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::finding::Pattern;
 use crate::results::label::FindingLabel;
 
-const FILES: [&str; 3] =
-    [include_str!("stores.toml"), ServiceRules::CATALOG, include_str!("defects.toml")];
+fn files() -> [&'static str; 3] {
+    [include_str!("stores.toml"), extensions::services().catalog(), include_str!("defects.toml")]
+}
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
-    groups: Vec<Group>,
+    groups: Vec<CatalogGroup>,
 }
 
 /// The entries on one subject.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Group {
+pub struct CatalogGroup {
     /// The subject, as a heading.
     pub title: String,
     /// The entries, the most common first.
@@ -47,7 +48,7 @@ pub struct Entry {
     /// What shows it in traces, logs or metrics.
     pub evidence: String,
     /// What to do, if reports have no advice for this label.
-    advice: Option<String>,
+    pub advice: Option<String>,
     /// What is true once it is fixed.
     pub confirm: String,
 }
@@ -62,10 +63,11 @@ pub struct Advice {
 }
 
 /// Returns the whole catalog. A unit test ensures that its files are valid.
-pub fn groups() -> &'static [Group] {
-    static GROUPS: OnceLock<Vec<Group>> = OnceLock::new();
+pub fn groups() -> &'static [CatalogGroup] {
+    static GROUPS: OnceLock<Vec<CatalogGroup>> = OnceLock::new();
     GROUPS.get_or_init(|| {
-        let files = FILES.iter().map(|text| toml::from_str::<File>(text).unwrap_or_default());
+        let files =
+            files().into_iter().map(|text| toml::from_str::<File>(text).unwrap_or_default());
         files.flat_map(|file| file.groups).collect()
     })
 }
@@ -110,12 +112,12 @@ pub fn search(text: &str) -> Vec<&'static Entry> {
 
 /// Returns the stores that have advice of their own.
 pub fn stores() -> impl Iterator<Item = &'static str> {
-    LogRules::stores().into_iter()
+    extensions::logs().stores().into_iter()
 }
 
 /// Returns the store with a name or a [short name](short_name), in any case.
 pub fn store(name: &str) -> Option<&'static str> {
-    let name = LogRules::store_of_product(name).unwrap_or(name);
+    let name = extensions::logs().store_of_product(name).unwrap_or(name);
     stores().find(|store| {
         store.eq_ignore_ascii_case(name) || short_name(store).eq_ignore_ascii_case(name)
     })
@@ -134,7 +136,7 @@ impl Entry {
     /// Returns what to do in one store. The advice for any store applies only if it has none of its own.
     pub fn advice_for(&'static self, store: &'static str) -> Vec<Advice> {
         let mut steps: Vec<Advice> = Vec::new();
-        for text in LogRules::advice_for(store, &self.label) {
+        for text in extensions::logs().advice_for(store, &self.label) {
             if steps.iter().all(|step| step.text != text) {
                 steps.push(Advice { store: Some(store), text });
             }
@@ -151,7 +153,7 @@ impl Entry {
         let general = general.map(|text| (None, text));
 
         let mut steps: Vec<Advice> = Vec::new();
-        for (store, text) in general.into_iter().chain(LogRules::advice(&self.label)) {
+        for (store, text) in general.into_iter().chain(extensions::logs().advice(&self.label)) {
             if steps.iter().all(|step| step.text != text) {
                 steps.push(Advice { store, text });
             }
@@ -164,14 +166,14 @@ impl Entry {
 }
 
 /// Returns the advice that a report gives for a label, if it knows nothing about the store.
-fn general_advice(label: &str) -> Option<&'static str> {
+pub fn general_advice(label: &str) -> Option<&'static str> {
     if let Some(defect) = DefectKind::ALL.iter().find(|defect| defect.label() == label) {
         return Some(defect.help());
     }
-    if let Some(cause) = CauseId::parse(label) {
+    if let Some(cause) = Cause::parse(label) {
         return cause.own_advice();
     }
-    ServiceRules::usual_advice(FindingLabel::all().find(|known| known.as_str() == label)?)
+    extensions::services().usual_advice(FindingLabel::all().find(|known| known.as_str() == label)?)
 }
 
 #[cfg(test)]
@@ -180,47 +182,8 @@ mod tests {
 
     #[test]
     fn the_files_are_valid() {
-        for text in FILES {
+        for text in files() {
             toml::from_str::<File>(text).unwrap();
         }
-    }
-
-    #[test]
-    fn every_label_has_one_entry_and_every_entry_a_label() {
-        let defects = DefectKind::ALL.iter().map(|defect| defect.label());
-        let causes = CauseId::ALL.iter().map(|cause| cause.as_str());
-        let others = FindingLabel::all().map(FindingLabel::as_str);
-        let labels: Vec<&str> = causes.chain(others).chain(defects).collect();
-
-        for label in &labels {
-            assert_eq!(entries().filter(|entry| entry.label == *label).count(), 1, "{label}");
-        }
-        for entry in entries() {
-            assert!(labels.contains(&&*entry.label), "nothing prints {}", entry.label);
-        }
-    }
-
-    #[test]
-    fn advice_has_exactly_one_source() {
-        for entry in entries() {
-            let steps = entry.advice();
-            assert!(!steps.is_empty(), "{} has no advice", entry.label);
-            assert!(steps.iter().all(|step| !step.text.contains("{label}")), "{steps:?}");
-
-            let is_repeated = entry.advice.is_some() && general_advice(&entry.label).is_some();
-            assert!(!is_repeated, "{} repeats the advice of a detector", entry.label);
-        }
-    }
-
-    #[test]
-    fn a_label_is_found_as_it_is_copied_or_typed() {
-        let label = |name| find(name).map(|entry| entry.label.as_str());
-
-        assert_eq!(label("cause[disk_sync]:"), Some("disk_sync"));
-        assert_eq!(label("Concurrency-Limit"), Some("concurrency limit"));
-        assert_eq!(label("repeated_calls"), Some("N+1"));
-        assert_eq!(label("lock wait"), Some("lock wait"));
-        assert_eq!(label("lock_wait"), Some("lock_wait"));
-        assert_eq!(label("disk"), None);
     }
 }

@@ -1,20 +1,21 @@
 //! Where time was spent: an operation of a service, and the part of its time.
 
-use crate::results::place::Place;
-use serde::{Deserialize, Serialize};
 use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::results::place::Place;
 
 /// A part of requests whose time is measured on its own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Component {
     /// The service; empty if the input names none. Pods of one deployment are one service.
     pub service: String,
     /// The operation; empty if the whole service is meant.
     pub operation: String,
     /// Which time of the operation.
-    pub part: Part,
-    /// The called service, for [`Part::Transit`].
+    pub part: ComponentPart,
+    /// The called service, for [`ComponentPart::Transit`].
     pub callee: Option<String>,
     /// The uninstrumented system that the time is spent in, such as `postgresql`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -26,8 +27,8 @@ pub struct Component {
 
 impl Component {
     /// Returns the place in which its time is spent; `None` if the input names no service.
-    pub(crate) fn place(&self) -> Option<Place> {
-        if let (Part::SelfTime, Some(system)) = (self.part, &self.backend) {
+    pub fn place(&self) -> Option<Place> {
+        if let (ComponentPart::SelfTime, Some(system)) = (self.part, &self.backend) {
             return Some(Place::Backend { name: system.clone(), system: system.clone() });
         }
         if self.service.is_empty() {
@@ -36,7 +37,7 @@ impl Component {
 
         let service = Place::Service(self.service.clone());
         match (self.part, &self.callee) {
-            (Part::Transit, Some(callee)) => {
+            (ComponentPart::Transit, Some(callee)) => {
                 Some(Place::link(service, Place::Service(callee.clone())))
             }
             _ => Some(service),
@@ -57,8 +58,7 @@ impl fmt::Display for Component {
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Part {
+pub enum ComponentPart {
     /// Time not covered by child spans.
     #[default]
     SelfTime,

@@ -1,8 +1,10 @@
 //! Which requests a finding is about: those with an attribute, or those of a period.
 
-use crate::tuning::TUNING;
-use serde::{Deserialize, Serialize};
 use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::tuning::TUNING;
 
 /// A condition on a span or resource attribute. It displays as `region=eu-2` or `items>=64`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -55,11 +57,11 @@ pub struct Window {
 
 impl Window {
     /// Whether it ended within seconds, as bursts of noise do.
-    pub(crate) fn is_burst(self) -> bool {
+    pub fn is_burst(self) -> bool {
         self.until_ns.is_some_and(|until_ns| until_ns - self.since_ns < TUNING.max_burst_ns)
     }
 
-    pub(crate) fn contains(self, ns: u64) -> bool {
+    pub fn contains(self, ns: u64) -> bool {
         (self.since_ns..=self.until_ns.unwrap_or(u64::MAX)).contains(&ns)
     }
 }

@@ -116,7 +116,6 @@ impl Document {
     }
 
     /// Returns the document, to add what only `--verbose` shows.
-    #[doc(hidden)]
     pub fn if_verbose(&mut self) -> Option<&mut Self> {
         self.is_verbose().then_some(self)
     }
@@ -267,12 +266,12 @@ impl Document {
     }
 
     /// Returns an empty report with the same settings, to measure a part of this one.
-    pub(crate) fn draft(&self) -> Document {
+    pub fn draft(&self) -> Document {
         Document { explain: self.explain.clone(), ..Document::new(self.options) }
     }
 
     /// Returns its number of lines in a pipe. Unlike its own style, that does not depend on the terminal.
-    pub(crate) fn line_count(&self) -> usize {
+    pub fn line_count(&self) -> usize {
         self.render(Style::Text { width: PIPE_WIDTH, has_color: false }).lines().count()
     }
 

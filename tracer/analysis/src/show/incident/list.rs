@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::rows::{ChangeRow, change_rows};
 use crate::analysis::{Analysis, Confidence, Finding, Place};

@@ -5,15 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::sorting::Order as _;
 
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
 use super::zoom;
-use crate::account::timeline::history::{History, Judged, PlaceHistory, Track};
-use crate::account::timeline::store::LONG_NS;
 use crate::analysis::{Analysis, Basis, Cause, Finding, Place};
-use crate::results::cause::CauseId;
+use crate::attribution::timeline::history::{History, Judged, PlaceHistory, Track};
+use crate::attribution::timeline::store::LONG_NS;
 use crate::results::evidence::Evidence;
 use crate::results::links::LinkSet;
 use crate::results::place::list_stores;
@@ -26,7 +25,7 @@ use crate::stats::periods::{self, Period, hull, intersection, length, touching, 
 const LOG_CONTEXT_NS: u64 = 5_000_000_000;
 
 /// What the lanes of one timeline have in common.
-struct Drawing<'a> {
+struct MemberDrawing<'a> {
     history: &'a History,
     finding: Option<&'a Finding>,
     /// The places of the finding, with undirected links.
@@ -44,7 +43,7 @@ pub(super) fn draw(analysis: &Analysis, finding: Option<&Finding>) -> Incident {
 
     let faulty = finding.map(|finding| places_of(history, finding)).unwrap_or_default();
     let (measure, name) = measure(finding, &faulty);
-    let mut drawing = Drawing {
+    let mut drawing = MemberDrawing {
         history,
         finding,
         faulty,
@@ -169,7 +168,7 @@ fn track_of(finding: &Finding) -> Option<Track> {
 }
 
 fn is_write_stall(finding: &Finding) -> bool {
-    finding.cause_id() == Some(CauseId::WriteStall) && !finding.basis.is_logged()
+    finding.cause_id() == Some(Cause::WriteStall) && !finding.basis.is_logged()
 }
 
 /// Returns the track to draw as bars, and its name.
@@ -205,7 +204,7 @@ fn notes(analysis: &Analysis) -> Vec<String> {
     notes
 }
 
-impl Drawing<'_> {
+impl MemberDrawing<'_> {
     /// Returns a round length in nanoseconds that is up to half of what the finding's requests
     /// waited. A disk is slow from the limit that the report uses.
     fn limit_ns(&self) -> Option<u64> {
@@ -301,7 +300,7 @@ impl Drawing<'_> {
             let links = format!(" {}", LinkSet::new(&finding.at_fault).describe());
             let name = match finding.headline.split_once(&links) {
                 Some((name, _)) => name,
-                None => finding.cause_id().map_or("", CauseId::traced_name),
+                None => finding.cause_id().map_or("", Cause::traced_name),
             };
             return format!("{name} {}", LinkSet::new(&directions).describe());
         }
@@ -310,7 +309,7 @@ impl Drawing<'_> {
         match (verdict, finding.cause_id()) {
             (Some((_, verdict)), _) => verdict.clone(),
             // Only the headline has the reason of a stall.
-            (None, Some(CauseId::RuntimeStall)) => finding.headline.clone(),
+            (None, Some(Cause::RuntimeStall)) => finding.headline.clone(),
             (None, Some(cause)) if self.faulty.len() > 1 => {
                 let own = place.and_then(|place| headline_of_store(finding, place));
                 own.unwrap_or_else(|| cause.traced_name().to_owned())
@@ -397,7 +396,7 @@ impl Drawing<'_> {
             Track::Stall if peak.length_ns >= LONG_NS => Some(Mark::new(period, MarkKind::Stall)),
             Track::Silence => {
                 let is_down = |it: &Finding| {
-                    it.cause_id().map(CauseId::fault_kind) == Some(CauseId::StoreUnreachable)
+                    it.cause_id().map(Cause::fault_kind) == Some(Cause::StoreUnreachable)
                 };
                 Some(Mark {
                     is_cause: finding.is_some_and(is_down),

@@ -15,7 +15,7 @@ mod subtitle;
 mod zoom;
 
 use raftlens_model::TraceSet;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use raftlens_model::TraceId;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::sorting::Order as _;
 
 use crate::analysis::Place;
 use crate::results::dates::DateStyle;
@@ -55,7 +55,6 @@ pub struct Overview {
 
 /// The latency that an [`Overview`] shows.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub enum OverviewPlot {
     /// The time series of each member.
     Series(SignalPlot),
@@ -65,7 +64,6 @@ pub enum OverviewPlot {
 
 /// One request of the latency plot.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Dot {
     pub time_ns: Range<u64>,
     pub trace: TraceId,

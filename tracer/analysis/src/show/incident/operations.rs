@@ -3,21 +3,21 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::shape;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, Status, TraceId, TraceSet};
 
 use super::measure::{call_time_ns, plotted_part};
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
 use super::zoom;
-use crate::account::ledger::repair::assemble;
 use crate::analysis::{Analysis, Class, Finding, Place, Population, Request};
+use crate::attribution::path_breakdown::repair::assemble;
 use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
 use crate::results::figures::count;
-use crate::results::finding::{Part, Pattern, ReasonKind};
+use crate::results::finding::{ComponentPart, Pattern, ReasonKind};
 use crate::show::sequence::{Emphasis, locate};
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
@@ -39,7 +39,7 @@ type Operation = (String, String);
 
 /// The calls of one operation on one instance.
 #[derive(Default)]
-struct Calls {
+struct OperationCalls {
     /// The one of [`INSTANCE_KEYS`] that names the instance.
     instance_key: &'static str,
     affected: Peaks,
@@ -51,7 +51,7 @@ struct Calls {
     ends_ns: BTreeMap<(TraceId, u64), u64>,
 }
 
-impl Calls {
+impl OperationCalls {
     /// Returns a bar that is as wide as a call, and as high as its measured part.
     fn bar(&self, trace: TraceId, measured: Period) -> Mark {
         let Some(end_ns) = self.ends_ns.get(&(trace, measured.start)) else {
@@ -75,13 +75,13 @@ pub(super) fn draw(
 
     let mut incident = Incident { requests, measure: "call", ..Incident::default() };
     if let Some(assembly) = assembly {
-        let drawing = Drawing { analysis, assembly, finding };
+        let drawing = OperationDrawing { analysis, assembly, finding };
         incident.lanes = drawing.lanes();
-        if matches!(drawing.part(), Part::SelfTime | Part::Transit) {
+        if matches!(drawing.part(), ComponentPart::SelfTime | ComponentPart::Transit) {
             incident.measure = "self time";
         }
         limit_instances(&mut incident);
-        if finding.is_some_and(|(_, finding)| finding.component.part == Part::Queue) {
+        if finding.is_some_and(|(_, finding)| finding.component.part == ComponentPart::Queue) {
             incident.notes.push(
                 "A queue wait after the response is not part of the request latency.".to_owned(),
             );
@@ -189,14 +189,14 @@ fn requests(
     series
 }
 
-struct Drawing<'a> {
+struct OperationDrawing<'a> {
     analysis: &'a Analysis,
     assembly: Assembly<'a>,
     /// The finding, with its index in the report.
     finding: Option<(usize, &'a Finding)>,
 }
 
-impl Drawing<'_> {
+impl OperationDrawing<'_> {
     fn lanes(&self) -> Vec<Lane> {
         let is_general = self.finding.is_some_and(|(_, finding)| is_general(finding));
         let mut operations = match is_general {
@@ -286,7 +286,7 @@ impl Drawing<'_> {
 
     /// Where each call is fast, and their number or their queue is the cause, returns one mark per
     /// request: from the end of its previous work to the end of the last call.
-    fn series(&self, calls: &Calls) -> Vec<Mark> {
+    fn series(&self, calls: &OperationCalls) -> Vec<Mark> {
         let pattern = self.finding.and_then(|(_, finding)| finding.pattern);
         if !matches!(
             pattern,
@@ -333,7 +333,7 @@ impl Drawing<'_> {
 
         lane.fault = format!("{}{place}{predicate}", finding.label);
         lane.details.extend(is_first.then(|| finding.headline.clone()));
-        if finding.component.part == Part::Queue {
+        if finding.component.part == ComponentPart::Queue {
             lane.role = format!("queued for {}", lane.role);
         }
     }
@@ -358,9 +358,13 @@ impl Drawing<'_> {
     }
 
     /// Collects the calls by the index of their operation and, for the first `faulty`, by instance.
-    fn calls(&self, operations: &[Operation], faulty: usize) -> BTreeMap<(usize, String), Calls> {
+    fn calls(
+        &self,
+        operations: &[Operation],
+        faulty: usize,
+    ) -> BTreeMap<(usize, String), OperationCalls> {
         let traces = self.assembly.traces();
-        let mut all: BTreeMap<(usize, String), Calls> = BTreeMap::new();
+        let mut all: BTreeMap<(usize, String), OperationCalls> = BTreeMap::new();
 
         for (at, span) in traces.spans.iter().enumerate() {
             let service = self.service(at);
@@ -381,12 +385,12 @@ impl Drawing<'_> {
                 names.find(|(_, name)| is_split && !name.is_empty()).unwrap_or_default();
             let calls = all
                 .entry((index, instance.to_string()))
-                .or_insert_with(|| Calls { instance_key, ..Calls::default() });
+                .or_insert_with(|| OperationCalls { instance_key, ..OperationCalls::default() });
 
             let period = self.period(at, index < faulty);
             if period.start == span.start_ns
                 && period.end < span.end_ns
-                && self.part() != Part::Queue
+                && self.part() != ComponentPart::Queue
             {
                 calls.ends_ns.insert((span.trace_id, span.start_ns), span.end_ns);
             }
@@ -421,7 +425,7 @@ impl Drawing<'_> {
     /// Returns the time of a call that its bar shows. A lane for comparison has no queue of its own.
     fn period(&self, at: usize, is_faulty: bool) -> Period {
         let part = match self.part() {
-            Part::Queue | Part::Pause if !is_faulty => Part::Request,
+            ComponentPart::Queue | ComponentPart::Pause if !is_faulty => ComponentPart::Request,
             part => part,
         };
         call_time_ns(&self.assembly, at, part)
@@ -429,11 +433,11 @@ impl Drawing<'_> {
 
     /// Returns the time that the bars show. Where all services are slower, that is their self time:
     /// with its children, a caller would always look worst.
-    fn part(&self) -> Part {
+    fn part(&self) -> ComponentPart {
         match self.finding {
-            Some((_, finding)) if is_general(finding) => Part::SelfTime,
+            Some((_, finding)) if is_general(finding) => ComponentPart::SelfTime,
             Some((_, finding)) => plotted_part(finding),
-            None => Part::Request,
+            None => ComponentPart::Request,
         }
     }
 

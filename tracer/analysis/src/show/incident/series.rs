@@ -1,6 +1,6 @@
 //! The lanes of a cluster whose metrics have time: each has the signal that decided the cause.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::list::IncidentList;
 use super::model::{Incident, Lane, Mark, MarkKind, Overview, OverviewPlot};

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raftlens_model::WaitState;
-use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
 use super::wording::{timed, trace};
 use super::{NodeWork, chain};
-use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
-use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::analysis::{Explanation, Place, Subject};
+use crate::attribution::raft::facts::{Ack, MailboxWait, ThreadActivity};
+use crate::attribution::timeline::store::{Activity, ActivityKind};
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
 use crate::stats::periods::{length, overlap, subtract};

@@ -4,13 +4,13 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::shape;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, SpanKind};
 
-use crate::account::critical_path::CriticalPath;
+use crate::attribution::critical_path::CriticalPath;
 use crate::prepare::names::operation_of;
 use crate::stats::periods::{length, overlap};
 

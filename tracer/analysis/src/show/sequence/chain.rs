@@ -4,24 +4,22 @@ use super::model::{ActivationKind, Emphasis, Label, MessageKind};
 use super::raft::Stores;
 use super::wording::timed;
 use crate::requests::chain::Chain;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::stats::periods::{intersection, length, overlap};
 
 /// Whether the read's own waits and messages are too few to show a chain.
 pub(super) fn is_needed(stores: &Stores<'_>, chain: &Chain) -> bool {
     let facts = &stores.read.facts;
     let is_answered = facts.is_answered();
-    let is_outage = matches!(
-        chain.fault.cause,
-        CauseId::Partition | CauseId::MemberDown | CauseId::StoreUnreachable
-    );
+    let is_outage =
+        matches!(chain.fault.cause, Cause::Partition | Cause::MemberDown | Cause::StoreUnreachable);
     !is_answered || is_outage
 }
 
 pub(super) fn draw(stores: &mut Stores<'_>, chain: &Chain) {
     // A read that was rejected at once comes after its chain, so the axis has to start with that.
     let time_ns = &mut stores.sequence.time_ns;
-    for link in chain.links().filter(|link| link.cause != CauseId::MemberDown) {
+    for link in chain.links().filter(|link| link.cause != Cause::MemberDown) {
         if overlap(&link.period, time_ns) <= length(&link.period) / 10 {
             time_ns.start = time_ns.start.min(link.period.start);
         }
@@ -31,14 +29,14 @@ pub(super) fn draw(stores: &mut Stores<'_>, chain: &Chain) {
         let Some(lifeline) = stores.lifeline_of(link.store) else { continue };
 
         // No span has the moment at which a store went down.
-        let is_measured = !matches!(link.cause, CauseId::MemberDown | CauseId::StoreUnreachable);
-        let label = match is_measured && link.cause != CauseId::LeaderChange {
+        let is_measured = !matches!(link.cause, Cause::MemberDown | Cause::StoreUnreachable);
+        let label = match is_measured && link.cause != Cause::LeaderChange {
             true => timed(link.name, &link.period),
             false => Label::new(link.name),
         };
 
         let period = match link.cause {
-            CauseId::MemberDown => intersection(&link.period, &stores.sequence.time_ns),
+            Cause::MemberDown => intersection(&link.period, &stores.sequence.time_ns),
             _ => link.period.clone(),
         };
         let bar = stores.sequence.activate(lifeline, period, ActivationKind::Concurrent);
@@ -48,7 +46,7 @@ pub(super) fn draw(stores: &mut Stores<'_>, chain: &Chain) {
         }
     }
 
-    if chain.fault.cause == CauseId::Partition {
+    if chain.fault.cause == Cause::Partition {
         let lost = stores.sequence.messages.iter_mut().filter(|it| it.kind == MessageKind::Lost);
         lost.for_each(|message| message.emphasis = Emphasis::Finding);
     }

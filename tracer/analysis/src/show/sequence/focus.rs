@@ -2,15 +2,15 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::is_name_of;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::is_name_of;
+use raftlens_model::internal::view::SpanView as _;
 
 use super::calls::Calls;
 use super::wording::capitalized;
-use crate::account::critical_path::{CriticalPath, request_path};
 use crate::analysis::one_trace::{Lead, RequestReasons};
-use crate::results::finding::{Finding, Part, Pattern, ReasonKind};
+use crate::attribution::critical_path::{CriticalPath, request_path};
+use crate::results::finding::{ComponentPart, Finding, Pattern, ReasonKind};
 use crate::results::label::FindingLabel;
 
 /// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.
@@ -29,7 +29,7 @@ pub(super) struct Focus {
     pub(super) calls: HashSet<usize>,
     /// The calls whose transit or queue time is the cause.
     pub(super) transits: HashSet<usize>,
-    /// Whether the cause is a row of the ledger, and so all time of its spans.
+    /// Whether the cause is a row of the critical-path breakdown, and so all time of its spans.
     pub(super) is_row: bool,
     /// Facts for the label of the cause.
     pub(super) details: Vec<String>,
@@ -72,7 +72,7 @@ impl Focus {
             let part = finding.map(|finding| finding.component.part);
             match focus.is_limit() {
                 true => focus.mark_limit(calls, path, span),
-                false => focus.mark(calls, span, has_failed, part == Some(Part::Queue)),
+                false => focus.mark(calls, span, has_failed, part == Some(ComponentPart::Queue)),
             }
         }
 
@@ -168,11 +168,11 @@ fn span_of(calls: &Calls<'_>, path: &CriticalPath, finding: &Finding) -> Option<
     }
     let longest = || calls.spans.iter().copied().max_by_key(time);
     match component.part {
-        Part::Request => matching()
+        ComponentPart::Request => matching()
             .filter(|at| calls.assembly.children(*at).is_empty())
             .max_by_key(time)
             .or_else(longest),
-        Part::Transit => matching().filter(|at| calls.is_transit(*at)).max_by_key(time),
+        ComponentPart::Transit => matching().filter(|at| calls.is_transit(*at)).max_by_key(time),
         _ => matching().max_by_key(time),
     }
     .or_else(|| in_service().max_by_key(time))

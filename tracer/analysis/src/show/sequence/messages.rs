@@ -8,20 +8,20 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{ArcStr, Span, WaitState};
 
 use super::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores};
 use super::wording::{counted, timed};
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::{Facts, RETRIED};
-use crate::account::raft::quorum::Quorum;
-use crate::account::raft::stages::Stages;
-use crate::prepare::roles::MessageKind as RaftMessage;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::{Facts, RETRIED};
+use crate::attribution::raft::quorum::Quorum;
+use crate::attribution::raft::stages::Stages;
+use crate::prepare::roles::RoleMessageKind as RaftMessage;
 use crate::stats::periods::{length, overlap};
 
 /// Maximum number of messages drawn: two rounds of a follower read with five voters.
@@ -30,7 +30,7 @@ const MAX_MESSAGES: usize = 20;
 const MAX_COMPARED: usize = 200;
 
 /// A message, as its receiver recorded it.
-pub(super) struct Step {
+pub(super) struct MessageStep {
     pub(super) from: i64,
     pub(super) to: i64,
     kind: Option<RaftMessage>,
@@ -41,9 +41,9 @@ pub(super) struct Step {
     kept_ns: Option<u64>,
 }
 
-impl Step {
+impl MessageStep {
     /// Without `message.from_store`, the sender follows from the kind of message.
-    fn new(span: &Span, kind: Option<RaftMessage>, facts: &Facts) -> Option<Step> {
+    fn new(span: &Span, kind: Option<RaftMessage>, facts: &Facts) -> Option<MessageStep> {
         let name = match kind {
             Some(RaftMessage::Proposal) => "proposal",
             Some(RaftMessage::Heartbeat) => "heartbeat",
@@ -68,7 +68,7 @@ impl Step {
             _ => None,
         };
         let queued_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
-        Some(Step {
+        Some(MessageStep {
             from: span.number(Key::MessageFrom).or(implied)?,
             to: span.number(Key::Store)?,
             kind,
@@ -86,17 +86,19 @@ impl Step {
 
 /// Returns the messages of a read by the time they were handled. A batched read has the heartbeat
 /// round of its batch leader.
-pub(super) fn steps(assembly: &Assembly<'_>, read: &Attribution) -> Vec<Step> {
+pub(super) fn steps(assembly: &Assembly<'_>, read: &Attribution) -> Vec<MessageStep> {
     let own = Stages::new(assembly, read.root);
     let stages = own.batch_leader(assembly).map_or(own, |leader| Stages::new(assembly, leader));
-    let steps =
-        stages.steps.iter().filter_map(|step| Step::new(step.span, step.message, &read.facts));
+    let steps = stages
+        .steps
+        .iter()
+        .filter_map(|step| MessageStep::new(step.span, step.message, &read.facts));
     steps.filter(|step| step.from != step.to).collect()
 }
 
 pub(super) fn draw(
     stores: &mut Stores<'_>,
-    steps: &[Step],
+    steps: &[MessageStep],
     quorum: Option<&Quorum>,
     work: &NodeWork,
 ) {
@@ -105,7 +107,7 @@ pub(super) fn draw(
     let steps = &steps[..all.min(MAX_COMPARED)];
     let deciding = deciding_ack(read, quorum, steps);
     let drawn = steps.iter().filter(|step| !is_repetition(step, steps, deciding));
-    let drawn: Vec<&Step> = drawn.take(MAX_MESSAGES).collect();
+    let drawn: Vec<&MessageStep> = drawn.take(MAX_MESSAGES).collect();
     if drawn.len() < all {
         let omitted = counted(all - drawn.len(), "more message");
         stores.sequence.notes.push(format!("Not drawn: {omitted}."));
@@ -148,7 +150,7 @@ pub(super) fn draw(
 
 /// Returns the transit time of a follower's ReadIndex message as the read's own waits have it, so that
 /// the diagram and the text have one figure.
-fn accounted(read: &Attribution, step: &Step, transit_ns: Range<u64>) -> Range<u64> {
+fn accounted(read: &Attribution, step: &MessageStep, transit_ns: Range<u64>) -> Range<u64> {
     let state = match step.kind {
         Some(RaftMessage::ReadIndex) => WaitState::AskLeader,
         Some(RaftMessage::ReadIndexResponse) => WaitState::LeaderAnswer,
@@ -172,8 +174,8 @@ fn is_given_up(read: &Attribution, end_ns: u64) -> bool {
 fn deciding_ack<'a>(
     read: &Attribution,
     quorum: Option<&Quorum>,
-    steps: &'a [Step],
-) -> Option<&'a Step> {
+    steps: &'a [MessageStep],
+) -> Option<&'a MessageStep> {
     let end_ns = read.shares.iter().rfind(|share| share.state == WaitState::Quorum)?.to_ns;
     if is_given_up(read, end_ns) {
         return None;
@@ -189,7 +191,11 @@ fn deciding_ack<'a>(
 
 /// Whether a message repeats another of its kind between the same stores. Of those, the deciding
 /// ack is drawn, or else the first.
-fn is_repetition(step: &Step, steps: &[Step], deciding: Option<&Step>) -> bool {
+fn is_repetition(
+    step: &MessageStep,
+    steps: &[MessageStep],
+    deciding: Option<&MessageStep>,
+) -> bool {
     if step.kind.is_none() {
         return false;
     }
@@ -203,7 +209,7 @@ fn is_repetition(step: &Step, steps: &[Step], deciding: Option<&Step>) -> bool {
     drawn.is_some_and(|drawn| !std::ptr::eq(drawn, step))
 }
 
-fn is_needed(step: &Step, deciding: Option<&Step>, read: &Attribution) -> bool {
+fn is_needed(step: &MessageStep, deciding: Option<&MessageStep>, read: &Attribution) -> bool {
     match (step.kind, deciding) {
         (Some(RaftMessage::Heartbeat), Some(ack)) => {
             step.to == ack.from && step.arrived_ns <= ack.arrived_ns
@@ -214,9 +220,14 @@ fn is_needed(step: &Step, deciding: Option<&Step>, read: &Attribution) -> bool {
 }
 
 /// Returns when the sender of `step` was ready to send it.
-fn caused_ns(read: &Attribution, steps: &[Step], step: &Step, deciding: Option<&Step>) -> u64 {
+fn caused_ns(
+    read: &Attribution,
+    steps: &[MessageStep],
+    step: &MessageStep,
+    deciding: Option<&MessageStep>,
+) -> u64 {
     let earlier =
-        |cause: &&Step| cause.to == step.from && cause.handled_ns.start <= step.arrived_ns;
+        |cause: &&MessageStep| cause.to == step.from && cause.handled_ns.start <= step.arrived_ns;
     let last_of = |kind| steps.iter().filter(earlier).rfind(|cause| cause.kind == Some(kind));
     let cause = match step.kind {
         // A request that was repeated left when the wait for the first one ended.
@@ -266,8 +277,8 @@ fn attempt_start_ns(read: &Attribution, at_ns: u64) -> u64 {
 /// Names a message. `deciding` is the ack of a recorded quorum. `slow_ns` is its transit time, if that
 /// is worth stating.
 fn label(
-    step: &Step,
-    deciding: Option<&Step>,
+    step: &MessageStep,
+    deciding: Option<&MessageStep>,
     read: &Attribution,
     slow_ns: Option<&Range<u64>>,
 ) -> Label {
@@ -293,7 +304,7 @@ fn label(
 }
 
 /// Draws the ReadIndex request of a follower and its response, if their receivers recorded none.
-fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
+fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[MessageStep]) {
     let (read, home) = (stores.read, stores.home);
     let Some(leader) = stores.leader.filter(|leader| *leader != home && !read.facts.is_write())
     else {

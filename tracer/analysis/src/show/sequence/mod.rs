@@ -16,31 +16,30 @@ mod chain;
 mod culprits;
 mod focus;
 mod messages;
-pub(crate) mod model;
+pub mod model;
 
-pub(crate) mod raft;
+pub mod raft;
 mod request;
 mod self_time;
 mod stages;
-pub(crate) mod wording;
+pub mod wording;
 
 use raftlens_model::TraceId;
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 
-use crate::account::ledger::repair::assemble;
 use crate::analysis::Analysis;
 use crate::analysis::one_trace::MainRequest;
-use crate::plugins::{LogDetector as _, LogRules};
+use crate::attribution::path_breakdown::repair::assemble;
+use crate::extensions;
 
-#[doc(hidden)]
-pub use crate::account::timeline::node_work::NodeWork;
+pub use crate::attribution::timeline::node_work::NodeWork;
 pub(crate) use focus::locate;
 pub use model::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind, Sequence,
 };
 
 /// Maximum number of lifelines; more leave no room for labels on a screen.
-pub(crate) const MAX_LIFELINES: usize = 7;
+pub const MAX_LIFELINES: usize = 7;
 
 impl Sequence {
     /// Returns the diagram of a trace. Without one, draws the same as `raftlens explain`: usually the
@@ -58,7 +57,7 @@ impl Sequence {
         let Some(chosen) = analysis.choose_trace(&traces) else {
             let finding =
                 analysis.report().first_finding().filter(|first| first.basis.is_logged())?;
-            return LogRules::draw_finding(analysis, finding, &work);
+            return extensions::logs().draw_finding(analysis, finding, &work);
         };
 
         let mut sequence = Sequence::from_spans(analysis, &assembly, chosen.id, &work)?;
@@ -67,13 +66,11 @@ impl Sequence {
     }
 
     /// Says why its trace was chosen, if there was a choice.
-    #[doc(hidden)]
     pub fn note_choice(&mut self, why: Option<String>) {
         self.notes.splice(..0, why.map(|why| format!("This is {why}.")));
     }
 
     /// Returns the diagram of a trace, given its spans and those that it links to.
-    #[doc(hidden)]
     pub fn from_spans(
         analysis: &Analysis,
         assembly: &Assembly<'_>,
@@ -82,7 +79,7 @@ impl Sequence {
     ) -> Option<Sequence> {
         match analysis.main_request(assembly, trace)? {
             MainRequest::InStore(request) if request.is_logged() => {
-                LogRules::draw_request(analysis, assembly, request, work)
+                extensions::logs().draw_request(analysis, assembly, request, work)
             }
             MainRequest::InStore(request) => raft::draw(analysis, assembly, request, work),
             MainRequest::Root(root) => Some(request::draw(

@@ -2,14 +2,13 @@
 
 use std::ops::Range;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::wording::timed;
 use crate::stats::periods::{length, overlap};
 
 /// One request as a sequence diagram. All times are in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Sequence {
     /// The finding, in one sentence.
     pub title: String,
@@ -28,7 +27,6 @@ pub struct Sequence {
     /// Notes on inferred or omitted elements.
     pub notes: Vec<String>,
     /// The time of the cause as the title states it, in nanoseconds. Not all of it may be drawn.
-    #[doc(hidden)]
     pub cause_ns: Option<u64>,
 }
 
@@ -147,11 +145,11 @@ pub struct Loop {
 }
 
 impl Label {
-    pub(crate) fn new(text: impl Into<String>) -> Label {
+    pub fn new(text: impl Into<String>) -> Label {
         Label { text: text.into(), details: Vec::new() }
     }
 
-    pub(crate) fn with(mut self, details: impl IntoIterator<Item = String>) -> Label {
+    pub fn with(mut self, details: impl IntoIterator<Item = String>) -> Label {
         self.details.extend(details.into_iter().filter(|line| !line.is_empty()));
         self
     }
@@ -159,14 +157,14 @@ impl Label {
 
 impl Sequence {
     /// Returns the index of the lifeline with this name, adding it if it is new.
-    pub(crate) fn lifeline(&mut self, name: &str) -> usize {
+    pub fn lifeline(&mut self, name: &str) -> usize {
         self.lifelines.iter().position(|known| known.name == name).unwrap_or_else(|| {
             self.lifelines.push(Lifeline { name: name.to_owned(), ..Lifeline::default() });
             self.lifelines.len() - 1
         })
     }
 
-    pub(crate) fn activate(
+    pub fn activate(
         &mut self,
         lifeline: usize,
         time_ns: Range<u64>,
@@ -186,7 +184,7 @@ impl Sequence {
         &mut self.activations[at]
     }
 
-    pub(crate) fn send(
+    pub fn send(
         &mut self,
         (from, to): (usize, usize),
         time_ns: Range<u64>,
@@ -207,14 +205,14 @@ impl Sequence {
     }
 
     /// Adds a message that nothing recorded, but that the protocol needs at about this time.
-    pub(crate) fn infer(&mut self, ends: (usize, usize), at_ns: u64, name: &str) -> &mut Message {
+    pub fn infer(&mut self, ends: (usize, usize), at_ns: u64, name: &str) -> &mut Message {
         let message = self.send(ends, at_ns..at_ns, MessageKind::Request);
         (message.is_inferred, message.label) = (true, Label::new(name));
         message
     }
 
     /// Marks a round trip as the cause. Unless it `is_measured`, `time_ns` is a wait that contains it.
-    pub(crate) fn blame_round_trip(
+    pub fn blame_round_trip(
         &mut self,
         ends: (usize, usize),
         time_ns: Range<u64>,
@@ -233,7 +231,7 @@ impl Sequence {
     }
 
     /// Whether `time_ns` covers at least 1/`divisor` of the request.
-    pub(crate) fn covers(&self, time_ns: &Range<u64>, divisor: u64) -> bool {
+    pub fn covers(&self, time_ns: &Range<u64>, divisor: u64) -> bool {
         overlap(time_ns, &self.time_ns).saturating_mul(divisor) >= self.duration_ns().max(1)
     }
 
@@ -247,7 +245,6 @@ impl Sequence {
     }
 
     /// Returns the time of the request that the cause covers, in nanoseconds.
-    #[doc(hidden)]
     pub fn finding_ns(&self) -> u64 {
         let mut intervals: Vec<&Range<u64>> = self.finding_intervals().collect();
         intervals.order_by_key(|interval| interval.start);

@@ -1,22 +1,22 @@
 //! Draws a Raft read or write: the stores that took part, and the waits on the one that served it.
 
 use raftlens_model::WaitState;
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 
 use super::model::{ActivationKind, Label, Sequence};
 use super::stages::Callers;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork, blockers, messages};
-use crate::account::raft::attribution::{Attribution, Share};
-use crate::account::raft::errors::STORE_DOWN;
 use crate::analysis::{Analysis, Explanation, Place, Request};
-use crate::results::cause::{Cause, CauseId};
+use crate::attribution::raft::attribution::{Attribution, Share};
+use crate::attribution::raft::errors::STORE_DOWN;
+use crate::results::cause::Cause;
 use crate::show::sequence::wording::NOT_SLOW;
 use crate::show::waits::{self, noun};
 use crate::stats::periods::length;
 
 /// An interval gets a label if it is at least 1/N of the read.
-pub(crate) const LABEL_DIVISOR: u64 = 12;
+pub const LABEL_DIVISOR: u64 = 12;
 
 /// The diagram of a read under construction.
 pub(super) struct Stores<'a> {
@@ -115,7 +115,7 @@ fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reques
         request.leaders().map_or((None, None), |leaders| (leaders.before, leaders.after));
     let chain = request.explanation().and_then(|explanation| explanation.chain.as_ref());
     let mut effects = chain.iter().flat_map(|chain| &chain.effects);
-    let winner = effects.find(|link| link.cause == CauseId::LeaderChange).map(|link| link.store);
+    let winner = effects.find(|link| link.cause == Cause::LeaderChange).map(|link| link.store);
     let after = winner.or(after);
     let before = if winner.is_some() { facts.leader.or(before) } else { before };
     let has_changed = (is_election || winner.is_some()) && before != after;

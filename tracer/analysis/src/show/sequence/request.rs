@@ -9,22 +9,22 @@ use std::collections::{BinaryHeap, HashMap, HashSet};
 use std::ops::Range;
 
 use raftlens_model::SpanKind;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::SpanView as _;
 
 use super::MAX_LIFELINES;
 use super::calls::Calls;
 use super::focus::Focus;
 use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence};
 use super::wording::{capitalized, counted, timed, trace};
-use crate::account::critical_path::whole_path;
 use crate::analysis::Finding;
 use crate::analysis::one_trace::{Lead, RequestReasons};
 use crate::analysis::spans::TimeReason;
+use crate::attribution::critical_path::whole_path;
 use crate::prepare::clocks::{Clocks, node_name};
-use crate::results::finding::{Part, Pattern, ReasonKind};
+use crate::results::finding::{ComponentPart, Pattern, ReasonKind};
 use crate::stats::periods::{length, overlap};
 
 /// Maximum number of groups: each takes two arrows, and about 24 fit a screen.
@@ -43,7 +43,7 @@ pub(super) const SELF_TIME_DIVISORS: [u64; 2] = [200, 10];
 const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 
 /// Calls of one operation from one group.
-struct Group {
+struct RequestGroup {
     /// The calls, by start time.
     calls: Vec<usize>,
     /// The calling group; `None` for the request.
@@ -76,7 +76,7 @@ pub(super) fn draw(
     let mut focus = Focus::new(&calls, &path, reasons);
     let start_ns = calls.span(root).start_ns;
     let is_async = |span| calls.span(span).end_ns > start_ns.saturating_add(request_ns);
-    let is_queue = finding.is_some_and(|finding| finding.component.part == Part::Queue);
+    let is_queue = finding.is_some_and(|finding| finding.component.part == ComponentPart::Queue);
     if outlasted_ns > 0 && (is_queue || focus.span.is_some_and(is_async)) {
         path = whole_path(assembly, root);
         focus = Focus::new(&calls, &path, reasons);
@@ -175,7 +175,7 @@ impl Drawing<'_> {
     }
 
     /// Chooses the groups to draw, callers first.
-    fn choose(&self) -> Vec<Group> {
+    fn choose(&self) -> Vec<RequestGroup> {
         let calls = &self.calls;
         let cause = self.focus.call(calls);
         let mut chain: Vec<usize> = cause.iter().flat_map(|call| calls.ancestors(*call)).collect();
@@ -190,7 +190,7 @@ impl Drawing<'_> {
 
         // From the first call of a long chain, continue with its last ones.
         let skip = (chain.len() > MAX_DEPTH).then(|| (chain[0], chain.len() + 1 - MAX_DEPTH));
-        let mut candidates = vec![Some(Group { calls: vec![0], caller: None, skipped: 0 })];
+        let mut candidates = vec![Some(RequestGroup { calls: vec![0], caller: None, skipped: 0 })];
         let mut queue = BinaryHeap::from([((true, true), 0, 0, Reverse(0))]);
         let (mut chosen, mut services) = (Vec::new(), HashSet::new());
         while let Some(((is_cause, has_failure), path_ns, longest_ns, Reverse(at))) =
@@ -226,7 +226,7 @@ impl Drawing<'_> {
                 queue.push((rank, path_ns, longest_ns.unwrap_or(0), Reverse(candidates.len())));
                 let skipped = skip.filter(|next| members.contains(&chain[*next]));
                 let (caller, skipped) = (Some(chosen.len()), skipped.map_or(0, |next| next - 1));
-                candidates.push(Some(Group { calls: members, caller, skipped }));
+                candidates.push(Some(RequestGroup { calls: members, caller, skipped }));
             }
             chosen.push(group);
         }
@@ -268,7 +268,7 @@ impl Drawing<'_> {
         groups.into_iter().flat_map(split).collect()
     }
 
-    fn draw_groups(&mut self, groups: &[Group]) {
+    fn draw_groups(&mut self, groups: &[RequestGroup]) {
         let has_client = groups.len() == 1 || self.focus.calls.contains(&0);
         let client = has_client.then(|| self.sequence.lifeline("client"));
         let mut order: Vec<usize> = (0..groups.len()).collect();
@@ -311,7 +311,7 @@ impl Drawing<'_> {
         }
     }
 
-    fn order_of(&self, group: &Group) -> &'static str {
+    fn order_of(&self, group: &RequestGroup) -> &'static str {
         let times: Vec<_> = group.calls.iter().map(|call| self.calls.outer_ns(*call)).collect();
         let overlaps = |pair: &&[Range<u64>]| overlap(&pair[0], &pair[1]) > length(&pair[0]) / 4;
         match times.windows(2).filter(overlaps).count() * 4 < times.len() {
@@ -320,7 +320,7 @@ impl Drawing<'_> {
         }
     }
 
-    fn emphasis(&self, group: &Group) -> Emphasis {
+    fn emphasis(&self, group: &RequestGroup) -> Emphasis {
         match group.calls.iter().any(|call| self.calls.all[*call].path_ns > 0) {
             true => Emphasis::Critical,
             false => Emphasis::Context,
@@ -328,7 +328,7 @@ impl Drawing<'_> {
     }
 
     /// Draws the time that the callee spent on each call.
-    fn draw_bars(&mut self, group: &Group, lifeline: usize) {
+    fn draw_bars(&mut self, group: &RequestGroup, lifeline: usize) {
         let (calls, focus) = (&self.calls, &self.focus);
         let time_ns = |call: usize| calls.time_ns(calls.all[call].server);
         let mut bars: Vec<(Range<u64>, bool)> =
@@ -383,7 +383,7 @@ impl Drawing<'_> {
     }
 
     /// Draws the first request of a group, and returns its index.
-    fn draw_request(&mut self, group: &Group, ends: (usize, usize)) -> usize {
+    fn draw_request(&mut self, group: &RequestGroup, ends: (usize, usize)) -> usize {
         let (calls, first) = (&self.calls, group.calls[0]);
         let call = &calls.all[first];
         let is_message = self.is_message(first);
@@ -419,7 +419,7 @@ impl Drawing<'_> {
     }
 
     /// Counts the failed calls of a loop.
-    fn failures(&self, group: &Group) -> Option<String> {
+    fn failures(&self, group: &RequestGroup) -> Option<String> {
         let failed: Vec<usize> =
             group.calls.iter().copied().filter(|call| self.calls.has_failed(*call)).collect();
         let total_ns = failed
@@ -438,7 +438,11 @@ impl Drawing<'_> {
     }
 
     /// Draws the last response of a group, and returns its index.
-    fn draw_response(&mut self, group: &Group, (caller, callee): (usize, usize)) -> Option<usize> {
+    fn draw_response(
+        &mut self,
+        group: &RequestGroup,
+        (caller, callee): (usize, usize),
+    ) -> Option<usize> {
         let calls = &self.calls;
         let last = group.calls.iter().copied().max_by_key(|call| calls.outer_ns(*call).end)?;
         if self.is_message(last) {

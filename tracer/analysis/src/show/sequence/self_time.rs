@@ -4,14 +4,14 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::ops::Range;
 
-use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::SpanView as _;
 
 use super::model::{ActivationKind, Emphasis, Label};
 use super::request::{Drawing, MAX_BARS, SELF_TIME_DIVISORS};
 use super::wording::timed;
-use crate::account::critical_path::{CriticalPath, Step, StepKind};
+use crate::attribution::critical_path::{CriticalPath, Step, StepKind};
 use crate::results::finding::Pattern;
 use crate::stats::periods::{length, overlap};
 

@@ -1,17 +1,17 @@
 //! Draws how a read or write reaches the Raft thread: the application's request, the calling task,
 //! and the stages of TiKV's read path.
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::read_stages::StageRole;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, WaitState};
 
 use super::model::{ActivationKind, Emphasis, Label, MessageKind};
 use super::raft::Stores;
 use super::wording::timed;
-use crate::account::raft::attribution::is_store_span;
-use crate::account::raft::stages::Stages;
+use crate::attribution::raft::attribution::is_store_span;
+use crate::attribution::raft::stages::Stages;
 use crate::show::waits::noun;
 use crate::stats::periods::{Period, hull, length, overlap};
 

@@ -3,14 +3,14 @@
 use std::ops::Range;
 
 use raftlens_model::TraceId;
-use raftlens_model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
 
 use super::model::Label;
 use crate::analysis::{Analysis, Class, Confidence, Request};
 use crate::stats::periods::length;
 
 /// Returns a label such as `fsync 25.3 ms`.
-pub(crate) fn timed(name: &str, time_ns: &Range<u64>) -> Label {
+pub fn timed(name: &str, time_ns: &Range<u64>) -> Label {
     Label::new(format!("{name} {}", write_duration(length(time_ns))))
 }
 
@@ -19,19 +19,19 @@ pub(super) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-pub(crate) fn capitalized(text: &str) -> String {
+pub fn capitalized(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
 
 /// Returns `trace` and the whole ID, which every tool accepts.
-pub(crate) fn trace(id: TraceId) -> String {
+pub fn trace(id: TraceId) -> String {
     let digits = id.to_string();
     format!("trace {}", digits.strip_prefix("0000000000000000").unwrap_or(&digits))
 }
 
 /// Returns the title of a read or write: its verdict, and how much of its time that explains.
-pub(crate) fn verdict_title(
+pub fn verdict_title(
     sentence: &str,
     what: &str,
     (cause_ns, total_ns): (u64, u64),
@@ -56,10 +56,10 @@ pub(crate) fn verdict_title(
 }
 
 /// The start of the title of a request that has no cause.
-pub(crate) const NOT_SLOW: &str = "Not slow";
+pub const NOT_SLOW: &str = "Not slow";
 
 /// Returns the label of a request's cause and how sure that is, if `raftlens slow` has that cause.
-pub(crate) fn strength(analysis: &Analysis, request: &Request) -> Option<String> {
+pub fn strength(analysis: &Analysis, request: &Request) -> Option<String> {
     if request.is_tail() {
         return Some("no significant cause among all requests".to_owned());
     }

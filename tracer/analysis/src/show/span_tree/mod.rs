@@ -7,13 +7,13 @@
 mod nodes;
 mod select;
 
-use raftlens_model::assemble::Assembly;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::SpanView as _;
 
-use crate::account::critical_path::CriticalPath;
+use crate::attribution::critical_path::CriticalPath;
 use crate::results::figures::count;
-use nodes::{Node, Nodes};
-use select::Selection;
+use nodes::{Nodes, SpanTreeNode};
+use select::SpanTreeSelection;
 
 /// Without `is_verbose`, spans under 1/N of the request get no row.
 const NEGLIGIBLE_DIVISOR: u64 = 100;
@@ -58,7 +58,7 @@ pub fn span_tree(
 ) -> Vec<TreeRow> {
     let nodes = Nodes::new(assembly, path, !options.is_verbose).all;
     let least_ns = if options.is_verbose { 0 } else { options.duration_ns / NEGLIGIBLE_DIVISOR };
-    let selection = Selection::new(&nodes, options, least_ns);
+    let selection = SpanTreeSelection::new(&nodes, options, least_ns);
 
     let mut writer = Writer { assembly, nodes: &nodes, selection, least_ns, rows: Vec::new() };
     if !nodes.is_empty() {
@@ -70,8 +70,8 @@ pub fn span_tree(
 /// Writes the selected nodes as rows. It recurses once per row at most.
 struct Writer<'a> {
     assembly: &'a Assembly<'a>,
-    nodes: &'a [Node<'a>],
-    selection: Selection,
+    nodes: &'a [SpanTreeNode<'a>],
+    selection: SpanTreeSelection,
     least_ns: u64,
     rows: Vec<TreeRow>,
 }
@@ -166,7 +166,7 @@ impl Writer<'_> {
         row
     }
 
-    fn suffix(&self, node: &Node<'_>) -> String {
+    fn suffix(&self, node: &SpanTreeNode<'_>) -> String {
         let mut suffix = String::new();
         if node.spans.len() > 1 {
             suffix += &format!(" ×{}", node.spans.len());

@@ -3,13 +3,13 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::shape;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, SpanKind};
 
-use crate::account::critical_path::{CriticalPath, StepKind};
+use crate::attribution::critical_path::{CriticalPath, StepKind};
 use crate::prepare::names::service_of;
 use crate::show::viewer::enclosed;
 
@@ -18,7 +18,7 @@ const WRAPPER_DIVISOR: u64 = 10;
 
 /// The spans of one operation under one node.
 #[derive(Default)]
-pub(super) struct Node<'a> {
+pub(super) struct SpanTreeNode<'a> {
     pub(super) spans: Vec<usize>,
     pub(super) service: &'a str,
     pub(super) name: String,
@@ -42,7 +42,7 @@ pub(super) struct Node<'a> {
 /// A call tree under construction.
 pub(super) struct Nodes<'a> {
     /// The root comes first, and parents before their children.
-    pub(super) all: Vec<Node<'a>>,
+    pub(super) all: Vec<SpanTreeNode<'a>>,
     assembly: &'a Assembly<'a>,
     /// For each span on the path, its own time and that of the pauses before it, in nanoseconds.
     times: HashMap<usize, [u64; 2], RandomState>,
@@ -50,7 +50,7 @@ pub(super) struct Nodes<'a> {
     seen: HashSet<usize, RandomState>,
 }
 
-/// Whether `reader_view` drew the span. Such spans are nested waits, and their names have no IDs.
+/// Whether `jaeger_export` drew the span. Such spans are nested waits, and their names have no IDs.
 fn is_drawn(span: &Span) -> bool {
     *span.scope_name == *enclosed::SCOPE
 }
@@ -85,9 +85,9 @@ impl<'a> Nodes<'a> {
     }
 
     /// Returns a node for each operation among `spans`.
-    fn group(&self, mut spans: Vec<usize>) -> Vec<Node<'a>> {
+    fn group(&self, mut spans: Vec<usize>) -> Vec<SpanTreeNode<'a>> {
         spans.order_by_key(|at| (self.span(*at).start_ns, *at));
-        let mut nodes: Vec<Node<'a>> = Vec::new();
+        let mut nodes: Vec<SpanTreeNode<'a>> = Vec::new();
         let mut known: HashMap<(&str, String), usize, RandomState> = HashMap::default();
 
         for at in spans {
@@ -98,7 +98,7 @@ impl<'a> Nodes<'a> {
 
             let place = *known.entry((service, without_ids.clone())).or_insert(nodes.len());
             if place == nodes.len() {
-                nodes.push(Node { service, name: name.clone(), ..Node::default() });
+                nodes.push(SpanTreeNode { service, name: name.clone(), ..SpanTreeNode::default() });
             }
 
             // A node keeps the IDs in its name for as long as all its spans have the same.
@@ -119,7 +119,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Returns the nodes of what some spans called or handed off.
-    fn callees(&mut self, spans: &[usize]) -> Vec<Node<'a>> {
+    fn callees(&mut self, spans: &[usize]) -> Vec<SpanTreeNode<'a>> {
         let assembly = self.assembly;
         let mut below: Vec<usize> = Vec::new();
         for at in spans {
@@ -134,7 +134,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Whether `child` only passes the time of `parent` on, as middleware does.
-    fn is_wrapper(&self, parent: &Node<'_>, child: &Node<'_>) -> bool {
+    fn is_wrapper(&self, parent: &SpanTreeNode<'_>, child: &SpanTreeNode<'_>) -> bool {
         let is_plain = |at: &usize| {
             self.span(*at).kind == SpanKind::Internal && !self.assembly.has_inferred_parent(*at)
         };
@@ -163,7 +163,7 @@ impl<'a> Nodes<'a> {
 
         while let Some(child) = open.pop() {
             if !merges_wrappers || !self.is_wrapper(&self.all[at], &child) {
-                children.push(Node { parent: at, ..child });
+                children.push(SpanTreeNode { parent: at, ..child });
                 continue;
             }
 

@@ -7,10 +7,10 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::TreeOptions;
-use super::nodes::Node;
+use super::nodes::SpanTreeNode;
 
 /// Most nodes that must be shown: with a parent and a skipped chain each, they fill a default tree.
 const MAX_ESSENTIAL: usize = 5;
@@ -18,18 +18,24 @@ const MAX_ESSENTIAL: usize = 5;
 const ESSENTIAL_DIVISOR: u64 = 20;
 
 /// The state of each node.
-pub(super) struct Selection {
+pub(super) struct SpanTreeSelection {
     pub(super) is_shown: Vec<bool>,
     /// Whether it leads to a shown node, but shares one row with the rest of its chain.
     pub(super) is_skipped: Vec<bool>,
 }
 
-impl Selection {
+impl SpanTreeSelection {
     /// Selects among nodes in which parents come first. Subtrees below `least_ns` nanoseconds need a
     /// failure for a row.
-    pub(super) fn new(nodes: &[Node<'_>], options: TreeOptions, least_ns: u64) -> Selection {
-        let mut selection =
-            Selection { is_shown: vec![false; nodes.len()], is_skipped: vec![false; nodes.len()] };
+    pub(super) fn new(
+        nodes: &[SpanTreeNode<'_>],
+        options: TreeOptions,
+        least_ns: u64,
+    ) -> SpanTreeSelection {
+        let mut selection = SpanTreeSelection {
+            is_shown: vec![false; nodes.len()],
+            is_skipped: vec![false; nodes.len()],
+        };
         if nodes.is_empty() {
             return selection;
         }
@@ -47,7 +53,12 @@ impl Selection {
     }
 
     /// Skips nodes until the shown ones fit `max_rows`, the longest chain first. Returns the number of rows.
-    fn skip_chains(&mut self, nodes: &[Node<'_>], essential: &[usize], max_rows: usize) -> usize {
+    fn skip_chains(
+        &mut self,
+        nodes: &[SpanTreeNode<'_>],
+        essential: &[usize],
+        max_rows: usize,
+    ) -> usize {
         let mut rows = self.is_shown.iter().filter(|is_shown| **is_shown).count();
         let mut chains = self.chains(nodes, essential);
         chains.order_by_key(|chain| Reverse(chain.len()));
@@ -67,7 +78,7 @@ impl Selection {
     }
 
     /// Returns the runs of shown nodes that only lead to one other. The parent of an essential node is in none.
-    fn chains(&self, nodes: &[Node<'_>], essential: &[usize]) -> Vec<Vec<usize>> {
+    fn chains(&self, nodes: &[SpanTreeNode<'_>], essential: &[usize]) -> Vec<Vec<usize>> {
         let mut chains: Vec<Vec<usize>> = Vec::new();
 
         for at in (1..nodes.len()).filter(|at| self.is_shown[*at] && !essential.contains(at)) {
@@ -85,7 +96,7 @@ impl Selection {
     }
 
     /// Shows up to `rows` more nodes below the shown ones, the largest subtree first.
-    fn add_largest(&mut self, nodes: &[Node<'_>], rows: usize, least_ns: u64) {
+    fn add_largest(&mut self, nodes: &[SpanTreeNode<'_>], rows: usize, least_ns: u64) {
         let subtrees = subtrees(nodes);
         let mut open = BinaryHeap::new();
         let offer = |parent: usize, is_shown: &[bool], open: &mut BinaryHeap<_>| {
@@ -109,7 +120,7 @@ impl Selection {
 }
 
 /// Returns the root, the nodes with much time of their own, and the deepest failure of a failed request.
-fn essential(nodes: &[Node<'_>], duration_ns: u64) -> Vec<usize> {
+fn essential(nodes: &[SpanTreeNode<'_>], duration_ns: u64) -> Vec<usize> {
     let own_ns = |at: usize| nodes[at].critical_ns + nodes[at].paused_ns;
     let mut large: Vec<usize> =
         (1..nodes.len()).filter(|at| own_ns(*at) > duration_ns / ESSENTIAL_DIVISOR).collect();
@@ -133,7 +144,7 @@ struct Subtree {
     has_failure: bool,
 }
 
-fn subtrees(nodes: &[Node<'_>]) -> Vec<Subtree> {
+fn subtrees(nodes: &[SpanTreeNode<'_>]) -> Vec<Subtree> {
     let own = nodes.iter().map(|node| Subtree {
         critical_ns: node.critical_ns + node.paused_ns,
         longest_ns: node.total_ns,

@@ -24,7 +24,6 @@ const BRIEF_STARTS: [&str; 16] = [
 ];
 
 /// Whether a line of evidence on services is printed by default.
-#[doc(hidden)]
 pub fn is_brief_evidence(line: &str) -> bool {
     // The headline of a pattern can stand below that of a regression.
     let label = line.split_once(": ").map_or("", |(label, _)| label);

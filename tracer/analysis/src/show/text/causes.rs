@@ -7,13 +7,13 @@ use crate::show::document::Align::{Left, Right};
 use crate::show::document::Table;
 
 /// Causes that get a row without `--verbose`, so that the first finding still fits 24 lines.
-pub(crate) const BRIEF_ROWS: usize = 5;
+pub const BRIEF_ROWS: usize = 5;
 
 /// Follows the name of a step that is a fact, and no finding.
 const NO_REASON: &str = "the traces do not show why";
 
 /// Returns the table with at most `limit` causes. `components` are those of its budgets.
-pub(crate) fn table(
+pub fn table(
     causes: &CauseTable,
     findings: &[Finding],
     components: Vec<BudgetRow>,

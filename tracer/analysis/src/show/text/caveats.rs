@@ -1,6 +1,6 @@
 //! Caveats about the input of an analysis: gaps, clock skew, instrumentation defects and repairs.
 
-use raftlens_model::repair::Repairs;
+use raftlens_model::internal::repair::Repairs;
 
 use crate::prepare::clocks::{ClockPair, Clocks};
 use crate::prepare::defects::Defect;

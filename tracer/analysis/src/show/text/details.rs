@@ -1,12 +1,12 @@
 //! The tables of `--verbose`, `--totals`, `--group-by` and `--what-if`.
 
 use raftlens_model::WaitState;
-use raftlens_model::operation_names::NAMES_MAX;
+use raftlens_model::internal::operation_names::NAMES_MAX;
 use raftlens_model::sketch::Sketch;
 
-use crate::account::what_if::Outcome;
 use crate::analysis::breakdown::{CauseSearch, RequestBreakdown, SlowGroup, StoreBreakdown};
 use crate::analysis::options::Options;
+use crate::attribution::what_if::WhatIfOutcome;
 use crate::results::budget::Population;
 use crate::results::figures::{change, count, duration, percent, share};
 use crate::results::tables::{Difference, GroupBy};
@@ -20,7 +20,7 @@ use crate::show::text::budget;
 const MAX_LISTED: usize = 3;
 
 /// One row for each of the first `rows` groups, and one for all others.
-pub(crate) fn group_table(groups: &[SlowGroup], noun: &str, options: &Options) -> Table {
+pub fn group_table(groups: &[SlowGroup], noun: &str, options: &Options) -> Table {
     let (is_by_cause, rows) = (options.group_by == GroupBy::Cause, options.top);
     let mut table = Table::new([
         (if is_by_cause { "cause" } else { "group" }, Left),
@@ -174,7 +174,7 @@ fn percentiles(times: &Sketch) -> [String; 2] {
     [0.5, 0.99].map(|quantile| times.quantile_ns(quantile).map_or_else(|| "-".to_owned(), duration))
 }
 
-pub(super) fn what_if(document: &mut Document, outcomes: &[Outcome], noun: &str) {
+pub(super) fn what_if(document: &mut Document, outcomes: &[WhatIfOutcome], noun: &str) {
     for outcome in outcomes {
         let requests = count(outcome.before.count(), noun);
         document

@@ -28,7 +28,7 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize, has_table: 
 }
 
 /// Lists at most `limit` findings, other than those in the table by cause.
-pub(crate) fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_table: bool) {
+pub fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_table: bool) {
     let listed: Vec<_> =
         findings.iter().filter(|finding| !has_table || finding.row.is_none()).collect();
     if !listed.is_empty() {

@@ -2,13 +2,13 @@
 
 mod brief_evidence;
 mod budget;
-pub(crate) mod causes;
+pub mod causes;
 pub mod caveats;
-pub(crate) mod changes;
-pub(crate) mod details;
+pub mod changes;
+pub mod details;
 pub mod findings;
 mod operations;
-pub(crate) mod read_budget;
+pub mod read_budget;
 mod requests;
 mod stated;
 mod steps;
@@ -17,12 +17,12 @@ mod traced;
 
 use std::fmt;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::analysis::Analysis;
 use crate::analysis::breakdown::StoreBreakdown;
 use crate::analysis::options::Options;
-use crate::plugins::{LogDetector as _, LogRules};
+use crate::extensions;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause_table::Section;
 use crate::results::figures::count;
@@ -32,7 +32,7 @@ use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
 pub use brief_evidence::is_brief_evidence;
 
 /// The most lines of a default report on logs: a terminal that is as high as a laptop's screen.
-pub(crate) const SCREEN_LINES: usize = 50;
+pub const SCREEN_LINES: usize = 50;
 
 /// An analysis, and the options that choose what is shown of it.
 pub struct Text<'a> {
@@ -72,7 +72,7 @@ impl Text<'_> {
             match section {
                 Section::Store => self.store(document, &found),
                 Section::Requests => self.requests(document, &found),
-                Section::Logs => LogRules::write_section(self, document, &found),
+                Section::Logs => extensions::logs().write_section(self, document, &found),
             }
             document.blank();
         }
@@ -100,7 +100,7 @@ impl Text<'_> {
     }
 
     /// Returns whether the user asked for nothing beyond the default report.
-    pub(crate) fn is_one_screen(&self, document: &Document) -> bool {
+    pub fn is_one_screen(&self, document: &Document) -> bool {
         let options = self.analysis.options();
         let has_tables = self.is_by_digest || self.has_totals || options.group_by != GroupBy::Cause;
         !document.is_verbose()
@@ -114,7 +114,7 @@ impl Text<'_> {
             && self.figures(budget).logged as u64 == budget.requests
     }
 
-    pub(crate) fn closing_notes(&self, document: &mut Document) {
+    pub fn closing_notes(&self, document: &mut Document) {
         let (report, clocks) = (self.analysis.report(), &self.analysis.breakdown().input.clocks);
         self.repairs(document);
         caveats::gaps(document, &report.gaps);
@@ -140,7 +140,7 @@ impl Text<'_> {
     }
 
     /// Returns the budgets of reads and writes in a section.
-    pub(crate) fn store_budgets(&self, section: Section) -> Vec<&Budget> {
+    pub fn store_budgets(&self, section: Section) -> Vec<&Budget> {
         let mut budgets: Vec<&Budget> = self.analysis.report().budgets.iter().collect();
         budgets.retain(|budget| {
             budget.population != Population::Requests
@@ -149,12 +149,7 @@ impl Text<'_> {
         budgets
     }
 
-    pub(crate) fn store_details(
-        &self,
-        document: &mut Document,
-        budgets: &[&Budget],
-        has_totals: bool,
-    ) {
+    pub fn store_details(&self, document: &mut Document, budgets: &[&Budget], has_totals: bool) {
         for budget in budgets {
             let (store, noun) = (self.figures(budget), budget::noun(budget.population));
             // The section on logs divides the time of the requests that it counts.
@@ -162,7 +157,7 @@ impl Text<'_> {
                 budget::in_full(document, budget, self.analysis.options().top);
             }
             if has_totals {
-                let agreement = LogRules::agreement_label(self.analysis);
+                let agreement = extensions::logs().agreement_label(self.analysis);
                 details::wait_states(document, store, budget.population, &agreement);
             }
             details::what_if(document, &store.what_if, noun);

@@ -35,6 +35,8 @@ impl Text<'_> {
 
         let budget = match report.budget(Population::Requests) {
             Some(budget) => budget,
+            // Nothing has counted them, and a warning says why.
+            None if self.analysis.lacks_services() => return,
             None if report.budgets.is_empty() && self.analysis.logs().is_none() => {
                 &Budget::default()
             }

@@ -1,13 +1,13 @@
 //! Removes links that a viewer would mistake for parents, for transports that cannot hide links.
 
-use raftlens_formats::format::enclosed::{SCOPE, enclose};
-use raftlens_model::parents::Parents;
+use raftlens_formats::internal::format::enclosed::{SCOPE, enclose};
+use raftlens_model::internal::parents::Parents;
 use raftlens_model::{Span, TraceSet};
 
 /// Returns a copy of `traces` in which viewers find a root span.
 ///
 /// A span that loses links has its original embedded, and reading it with
-/// [`format`](mod@raftlens_formats::format) restores it.
+/// [`format`](mod@raftlens_formats::internal::format) restores it.
 pub fn hide_ambiguous_links(traces: &TraceSet) -> TraceSet {
     let parents = Parents::of(traces);
     let fix = |(at, span): (usize, &Span)| {
@@ -25,7 +25,6 @@ pub fn hide_ambiguous_links(traces: &TraceSet) -> TraceSet {
 }
 
 /// Copies a span of `traces` with only the links at the indices `shown`, and embeds the original.
-#[doc(hidden)]
 pub fn with_links(traces: &TraceSet, span: &Span, shown: &[usize]) -> Span {
     let mut events = span.events.clone();
     events.extend(enclose(traces, &[span], span.start_ns));

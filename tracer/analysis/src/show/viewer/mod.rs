@@ -6,7 +6,7 @@
 //! ones. A request that links to its own descendant, such as the work that served it, therefore
 //! forms a cycle without a root, and the trace opens as an empty page.
 //!
-//! - [`check`] reports the spans that a viewer cannot display.
+//! - `check` reports the spans that a viewer cannot display.
 //! - [`Parents`] applies the rule and finds the links that must not be written as references.
 //! - [`hide_ambiguous_links`] removes those links.
 //! - [`enclosed`] embeds recorded spans in the span that replaces them, and extracts them on
@@ -17,17 +17,6 @@ mod links;
 
 pub use check::{DisplayError, Fault, check};
 pub use links::hide_ambiguous_links;
-#[doc(hidden)]
 pub use links::with_links;
-pub use raftlens_formats::format::enclosed;
-pub use raftlens_model::parents::Parents;
-
-#[doc(hidden)]
-#[deprecated = "renamed to `DisplayError`"]
-pub type Unshown = DisplayError;
-
-#[doc(hidden)]
-#[deprecated = "renamed to `hide_ambiguous_links`"]
-pub fn mended(traces: &raftlens_model::TraceSet) -> raftlens_model::TraceSet {
-    hide_ambiguous_links(traces)
-}
+pub use raftlens_formats::internal::format::enclosed;
+pub use raftlens_model::internal::parents::Parents;

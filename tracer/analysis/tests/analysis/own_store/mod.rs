@@ -6,10 +6,11 @@ mod writes;
 
 use std::ops::Range;
 
-use raftlens_analysis::analysis::Options;
-use raftlens_analysis::explain::{Cause, Coverage, Explainer, Reasons, Settings, SpanMapping};
-use raftlens_formats::format;
-use raftlens_model::assemble::Assembly;
+use raftlens_analysis::internal::analysis::pipeline::Pipeline;
+use raftlens_analysis::internal::attribution::capabilities::Coverage;
+use raftlens_analysis::{Cause, Options, SpanMapping};
+use raftlens_formats::internal::format;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 
 use crate::analyzed::{analyzed, analyzed_with};
@@ -115,11 +116,13 @@ impl Cluster {
 }
 
 fn verdicts(traces: TraceSet) -> Vec<(Cause, String)> {
-    let mut explainer = Explainer::new(Settings { keep: 100, ..Settings::default() });
-    explainer.add(traces);
-    let reads = explainer.finish().reads;
+    let mut options = Options::embedded();
+    options.top = 100;
+    let mut pipeline = Pipeline::new(&options);
+    pipeline.add(traces);
+    let reads = pipeline.finish().reads;
     let slow = reads.groups().into_iter().flat_map(|(_, group)| group.slowest.clone());
-    slow.map(|read| (read.verdict.cause, read.verdict.sentence)).collect()
+    slow.map(|read| (read.verdict.cause, read.verdict.headline)).collect()
 }
 
 const LATE_HEARTBEAT: &str = "network delay store 1 -> store 2, or CPU starvation";
@@ -194,34 +197,6 @@ fn rpc_handler_time_distinguishes_a_slow_voter_from_a_slow_return_link() {
         (handler.kind, handler.end_ns) = (SpanKind::Server, handler.start_ns + handler_ms * MS);
         cluster.assert_verdict(cause, sentence);
     }
-}
-
-pub(crate) fn request_findings(cluster: &Cluster) -> Reasons {
-    let mut explainer = Explainer::new(Settings::default());
-    explainer.add(cluster.traces());
-    explainer.finish().paths.reasons().clone()
-}
-
-/// Four clients that each call node 1 every 100 ms, unless their last call still runs. Every two
-/// seconds, calls are held for 500 ms: inside `query`, or in the socket if the node `is_paused`.
-pub(crate) fn closed_loop(is_paused: bool) -> Cluster {
-    let mut cluster = Cluster { spans: Vec::new(), trace: 0 };
-    let released = |ms: u64| if ms % 2_000 < 500 { ms - ms % 2_000 + 500 } else { ms };
-    for client in 0..4 {
-        let mut sent = 600 + client * 23;
-        while sent < 30 * T {
-            let accepted = if is_paused { released(sent + 1) } else { sent + 1 };
-            let end = released(accepted + 30);
-            cluster.trace += 1;
-            let call = cluster.span("call", 0, None, sent..end + 1);
-            cluster.spans.last_mut().unwrap().kind = SpanKind::Client;
-            let get = cluster.span("get", 1, Some(call), accepted..end);
-            cluster.spans.last_mut().unwrap().kind = SpanKind::Server;
-            cluster.span("query", 1, Some(get), accepted..end);
-            sent = end + 70 + client;
-        }
-    }
-    cluster
 }
 
 #[test]
@@ -382,7 +357,7 @@ fn the_final_version_of_a_read_replaces_its_snapshot() {
         traces.spans.splice(first..first, snapshot);
     }
     assert_eq!(verdicts(traces.clone()), [(Cause::QuorumNetwork, SLOW_LINK.to_owned())]);
-    raftlens_model::assemble::remove_superseded(&mut traces);
+    raftlens_model::internal::assemble::remove_superseded(&mut traces);
     assert_eq!(traces, expected);
 }
 
@@ -394,13 +369,13 @@ fn the_verdict_on_all_processes_replaces_that_of_one_recorder() {
     let (mut leader, mut voters) = (cluster.traces(), cluster.traces());
     leader.spans.retain(|span| span.resource == 1);
     voters.spans.retain(|span| span.resource != 1);
-    let view = raftlens_analysis::show::reader_view::reader_view(&leader).traces;
+    let view = raftlens_analysis::internal::show::jaeger_export::jaeger_export(&leader).traces;
     let mut exported = Vec::new();
     format::write(&view, &mut exported, format::Format::OtlpJsonLines).unwrap();
-    let mut explainer = Explainer::new(Settings::default());
-    format::stream(&exported[..]).unwrap().for_each(|batch| explainer.add(batch.unwrap()));
-    explainer.add(voters);
-    let reads = explainer.finish().reads;
+    let mut pipeline = Pipeline::new(&Options::embedded());
+    format::stream(&exported[..]).unwrap().for_each(|batch| pipeline.add(batch.unwrap()));
+    pipeline.add(voters);
+    let reads = pipeline.finish().reads;
     let groups = reads.groups();
     assert_eq!(groups.iter().map(|(name, _)| *name).collect::<Vec<_>>(), ["quorum_network"]);
 }

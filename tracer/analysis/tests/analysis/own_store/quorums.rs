@@ -129,10 +129,10 @@ fn a_cancellation_is_named_unless_the_read_was_slow_by_then() {
         let read = cluster.span("raft.read", 1, None, T..T + ms);
         cluster.span("raft.read_index", 1, Some(read), T..T + ms);
         cluster.set("error.type", Value::Str("cancelled".into()));
-        let mut explainer = Explainer::new(Settings::default());
-        explainer.add(cluster.traces());
-        let read = explainer.finish().reads.groups()[0].1.slowest[0].clone();
-        assert_eq!(read.verdict.label(), label);
+        let mut pipeline = Pipeline::new(&Options::embedded());
+        pipeline.add(cluster.traces());
+        let read = pipeline.finish().reads.groups()[0].1.slowest[0].clone();
+        assert_eq!(read.verdict.label, label);
         assert!(read.next_step().contains(advice));
         assert!(
             read.verdict.evidence.iter().any(|line| line.starts_with("cancelled by the client"))

@@ -1,8 +1,8 @@
 //! Stores as their own spans show them: with forwarded requests, several Raft groups, other work, a
 //! leader that is killed, and a recorder that keeps the ordinary tail.
 
-use raftlens_analysis::analysis::{Analysis, Confidence, GapKind, Population};
-use raftlens_analysis::show::sequence::Sequence;
+use raftlens_analysis::internal::show::sequence::Sequence;
+use raftlens_analysis::{Analysis, Confidence, GapKind, Population};
 
 use super::*;
 

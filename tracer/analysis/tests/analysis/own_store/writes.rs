@@ -1,6 +1,7 @@
 //! Verdicts on writes, with all spans of the convention and with only `raft.write`.
 
-use raftlens_analysis::explain::{JudgedRead, WaitState};
+use raftlens_analysis::internal::detect::store::read_totals::JudgedRead;
+use raftlens_model::WaitState;
 
 use super::*;
 
@@ -45,9 +46,9 @@ impl Cluster {
 
     #[track_caller]
     fn slow_write(&self) -> JudgedRead {
-        let mut explainer = Explainer::new(Settings::default());
-        explainer.add(self.traces());
-        let explained = explainer.finish();
+        let mut pipeline = Pipeline::new(&Options::embedded());
+        pipeline.add(self.traces());
+        let explained = pipeline.finish();
         assert_eq!(explained.paths.reasons().requests, 0, "a write is no generic request");
         assert_eq!(explained.writes.judged(), 1);
         let write = explained.writes.groups()[0].1.slowest[0].clone();
@@ -58,7 +59,7 @@ impl Cluster {
     #[track_caller]
     fn assert_write(&self, cause: Cause, sentence: &str) {
         let verdict = self.slow_write().verdict;
-        assert_eq!((verdict.cause, &*verdict.sentence), (cause, sentence));
+        assert_eq!((verdict.cause, &*verdict.headline), (cause, sentence));
     }
 }
 
@@ -73,7 +74,7 @@ fn a_write_passes_through_its_five_wait_states() {
     let shares: Vec<_> = shares.map(|at| (at.state, (at.to_ns - at.from_ns) / MS)).collect();
     use WaitState::{ApplyLag, Applying, Mailbox, Quorum, RaftLog};
     assert_eq!(shares, [(Mailbox, 5), (RaftLog, 40), (Quorum, 3), (ApplyLag, 2), (Applying, 7)]);
-    assert_eq!(write.verdict.sentence, "slow Raft log fsync on store 1");
+    assert_eq!(write.verdict.headline, "slow Raft log fsync on store 1");
 }
 
 #[test]
@@ -136,6 +137,6 @@ fn a_bare_write_takes_the_slow_links_of_concurrent_reads() {
         cluster.slow_write().verdict
     };
     let links = "network delay from store 1 to stores 2 and 3, or CPU starvation";
-    assert_eq!(with(&[(2, 35, 36), (3, 50, 51)]).sentence, links);
+    assert_eq!(with(&[(2, 35, 36), (3, 50, 51)]).headline, links);
     assert_eq!(with(&[(3, 1, 2), (2, 35, 36)]).cause, Cause::Unknown);
 }

@@ -5,18 +5,19 @@
 
 use std::collections::HashMap;
 
+use raftlens_model::Span;
+use raftlens_model::internal::sorting::Order as _;
+
 use super::open_spans::Ids;
 use super::unitless_durations::UnitlessDurations;
 use crate::format::notice_collector::{Meaning, Notices};
-use raftlens_model::Span;
-use raftlens_model::sorting::Order as _;
 
 /// Maximum number of spans buffered while waiting for more evidence.
 const MAX_BUFFERED: usize = 4_096;
 
 /// The spans whose timestamp may be their end time.
 #[derive(Default)]
-pub(crate) struct LoggedTimes {
+pub struct LoggedTimes {
     /// Span indices, ascending.
     held: Vec<usize>,
     /// Name of the first span's time field.
@@ -47,7 +48,7 @@ impl Votes {
 
 impl LoggedTimes {
     /// Records that the start time of the span at index `span` may be its end time.
-    pub(crate) fn add(&mut self, span: usize, field: impl FnOnce() -> Option<String>) {
+    pub fn add(&mut self, span: usize, field: impl FnOnce() -> Option<String>) {
         if self.are_ends != Some(false) {
             self.held.push(span);
             self.field = self.field.take().or_else(field);

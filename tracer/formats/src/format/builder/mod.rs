@@ -2,30 +2,30 @@
 
 mod logged_times;
 pub(crate) mod open_spans;
-pub(crate) mod parent_references;
-pub(crate) mod relative_clocks;
+pub mod parent_references;
+pub mod relative_clocks;
 mod relative_starts;
 pub(super) mod report;
 mod sequential_starts;
-pub(crate) mod span_parts;
-pub(crate) mod unitless_durations;
+pub mod span_parts;
+pub mod unitless_durations;
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
-use super::mapping::Mapping;
+use super::extension::AnyMapping;
 use super::notice::Notice;
 use super::notice_collector::Notices;
 pub use super::parse::interner::Interner;
+use raftlens_model::internal::fingerprint::Fingerprinter;
+use raftlens_model::{Attribute, Resource, Span, TraceSet};
+
 use super::parse::interner::Values;
 use super::time::Unit;
 use logged_times::LoggedTimes;
 use open_spans::OpenSpans;
 use parent_references::ParentReferences;
-use raftlens_model::fingerprint::Fingerprinter;
-use raftlens_model::{Attribute, Resource, Span, TraceSet};
 use relative_clocks::RelativeClocks;
 use relative_starts::RelativeStarts;
 use report::Warning;
@@ -51,32 +51,32 @@ pub struct Builder {
     /// Warnings raised by the reader.
     pub(crate) reader_warnings: Vec<Warning>,
     /// Skipped data and assumptions.
-    pub(crate) notices: Notices,
+    pub notices: Notices,
     /// Durations without a unit.
-    pub(crate) unitless_durations: UnitlessDurations,
+    pub unitless_durations: UnitlessDurations,
     /// Timestamps that may be end times.
-    pub(crate) logged_times: LoggedTimes,
+    pub logged_times: LoggedTimes,
     /// Start times relative to another span.
-    pub(crate) relative_starts: RelativeStarts,
+    pub relative_starts: RelativeStarts,
     /// Timestamps with an unknown origin and unit.
-    pub(crate) relative_clocks: RelativeClocks,
+    pub relative_clocks: RelativeClocks,
     /// Trace id and span id of the last span whose id normally means "none", since some producers
     /// count from zero.
-    pub(crate) placeholder_root: Option<(String, String)>,
+    pub placeholder_root: Option<(String, String)>,
     /// Spans without a start.
-    pub(crate) sequential_starts: SequentialStarts,
+    pub sequential_starts: SequentialStarts,
     /// Fields that may reference parents.
-    pub(crate) parent_references: ParentReferences,
+    pub parent_references: ParentReferences,
     /// Spans without an end.
-    pub(crate) open_spans: OpenSpans,
+    pub open_spans: OpenSpans,
     /// Number of spans that were given generated ids.
-    pub(crate) generated_ids: u64,
+    pub generated_ids: u64,
     /// Number of bytes that a reader may buffer while it infers the format of a column.
-    pub(crate) lookahead_bytes: usize,
+    pub lookahead_bytes: usize,
     /// The mapping that the caller supplied.
-    pub(crate) mapping: Option<Arc<Mapping>>,
+    pub mapping: Option<AnyMapping>,
     /// The path of the input; empty if it is unknown.
-    pub(crate) path: String,
+    pub path: String,
 }
 
 impl Builder {
@@ -104,7 +104,7 @@ impl Builder {
     }
 
     /// Returns the number of complete spans read so far.
-    pub(crate) fn whole_spans(&self) -> usize {
+    pub fn whole_spans(&self) -> usize {
         self.emitted + self.traces.spans.len()
     }
 
@@ -128,7 +128,7 @@ impl Builder {
     }
 
     /// Appends the spans of another builder.
-    pub(crate) fn append(&mut self, TraceSet { resources, mut spans }: TraceSet) {
+    pub fn append(&mut self, TraceSet { resources, mut spans }: TraceSet) {
         let here: Vec<u32> =
             resources.into_iter().map(|resource| self.resource(resource.attributes)).collect();
         for span in &mut spans {
@@ -175,7 +175,7 @@ impl Builder {
     }
 
     /// Resolves the times that depend on other spans.
-    pub(crate) fn resolve_pending(&mut self) {
+    pub fn resolve_pending(&mut self) {
         self.relative_starts.resolve_pending(&mut self.traces.spans);
         self.parent_references.resolve_pending(&mut self.traces.spans, &mut self.notices);
         self.logged_times.resolve_pending(
@@ -191,7 +191,7 @@ impl Builder {
     }
 
     /// Returns the current batch and starts a new one, keeping the interned strings.
-    pub(crate) fn take_batch(&mut self) -> TraceSet {
+    pub fn take_batch(&mut self) -> TraceSet {
         self.resolve_pending();
         self.emitted += self.traces.spans.len();
         self.resources.clear();

@@ -13,35 +13,35 @@ const MAX_BUFFERED: usize = 20_000;
 
 /// The spans of an input that have not ended.
 #[derive(Default)]
-pub(crate) struct OpenSpans {
+pub struct OpenSpans {
     /// Span indices by id.
     open: HashMap<Ids, usize>,
     /// Spans that were superseded by a complete copy.
     replaced: Vec<usize>,
     /// Number of spans that never ended.
-    pub(crate) never_ended: usize,
+    pub never_ended: usize,
 }
 
 impl OpenSpans {
     /// Records that the span at index `span` has no end.
-    pub(crate) fn add(&mut self, span: usize, ids: Ids) {
+    pub fn add(&mut self, span: usize, ids: Ids) {
         if let Some(earlier) = self.open.insert(ids, span) {
             self.replaced.push(earlier);
         }
     }
 
     /// Whether every span so far has ended.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.open.is_empty()
     }
 
     /// Marks a span as ended and returns its index.
-    pub(crate) fn end(&mut self, ids: Ids) -> Option<usize> {
+    pub fn end(&mut self, ids: Ids) -> Option<usize> {
         self.open.remove(&ids)
     }
 
     /// Records that a complete copy supersedes the open span.
-    pub(crate) fn replace(&mut self, ids: Ids) {
+    pub fn replace(&mut self, ids: Ids) {
         self.replaced.extend(self.open.remove(&ids));
     }
 

@@ -3,19 +3,20 @@
 
 use std::collections::HashMap;
 
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::{Span, SpanId, Value};
+
 use super::open_spans::Ids;
 use crate::format::notice_collector::{Meaning, Notices};
 use crate::format::parse::ids::{bare_id, foreign_span_id};
 use crate::format::parse::keys::key_matches;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::{Span, SpanId, Value};
 
 /// Maximum number of spans buffered while waiting for the referenced ones.
 const MAX_BUFFERED: usize = 4_096;
 
 /// The possible relation between a field and its span.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Relation {
+pub enum Relation {
     /// Read as the parent id, but may be an alias of the parent.
     UsedAsParent,
     /// May reference the parent.
@@ -27,17 +28,17 @@ pub(crate) enum Relation {
 }
 
 /// A field that may reference another span.
-pub(crate) struct Reference {
+pub struct Reference {
     /// Index of the span that has the field.
-    pub(crate) span: usize,
-    pub(crate) field: String,
-    pub(crate) text: String,
-    pub(crate) relation: Relation,
+    pub span: usize,
+    pub field: String,
+    pub text: String,
+    pub relation: Relation,
 }
 
 /// The candidate span references of an input.
 #[derive(Default)]
-pub(crate) struct ParentReferences {
+pub struct ParentReferences {
     fields: Vec<Reference>,
     /// Whether the input's format has no known parent field, and no parent has been found so far.
     lacks_parents: Option<bool>,
@@ -45,12 +46,12 @@ pub(crate) struct ParentReferences {
 
 impl ParentReferences {
     /// Records a candidate reference.
-    pub(crate) fn add(&mut self, named: Reference) {
+    pub fn add(&mut self, named: Reference) {
         self.fields.push(named);
     }
 
     /// Records that parents may be in an unknown field.
-    pub(crate) fn expect_parents(&mut self) {
+    pub fn expect_parents(&mut self) {
         self.lacks_parents.get_or_insert(true);
     }
 

@@ -1,24 +1,25 @@
 //! Infers the unit of timestamps that are relative to an arbitrary origin, such as process start.
 //! All spans of an input contribute to the decision.
 
+use raftlens_model::Span;
+
 use super::unitless_durations::InferredUnit;
 use crate::format::time::Unit;
-use raftlens_model::Span;
 
 /// Maximum number of spans buffered until the unit is inferred.
 const MAX_BUFFERED: usize = 4_096;
 
 /// The raw times of a span.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RelativeTimes {
-    pub(crate) start: f64,
-    pub(crate) duration: f64,
+pub struct RelativeTimes {
+    pub start: f64,
+    pub duration: f64,
     /// The unit of the start if it is an epoch timestamp after all, from long before tracing
     /// existed.
-    pub(crate) as_date: Option<Unit>,
+    pub as_date: Option<Unit>,
     /// Whether it reads as a recent date. Nanoseconds in the second and third second of a process
     /// look the same, so the other spans decide.
-    pub(crate) is_recent: bool,
+    pub is_recent: bool,
 }
 
 struct Held {
@@ -29,7 +30,7 @@ struct Held {
 
 /// The spans whose timestamps have an unknown origin and unit.
 #[derive(Default)]
-pub(crate) struct RelativeClocks {
+pub struct RelativeClocks {
     held: Vec<Held>,
     /// The inferred unit; `Some(None)` for epoch timestamps.
     inferred: Option<Option<Unit>>,
@@ -39,7 +40,7 @@ pub(crate) struct RelativeClocks {
 
 impl RelativeClocks {
     /// Records the raw times of the span at index `span`.
-    pub(crate) fn add(&mut self, span: usize, times: RelativeTimes) {
+    pub fn add(&mut self, span: usize, times: RelativeTimes) {
         self.held.push(Held { span, times });
     }
 

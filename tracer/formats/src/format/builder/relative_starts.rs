@@ -16,11 +16,11 @@ struct Relative {
 
 /// The spans of an input whose starts are relative.
 #[derive(Default)]
-pub(crate) struct RelativeStarts(Vec<Relative>);
+pub struct RelativeStarts(Vec<Relative>);
 
 impl RelativeStarts {
     /// Records that the start of the span at index `span` is relative to the start of `since`.
-    pub(crate) fn add(&mut self, span: usize, since: SpanId) {
+    pub fn add(&mut self, span: usize, since: SpanId) {
         self.0.push(Relative { span, since });
     }
 

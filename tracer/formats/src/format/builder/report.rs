@@ -5,14 +5,14 @@ use std::fmt;
 use std::hash::BuildHasher;
 
 use foldhash::fast::RandomState;
+use raftlens_model::TraceSet;
+use raftlens_model::conventions::is_of_log;
 
 use super::Builder;
 use crate::format::complete::{complete, split_shared_ids};
 use crate::format::error::FormatError;
 use crate::format::file_format::Format;
 use crate::format::notice::Notice;
-use raftlens_model::TraceSet;
-use raftlens_model::conventions::is_of_log;
 
 /// The outcome of reading a trace file.
 #[derive(Debug)]
@@ -40,8 +40,10 @@ impl ReadReport {
 }
 
 /// A non-fatal anomaly in a trace file, with its number of occurrences.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Warning {
+    /// A file of a directory could be read only up to this error, which names it.
+    DamagedFile(String),
     /// The file is well-formed and has no spans.
     NoSpans,
     /// Orphan spans, whose parent is not in the file.
@@ -88,6 +90,7 @@ impl fmt::Display for Warning {
             _ => format!("{count} spans"),
         };
         match self {
+            Warning::DamagedFile(error) => write!(f, "{error}; the rest of that file is skipped"),
             Warning::NoSpans => f.write_str("the file has no spans"),
             Warning::WithoutParent(count) => {
                 write!(
@@ -232,7 +235,7 @@ pub(crate) fn reader_warnings(builder: &Builder) -> Vec<Warning> {
         Warning::NeverEnded(builder.open_spans.never_ended),
     ];
     let counted = counted.into_iter().filter(|warning| warning.count() > 0);
-    counted.chain(builder.reader_warnings.iter().copied()).collect()
+    counted.chain(builder.reader_warnings.iter().cloned()).collect()
 }
 
 /// Returns the anomalies in a set, at most one entry per kind, as
@@ -274,7 +277,7 @@ impl Warning {
     /// Returns the number of occurrences.
     pub fn count(&self) -> usize {
         match self {
-            Warning::NoSpans => 1,
+            Warning::NoSpans | Warning::DamagedFile(_) => 1,
             Warning::WithoutParent(count)
             | Warning::Duplicates(count)
             | Warning::EndBeforeStart(count)

@@ -2,15 +2,16 @@
 
 use std::collections::HashMap;
 
-use super::open_spans::{Ids, OpenSpans};
 use raftlens_model::{Span, Status, TraceId};
+
+use super::open_spans::{Ids, OpenSpans};
 
 /// Maximum number of spans buffered while waiting for their parents.
 const MAX_BUFFERED: usize = 4_096;
 
 /// The spans of an input that have no start.
 #[derive(Default)]
-pub(crate) struct SequentialStarts {
+pub struct SequentialStarts {
     /// Span indices, ascending.
     held: Vec<usize>,
     /// Start time for the next trace that has no timestamp.
@@ -19,7 +20,7 @@ pub(crate) struct SequentialStarts {
 
 impl SequentialStarts {
     /// Records that the span at index `span` has no start, or only that of its trace.
-    pub(crate) fn add(&mut self, span: usize) {
+    pub fn add(&mut self, span: usize) {
         self.held.push(span);
     }
 

@@ -3,7 +3,7 @@
 use raftlens_model::{ArcStr, Link, Span, SpanEvent, SpanId, SpanKind, Status, TraceId};
 
 /// Returns an empty span.
-pub(crate) fn new_span() -> Span {
+pub fn new_span() -> Span {
     Span {
         trace_id: TraceId(0),
         span_id: SpanId(0),
@@ -28,12 +28,12 @@ pub(crate) fn new_span() -> Span {
 }
 
 /// Returns an empty event.
-pub(crate) fn new_event() -> SpanEvent {
+pub fn new_event() -> SpanEvent {
     SpanEvent { time_ns: 0, name: ArcStr::default(), attributes: Vec::new(), dropped_attributes: 0 }
 }
 
 /// Returns an empty link.
-pub(crate) fn new_link() -> Link {
+pub fn new_link() -> Link {
     Link {
         trace_id: TraceId(0),
         span_id: SpanId(0),

@@ -7,27 +7,28 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::format::time::Unit;
 use raftlens_model::{Span, SpanId, TraceId};
+
+use crate::format::time::Unit;
 
 /// Maximum number of spans buffered until the unit is inferred.
 const MAX_BUFFERED: usize = 4_096;
 
 /// A duration whose unit is not yet known.
-pub(crate) struct Unitless {
+pub struct Unitless {
     /// The index of its span.
-    pub(crate) span: usize,
-    pub(crate) number: f64,
+    pub span: usize,
+    pub number: f64,
     /// The span's only known timestamp.
-    pub(crate) time_ns: u64,
-    pub(crate) anchor: Anchor,
+    pub time_ns: u64,
+    pub anchor: Anchor,
     /// Whether the span is an LLM call.
-    pub(crate) is_llm_call: bool,
+    pub is_llm_call: bool,
 }
 
 /// The position of a span's timestamp relative to the span.
 #[derive(Clone, Copy)]
-pub(crate) enum Anchor {
+pub enum Anchor {
     Start,
     End,
     /// This long before the start, in the unit of the duration.
@@ -36,7 +37,7 @@ pub(crate) enum Anchor {
 
 impl Anchor {
     /// Returns the start of a span whose duration is `number` in `unit`.
-    pub(crate) fn start_ns(self, time_ns: u64, number: f64, unit: Unit) -> u64 {
+    pub fn start_ns(self, time_ns: u64, number: f64, unit: Unit) -> u64 {
         match self {
             Anchor::Start => time_ns,
             Anchor::End => time_ns.saturating_sub(unit.to_ns(number)),
@@ -57,7 +58,7 @@ struct Group {
 
 /// The unitless durations of an input.
 #[derive(Default)]
-pub(crate) struct UnitlessDurations(Vec<Group>);
+pub struct UnitlessDurations(Vec<Group>);
 
 /// An inferred unit, with the number of durations that use it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,7 +69,7 @@ pub(crate) struct InferredUnit {
 
 impl UnitlessDurations {
     /// Records the duration of the next span, and returns the best current guess of its unit.
-    pub(crate) fn add(&mut self, plain: Unitless, start_unit: Option<Unit>) -> Unit {
+    pub fn add(&mut self, plain: Unitless, start_unit: Option<Unit>) -> Unit {
         let known = self.0.iter().position(|group| group.start_unit == start_unit);
         let at = known.unwrap_or_else(|| {
             self.0.push(Group { start_unit, held: Vec::new(), inferred: None, count: 0 });
@@ -93,7 +94,7 @@ impl UnitlessDurations {
     }
 
     /// Returns whether more spans may decide the unit.
-    pub(crate) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         self.0.iter().any(|group| !group.held.is_empty() && group.held.len() < MAX_BUFFERED)
     }
 

@@ -4,6 +4,9 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
+use raftlens_model::internal::fault::{Fault, FaultKind, Parsed};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::{ArcStr, Attribute, Value, find};
 
 use super::event::Event;
 use super::event_queue::EventQueue;
@@ -19,9 +22,6 @@ use crate::format::input::free_memory::low_memory_mb;
 use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::shrink::shrink_drained;
-use raftlens_model::fault::{Fault, FaultKind, Parsed};
-use raftlens_model::sorting::Order as _;
-use raftlens_model::{ArcStr, Attribute, Value, find};
 
 /// Number of our own events after which complete tracks are emitted.
 pub(super) const PART_EVENTS: usize = 1024;

@@ -1,15 +1,16 @@
 //! Parses one trace event. Numbers may be quoted, and ids may be numbers.
 
+use raftlens_model::conventions::{FILE, LINE};
+use raftlens_model::internal::fault::Parsed;
+use raftlens_model::internal::profile::CATEGORY;
+use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value, find};
+
 use super::SPAN;
 use super::value::{label, more_entries, value};
 use crate::format::parse::ids::hexadecimal;
 use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
-use raftlens_model::conventions::{FILE, LINE};
-use raftlens_model::fault::Parsed;
-use raftlens_model::profile::CATEGORY;
-use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value, find};
 
 /// A trace event.
 #[derive(Debug, PartialEq)]

@@ -7,10 +7,10 @@
 use std::collections::{HashMap, VecDeque};
 
 use foldhash::fast::RandomState;
+use raftlens_model::{ArcStr, Attribute, Value};
 
 use super::event::{Event, OwnIds};
 use super::groups::Grouping;
-use raftlens_model::{ArcStr, Attribute, Value};
 
 /// Size in bytes of the blocks in which memory is allocated and freed.
 const BLOCK_BYTES: usize = 256 << 10;
@@ -48,7 +48,7 @@ impl EventQueue {
     /// Decodes and removes the first events; returns `None` if the queue is empty.
     pub(super) fn pop_block(&mut self) -> Option<Vec<Box<Event>>> {
         let block = self.blocks.pop_front()?;
-        let mut reader = Reader { bytes: &block, texts: &self.texts };
+        let mut reader = EventQueueReader { bytes: &block, texts: &self.texts };
         Some(std::iter::from_fn(|| reader.event(&mut self.own)).collect())
     }
 }
@@ -163,12 +163,12 @@ impl Writer<'_> {
 }
 
 /// Decodes the output of a [`Writer`]; returns `None` at the end.
-struct Reader<'a> {
+struct EventQueueReader<'a> {
     bytes: &'a [u8],
     texts: &'a [ArcStr],
 }
 
-impl Reader<'_> {
+impl EventQueueReader<'_> {
     fn event(&mut self, own: &mut VecDeque<Box<OwnIds>>) -> Option<Box<Event>> {
         let flags = *self.bytes.split_off_first()?;
         let [is_local, binds_enclosing, flow_in, flow_out, has_id, has_flow, has_duration, has_own] =

@@ -4,11 +4,11 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::{ArcStr, Link, Span};
 
 use super::event::Event;
 use crate::format::builder::span_parts::new_link;
-use raftlens_model::sorting::Order as _;
-use raftlens_model::{ArcStr, Link, Span};
 
 /// The role of a slice in a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@
 use std::collections::HashMap;
 
 use raftlens_model::conventions::LINE;
-use raftlens_model::profile::CATEGORY;
+use raftlens_model::internal::profile::CATEGORY;
 use raftlens_model::{Value, find};
 
 use super::slices::Slice;

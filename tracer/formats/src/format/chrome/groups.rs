@@ -8,31 +8,31 @@ use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 
 use foldhash::quality::FixedState;
+use raftlens_model::internal::union_find::UnionFind;
 
 use super::event::Event;
-use raftlens_model::union_find::UnionFind;
 
 /// Intervals are merged when their buffer is full, which then has room for at least this many more.
 const MIN_INTERVALS: usize = 4_096;
 
 /// A point in time on a track.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct GroupPlace {
     track: u64,
     ns: i64,
 }
 
 #[derive(Clone, Copy)]
-struct Interval {
-    from: Place,
+struct GroupInterval {
+    from: GroupPlace,
     to_ns: i64,
     /// Sequence number of its last event.
     last: usize,
 }
 
-impl Interval {
+impl GroupInterval {
     /// Merges `other` into this interval if they touch, and returns whether they do.
-    fn merge_if_touching(&mut self, other: &Interval) -> bool {
+    fn merge_if_touching(&mut self, other: &GroupInterval) -> bool {
         let touches = self.from.track == other.from.track
             && self.from.ns <= other.to_ns
             && other.from.ns <= self.to_ns;
@@ -55,7 +55,7 @@ struct Nesting {
 /// An event that takes part in a flow.
 struct FlowEvent {
     flow: u64,
-    place: Place,
+    place: GroupPlace,
     /// Whether it may bind to the next slice instead of the enclosing one.
     may_wait: bool,
 }
@@ -63,7 +63,7 @@ struct FlowEvent {
 /// Grouping state while events arrive.
 #[derive(Default)]
 pub(super) struct Grouping {
-    intervals: Vec<Interval>,
+    intervals: Vec<GroupInterval>,
     threads: HashMap<u64, Nesting, FixedState>,
     flows: Vec<FlowEvent>,
 }
@@ -71,7 +71,7 @@ pub(super) struct Grouping {
 /// The final grouping, after all events have arrived.
 pub(super) struct EventGroups {
     /// Sorted, disjoint intervals, each with the last event of its group.
-    intervals: Vec<Interval>,
+    intervals: Vec<GroupInterval>,
 }
 
 impl Grouping {
@@ -85,7 +85,11 @@ impl Grouping {
             _ if event.is_async() => (i64::MIN, i64::MAX),
             _ => (place.ns, place.ns),
         };
-        self.push(Interval { from: Place { ns: from_ns, ..place }, to_ns, last: event.order });
+        self.push(GroupInterval {
+            from: GroupPlace { ns: from_ns, ..place },
+            to_ns,
+            last: event.order,
+        });
         let id = event.id.as_deref().unwrap_or_default();
         let of_events = matches!(event.phase, 's' | 't' | 'f').then_some((&*event.name, id));
         let of_slices = event.flow.as_deref().map(|id| ("", id));
@@ -96,7 +100,7 @@ impl Grouping {
     }
 
     /// Returns the interval known so far that contains a begin or end event.
-    fn nest(&mut self, Place { track, ns }: Place, is_begin: bool) -> (i64, i64) {
+    fn nest(&mut self, GroupPlace { track, ns }: GroupPlace, is_begin: bool) -> (i64, i64) {
         let first = Nesting { depth: 0, since_ns: ns, latest_ns: ns };
         let nesting = self.threads.entry(track).or_insert(first);
         if ns < nesting.latest_ns {
@@ -111,7 +115,7 @@ impl Grouping {
         (nesting.since_ns, ns)
     }
 
-    fn push(&mut self, mut stretch: Interval) {
+    fn push(&mut self, mut stretch: GroupInterval) {
         // Consecutive events are usually in the same interval.
         while self.intervals.pop_if(|last| stretch.merge_if_touching(last)).is_some() {}
         if self.intervals.len() == self.intervals.capacity() {
@@ -130,8 +134,8 @@ impl Grouping {
     /// Computes the final grouping.
     pub(super) fn finish(mut self) -> EventGroups {
         for (track, open) in self.threads.iter().filter(|(_, nesting)| nesting.depth > 0) {
-            let from = Place { track: *track, ns: open.since_ns };
-            self.intervals.push(Interval { from, to_ns: i64::MAX, last: 0 });
+            let from = GroupPlace { track: *track, ns: open.since_ns };
+            self.intervals.push(GroupInterval { from, to_ns: i64::MAX, last: 0 });
         }
         self.merge();
         let mut event_groups = EventGroups { intervals: self.intervals };
@@ -170,18 +174,18 @@ impl EventGroups {
     }
 
     /// Returns the interval that contains an event's position.
-    fn find(&self, place: Place) -> usize {
+    fn find(&self, place: GroupPlace) -> usize {
         self.intervals.partition_point(|interval| interval.from <= place).saturating_sub(1)
     }
 }
 
-fn place_of(event: &Event) -> Place {
+fn place_of(event: &Event) -> GroupPlace {
     let track = match event.is_async() {
         // A tree of tracing-chrome has one ID, but may have several categories.
         true => hash(("", event.id.as_deref().unwrap_or_default())),
         false => !hash((&*event.process, &*event.thread)),
     };
-    Place { track, ns: cut(event.time_ns.unwrap_or_default()) }
+    GroupPlace { track, ns: cut(event.time_ns.unwrap_or_default()) }
 }
 
 fn hash(texts: (&str, &str)) -> u64 {

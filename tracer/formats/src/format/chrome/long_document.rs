@@ -7,13 +7,14 @@
 
 use std::mem;
 
+use raftlens_model::internal::fault::Parsed;
+
 use super::document::{Document, EVENTS_PER_MEMORY_CHECK, PART_EVENTS, check_memory};
 use super::event::Event;
 use super::event_queue::EventQueue;
 use super::groups::EventGroups;
 use super::tracks::ByTrack;
 use crate::format::builder::Builder;
-use raftlens_model::fault::Parsed;
 
 /// A fully read document whose spans are still to be built.
 pub(super) struct LongDocument {

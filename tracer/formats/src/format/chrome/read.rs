@@ -10,6 +10,9 @@
 
 use std::collections::VecDeque;
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::internal::threads::Threads;
+
 use super::document::Document;
 use super::event::{Event, Last};
 use super::long_document::LongDocument;
@@ -19,8 +22,6 @@ use crate::format::parse::ahead::Ahead;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::Cursor;
 use crate::format::reader::Reader;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::threads::Threads;
 
 /// The reader's position in the document structure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

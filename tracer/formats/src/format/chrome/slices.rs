@@ -2,17 +2,17 @@
 
 use std::collections::HashSet;
 
+use raftlens_model::internal::open_spans::OPEN;
+use raftlens_model::{Attribute, SpanEvent, Value};
+
 use super::event::Event;
 use super::flows::{Bind, Flows};
 use super::futures;
-use super::own;
-use super::own::OwnEvent;
+use super::own::{self, OwnEvent};
 use super::pairs::Pairs;
 use super::tracks::Track;
 use crate::format::builder::report::Warning;
 use crate::format::parse::interner::Interner;
-use raftlens_model::open_spans::OPEN;
-use raftlens_model::{Attribute, SpanEvent, Value};
 
 /// A time interval on a track. Parents always precede their children.
 pub(super) struct Slice {

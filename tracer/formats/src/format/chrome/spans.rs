@@ -3,17 +3,17 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::internal::profile;
+use raftlens_model::internal::sorting::permute;
+use raftlens_model::{ArcStr, Attribute, Span, SpanId, TraceId, Value};
 
 use super::document::{Converter, Process};
 use super::ids::{Ids, trace};
-use super::own;
-use super::own::{OwnEvent, RestoredSpan};
+use super::own::{self, OwnEvent, RestoredSpan};
 use super::slices::Slice;
 use super::tracks::Track;
 use crate::format::builder::span_parts::new_span;
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::sorting::permute;
-use raftlens_model::{ArcStr, Attribute, Span, SpanId, TraceId, Value, profile};
 
 const PROCESS_ID: &str = "process.pid";
 const PROCESS_LABELS: &str = "process.labels";

@@ -7,13 +7,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::{ArcStr, Attribute, Value};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::{digits, non_finite_name};
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::{ArcStr, Attribute, Value};
 
 /// The integers that a JavaScript number holds exactly.
 const MAX_EXACT: u64 = 1 << 53;

@@ -2,6 +2,8 @@
 //! or a pasted shell prompt.
 
 use memchr::{memchr, memmem};
+use raftlens_model::TraceSet;
+use raftlens_model::internal::fault::{Fault, Parsed};
 
 use super::{KINDS, Kind};
 use crate::format::builder::Builder;
@@ -10,8 +12,6 @@ use crate::format::parse::json::Cursor;
 use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
-use raftlens_model::TraceSet;
-use raftlens_model::fault::{Fault, Parsed};
 
 /// Returns the offset and kind of the first trace document in `text`.
 pub(super) fn first_document(text: &[u8]) -> Option<(usize, &'static Kind)> {
@@ -24,7 +24,7 @@ pub(super) fn first_document(text: &[u8]) -> Option<(usize, &'static Kind)> {
         // A store's log is read as a whole, including the lines in between.
         let is_document = |kind: &&Kind| !matches!(kind.name, EMBEDDED | STORE_LOG);
         let is_match = |kind: &&Kind| !is_empty && is_document(kind) && (kind.recognizes)(&prefix);
-        if let Some(kind) = KINDS.iter().find(is_match) {
+        if let Some(kind) = KINDS.iter().copied().find(is_match) {
             return Some((start, kind));
         }
         // A line may hold more documents, but rarely many.
@@ -39,25 +39,25 @@ pub(super) fn first_document(text: &[u8]) -> Option<(usize, &'static Kind)> {
 /// Name of this reader in the table of kinds.
 pub(super) const EMBEDDED: &str = "JSON embedded in text";
 /// Name of the store log reader in the table of kinds.
-pub(crate) const STORE_LOG: &str = "the log of a store";
+pub const STORE_LOG: &str = "the log of a store";
 /// Maximum number of bytes searched for the first document.
 const MAX_BYTES: usize = 64 << 10;
 
 /// Finds embedded documents and delegates each to the reader for its kind.
-pub(crate) struct EmbeddedJson {
+pub struct EmbeddedJson {
     inner: Option<Box<dyn Reader>>,
-    line: Line,
+    line: EmbeddedLine,
 }
 
 /// State of the current line. Lines without a usable document and corrupt lines are counted.
 #[derive(Default)]
-struct Line {
+struct EmbeddedLine {
     has_text: bool,
     has_document: bool,
     is_damaged: bool,
 }
 
-impl Line {
+impl EmbeddedLine {
     /// Skips `text`, and ends a line at each of its line breaks.
     fn skip(&mut self, text: &[u8], builder: &mut Builder) {
         for part in text.split_inclusive(|byte| *byte == b'\n') {
@@ -66,7 +66,7 @@ impl Line {
             // The end of a JSON document whose start is missing.
             self.is_damaged |= memmem::find(part, b"]}").is_some();
             if part.ends_with(b"\n") {
-                let Line { has_text, has_document, is_damaged } = std::mem::take(self);
+                let EmbeddedLine { has_text, has_document, is_damaged } = std::mem::take(self);
                 builder.notices.no_spans += usize::from(is_damaged || has_text && !has_document);
             }
         }
@@ -77,12 +77,12 @@ impl EmbeddedJson {
     /// Creates a reader for documents of the same kind as the first one in `prefix`.
     pub(super) fn new(prefix: &[u8]) -> Self {
         let inner = first_document(prefix).map(|(_, kind)| (kind.reader)(prefix));
-        EmbeddedJson { inner, line: Line::default() }
+        EmbeddedJson { inner, line: EmbeddedLine::default() }
     }
 
     /// Creates a reader that passes each document to `inner`.
-    pub(crate) fn of(inner: Box<dyn Reader>) -> Self {
-        EmbeddedJson { inner: Some(inner), line: Line::default() }
+    pub fn of(inner: Box<dyn Reader>) -> Self {
+        EmbeddedJson { inner: Some(inner), line: EmbeddedLine::default() }
     }
 }
 

@@ -3,16 +3,16 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::kinds::Kind;
+use crate::extensions::{EXTENSIONS, KINDS, missing_features};
+use crate::format::extension::AnyMapping;
 use crate::format::file_format::Format;
-use crate::format::mapping::Mapping;
 use crate::format::probe::prefix::InputPrefix;
-use crate::plugins::{KINDS, PLUGINS};
 
 /// The format in which to read an input: detected (the default), a [`Format`], any reader by its
-/// [name](Self::names), or a [`Mapping`].
+/// [name](Self::names), or a mapping.
 #[derive(Clone, Debug, Default)]
 pub struct InputFormat(Choice);
 
@@ -23,19 +23,19 @@ enum Choice {
     Format(Format),
     /// The id of a [`Kind`].
     Reader(&'static str),
-    Mapping(Arc<Mapping>),
+    Mapping(AnyMapping),
 }
 
 /// The error for an unknown name of an [`InputFormat`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown input format {0:?}; expected one of: {names}", names = InputFormat::names().join(", "))]
+#[error("unknown input format {0:?}; expected one of: {names}{missing}", names = InputFormat::names().join(", "), missing = missing_features())]
 pub struct UnknownInputFormat(pub String);
 
 impl InputFormat {
     /// Returns the names that [`FromStr`] accepts, in alphabetical order.
     pub fn names() -> Vec<&'static str> {
-        let mappings = PLUGINS.iter().flat_map(|plugin| plugin.mapping_names());
-        let mut names: Vec<_> = KINDS.iter().map(|kind| kind.id).chain(mappings).collect();
+        let mappings = EXTENSIONS.iter().flat_map(|extension| extension.mapping_names());
+        let mut names: Vec<_> = KINDS.iter().copied().map(|kind| kind.id).chain(mappings).collect();
         names.order();
         names.dedup();
         names
@@ -51,7 +51,12 @@ impl InputFormat {
         if let Choice::Format(format) = self.0 { Some(format) } else { None }
     }
 
-    pub(crate) fn mapping(&self) -> Option<Arc<Mapping>> {
+    /// Reads by a mapping of the feature `vendors`.
+    pub fn with_mapping(mapping: AnyMapping) -> InputFormat {
+        InputFormat(Choice::Mapping(mapping))
+    }
+
+    pub(crate) fn mapping(&self) -> Option<AnyMapping> {
         if let Choice::Mapping(mapping) = &self.0 { Some(Arc::clone(mapping)) } else { None }
     }
 
@@ -60,15 +65,17 @@ impl InputFormat {
         let id = match &self.0 {
             Choice::Detect => return None,
             Choice::Format(format) => {
-                return KINDS.iter().find(|kind| kind.id == format.name());
+                return KINDS.iter().copied().find(|kind| kind.id == format.name());
             }
             Choice::Reader(id) => *id,
             Choice::Mapping(mapping) => {
-                return PLUGINS.iter().find_map(|plugin| plugin.mapped_kind(mapping, prefix));
+                return EXTENSIONS
+                    .iter()
+                    .find_map(|extension| extension.mapped_kind(mapping, prefix));
             }
         };
         let prefix = InputPrefix::new(prefix);
-        let variants = || KINDS.iter().filter(|kind| kind.id == id);
+        let variants = || KINDS.iter().copied().filter(|kind| kind.id == id);
         variants().skip(1).find(|kind| (kind.recognizes)(&prefix)).or_else(|| variants().next())
     }
 }
@@ -79,21 +86,18 @@ impl From<Format> for InputFormat {
     }
 }
 
-impl From<Mapping> for InputFormat {
-    fn from(mapping: Mapping) -> Self {
-        InputFormat(Choice::Mapping(Arc::new(mapping)))
-    }
-}
-
 impl FromStr for InputFormat {
     type Err = UnknownInputFormat;
 
     fn from_str(name: &str) -> Result<Self, UnknownInputFormat> {
-        let kind = KINDS.iter().find(|kind| kind.id == name);
+        let kind = KINDS.iter().copied().find(|kind| kind.id == name);
         let reader = kind.map(|kind| InputFormat(Choice::Reader(kind.id)));
         reader
             .or_else(|| {
-                PLUGINS.iter().find_map(|plugin| plugin.mapping(name)).map(InputFormat::from)
+                EXTENSIONS
+                    .iter()
+                    .find_map(|extension| extension.mapping(name))
+                    .map(InputFormat::with_mapping)
             })
             .ok_or_else(|| UnknownInputFormat(name.to_owned()))
     }

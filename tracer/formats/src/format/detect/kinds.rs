@@ -1,8 +1,7 @@
-//! The kinds of input that are standard traces. `plugins.rs` lists them among all others.
+//! The kinds of input that are standard traces. `extensions.rs` lists them among all others.
 
 use super::embedded::{EMBEDDED, EmbeddedJson, first_document};
 use super::look_alikes::{is_jaeger_lookalike, is_otlp_lookalike, is_zipkin_lookalike};
-use super::yaml::{self, Yaml};
 use crate::format::chrome::ChromeJson;
 use crate::format::file_format::Format;
 use crate::format::jaeger::read::JaegerJson;
@@ -19,24 +18,24 @@ use crate::format::tracing_log::text::SpanTextLog;
 use crate::format::zipkin::read::ZipkinJson;
 
 /// An input kind, with its detection predicate and its reader.
-pub(crate) struct Kind {
+pub struct Kind {
     /// The name by which a caller selects it. Variants of one format share it.
-    pub(crate) id: &'static str,
+    pub id: &'static str,
     /// The display name.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// Its format, or the format whose spans it contains.
-    pub(crate) format: Format,
+    pub format: Format,
     /// The detection predicate. Predicates are tried in table order.
-    pub(crate) recognizes: fn(&InputPrefix<'_>) -> bool,
+    pub recognizes: fn(&InputPrefix<'_>) -> bool,
     /// Creates the reader from the input's prefix.
-    pub(crate) reader: fn(&[u8]) -> Box<dyn Reader>,
+    pub reader: fn(&[u8]) -> Box<dyn Reader>,
 }
 
 /// The names of the kinds that look ahead to infer the format of a column.
-pub(crate) const GENERIC: &str = "JSON spans";
-pub(crate) const TABLE: &str = "a table of spans";
+pub const GENERIC: &str = "JSON spans";
+pub const TABLE: &str = "a table of spans";
 /// The ID of the kind whose spans are inferred from field names and values.
-pub(crate) const INFER: &str = "infer";
+pub const INFER: &str = "infer";
 
 pub(crate) const OTLP_TEXT: Kind = Kind {
     id: "otlp-text",
@@ -132,14 +131,6 @@ pub(crate) const TRACING_FOREST: Kind = Kind {
     format: Format::OtlpJson,
     recognizes: tracing_log::forest::recognizes,
     reader: |_| Box::new(TracingForest::default()),
-};
-
-pub(crate) const YAML: Kind = Kind {
-    id: "yaml",
-    name: "YAML",
-    format: Format::OtlpJson,
-    recognizes: yaml::recognizes,
-    reader: |_| Box::new(Yaml),
 };
 
 pub(crate) const JSON_IN_TEXT: Kind = Kind {

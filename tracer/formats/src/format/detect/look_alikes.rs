@@ -1,8 +1,8 @@
 //! Recognizes custom formats that reuse OTLP, Zipkin or Jaeger key names. Those readers would skip
 //! the extra fields and misread the times, so such inputs go to the generic span reader.
 
+use crate::extensions::EXTENSIONS;
 use crate::format::probe::prefix::{InputPrefix, TopKeys, has_one, value_in};
-use crate::plugins::PLUGINS;
 
 /// Keys that neither format has in a span.
 const FOREIGN: [&str; 14] = [
@@ -23,8 +23,8 @@ const FOREIGN: [&str; 14] = [
 ];
 
 /// Returns whether a reader of other formats finds spans in JSON.
-pub(crate) fn has_spans(json: &[u8]) -> bool {
-    PLUGINS.iter().any(|plugin| plugin.finds_spans(json))
+pub fn has_spans(json: &[u8]) -> bool {
+    EXTENSIONS.iter().any(|extension| extension.finds_spans(json))
 }
 
 /// Returns whether an input has OTLP's keys but attributes as objects, as reshaped by tools for

@@ -1,28 +1,27 @@
 //! Detects the format of an input from its content. File names are unreliable: Jaeger's UI saves
 //! both its own format and OTLP as `.json`.
 //!
-//! [`KINDS`] lists every supported kind with its detection predicate and its reader. To add a kind,
+//! `KINDS` lists every supported kind with its detection predicate and its reader. To add a kind,
 //! add a row and a [`Reader`](super::reader::Reader).
 
-pub(crate) mod embedded;
+pub mod embedded;
 mod input_format;
 pub(crate) mod kinds;
 mod look_alikes;
 mod unsupported;
-mod yaml;
 
 use super::error::FormatError;
 use super::file_format::Format;
 use super::probe::prefix::InputPrefix;
-use crate::plugins::{KINDS, PLUGINS};
+use crate::extensions::{EXTENSIONS, KINDS};
 
 pub use input_format::{InputFormat, UnknownInputFormat};
-pub(crate) use kinds::{GENERIC, INFER, Kind, TABLE};
-pub(crate) use look_alikes::has_spans;
-pub(crate) use unsupported::allows_inference;
+pub use kinds::{GENERIC, INFER, Kind, TABLE};
+pub use look_alikes::has_spans;
+pub use unsupported::allows_inference;
 
 /// Number of bytes at the start of an input that detection sees at least.
-pub(crate) const PREFIX_BYTES: usize = 64 * 1024;
+pub const PREFIX_BYTES: usize = 64 * 1024;
 /// Up to this many bytes, trying every kind on a prefix takes some milliseconds.
 const LONG_DOCUMENT_BYTES: usize = 1 << 20;
 
@@ -44,12 +43,14 @@ pub fn detect(prefix: &[u8]) -> Result<Format, FormatError> {
 
 /// Detects the kind of the input that starts with `prefix`.
 pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
-    let plugins = || PLUGINS.iter();
+    let extensions = || EXTENSIONS.iter();
     match known_kind(prefix) {
-        Ok(kind) => Ok(plugins().find_map(|it| it.better_kind(kind, prefix)).unwrap_or(kind)),
+        Ok(kind) => Ok(extensions().find_map(|it| it.better_kind(kind, prefix)).unwrap_or(kind)),
         Err(error) => {
-            let fallback = plugins().find_map(|it| it.fallback_kind(prefix, &error));
-            fallback.or_else(|| plugins().find_map(|it| it.last_kind(prefix, &error))).ok_or(error)
+            let fallback = extensions().find_map(|it| it.fallback_kind(prefix, &error));
+            fallback
+                .or_else(|| extensions().find_map(|it| it.last_kind(prefix, &error)))
+                .ok_or(error)
         }
     }
 }
@@ -59,15 +60,15 @@ pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
 pub(crate) fn searching_kind(prefix: &[u8], error: &FormatError) -> Option<&'static Kind> {
     let input = InputPrefix::new(prefix);
     let has_lines = input.text.contains(&b'\n') || input.is_json();
-    let kind = PLUGINS.iter().find_map(|plugin| plugin.searching_kind());
+    let kind = EXTENSIONS.iter().find_map(|extension| extension.searching_kind());
     kind.filter(|_| has_lines && (error.is_unrelated() || allows_inference(error)))
 }
 
 /// Like `kind`, but without the inference fallback, for data that the user did not explicitly pass
 /// as traces.
-pub(crate) fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
+pub fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     let beginning = InputPrefix::new(prefix);
-    if let Some(kind) = KINDS.iter().find(|kind| (kind.recognizes)(&beginning)) {
+    if let Some(kind) = KINDS.iter().copied().find(|kind| (kind.recognizes)(&beginning)) {
         return Ok(kind);
     }
     Err(unsupported::why(&beginning))

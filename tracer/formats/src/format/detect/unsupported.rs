@@ -2,13 +2,13 @@
 
 use super::PREFIX_BYTES;
 use crate::delimited::SEPARATORS;
+use crate::extensions::EXTENSIONS;
 use crate::format::error::{FormatError, RESOURCES, UNCLOSED_SPANS};
 use crate::format::input::decompress::detect_compression;
 use crate::format::parse::MAX_DEPTH;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::probe::protobuf::other_message;
 use crate::format::tracing_log::text::has_events_in_spans;
-use crate::plugins::PLUGINS;
 
 /// A recognized but unsupported format.
 struct Unsupported {
@@ -145,14 +145,14 @@ const UNSUPPORTED: &[Unsupported] = &[
         recognizes: |input| {
             input.is_json()
                 && !input.is_open()
-                && PLUGINS.iter().any(|plugin| plugin.has_span_keys(input))
+                && EXTENSIONS.iter().any(|extension| extension.has_span_keys(input))
         },
     },
     Unsupported {
         dialect: "a table without a header row",
         advice: "add a header row, such as \
              trace_id,span_id,parent_id,name,service,start_time,duration_ms",
-        recognizes: |input| PLUGINS.iter().any(|plugin| plugin.lacks_header(input)),
+        recognizes: |input| EXTENSIONS.iter().any(|extension| extension.lacks_header(input)),
     },
     Unsupported {
         dialect: "a query plan",
@@ -319,7 +319,7 @@ fn is_nested_too_deep(json: &[u8]) -> bool {
 }
 
 /// Returns whether an input rejected with `error` may merely use other names for its time fields.
-pub(crate) fn allows_inference(error: &FormatError) -> bool {
+pub fn allows_inference(error: &FormatError) -> bool {
     matches!(
         error,
         FormatError::Unknown { .. } | FormatError::Unsupported { dialect: LOG | UNTIMED, .. }

@@ -4,7 +4,7 @@
 use crate::format::parse::keys::normalize_key;
 use crate::format::time::Unit;
 
-pub(crate) const TRACE_ID: &[&str] = &[
+pub const TRACE_ID: &[&str] = &[
     "traceid",
     "trace.id",
     "trace.traceid",
@@ -21,7 +21,7 @@ pub(crate) const TRACE_ID: &[&str] = &[
     "rootspanid",
 ];
 /// Run ids of job, workflow and agent systems. For latency analysis, a run is a trace.
-pub(crate) const RUN_ID: &[&str] = &[
+pub const RUN_ID: &[&str] = &[
     "runid",
     "pipeline.id",
     "pipelineid",
@@ -38,7 +38,7 @@ pub(crate) const RUN_ID: &[&str] = &[
     // Kubernetes, and what runs in it
     "metadata.uid",
 ];
-pub(crate) const SPAN_ID: &[&str] = &[
+pub const SPAN_ID: &[&str] = &[
     "spanid",
     "span.id",
     "context.spanid",
@@ -53,9 +53,8 @@ pub(crate) const SPAN_ID: &[&str] = &[
     "eventid",
 ];
 /// Names that can only mean a span id.
-pub(crate) const SPAN_ID_ALONE: &[&str] =
-    &["spanid", "span.id", "context.spanid", "spancontext.spanid"];
-pub(crate) const PARENT_ID: &[&str] = &[
+pub const SPAN_ID_ALONE: &[&str] = &["spanid", "span.id", "context.spanid", "spancontext.spanid"];
+pub const PARENT_ID: &[&str] = &[
     "parentspanid",
     "parentid",
     "parent.id",
@@ -79,7 +78,7 @@ pub(crate) const PARENT_ID: &[&str] = &[
     // Argo's steps
     "boundaryid",
 ];
-pub(crate) const NAME: &[&str] = &[
+pub const NAME: &[&str] = &[
     "name",
     // OpenCensus
     "name.value",
@@ -126,8 +125,8 @@ pub(crate) const NAME: &[&str] = &[
     "job",
 ];
 /// Fields that hold a request's route or URL.
-pub(crate) const URL_KEYS: &[&str] = &["route", "path", "endpoint", "uri", "url"];
-pub(crate) const START: &[&str] = &[
+pub const URL_KEYS: &[&str] = &["route", "path", "endpoint", "uri", "url"];
+pub const START: &[&str] = &[
     "starttimeunixnano",
     "starttime",
     "start",
@@ -173,7 +172,7 @@ pub(crate) const START: &[&str] = &[
     // Turborepo
     "execution.starttime",
 ];
-pub(crate) const END: &[&str] = &[
+pub const END: &[&str] = &[
     "endtimeunixnano",
     "endtime",
     "end",
@@ -220,7 +219,7 @@ pub(crate) const END: &[&str] = &[
     "execution.endtime",
 ];
 /// Names of durations, without the unit suffix.
-pub(crate) const DURATION: &[&str] =
+pub const DURATION: &[&str] =
     &["duration", "latency", "elapsed", "elapsedtime", "took", "responsetime"];
 /// Unit suffixes of time fields.
 const UNITS: &[(&str, Unit)] = &[
@@ -259,7 +258,7 @@ const DURATION_PREFIXES: &[&str] =
     &["span.", "transaction.", "attributes.", "attributes.custom.", "custom."];
 
 /// Returns the unit in a duration's name: `duration_ms`, `Duration (ms)`, `latency.us`.
-pub(crate) fn unit_of_duration(path: &str) -> Option<Unit> {
+pub fn unit_of_duration(path: &str) -> Option<Unit> {
     // The Elastic Common Schema defines its own unit.
     if path == "event.duration" {
         return Some(Unit::Nanos);
@@ -270,12 +269,12 @@ pub(crate) fn unit_of_duration(path: &str) -> Option<Unit> {
 }
 
 /// Returns the unit in the name of an offset from the trace's start: `offset_ms`.
-pub(crate) fn unit_of_offset(path: &str) -> Option<Unit> {
+pub fn unit_of_offset(path: &str) -> Option<Unit> {
     unit_suffix(path, &["offset", "startoffset", "relativestart"])
 }
 
 /// Returns the unit suffix after one of `names`.
-pub(crate) fn unit_suffix(path: &str, names: &[&str]) -> Option<Unit> {
+pub fn unit_suffix(path: &str, names: &[&str]) -> Option<Unit> {
     names.iter().find_map(|name| {
         let rest = path.strip_prefix(name)?;
         let unit = rest.strip_prefix('.').or_else(|| rest.strip_prefix("in")).unwrap_or(rest);
@@ -284,17 +283,17 @@ pub(crate) fn unit_suffix(path: &str, names: &[&str]) -> Option<Unit> {
 }
 
 /// Parses a lowercase unit name.
-pub(crate) fn unit_named(word: &str) -> Option<Unit> {
+pub fn unit_named(word: &str) -> Option<Unit> {
     UNITS.iter().find(|(known, _)| *known == word).map(|(_, unit)| *unit)
 }
 
 /// Whether a field has one of these names, with or without a unit.
-pub(crate) fn names_time(path: &str, names: &[&str]) -> bool {
+pub fn names_time(path: &str, names: &[&str]) -> bool {
     names.contains(&path) || without_unit(path).is_some_and(|bare| names.contains(&bare))
 }
 
 /// Returns the unit suffix of a time field that is one of `names`: `start_ms`.
-pub(crate) fn unit_of_time(path: &str, names: &[&str]) -> Option<Unit> {
+pub fn unit_of_time(path: &str, names: &[&str]) -> Option<Unit> {
     let is_match = |(unit, _): &&(&str, Unit)| {
         path.strip_suffix(unit).is_some_and(|bare| names.contains(&bare.trim_end_matches('.')))
     };
@@ -308,8 +307,8 @@ fn without_unit(path: &str) -> Option<&str> {
     Some(bare.strip_suffix('.').unwrap_or(bare)).filter(|bare| !bare.is_empty())
 }
 
-pub(crate) const KIND: &[&str] = &["kind", "spankind", "span.kind", "otelkind", "itemtype"];
-pub(crate) const STATUS_MESSAGE: &[&str] = &[
+pub const KIND: &[&str] = &["kind", "spankind", "span.kind", "otelkind", "itemtype"];
+pub const STATUS_MESSAGE: &[&str] = &[
     "status.message",
     "status.description",
     "statusmessage",
@@ -328,7 +327,7 @@ pub(crate) const STATUS_MESSAGE: &[&str] = &[
     "error",
     "message",
 ];
-pub(crate) const SERVICE: &[&str] = &[
+pub const SERVICE: &[&str] = &[
     "service.name",
     "servicename",
     "process.servicename",
@@ -352,7 +351,7 @@ pub(crate) const SERVICE: &[&str] = &[
     "podname",
     "cmdbid",
 ];
-pub(crate) const RESOURCE: &[&str] = &[
+pub const RESOURCE: &[&str] = &[
     "resource.attributes",
     "resource.attrs",
     "resourceattributes",
@@ -363,7 +362,7 @@ pub(crate) const RESOURCE: &[&str] = &[
     "resourcesstring",
     "resourcestagsmap",
 ];
-pub(crate) const ATTRIBUTES: &[&str] = &[
+pub const ATTRIBUTES: &[&str] = &[
     "attributes",
     "spanattributes",
     "recordattributes",
@@ -383,21 +382,21 @@ pub(crate) const ATTRIBUTES: &[&str] = &[
     "attributesbool",
 ];
 /// Returns whether a field holds parts of a span: attributes, events, or what the span belongs to.
-pub(crate) fn holds_parts(key: &str) -> bool {
+pub fn holds_parts(key: &str) -> bool {
     const OTHERS: [&str; 7] =
         ["metadata", "events", "logs", "links", "references", "process", "status"];
     let key = normalize_key(key);
     [RESOURCE, ATTRIBUTES, &OTHERS].iter().any(|names| names.contains(&&*key))
 }
 
-pub(crate) const SCOPE: &[&str] = &[
+pub const SCOPE: &[&str] = &[
     "instrumentationscope.name",
     "instrumentationlibrary.name",
     "scope.name",
     "scopename",
     "instrlib",
 ];
-pub(crate) const SCOPE_VERSION: &[&str] = &[
+pub const SCOPE_VERSION: &[&str] = &[
     "instrumentationscope.version",
     "instrumentationlibrary.version",
     "scope.version",

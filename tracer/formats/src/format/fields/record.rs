@@ -3,30 +3,31 @@
 
 use std::cell::Cell;
 
+use raftlens_model::{Attribute, Value};
+
 use super::names::{NAME, SPAN_ID, URL_KEYS};
 use super::values::{in_union, url_path};
 use crate::format::parse::keys::normalize_key;
 use crate::format::parse::scalars::text_of;
-use raftlens_model::{Attribute, Value};
 
 /// Maximum depth searched for fields.
 const MAX_DEPTH: usize = 4;
 
 /// A value in an object, at any depth.
-pub(crate) struct Field<'a> {
+pub struct RecordField<'a> {
     /// The normalized path: lowercase keys without separators, joined by dots.
-    pub(crate) path: String,
+    pub path: String,
     /// The last key, in its original spelling.
     key: &'a str,
-    pub(crate) value: &'a Value,
+    pub value: &'a Value,
     /// Index of the top-level entry that contains it.
     entry: usize,
 }
 
 /// The fields of an object.
-pub(crate) struct Record<'a> {
+pub struct Record<'a> {
     entries: &'a [Attribute],
-    fields: Vec<Field<'a>>,
+    fields: Vec<RecordField<'a>>,
     /// Union of the [marks](mark) of all fields: a one-word Bloom filter, since most lookups miss.
     marks: u64,
     /// Whether each entry was used by a successful lookup.
@@ -34,7 +35,7 @@ pub(crate) struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    pub(crate) fn new(entries: &'a [Attribute]) -> Self {
+    pub fn new(entries: &'a [Attribute]) -> Self {
         let mut fields = Vec::new();
         // A key with a leading underscore is database metadata, and ranks after a field of the same
         // name.
@@ -50,23 +51,23 @@ impl<'a> Record<'a> {
         Record { entries, fields, marks, is_used: vec![Cell::new(false); entries.len()] }
     }
 
-    fn find(&self, path: &str) -> Option<&Field<'a>> {
+    fn find(&self, path: &str) -> Option<&RecordField<'a>> {
         let may_be_there = self.marks & mark(path) != 0;
         may_be_there.then(|| self.fields.iter().find(|field| field.path == path))?
     }
 
     /// Returns all fields without marking them as used.
-    pub(crate) fn fields(&self) -> &[Field<'a>] {
+    pub fn fields(&self) -> &[RecordField<'a>] {
         &self.fields
     }
 
     /// The object itself.
-    pub(crate) fn entries(&self) -> &'a [Attribute] {
+    pub fn entries(&self) -> &'a [Attribute] {
         self.entries
     }
 
     /// Returns a field's name as it is spelled in the file.
-    pub(crate) fn spelling(&self, field: &Field<'a>) -> String {
+    pub fn spelling(&self, field: &RecordField<'a>) -> String {
         match self.entries.get(field.entry).filter(|entry| !std::ptr::eq(&entry.value, field.value))
         {
             Some(enclosing) => format!("{}.{}", enclosing.key, field.key),
@@ -75,27 +76,27 @@ impl<'a> Record<'a> {
     }
 
     /// Whether there is a field of this name.
-    pub(crate) fn has(&self, path: &str) -> bool {
+    pub fn has(&self, path: &str) -> bool {
         self.find(path).is_some()
     }
 
     /// Returns a field's value without marking it as used, so its entry is kept.
-    pub(crate) fn peek(&self, path: &str) -> Option<&'a Value> {
+    pub fn peek(&self, path: &str) -> Option<&'a Value> {
         self.find(path).map(|field| field.value)
     }
 
     /// Marks the entry that has this field as used, so that it does not become an attribute.
-    pub(crate) fn mark_used(&self, path: &str) {
+    pub fn mark_used(&self, path: &str) {
         self.first(&[path], Some);
     }
 
     /// Returns whether there is a span id under any of its names.
-    pub(crate) fn has_span_id(&self) -> bool {
+    pub fn has_span_id(&self) -> bool {
         SPAN_ID.iter().any(|path| self.has(path))
     }
 
     /// Returns the name, or else the method and the path of a request: `GET /cart`.
-    pub(crate) fn name(&self) -> Option<String> {
+    pub fn name(&self) -> Option<String> {
         self.text(NAME).or_else(|| {
             let url = self.text(URL_KEYS)?;
             let method = self.text(&["method", "httpmethod"]);
@@ -104,16 +105,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns whether any field's path satisfies the predicate.
-    pub(crate) fn has_path(&self, predicate: impl Fn(&str) -> bool) -> bool {
+    pub fn has_path(&self, predicate: impl Fn(&str) -> bool) -> bool {
         self.fields.iter().any(|field| predicate(&field.path))
     }
 
     /// Returns the first of `paths` that is present and that `read` can parse.
-    pub(crate) fn first<T>(
-        &self,
-        paths: &[&str],
-        read: impl Fn(&'a Value) -> Option<T>,
-    ) -> Option<T> {
+    pub fn first<T>(&self, paths: &[&str], read: impl Fn(&'a Value) -> Option<T>) -> Option<T> {
         paths.iter().find_map(|path| {
             let field = self.find(path)?;
             let found = read_single(field.value, &read)?;
@@ -123,12 +120,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns whether any of `paths` satisfies the predicate, without marking it as used.
-    pub(crate) fn sees(&self, paths: &[&str], predicate: impl Fn(&'a Value) -> bool) -> bool {
+    pub fn sees(&self, paths: &[&str], predicate: impl Fn(&'a Value) -> bool) -> bool {
         paths.iter().filter_map(|path| self.find(path)).any(|field| predicate(field.value))
     }
 
     /// Returns the first field whose path `choose` accepts and that `read` can parse.
-    pub(crate) fn find_by_path<P: Copy, T>(
+    pub fn find_by_path<P: Copy, T>(
         &self,
         choose: impl Fn(&str) -> Option<P>,
         read: impl Fn(&'a Value, P) -> Option<T>,
@@ -142,12 +139,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the first non-empty string among `paths`; a number is converted to its digits.
-    pub(crate) fn text(&self, paths: &[&str]) -> Option<String> {
+    pub fn text(&self, paths: &[&str]) -> Option<String> {
         self.first(paths, text_of).filter(|text| !text.is_empty())
     }
 
     /// Returns the entries that no lookup has used.
-    pub(crate) fn rest(&self) -> impl Iterator<Item = &'a Attribute> {
+    pub fn rest(&self) -> impl Iterator<Item = &'a Attribute> {
         self.entries
             .iter()
             .zip(&self.is_used)
@@ -165,10 +162,7 @@ fn mark(path: &str) -> u64 {
 
 /// Applies `read` to a value, or to the only element of an array, as Elasticsearch returns for
 /// `fields`.
-pub(crate) fn read_single<'a, T>(
-    value: &'a Value,
-    read: impl Fn(&'a Value) -> Option<T>,
-) -> Option<T> {
+pub fn read_single<'a, T>(value: &'a Value, read: impl Fn(&'a Value) -> Option<T>) -> Option<T> {
     let only = || match value {
         Value::Array(values) if values.len() == 1 => read(&values[0]),
         _ => in_union(value).and_then(&read),
@@ -177,7 +171,7 @@ pub(crate) fn read_single<'a, T>(
 }
 
 fn add<'a>(
-    fields: &mut Vec<Field<'a>>,
+    fields: &mut Vec<RecordField<'a>>,
     path: String,
     Attribute { key, value }: &'a Attribute,
     (entry, depth): (usize, usize),
@@ -190,5 +184,5 @@ fn add<'a>(
             add(fields, path, attribute, (entry, depth + 1));
         }
     }
-    fields.push(Field { path, key, value, entry });
+    fields.push(RecordField { path, key, value, entry });
 }

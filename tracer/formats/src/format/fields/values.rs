@@ -5,12 +5,12 @@ use raftlens_model::{Attribute, SpanKind, Value, find};
 use crate::format::parse::scalars::integer;
 
 /// Returns the elements of an array.
-pub(crate) fn list(value: &Value) -> Option<&Vec<Value>> {
+pub fn list(value: &Value) -> Option<&Vec<Value>> {
     if let Value::Array(values) = value { Some(values) } else { None }
 }
 
 /// Returns the value at a path of nested keys.
-pub(crate) fn inside<'a>(value: Option<&'a Value>, path: &[&str]) -> Option<&'a Value> {
+pub fn inside<'a>(value: Option<&'a Value>, path: &[&str]) -> Option<&'a Value> {
     path.iter().try_fold(value?, |value, key| match value {
         Value::Map(entries) => find(entries, key),
         _ => None,
@@ -18,7 +18,7 @@ pub(crate) fn inside<'a>(value: Option<&'a Value>, path: &[&str]) -> Option<&'a 
 }
 
 /// Unwraps `{"string": "a"}`, Avro's JSON encoding of an optional value.
-pub(crate) fn in_union(value: &Value) -> Option<&Value> {
+pub fn in_union(value: &Value) -> Option<&Value> {
     let Value::Map(entries) = value else { return None };
     let [only] = &entries[..] else { return None };
     let is_record = matches!(only.value, Value::Map(_))
@@ -29,7 +29,7 @@ pub(crate) fn in_union(value: &Value) -> Option<&Value> {
 
 /// The value in `{"Type":"INT64","Value":5}`, `{"stringValue":"a"}`, `{"stringValue":{"value":"a"}}` or
 /// Swift's `{"description":"a"}`.
-pub(crate) fn untyped(value: &Value) -> Value {
+pub fn untyped(value: &Value) -> Value {
     let Value::Map(entries) = value else { return value.clone() };
     match &entries[..] {
         [only] if &*only.key == "description" => only.value.clone(),
@@ -49,7 +49,7 @@ fn counts_truncated_bytes(entry: &Attribute) -> bool {
 }
 
 /// Parses a span kind from its name or its OTLP number.
-pub(crate) fn parse_kind(value: &Value) -> Option<SpanKind> {
+pub fn parse_kind(value: &Value) -> Option<SpanKind> {
     let (number, word) = (integer(value), value.as_str().map(last_word));
     match (number, word.as_deref()) {
         // The other words are those of SkyWalking and Application Insights.
@@ -69,7 +69,7 @@ fn last_word(text: &str) -> String {
 }
 
 /// Returns the path of a URL, without the query string.
-pub(crate) fn url_path(url: &str) -> &str {
+pub fn url_path(url: &str) -> &str {
     let path = url
         .split_once("://")
         .map_or(url, |(_, path)| path.find('/').map_or(path, |at| &path[at..]));

@@ -34,10 +34,10 @@ const DEFLATED: usize = 8;
 pub(super) const MAX_BYTES: usize = 256 << 20;
 
 /// A file of an archive.
-pub(crate) struct Member {
+pub struct Member {
     /// Its path in the archive.
-    pub(crate) name: String,
-    pub(crate) content: Vec<u8>,
+    pub name: String,
+    pub content: Vec<u8>,
 }
 
 /// Reads an archive into memory; `prefix` was already taken from `input`.

@@ -1,6 +1,6 @@
 //! The input layer: decompression and a sliding window over the bytes.
 
-pub(crate) mod archive;
+pub mod archive;
 pub(super) mod decompress;
 pub(super) mod free_memory;
 pub(super) mod tar;

@@ -269,12 +269,7 @@ pub struct Position {
     pub is_unpacked: bool,
 }
 
-impl Position {
-    /// Shifts the position for a slice that starts `bytes` and `lines` into the input.
-    pub(crate) fn moved(self, bytes: usize, lines: usize) -> Self {
-        Position { byte: self.byte + bytes, line: self.line + lines, ..self }
-    }
-}
+impl Position {}
 
 impl std::fmt::Display for Position {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

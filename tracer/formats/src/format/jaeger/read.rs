@@ -7,8 +7,11 @@
 use std::collections::HashMap;
 
 use memchr::{memmem, memrchr};
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::{ArcStr, Attribute, Value};
 
-use super::span::{RawSpan, Tag, attributes_of, into_span, tags};
+use super::span::{JaegerRawSpan, Tag, attributes_of, into_span, tags};
 use super::tags::UNKNOWN_SERVICE;
 use crate::format::builder::Builder;
 use crate::format::foreign_documents::Keys;
@@ -16,9 +19,6 @@ use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::{Cursor, serde_value};
 use crate::format::parse::plain::Text;
 use crate::format::reader::Reader;
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::{ArcStr, Attribute, Value};
 
 /// Maximum document nesting, well above what any producer writes.
 const MAX_LEVELS: usize = 16;
@@ -27,7 +27,7 @@ const BEFORE_SPANS_BYTES: usize = 256;
 
 /// The reader's position in the document structure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Level {
+enum JaegerLevel {
     /// A list of traces.
     Traces,
     /// A trace, or the envelope whose `data` holds traces.
@@ -36,17 +36,17 @@ enum Level {
     Spans,
 }
 
-impl Level {
+impl JaegerLevel {
     fn expected(self) -> &'static str {
         match self {
-            Level::Traces => "a list of Jaeger traces",
-            Level::Trace => "a Jaeger trace with spans and processes",
-            Level::Spans => "a list of Jaeger spans",
+            JaegerLevel::Traces => "a list of Jaeger traces",
+            JaegerLevel::Trace => "a Jaeger trace with spans and processes",
+            JaegerLevel::Spans => "a list of Jaeger spans",
         }
     }
 
     fn is_list(self) -> bool {
-        self != Level::Trace
+        self != JaegerLevel::Trace
     }
 }
 
@@ -62,7 +62,7 @@ enum ProcessOf {
 #[derive(Default)]
 pub(crate) struct JaegerJson {
     /// Stack of open levels, each with whether it is still empty.
-    open: Vec<(Level, bool)>,
+    open: Vec<(JaegerLevel, bool)>,
     /// The index of each span of this trace, with the process that it names.
     users: Vec<(usize, ProcessOf)>,
     /// The process names that this trace's spans use.
@@ -99,7 +99,7 @@ impl Reader for JaegerJson {
     }
 
     fn is_between_items(&self) -> bool {
-        self.open.last() == Some(&(Level::Traces, false))
+        self.open.last() == Some(&(JaegerLevel::Traces, false))
     }
 
     /// Finds the comma before a trace that has no object before its spans, as Jaeger writes them.
@@ -123,15 +123,15 @@ impl JaegerJson {
     fn step(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
         let Some((level, is_first)) = self.open.last().copied() else {
             return match cursor.next_document()? {
-                b'[' => self.open_value(cursor, Level::Traces),
-                b'{' => self.open_value(cursor, Level::Trace),
+                b'[' => self.open_value(cursor, JaegerLevel::Traces),
+                b'{' => self.open_value(cursor, JaegerLevel::Trace),
                 _ => Err(cursor.unexpected("a Jaeger trace, or a list of them")),
             };
         };
         if level.is_list() {
             return match cursor.next_element(is_first)? {
-                true if level == Level::Spans => self.span(cursor, builder),
-                true => self.open_value(cursor, Level::Trace),
+                true if level == JaegerLevel::Spans => self.span(cursor, builder),
+                true => self.open_value(cursor, JaegerLevel::Trace),
                 false => self.close(level, builder),
             };
         }
@@ -139,9 +139,12 @@ impl JaegerJson {
         match &*key {
             b"data" => {
                 let is_list = cursor.peek()? == b'[';
-                return self.open_value(cursor, if is_list { Level::Traces } else { Level::Trace });
+                return self.open_value(
+                    cursor,
+                    if is_list { JaegerLevel::Traces } else { JaegerLevel::Trace },
+                );
             }
-            b"spans" => return self.open_value(cursor, Level::Spans),
+            b"spans" => return self.open_value(cursor, JaegerLevel::Spans),
             b"processes" => self.take_processes(cursor, builder)?,
             b"errors" => {
                 let errors = serde_value::<serde_json::Value>(cursor)?;
@@ -157,7 +160,7 @@ impl JaegerJson {
     }
 
     /// Opens the next object or array, or skips a `null`.
-    fn open_value(&mut self, cursor: &mut Cursor<'_>, level: Level) -> Parsed<()> {
+    fn open_value(&mut self, cursor: &mut Cursor<'_>, level: JaegerLevel) -> Parsed<()> {
         let bracket = if level.is_list() { b'[' } else { b'{' };
         if cursor.peek()? != bracket {
             return match cursor.null()? {
@@ -175,13 +178,13 @@ impl JaegerJson {
         cursor.at += 1;
         self.mark_non_empty();
         self.open.push((level, true));
-        self.keys = if level == Level::Trace { Keys::None } else { Keys::Accounted };
+        self.keys = if level == JaegerLevel::Trace { Keys::None } else { Keys::Accounted };
         Ok(())
     }
 
-    fn close(&mut self, level: Level, builder: &mut Builder) -> Parsed<()> {
+    fn close(&mut self, level: JaegerLevel, builder: &mut Builder) -> Parsed<()> {
         self.open.pop();
-        if level == Level::Trace {
+        if level == JaegerLevel::Trace {
             self.assign_processes(builder);
             self.keys.close(builder);
         }
@@ -200,7 +203,7 @@ impl JaegerJson {
             self.mark_non_empty();
             return Ok(());
         }
-        let mut raw = RawSpan::read(cursor)?;
+        let mut raw = JaegerRawSpan::read(cursor)?;
         self.mark_non_empty();
         let process = match raw.process.take() {
             Some(process) => ProcessOf::Inline(resource(builder, process)),

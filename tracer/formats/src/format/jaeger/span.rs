@@ -3,6 +3,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftlens_model::internal::fault::Parsed;
+use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
 
 use super::read::RawProcess;
 use super::tags::*;
@@ -13,21 +15,19 @@ use crate::format::parse::ids::{ForeignId, keep_nonstandard_ids};
 use crate::format::parse::interner::Interner;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::{Plain, Text};
-use raftlens_model::fault::Parsed;
-use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
 
 /// Initial capacity, which suffices for the tags of most spans.
 const COMMON_TAGS: usize = 16;
 
 /// A parsed span. Keys may come in any order, unknown keys are ignored, and `null` means absent.
 #[derive(Default)]
-pub(super) struct RawSpan<'a> {
+pub(super) struct JaegerRawSpan<'a> {
     trace_id: ForeignId<'a>,
     span_id: ForeignId<'a>,
     parent_span_id: ForeignId<'a>,
     flags: u32,
     operation_name: Text<'a>,
-    references: Vec<Reference<'a>>,
+    references: Vec<SpanReference<'a>>,
     /// In microseconds, like all Jaeger times.
     start_time: u64,
     duration: u64,
@@ -38,7 +38,7 @@ pub(super) struct RawSpan<'a> {
 }
 
 #[derive(Default)]
-struct Reference<'a> {
+struct SpanReference<'a> {
     is_child: bool,
     trace_id: ForeignId<'a>,
     span_id: ForeignId<'a>,
@@ -59,10 +59,10 @@ struct Log<'a> {
     fields: Vec<Tag<'a>>,
 }
 
-impl<'a> RawSpan<'a> {
+impl<'a> JaegerRawSpan<'a> {
     /// Parses the next span.
     pub(super) fn read(cursor: &mut Cursor<'a>) -> Parsed<Self> {
-        let mut span = RawSpan::default();
+        let mut span = JaegerRawSpan::default();
         cursor.object("a Jaeger span", |cursor, key| {
             match key {
                 b"traceID" => span.trace_id = cursor.foreign_id(32)?,
@@ -98,8 +98,8 @@ impl<'a> RawSpan<'a> {
     }
 }
 
-fn reference<'a>(cursor: &mut Cursor<'a>) -> Parsed<Reference<'a>> {
-    let mut reference = Reference::default();
+fn reference<'a>(cursor: &mut Cursor<'a>) -> Parsed<SpanReference<'a>> {
+    let mut reference = SpanReference::default();
     cursor.object("a reference to a span", |cursor, key| {
         match key {
             b"refType" => reference.is_child = cursor.label()?.0 == "CHILD_OF",
@@ -168,7 +168,7 @@ fn log<'a>(cursor: &mut Cursor<'a>) -> Parsed<Log<'a>> {
 }
 
 /// Converts a parsed span to the model, still without its resource. Returns `None` if it has no id.
-pub(super) fn into_span(raw: RawSpan<'_>, builder: &mut Builder) -> Option<Span> {
+pub(super) fn into_span(raw: JaegerRawSpan<'_>, builder: &mut Builder) -> Option<Span> {
     if raw.trace_id.is_empty() || raw.span_id.is_empty() {
         return None;
     }
@@ -199,7 +199,7 @@ fn name(text: &str, interner: &mut Interner) -> ArcStr {
 }
 
 /// The first CHILD_OF within the trace is the parent; everything else is a link.
-fn take_references(span: &mut Span, references: Vec<Reference<'_>>, builder: &mut Builder) {
+fn take_references(span: &mut Span, references: Vec<SpanReference<'_>>, builder: &mut Builder) {
     for reference in references.iter().filter(|reference| reference.span_id.is_id()) {
         let (trace_id, span_id) = (reference.trace_id.trace_id(), reference.span_id.span_id());
         if reference.is_child && span.parent_span_id.is_none() && trace_id == span.trace_id {

@@ -9,6 +9,9 @@ use std::io::{self, Write};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::internal::parents::Parents;
+use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value, find};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 use serde_json::Value as Json;
 
@@ -17,9 +20,6 @@ use crate::export::grouping::{groups, resource_attributes};
 use crate::format::otlp::json_any_value::AttributesJson;
 use crate::format::otlp::json_write::LinksJson;
 use crate::format::parse::number::non_finite_name;
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::parents::Parents;
-use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value, find};
 
 /// The integers that a JavaScript number holds exactly; larger ones are written in quotes.
 const MAX_EXACT: u64 = 1 << 53;
@@ -87,16 +87,16 @@ impl Serialize for Trace<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(4))?;
         map.serialize_entry("traceID", &self.spans[0].1.trace_id.to_string())?;
-        map.serialize_entry("spans", &Spans(self))?;
+        map.serialize_entry("spans", &WrittenSpans(self))?;
         map.serialize_entry("processes", &Processes(self))?;
         map.serialize_entry("warnings", &())?;
         map.end()
     }
 }
 
-struct Spans<'a>(&'a Trace<'a>);
+struct WrittenSpans<'a>(&'a Trace<'a>);
 
-impl Serialize for Spans<'_> {
+impl Serialize for WrittenSpans<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.0.spans.len()))?;
         for (at, span) in &self.0.spans {

@@ -7,6 +7,9 @@
 //! Other envelopes are accepted too: `result` (Jaeger's api_v3), `trace` and `batches` (Tempo), an
 //! array of requests, and `instrumentationLibrarySpans` (files from before 2022).
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::{Attribute, Link, TraceSet};
+
 use super::groups::Groups;
 use super::json_span::{attributes, has_ids, links, resource, scope, span};
 use crate::format::builder::Builder;
@@ -15,8 +18,6 @@ use crate::format::parse::chunk::Chunk;
 use crate::format::parse::interner::{Interner, Values};
 use crate::format::parse::json::Cursor;
 use crate::format::reader::Reader;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::{Attribute, Link, TraceSet};
 
 /// Maximum envelope nesting, well above what any producer writes; `result` inside `result` is
 /// accepted.
@@ -24,7 +25,7 @@ const MAX_LEVELS: usize = 16;
 
 /// The reader's position in the outer levels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Level {
+enum JsonReadLevel {
     /// A list of requests.
     Requests,
     /// `ExportTraceServiceRequest`, or its envelope.
@@ -41,29 +42,35 @@ enum Level {
     Spans,
 }
 
-impl Level {
+impl JsonReadLevel {
     fn expected(self) -> &'static str {
         match self {
-            Level::Requests => "a list of requests",
-            Level::Request => "an object with resourceSpans",
-            Level::Groups => "a list of resourceSpans",
-            Level::Group => "an object with resource and scopeSpans",
-            Level::Scopes => "a list of scopeSpans",
-            Level::Scope => "an object with scope and spans",
-            Level::Spans => "a list of spans",
+            JsonReadLevel::Requests => "a list of requests",
+            JsonReadLevel::Request => "an object with resourceSpans",
+            JsonReadLevel::Groups => "a list of resourceSpans",
+            JsonReadLevel::Group => "an object with resource and scopeSpans",
+            JsonReadLevel::Scopes => "a list of scopeSpans",
+            JsonReadLevel::Scope => "an object with scope and spans",
+            JsonReadLevel::Spans => "a list of spans",
         }
     }
 
     fn is_list(self) -> bool {
-        matches!(self, Level::Requests | Level::Groups | Level::Scopes | Level::Spans)
+        matches!(
+            self,
+            JsonReadLevel::Requests
+                | JsonReadLevel::Groups
+                | JsonReadLevel::Scopes
+                | JsonReadLevel::Spans
+        )
     }
 }
 
 /// Incremental reader for OTLP JSON.
 #[derive(Default)]
-pub(crate) struct OtlpJson {
+pub struct OtlpJson {
     /// Stack of open levels, each with whether it is still empty.
-    open: Vec<(Level, bool)>,
+    open: Vec<(JsonReadLevel, bool)>,
     groups: Groups,
     /// Key classification of the innermost request.
     keys: Keys,
@@ -116,8 +123,8 @@ impl OtlpJson {
     fn step(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
         let Some((level, is_first)) = self.open.last().copied() else {
             return match cursor.next_document()? {
-                b'[' => self.open_value(cursor, builder, Level::Requests),
-                b'{' => self.open_value(cursor, builder, Level::Request),
+                b'[' => self.open_value(cursor, builder, JsonReadLevel::Requests),
+                b'{' => self.open_value(cursor, builder, JsonReadLevel::Request),
                 _ => Err(cursor.unexpected("a request, which begins with `{`")),
             };
         };
@@ -140,10 +147,10 @@ impl OtlpJson {
         &mut self,
         cursor: &mut Cursor<'_>,
         builder: &mut Builder,
-        level: Level,
+        level: JsonReadLevel,
     ) -> Parsed<()> {
         match level {
-            Level::Spans => {
+            JsonReadLevel::Spans => {
                 if cursor.peek()? == b'n' {
                     cursor.null()?;
                 } else {
@@ -157,9 +164,9 @@ impl OtlpJson {
                 self.mark_non_empty();
                 Ok(())
             }
-            Level::Groups => self.open_value(cursor, builder, Level::Group),
-            Level::Scopes => self.open_value(cursor, builder, Level::Scope),
-            _ => self.open_value(cursor, builder, Level::Request),
+            JsonReadLevel::Groups => self.open_value(cursor, builder, JsonReadLevel::Group),
+            JsonReadLevel::Scopes => self.open_value(cursor, builder, JsonReadLevel::Scope),
+            _ => self.open_value(cursor, builder, JsonReadLevel::Request),
         }
     }
 
@@ -167,51 +174,58 @@ impl OtlpJson {
         &mut self,
         cursor: &mut Cursor<'_>,
         builder: &mut Builder,
-        level: Level,
+        level: JsonReadLevel,
         key: &[u8],
     ) -> Parsed<()> {
         match (level, key) {
-            (Level::Request, b"resourceSpans" | b"batches" | b"resource_spans") => {
-                return self.open_value(cursor, builder, Level::Groups);
+            (JsonReadLevel::Request, b"resourceSpans" | b"batches" | b"resource_spans") => {
+                return self.open_value(cursor, builder, JsonReadLevel::Groups);
             }
-            (Level::Request, b"result" | b"trace") => {
+            (JsonReadLevel::Request, b"result" | b"trace") => {
                 let is_list = cursor.peek()? == b'[';
-                let inner = if is_list { Level::Requests } else { Level::Request };
+                let inner = if is_list { JsonReadLevel::Requests } else { JsonReadLevel::Request };
                 return self.open_value(cursor, builder, inner);
             }
             (
-                Level::Group,
+                JsonReadLevel::Group,
                 b"scopeSpans"
                 | b"scope_spans"
                 | b"instrumentationLibrarySpans"
                 | b"instrumentation_library_spans",
-            ) => return self.open_value(cursor, builder, Level::Scopes),
+            ) => return self.open_value(cursor, builder, JsonReadLevel::Scopes),
             // The OpenTelemetry Java exporter logs a bare group.
             (
-                Level::Request,
+                JsonReadLevel::Request,
                 b"resource" | b"scopeSpans" | b"scope_spans" | b"instrumentationLibrarySpans",
-            ) if self.open.len() == 1 || self.open[self.open.len() - 2].0 == Level::Requests => {
+            ) if self.open.len() == 1
+                || self.open[self.open.len() - 2].0 == JsonReadLevel::Requests =>
+            {
                 if let Some((level, _)) = self.open.last_mut() {
-                    *level = Level::Group;
+                    *level = JsonReadLevel::Group;
                 }
                 self.groups.begin_resource(builder);
-                return self.field(cursor, builder, Level::Group, key);
+                return self.field(cursor, builder, JsonReadLevel::Group, key);
             }
-            (Level::Scope, b"spans") => return self.open_value(cursor, builder, Level::Spans),
-            (Level::Group, b"resource") => {
+            (JsonReadLevel::Scope, b"spans") => {
+                return self.open_value(cursor, builder, JsonReadLevel::Spans);
+            }
+            (JsonReadLevel::Group, b"resource") => {
                 let attributes = resource(cursor, &mut builder.values())?;
                 self.groups
                     .set_resource(builder, attributes)
                     .map_err(|reason| Fault::invalid(cursor.at, reason))?;
             }
-            (Level::Scope, b"scope" | b"instrumentationLibrary" | b"instrumentation_library") => {
+            (
+                JsonReadLevel::Scope,
+                b"scope" | b"instrumentationLibrary" | b"instrumentation_library",
+            ) => {
                 let scope = scope(cursor, &mut builder.values())?;
                 builder.lost_scope_attributes += scope.attributes;
                 self.groups
                     .set_scope(builder, scope.name, scope.version)
                     .map_err(|reason| Fault::invalid(cursor.at, reason))?;
             }
-            (Level::Request | Level::Group, key) => {
+            (JsonReadLevel::Request | JsonReadLevel::Group, key) => {
                 cursor.skip()?;
                 self.keys.skip();
                 if is_other_signal(key) {
@@ -230,7 +244,7 @@ impl OtlpJson {
         &mut self,
         cursor: &mut Cursor<'_>,
         builder: &Builder,
-        level: Level,
+        level: JsonReadLevel,
     ) -> Parsed<()> {
         let bracket = if level.is_list() { b'[' } else { b'{' };
         if cursor.peek()? != bracket {
@@ -249,20 +263,20 @@ impl OtlpJson {
         cursor.at += 1;
         self.mark_non_empty();
         self.open.push((level, true));
-        self.keys = if level == Level::Request { Keys::None } else { Keys::Accounted };
+        self.keys = if level == JsonReadLevel::Request { Keys::None } else { Keys::Accounted };
         match level {
-            Level::Group => self.groups.begin_resource(builder),
-            Level::Scope => self.groups.begin_scope(builder),
+            JsonReadLevel::Group => self.groups.begin_resource(builder),
+            JsonReadLevel::Scope => self.groups.begin_scope(builder),
             _ => {}
         }
         Ok(())
     }
 
-    fn close(&mut self, builder: &mut Builder, level: Level) -> Parsed<()> {
+    fn close(&mut self, builder: &mut Builder, level: JsonReadLevel) -> Parsed<()> {
         self.open.pop();
         match level {
-            Level::Group => self.groups.end_resource(builder),
-            Level::Request => self.keys.close(builder),
+            JsonReadLevel::Group => self.groups.end_resource(builder),
+            JsonReadLevel::Request => self.keys.close(builder),
             _ => {}
         }
         Ok(())
@@ -285,7 +299,7 @@ fn is_other_signal(key: &[u8]) -> bool {
 }
 
 /// Reads requests that fill the whole of `bytes`.
-pub(crate) fn document(bytes: &[u8], builder: &mut Builder) -> Parsed<()> {
+pub fn document(bytes: &[u8], builder: &mut Builder) -> Parsed<()> {
     let mut reader = OtlpJson::default();
     let (at, outcome) = reader.advance(Chunk { bytes, before: 0 }, builder, usize::MAX);
     let outcome = match outcome {

@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 use std::str;
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::{ArcStr, SpanId, TraceId};
+
 use crate::format::parse::ids::{all_hexadecimal, foreign_span_id, foreign_trace_id, otlp_id};
 use crate::format::parse::interner::Interner;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::{Integer, digits};
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::{ArcStr, SpanId, TraceId};
 
 impl<'a> Cursor<'a> {
     /// Parses a string as bytes; `null` is empty.

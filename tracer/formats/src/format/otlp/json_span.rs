@@ -1,6 +1,9 @@
 //! Parses one OTLP JSON span. Keys may come in any order, unknown keys are ignored, the last
 //! duplicate wins, and `null` means absent.
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
+
 use crate::format::builder::span_parts::{new_event, new_link};
 use crate::format::parse::ids::{
     ORIGINAL_SPAN_ID, ORIGINAL_TRACE_ID, base64_bytes, foreign_span_id, foreign_trace_id,
@@ -8,8 +11,6 @@ use crate::format::parse::ids::{
 use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
 
 /// Enum names in plain protobuf JSON, indexed by number.
 const KINDS: [&str; 6] = [
@@ -439,7 +440,7 @@ pub(crate) fn resource(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Pars
 
 /// A parsed instrumentation scope.
 #[derive(Default)]
-pub(crate) struct Scope {
+pub(crate) struct JsonSpanScope {
     pub(crate) name: ArcStr,
     pub(crate) version: ArcStr,
     /// Number of its attributes, which the model cannot hold.
@@ -447,8 +448,8 @@ pub(crate) struct Scope {
 }
 
 /// Reads a scope.
-pub(crate) fn scope(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Scope> {
-    let mut scope = Scope::default();
+pub(crate) fn scope(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<JsonSpanScope> {
+    let mut scope = JsonSpanScope::default();
     cursor.object("an instrumentation scope", |cursor, key| {
         match key {
             b"name" => scope.name = cursor.shared_name(values.interner)?,

@@ -3,12 +3,12 @@
 
 use std::io::{self, Write};
 
+use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::json_any_value::AttributesJson;
 use crate::export::grouping::{batches, by_trace, groups, resource_attributes};
 use crate::export::otlp_protobuf::kind;
-use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet};
 
 /// Writes all spans as one request.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
@@ -81,7 +81,7 @@ struct ScopeSpans<'a>(Vec<&'a Span>);
 
 impl Serialize for ScopeSpans<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let spans: Vec<_> = self.0.iter().map(|span| SpanJson(span)).collect();
+        let spans: Vec<_> = self.0.iter().map(|span| WrittenSpan(span)).collect();
         let mut map = serializer.serialize_map(Some(2))?;
         map.serialize_entry("scope", &ScopeJson(self.0[0]))?;
         map.serialize_entry("spans", &spans)?;
@@ -100,9 +100,9 @@ impl Serialize for ScopeJson<'_> {
     }
 }
 
-struct SpanJson<'a>(&'a Span);
+struct WrittenSpan<'a>(&'a Span);
 
-impl Serialize for SpanJson<'_> {
+impl Serialize for WrittenSpan<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let span = self.0;
         let mut map = serializer.serialize_map(None)?;
@@ -119,7 +119,7 @@ impl Serialize for SpanJson<'_> {
         map.serialize_entry("endTimeUnixNano", &span.end_ns.to_string())?;
         attributes_entry(&mut map, &span.attributes, span.dropped_attributes)?;
         if !span.events.is_empty() {
-            let events: Vec<_> = span.events.iter().map(EventJson).collect();
+            let events: Vec<_> = span.events.iter().map(WrittenEvent).collect();
             map.serialize_entry("events", &events)?;
         }
         count_entry(&mut map, "droppedEventsCount", span.dropped_events)?;
@@ -134,9 +134,9 @@ impl Serialize for SpanJson<'_> {
     }
 }
 
-struct EventJson<'a>(&'a SpanEvent);
+struct WrittenEvent<'a>(&'a SpanEvent);
 
-impl Serialize for EventJson<'_> {
+impl Serialize for WrittenEvent<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("timeUnixNano", &self.0.time_ns.to_string())?;
@@ -151,13 +151,13 @@ pub(crate) struct LinksJson<'a>(pub(crate) &'a [Link]);
 
 impl Serialize for LinksJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(self.0.iter().map(LinkJson))
+        serializer.collect_seq(self.0.iter().map(WrittenLink))
     }
 }
 
-struct LinkJson<'a>(&'a Link);
+struct WrittenLink<'a>(&'a Link);
 
-impl Serialize for LinkJson<'_> {
+impl Serialize for WrittenLink<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let link = self.0;
         let mut map = serializer.serialize_map(None)?;

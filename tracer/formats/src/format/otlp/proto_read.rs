@@ -4,19 +4,20 @@
 //! The outer messages are parsed incrementally with an explicit stack, so a window of a few spans
 //! suffices for a request of any size. Spans, resources and scopes are parsed whole.
 
+use raftlens_model::TraceSet;
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::internal::protobuf::{BYTES, Tag, Wire};
+
 use super::groups::Groups;
 use super::proto_span::{last_span, map, scope};
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::protobuf::{Framing, is_other_signal};
 use crate::format::reader::Reader;
-use raftlens_model::TraceSet;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::protobuf::{BYTES, Tag, Wire};
 
 /// The type of an open outer message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Level {
+enum ProtoReadLevel {
     /// `ExportTraceServiceRequest`, which is laid out like `TracesData`.
     Request,
     /// `ResourceSpans`.
@@ -32,7 +33,7 @@ const SPAN: Tag = Tag { field: 2, wire_type: BYTES };
 pub(crate) struct OtlpProtobuf {
     framing: Framing,
     /// Stack of open messages, each with its end offset in the input.
-    open: Vec<(Level, u64)>,
+    open: Vec<(ProtoReadLevel, u64)>,
     /// Input offset of the end of the field being skipped.
     skipped_to: u64,
     groups: Groups,
@@ -82,7 +83,7 @@ impl OtlpProtobuf {
     pub(crate) fn new(framing: Framing) -> Self {
         // Without length prefixes, concatenated requests form one long request.
         let open = match framing {
-            Framing::None => vec![(Level::Request, u64::MAX)],
+            Framing::None => vec![(ProtoReadLevel::Request, u64::MAX)],
             Framing::Varint | Framing::Fixed32 | Framing::Native32 | Framing::Native64 => {
                 Vec::new()
             }
@@ -93,7 +94,7 @@ impl OtlpProtobuf {
     /// Whether a request may end at byte `at` of the input.
     fn is_between(&self, at: usize) -> bool {
         let at = at as u64;
-        let is_unframed = matches!(self.open[..], [(Level::Request, u64::MAX)]);
+        let is_unframed = matches!(self.open[..], [(ProtoReadLevel::Request, u64::MAX)]);
         at >= self.skipped_to && (is_unframed || self.open.iter().all(|(_, end)| *end == at))
     }
 
@@ -101,7 +102,7 @@ impl OtlpProtobuf {
     /// `None` for a span that needs the checks of [`step`](Self::step).
     #[inline]
     fn span_ahead<'a>(&self, wire: &Wire<'a>, before: u64) -> Option<(&'a [u8], &'a [u8])> {
-        let (Level::Scope, end) = *self.open.last()? else { return None };
+        let (ProtoReadLevel::Scope, end) = *self.open.last()? else { return None };
         let (span, rest) = wire.field_ahead(SPAN)?;
         let is_inside = before + wire.offset_of_rest(rest) as u64 <= end;
         let is_skipped = before + (wire.at() as u64) < self.skipped_to;
@@ -150,7 +151,7 @@ impl OtlpProtobuf {
         };
         if at == end {
             self.open.pop();
-            if level == Level::Group {
+            if level == ProtoReadLevel::Group {
                 self.groups.end_resource(builder);
             }
             return Ok(());
@@ -169,38 +170,38 @@ impl OtlpProtobuf {
                 format!("a field of {length} bytes reaches beyond its message"),
             ));
         }
-        self.field(wire, builder, Field { level, tag, at_length, inner })
+        self.field(wire, builder, ProtoReadField { level, tag, at_length, inner })
     }
 
     fn field<'a>(
         &mut self,
         wire: &mut Wire<'a>,
         builder: &mut Builder,
-        of: Field<'a>,
+        of: ProtoReadField<'a>,
     ) -> Parsed<()> {
         match (of.level, of.tag.field) {
-            (Level::Scope, 2) => {
+            (ProtoReadLevel::Scope, 2) => {
                 *wire = of.at_length;
                 let span_and_rest = wire.bytes_ahead()?;
                 self.span(wire, span_and_rest, builder)?;
             }
-            (Level::Request, 1) => {
-                self.open.push((Level::Group, of.inner));
+            (ProtoReadLevel::Request, 1) => {
+                self.open.push((ProtoReadLevel::Group, of.inner));
                 self.groups.begin_resource(builder);
             }
             // The second field number is used by files from before 2022.
-            (Level::Group, 2 | 1000) => {
-                self.open.push((Level::Scope, of.inner));
+            (ProtoReadLevel::Group, 2 | 1000) => {
+                self.open.push((ProtoReadLevel::Scope, of.inner));
                 self.groups.begin_scope(builder);
             }
-            (Level::Group, 1) => {
+            (ProtoReadLevel::Group, 1) => {
                 *wire = of.at_length;
                 let attributes = map(wire, &mut builder.values())?;
                 self.groups
                     .set_resource(builder, attributes)
                     .map_err(|reason| Fault::invalid(wire.at(), reason))?;
             }
-            (Level::Scope, 1) => {
+            (ProtoReadLevel::Scope, 1) => {
                 *wire = of.at_length;
                 let scope = scope(wire, &mut builder.values())?;
                 builder.lost_scope_attributes += scope.attributes;
@@ -222,14 +223,14 @@ impl OtlpProtobuf {
             Framing::None | Framing::Varint => wire.varint()?,
         };
         let end = (before + wire.at() as u64).saturating_add(length);
-        self.open.push((Level::Request, end));
+        self.open.push((ProtoReadLevel::Request, end));
         Ok(())
     }
 }
 
 /// A length-delimited field of an outer message.
-struct Field<'a> {
-    level: Level,
+struct ProtoReadField<'a> {
+    level: ProtoReadLevel,
     tag: Tag,
     /// The cursor, positioned at the field's length.
     at_length: Wire<'a>,

@@ -3,13 +3,14 @@
 //! A span with an invalid ID makes a file invalid. In a request only that span is rejected, which OTLP
 //! calls a partial success.
 
-use super::json_span::Scope;
+use raftlens_model::internal::fault::Parsed;
+use raftlens_model::internal::protobuf::{BYTES, Tag, Wire};
+use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
+
+use super::json_span::JsonSpanScope;
 use super::proto_span::{self, map, scope};
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::interner::{Interner, Values};
-use raftlens_model::fault::Parsed;
-use raftlens_model::protobuf::{BYTES, Tag, Wire};
-use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
 
 /// A `ResourceSpans` in its request.
 const GROUP: Tag = Tag { field: 1, wire_type: BYTES };
@@ -62,7 +63,7 @@ impl ReceivedSpans {
     }
 
     fn add_scope(&mut self, wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<()> {
-        let (first, mut own_scope) = (self.traces.spans.len(), Scope::default());
+        let (first, mut own_scope) = (self.traces.spans.len(), JsonSpanScope::default());
         wire.message(|wire, tag| match tag {
             HEAD => scope(wire, values).map(|found| own_scope = found),
             INNER => self.add_span(wire, values),

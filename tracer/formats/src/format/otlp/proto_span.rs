@@ -1,13 +1,16 @@
 //! Decodes one OTLP protobuf span. Field numbers come from opentelemetry-proto. Unknown fields are
 //! skipped, and the last duplicate wins.
 
-use super::json_span::{Scope, kind, no_value, push_event, status_of};
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::internal::protobuf::{
+    BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint,
+};
+use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, Status, TraceId, Value};
+
+use super::json_span::{JsonSpanScope, kind, no_value, push_event, status_of};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_link;
 use crate::format::parse::interner::{Interner, Values};
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::protobuf::{BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint};
-use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, Status, TraceId, Value};
 
 /// Decodes a span into the last span of `builder`, which must be empty, and advances past it.
 /// Returns whether it has ids.
@@ -290,8 +293,8 @@ pub(crate) fn map(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Vec<At
 }
 
 /// Reads a scope.
-pub(crate) fn scope(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Scope> {
-    let mut scope = Scope::default();
+pub(crate) fn scope(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<JsonSpanScope> {
+    let mut scope = JsonSpanScope::default();
     let first = values.scratch.len();
     wire.message(|wire, tag| {
         match (tag.field, tag.wire_type) {

@@ -4,13 +4,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use raftlens_model::internal::fault::{Fault, Parsed};
 
 use super::json_read::document;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
-use raftlens_model::fault::{Fault, Parsed};
 
 /// Repeated fields, which become JSON arrays.
 const REPEATED: [&str; 8] = [
@@ -26,7 +26,7 @@ const REPEATED: [&str; 8] = [
 
 /// Returns whether the input is OTLP in text format.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
-    let mut text = Text { bytes: input.text, at: 0 };
+    let mut text = FormatText { bytes: input.text, at: 0 };
     text.word() == REPEATED[0] && {
         text.take(b":");
         text.take(b"{<")
@@ -43,7 +43,7 @@ impl Reader for OtlpText {
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
         let mut json = String::from("{");
-        let converted = Text { bytes: rest.bytes, at: 0 }.write_json(&mut json);
+        let converted = FormatText { bytes: rest.bytes, at: 0 }.write_json(&mut json);
         // Keep the complete spans before a fault. An offset into the JSON would be meaningless to
         // the user.
         let read = document(json.as_bytes(), builder);
@@ -51,12 +51,12 @@ impl Reader for OtlpText {
     }
 }
 
-struct Text<'a> {
+struct FormatText<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Text<'a> {
+impl<'a> FormatText<'a> {
     /// Writes all fields into an open JSON object and closes it.
     fn write_json(&mut self, json: &mut String) -> Parsed<()> {
         // The last field of the current message and of each enclosing one.

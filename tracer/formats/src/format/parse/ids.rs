@@ -5,9 +5,9 @@ use std::borrow::Cow;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_SAFE_NO_PAD};
+use raftlens_model::{Attribute, Span, SpanId, TraceId, Value};
 
 use super::interner::Interner;
-use raftlens_model::{Attribute, Span, SpanId, TraceId, Value};
 
 /// Attributes that preserve a span's original ids if they are not OpenTelemetry ids.
 pub(crate) const ORIGINAL_TRACE_ID: &str = "original.trace_id";
@@ -167,7 +167,7 @@ pub fn foreign_trace_id(text: &str) -> TraceId {
 }
 
 /// Like [`foreign_trace_id`], for a span id.
-pub(crate) fn foreign_span_id(text: &str) -> SpanId {
+pub fn foreign_span_id(text: &str) -> SpanId {
     if let Some(number) = hexadecimal(bare(text).as_bytes(), 16) {
         return SpanId(number as u64);
     }
@@ -182,7 +182,7 @@ fn bare(text: &str) -> &str {
 }
 
 /// Keeps a span's original ids as attributes if its numeric ids display differently.
-pub(crate) fn keep_foreign_ids(span: &mut Span, ids: [&str; 2], interner: &mut Interner) {
+pub fn keep_foreign_ids(span: &mut Span, ids: [&str; 2], interner: &mut Interner) {
     let is_shown = |text: &str, shown: String| {
         let digits = bare(text).trim_start_matches('0');
         digits.eq_ignore_ascii_case(shown.trim_start_matches('0'))
@@ -200,7 +200,7 @@ pub(crate) fn keep_foreign_ids(span: &mut Span, ids: [&str; 2], interner: &mut I
 
 /// Computes the 128-bit FNV-1a hash. It is small, stable across releases, and wide enough that ids
 /// in one file do not collide by accident.
-pub(crate) fn fnv1a_128(text: &str) -> u128 {
+pub fn fnv1a_128(text: &str) -> u128 {
     const OFFSET: u128 = 0x6c62272e07bb014262b821756295c58d;
     fnv1a_128_after(OFFSET, text)
 }
@@ -213,7 +213,7 @@ pub(crate) fn fnv1a_128_after(hash: u128, text: &str) -> u128 {
 
 /// Normalizes an id: strips UUID dashes and X-Ray's version prefix, and decodes the base64 of
 /// protobuf JSON.
-pub(crate) fn bare_id(text: &str) -> String {
+pub fn bare_id(text: &str) -> String {
     if matches!((text.len(), text.ends_with('=')), (12 | 24, true))
         && let Ok(bytes) = base64_bytes(text.as_bytes())
     {

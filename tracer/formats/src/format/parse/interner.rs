@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::str;
 
 use foldhash::fast::FixedState;
-use raftlens_model::static_interner::intern_static;
+use raftlens_model::internal::static_interner::intern_static;
 use raftlens_model::{ArcStr, Attribute};
 
 use super::short_strings;

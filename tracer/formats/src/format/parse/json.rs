@@ -7,9 +7,8 @@
 
 use std::borrow::Cow;
 
+use raftlens_model::internal::fault::{Fault, Parsed};
 use serde_json::error::Category;
-
-use raftlens_model::fault::{Fault, Parsed};
 
 /// Maximum nesting depth of objects and arrays, which bounds the parser's stack.
 const MAX_DEPTH: usize = 128;

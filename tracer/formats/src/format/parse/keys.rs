@@ -1,7 +1,7 @@
 //! Compares keys regardless of case and separators.
 
 /// Normalizes a key: lowercase, without separators.
-pub(crate) fn normalize_key(key: &str) -> String {
+pub fn normalize_key(key: &str) -> String {
     // Fast path: nearly all keys are ASCII, and this runs for every key of every span.
     if key.is_ascii() {
         let mut plain = key.to_ascii_lowercase();
@@ -15,7 +15,7 @@ pub(crate) fn normalize_key(key: &str) -> String {
 }
 
 /// Returns whether a key normalizes to `name`.
-pub(crate) fn key_matches(key: &str, name: &str) -> bool {
+pub fn key_matches(key: &str, name: &str) -> bool {
     // Separators are few, so the length rejects most keys.
     if key.len() < name.len() || key.len() > 2 * name.len() {
         return false;

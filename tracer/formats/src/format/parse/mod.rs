@@ -1,17 +1,17 @@
 //! Parsers shared by several formats: incremental JSON, keys, numbers and ids.
 
 pub(crate) mod ahead;
-pub(crate) mod chunk;
-pub(crate) mod ids;
-pub(crate) mod interner;
+pub mod chunk;
+pub mod ids;
+pub mod interner;
 pub(super) mod json;
-pub(crate) mod keys;
-pub(crate) mod loose;
-pub(crate) mod normalize;
+pub mod keys;
+pub mod loose;
+pub mod normalize;
 pub(super) mod number;
 pub(super) mod plain;
-pub(crate) mod scalars;
+pub mod scalars;
 mod short_strings;
 
 /// Maximum nesting depth of values.
-pub(crate) const MAX_DEPTH: usize = 128;
+pub const MAX_DEPTH: usize = 128;

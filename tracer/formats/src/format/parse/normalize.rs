@@ -7,16 +7,18 @@ use std::borrow::Cow;
 use memchr::{memchr_iter, memchr3, memchr3_iter};
 
 /// Normalizes a message that an envelope had escaped.
-pub(crate) fn of_message(text: &str) -> Cow<'_, str> {
+pub fn of_message(text: &str) -> Cow<'_, str> {
     if memchr3(b'\r', 0xc2, 0x1b, text.as_bytes()).is_none() {
         return Cow::Borrowed(text);
     }
-    Cow::Owned(String::from_utf8_lossy(&Text::new(text.as_bytes(), false).bytes).into_owned())
+    Cow::Owned(
+        String::from_utf8_lossy(&NormalizedText::new(text.as_bytes(), false).bytes).into_owned(),
+    )
 }
 
 /// Returns the normalized prefix of an input.
-pub(crate) fn normalized(prefix: &[u8]) -> Cow<'_, [u8]> {
-    Text::new(prefix, returns_end_lines(prefix)).bytes
+pub fn normalized(prefix: &[u8]) -> Cow<'_, [u8]> {
+    NormalizedText::new(prefix, returns_end_lines(prefix)).bytes
 }
 
 /// Returns whether a bare `\r` is the line ending. Otherwise it may occur inside a line, in a
@@ -27,13 +29,13 @@ pub(crate) fn returns_end_lines(prefix: &[u8]) -> bool {
 }
 
 /// Normalized text.
-pub(crate) struct Text<'a> {
+pub(crate) struct NormalizedText<'a> {
     pub(crate) bytes: Cow<'a, [u8]>,
     /// For each replacement, the offset after it in this text and in the input.
     places: Vec<(usize, usize)>,
 }
 
-impl<'a> Text<'a> {
+impl<'a> NormalizedText<'a> {
     pub(crate) fn new(input: &'a [u8], returns_end_lines: bool) -> Self {
         let (mut bytes, mut places, mut copied) = (Vec::new(), Vec::new(), 0);
         // `memchr` takes three bytes at most, and the fourth is rare.
@@ -63,10 +65,10 @@ impl<'a> Text<'a> {
             places.push((bytes.len(), copied));
         }
         if places.is_empty() {
-            return Text { bytes: Cow::Borrowed(input), places };
+            return NormalizedText { bytes: Cow::Borrowed(input), places };
         }
         bytes.extend_from_slice(&input[copied..]);
-        Text { bytes: Cow::Owned(bytes), places }
+        NormalizedText { bytes: Cow::Owned(bytes), places }
     }
 
     /// Maps an offset in this text to the offset in the input.

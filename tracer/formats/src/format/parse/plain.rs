@@ -3,10 +3,11 @@
 use std::borrow::Cow;
 use std::str;
 
+use raftlens_model::internal::fault::{Fault, Parsed};
+
 use super::ids::{ForeignId, hexadecimal};
 use super::json::{Cursor, serde_value};
 use super::number::{Integer, digits};
-use raftlens_model::fault::{Fault, Parsed};
 
 /// A string. `null` is empty, and an integer is its digits.
 #[derive(Clone, Debug, Default, PartialEq)]

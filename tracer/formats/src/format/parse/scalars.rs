@@ -3,7 +3,7 @@
 use raftlens_model::Value;
 
 /// Returns a string, or the digits of an integer.
-pub(crate) fn text_of(value: &Value) -> Option<String> {
+pub fn text_of(value: &Value) -> Option<String> {
     match value {
         Value::Str(text) => Some(text.to_string()),
         _ => integer(value).map(|number| number.to_string()),
@@ -12,7 +12,7 @@ pub(crate) fn text_of(value: &Value) -> Option<String> {
 
 /// Parses an integer, also if quoted or written as `5.0`, as pandas does in a column with missing
 /// values.
-pub(crate) fn integer(value: &Value) -> Option<i64> {
+pub fn integer(value: &Value) -> Option<i64> {
     /// Above this, a double cannot represent every integer.
     const EXACT: f64 = 9_007_199_254_740_992.0;
     match value {
@@ -26,7 +26,7 @@ pub(crate) fn integer(value: &Value) -> Option<i64> {
 }
 
 /// Parses an optionally quoted number.
-pub(crate) fn number(value: &Value) -> Option<f64> {
+pub fn number(value: &Value) -> Option<f64> {
     let number = match value {
         Value::Int(number) => *number as f64,
         Value::Double(number) => *number,

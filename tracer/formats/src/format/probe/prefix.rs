@@ -8,21 +8,21 @@ use crate::format::input::decompress::without_byte_order_mark;
 const MAX_KEYS: usize = 1_000;
 
 /// The prefix of an input, pre-scanned for format detection.
-pub(crate) struct InputPrefix<'a> {
+pub struct InputPrefix<'a> {
     /// The raw bytes.
-    pub(crate) bytes: &'a [u8],
+    pub bytes: &'a [u8],
     /// The bytes from the first character on, without a byte-order mark; empty for binary input.
-    pub(crate) text: &'a [u8],
+    pub text: &'a [u8],
     /// Number of arrays around the first object.
-    pub(crate) lists: usize,
+    pub lists: usize,
     /// The keys of the first object, each with the text starting at its value.
-    pub(crate) keys: Vec<(&'a [u8], &'a [u8])>,
+    pub keys: Vec<(&'a [u8], &'a [u8])>,
     /// The text after the first object; `None` if that is incomplete.
-    pub(crate) rest: Option<&'a [u8]>,
+    pub rest: Option<&'a [u8]>,
 }
 
 impl<'a> InputPrefix<'a> {
-    pub(crate) fn new(bytes: &'a [u8]) -> Self {
+    pub fn new(bytes: &'a [u8]) -> Self {
         let text =
             if is_text(bytes) { without_byte_order_mark(bytes).trim_ascii_start() } else { b"" };
         let (mut object, mut lists) = (text, 0);
@@ -41,32 +41,32 @@ impl<'a> InputPrefix<'a> {
     }
 
     /// Whether it begins with an object, or with a list of them.
-    pub(crate) fn is_json(&self) -> bool {
+    pub fn is_json(&self) -> bool {
         matches!(self.text.first(), Some(b'{' | b'['))
     }
 
     /// Returns the text starting at the value of `key`.
-    pub(crate) fn value(&self, key: &str) -> Option<&'a [u8]> {
+    pub fn value(&self, key: &str) -> Option<&'a [u8]> {
         self.keys.iter().find(|(name, _)| *name == key.as_bytes()).map(|(_, value)| *value)
     }
 
     /// Whether the first object has `key`.
-    pub(crate) fn has(&self, key: &str) -> bool {
+    pub fn has(&self, key: &str) -> bool {
         self.value(key).is_some()
     }
 
     /// Whether the first object has one of `keys`.
-    pub(crate) fn has_any(&self, keys: &[&str]) -> bool {
+    pub fn has_any(&self, keys: &[&str]) -> bool {
         keys.iter().any(|key| self.has(key))
     }
 
     /// Whether the value of `outer`, or the first element of the list there, has one of `keys`.
-    pub(crate) fn has_inside(&self, outer: &str, keys: &[&str]) -> bool {
+    pub fn has_inside(&self, outer: &str, keys: &[&str]) -> bool {
         self.value(outer).is_some_and(|value| has_one(value, keys))
     }
 
     /// Returns whether the first object is incomplete, so that a longer prefix might help.
-    pub(crate) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         self.is_json() && self.rest.is_none()
     }
 }
@@ -102,8 +102,8 @@ fn is_text(prefix: &[u8]) -> bool {
 
 /// Iterates over the top-level keys of the object at the start of `text`, each with the text
 /// starting at its value.
-pub(crate) struct TopKeys<'a> {
-    pub(crate) text: &'a [u8],
+pub struct TopKeys<'a> {
+    pub text: &'a [u8],
     at: usize,
     depth: usize,
     /// Whether the next string in the outermost object is a key.
@@ -111,12 +111,12 @@ pub(crate) struct TopKeys<'a> {
 }
 
 impl<'a> TopKeys<'a> {
-    pub(crate) fn new(text: &'a [u8]) -> Self {
+    pub fn new(text: &'a [u8]) -> Self {
         TopKeys { text, at: 0, depth: 0, expects_key: true }
     }
 
     /// Returns whether the object is closed, scanning to its end if necessary.
-    pub(crate) fn is_closed(&mut self) -> bool {
+    pub fn is_closed(&mut self) -> bool {
         self.by_ref().for_each(drop);
         self.at > 0 && self.depth == 0
     }

@@ -2,8 +2,8 @@
 //! of `ExportTraceServiceRequest`: all field numbers, wire types and lengths in it must be
 //! consistent.
 
-use raftlens_model::fault::Fault;
-use raftlens_model::protobuf::{BYTES, FIXED32, FIXED64, VARINT, Wire};
+use raftlens_model::internal::fault::Fault;
+use raftlens_model::internal::protobuf::{BYTES, FIXED32, FIXED64, VARINT, Wire};
 
 /// The length prefix of each request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +100,7 @@ const METRIC: Shape = Shape(&[
 
 /// Returns whether a message in the position of a span is a log record or a metric.
 pub(crate) fn is_other_signal(message: &[u8]) -> bool {
-    let is = |shape| fits(Chunk { bytes: message, is_whole: true }, shape, &mut 0);
+    let is = |shape| fits(ProtobufChunk { bytes: message, is_whole: true }, shape, &mut 0);
     !is(&SPAN) && (is(&LOG_RECORD) || is(&METRIC))
 }
 
@@ -139,18 +139,18 @@ fn is_framed(length: u64, rest: &[u8]) -> bool {
 
 fn is_request(bytes: &[u8]) -> bool {
     let mut fields = 0;
-    fits(Chunk { bytes, is_whole: false }, &REQUEST, &mut fields) && fields >= 2
+    fits(ProtobufChunk { bytes, is_whole: false }, &REQUEST, &mut fields) && fields >= 2
 }
 
 /// The content of a message, possibly truncated.
 #[derive(Clone, Copy)]
-struct Chunk<'a> {
+struct ProtobufChunk<'a> {
     bytes: &'a [u8],
     is_whole: bool,
 }
 
 /// Returns whether `chunk` can be a message of this shape, and counts its fields.
-fn fits(chunk: Chunk<'_>, shape: &Shape, fields: &mut usize) -> bool {
+fn fits(chunk: ProtobufChunk<'_>, shape: &Shape, fields: &mut usize) -> bool {
     let mut wire = Wire::new(chunk.bytes);
     // A field may be truncated if its message is.
     let may_end = |fault: Box<Fault>| fault.is_truncated() && !chunk.is_whole;
@@ -178,7 +178,7 @@ fn fits(chunk: Chunk<'_>, shape: &Shape, fields: &mut usize) -> bool {
             return false;
         }
         let bytes = if is_whole { &rest[..length as usize] } else { rest };
-        if !content_fits(Chunk { bytes, is_whole }, length, *content, fields) {
+        if !content_fits(ProtobufChunk { bytes, is_whole }, length, *content, fields) {
             return false;
         }
         if wire.pass(bytes.len() as u64).is_err() {
@@ -188,7 +188,12 @@ fn fits(chunk: Chunk<'_>, shape: &Shape, fields: &mut usize) -> bool {
     true
 }
 
-fn content_fits(chunk: Chunk<'_>, length: u64, content: Content, fields: &mut usize) -> bool {
+fn content_fits(
+    chunk: ProtobufChunk<'_>,
+    length: u64,
+    content: Content,
+    fields: &mut usize,
+) -> bool {
     match content {
         Any => true,
         TraceId => length == 16,

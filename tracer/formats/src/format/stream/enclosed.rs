@@ -1,7 +1,7 @@
 //! Embeds the recorded spans in the simplified spans that a trace viewer displays.
 //!
 //! A display span has the scope [`SCOPE`]. One of them carries the recorded spans in events named
-//! [`EVENT`]. Every reader in [`format`](mod@crate::format) extracts them, so charts, verdicts and
+//! [`EVENT`]. Every reader in `format` extracts them, so charts, verdicts and
 //! conversions work on the recorded spans. The payload is gzipped OTLP protobuf in base64, which
 //! makes about fifty spans as large as three plain ones.
 
@@ -12,15 +12,13 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use raftlens_model::internal::stored_verdicts;
+use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanEvent, SpanKind, TraceSet, Value};
 
 use super::{ReadOptions, SpanStream};
 use crate::format::file_format::Format;
 use crate::format::write::write;
-use raftlens_model::{
-    ArcStr, Attribute, Resource, Span, SpanEvent, SpanKind, TraceSet, Value, stored_verdicts,
-};
 
-#[doc(hidden)]
 pub use super::parts;
 
 /// Instrumentation scope of the display spans, which exist only for viewers.
@@ -40,13 +38,11 @@ const MAX_TOTAL_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
 /// Compresses `spans`, which belong to `traces`, into events at `time_ns`. Returns no events if
 /// there are no spans.
-#[doc(hidden)]
 pub fn enclose(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> Vec<SpanEvent> {
     Embedding::COMPACT.enclose(traces, spans, time_ns)
 }
 
 /// How spans are embedded.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct Embedding<'a> {
     edit: &'a (dyn Fn(&mut Span) + Sync),
@@ -104,7 +100,6 @@ fn compress(traces: &TraceSet, spans: &[&Span], embedding: Embedding<'_>) -> Str
 
 /// Replaces the display spans with the recorded spans that they carry. Other spans are unchanged.
 /// A display span with a corrupt or missing payload is kept as it is; see [`damaged`].
-#[doc(hidden)]
 pub fn open(traces: TraceSet) -> TraceSet {
     if !traces.spans.iter().any(|span| *span.scope_name == *SCOPE) {
         return traces;
@@ -161,7 +156,6 @@ impl MergedSet {
 }
 
 /// Counts the display spans whose payload [`open`] could not read.
-#[doc(hidden)]
 pub fn damaged(opened: &TraceSet) -> usize {
     let displayed = opened.spans.iter().filter(|span| *span.scope_name == *SCOPE);
     displayed.filter(|span| is_request(span) || payloads(span).next().is_some()).count()

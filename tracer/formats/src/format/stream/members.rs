@@ -3,18 +3,18 @@
 use std::io::{self, Cursor};
 use std::{mem, vec};
 
+use raftlens_model::TraceSet;
+
 use super::{ReadOptions, SpanStream};
+use crate::extensions::EXTENSIONS;
 use crate::format::builder::Builder;
 use crate::format::complete::complete;
-use crate::format::detect;
-use crate::format::detect::{InputFormat, Kind};
+use crate::format::detect::{self, InputFormat, Kind};
 use crate::format::error::FormatError;
 use crate::format::file_format::Format;
 use crate::format::files::{FileList, FileSet, IN_ARCHIVE};
 use crate::format::input::archive::{Member, ZIP};
 use crate::format::notice::Notice;
-use crate::plugins::PLUGINS;
-use raftlens_model::TraceSet;
 
 /// The members that are still to be read.
 pub(super) struct Members {
@@ -50,7 +50,8 @@ impl Members {
         options: ReadOptions,
         outer: &mut Builder,
     ) -> Result<(Members, &'static Kind), FormatError> {
-        let extracted = PLUGINS.iter().fold(extracted, |all, plugin| plugin.join_members(all));
+        let extracted =
+            EXTENSIONS.iter().fold(extracted, |all, extension| extension.join_members(all));
         let names = extracted.iter().map(|member| member.name.clone()).collect();
         let mut members = Members {
             files: FileList::InArchive(names).into_set(),

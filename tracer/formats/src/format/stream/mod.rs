@@ -4,7 +4,6 @@
 pub mod enclosed;
 mod members;
 mod open;
-#[doc(hidden)]
 pub mod parts;
 mod pending;
 mod sections;
@@ -13,15 +12,16 @@ mod whole;
 use std::io::{self, BufRead};
 use std::vec;
 
-use super::builder::report::Warning;
-use super::builder::{Builder, report};
+use raftlens_model::TraceSet;
+use raftlens_model::internal::threads::Threads;
+
+use super::builder::Builder;
+use super::builder::report::{self, Warning};
 use super::complete::{complete, split_shared_ids};
-use super::detect;
-use super::detect::{InputFormat, Kind};
+use super::detect::{self, InputFormat, Kind};
 use super::error::FormatError;
 use super::file_format::Format;
-use super::input::decompress;
-use super::input::decompress::{Compression, Decompressed};
+use super::input::decompress::{self, Compression, Decompressed};
 use super::input::window::{Filled, Position, Window};
 use super::notice::Notice;
 use super::parse::ahead::READ_AHEAD_BYTES;
@@ -30,8 +30,6 @@ use super::reader::Reader;
 use crate::format::log_source::LogSource;
 use members::Members;
 use pending::PendingSpans;
-use raftlens_model::TraceSet;
-use raftlens_model::threads::Threads;
 use sections::{BatchSink, Sections};
 
 /// A batch ends early after this many input bytes.
@@ -67,7 +65,7 @@ impl Default for ReadOptions {
 /// # Examples
 ///
 /// ```
-/// # use raftlens_formats as raftlens_tracer;
+/// # mod raftlens_tracer { pub use raftlens_formats::{self as format, internal}; }
 /// use raftlens_tracer::format;
 /// # let text = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":
 /// #   "00000000000000000000000000000001","spanId":"0000000000000001","endTimeUnixNano":"7"}]}]}]}"#;
@@ -95,7 +93,7 @@ pub fn stream_with<R: BufRead>(
     stream_as(input, &InputFormat::default(), options)
 }
 
-/// Like [`stream_with`], in the given format or with a [`Mapping`](super::Mapping).
+/// Like [`stream_with`], in the given format or with a mapping.
 ///
 /// # Errors
 ///
@@ -143,7 +141,6 @@ pub struct SpanStream<R> {
 
 impl<R: BufRead> SpanStream<R> {
     /// Gives the path of the input, which may say what program wrote a log.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_path(mut self, path: &str) -> Self {
         path.clone_into(&mut self.builder.path);
@@ -151,7 +148,6 @@ impl<R: BufRead> SpanStream<R> {
     }
 
     /// Returns the sources of a log that have ended, with what was read of each.
-    #[doc(hidden)]
     pub fn sources(&self) -> &[LogSource] {
         &self.builder.notices.sources
     }
@@ -164,7 +160,6 @@ impl<R: BufRead> SpanStream<R> {
 
     /// Returns whether the input is a pod's access log: its lines have durations, but no trace IDs. In
     /// a bundle, that is an unrelated program. Call it before the first batch.
-    #[doc(hidden)]
     pub fn is_access_log(&mut self) -> bool {
         detect::is_access_log(self.kind, self.window.rest())
     }
@@ -190,7 +185,6 @@ impl<R: BufRead> SpanStream<R> {
     }
 
     /// Returns whether [`feed`](Self::feed) can read on. Otherwise, call `next`.
-    #[doc(hidden)]
     pub fn can_feed(&self) -> bool {
         self.sections.is_some()
             && self.section_batches.as_slice().is_empty()
@@ -202,7 +196,6 @@ impl<R: BufRead> SpanStream<R> {
 
     /// Passes the next few batches, if any, to `prepare` in parallel and then to `consume` in order.
     /// Most batches stay on the thread that parsed them, because moving spans between cores is slow.
-    #[doc(hidden)]
     pub fn feed(
         &mut self,
         prepare: &(dyn Fn(&mut TraceSet) + Sync),
@@ -247,12 +240,6 @@ impl<R: BufRead> SpanStream<R> {
 
     /// Returns the compression format, if the input is compressed.
     pub fn compression(&self) -> Option<Compression> {
-        self.packing
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `compression`"]
-    pub fn packing(&self) -> Option<Compression> {
         self.packing
     }
 

@@ -3,7 +3,7 @@
 use std::io::BufRead;
 use std::vec;
 
-use raftlens_model::threads::Threads;
+use raftlens_model::internal::threads::Threads;
 
 use super::members::Members;
 use super::pending::PendingSpans;

@@ -9,14 +9,15 @@ use std::mem;
 use std::ops::Range;
 use std::sync::Mutex;
 
+use raftlens_model::internal::threads::{Threads, lock};
+use raftlens_model::{Span, TraceSet};
+
 use crate::format::builder::Builder;
 use crate::format::detect::Kind;
 use crate::format::input::window::{Filled, Input, Window};
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::interner::Interner;
 use crate::format::reader::Reader;
-use raftlens_model::threads::{Threads, lock};
-use raftlens_model::{Span, TraceSet};
 
 /// Target section size in bytes. A section ends at the first item boundary after it.
 const SECTION_BYTES: usize = 128 << 10;

@@ -30,7 +30,7 @@ const ZONES: [(&str, i128); 42] = [
 const HOUR_NS: i128 = 3_600_000_000_000;
 
 /// Parses a date to nanoseconds since 1970. A date without a zone is read as UTC.
-pub(crate) fn date(text: &str) -> Option<i128> {
+pub fn date(text: &str) -> Option<i128> {
     date_and_zone(text).map(|(ns, _)| ns)
 }
 
@@ -43,7 +43,7 @@ pub fn date_ns(text: &str) -> Option<u64> {
 
 /// The time zone of a date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Zone<'a> {
+pub enum Zone<'a> {
     /// The UTC offset in nanoseconds.
     Offset(i128),
     /// A name that is unknown or has several meanings.
@@ -52,7 +52,7 @@ pub(crate) enum Zone<'a> {
 }
 
 /// Like [`date`], and also returns the zone. A date without a known zone is read as UTC.
-pub(crate) fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
+pub fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
     let text = text.trim();
     if text.starts_with(GO_ZERO) {
         return Some((0, Zone::Offset(0)));

@@ -1,21 +1,21 @@
 //! Units of time, and parsers for timestamps and durations.
 
-pub(crate) mod dates;
-pub(crate) mod timestamps;
-pub(crate) mod values;
+pub mod dates;
+pub mod timestamps;
+pub mod values;
 
 /// Earliest plausible timestamp: no spans were recorded before 2010.
-pub(crate) const FIRST_NS: u64 = 1_262_304_000_000_000_000;
+pub const FIRST_NS: u64 = 1_262_304_000_000_000_000;
 
 /// Latest plausible timestamp: the start of 2100.
-pub(crate) const LAST_NS: u64 = 4_102_444_800_000_000_000;
+pub const LAST_NS: u64 = 4_102_444_800_000_000_000;
 
 /// Upper bound on the distance between the timestamps of one span, in nanoseconds: 30 days.
-pub(crate) const MAX_SPAN_NS: u64 = 30 * 86_400_000_000_000;
+pub const MAX_SPAN_NS: u64 = 30 * 86_400_000_000_000;
 
 /// A unit of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Unit {
+pub enum Unit {
     Nanos,
     Micros,
     Millis,
@@ -26,7 +26,7 @@ impl Unit {
     /// All units, shortest first.
     pub(crate) const ALL: [Unit; 4] = [Unit::Nanos, Unit::Micros, Unit::Millis, Unit::Seconds];
 
-    pub(crate) fn nanoseconds(self) -> i128 {
+    pub fn nanoseconds(self) -> i128 {
         match self {
             Unit::Seconds => 1_000_000_000,
             Unit::Millis => 1_000_000,
@@ -36,7 +36,7 @@ impl Unit {
     }
 
     /// Returns the display name.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Unit::Seconds => "seconds",
             Unit::Millis => "milliseconds",
@@ -46,7 +46,7 @@ impl Unit {
     }
 
     /// Converts `number` in this unit to nanoseconds.
-    pub(crate) fn to_ns(self, number: f64) -> u64 {
+    pub fn to_ns(self, number: f64) -> u64 {
         (number * self.nanoseconds() as f64).round() as u64
     }
 }

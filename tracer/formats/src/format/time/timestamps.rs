@@ -5,7 +5,7 @@
 //! and seconds since 1970. Durations use Go's syntax: `1m2.5s`, `112.9ms`, `5.991µs`.
 
 use crate::calendar::days_since_epoch;
-pub(crate) use crate::calendar::year_of;
+pub use crate::calendar::year_of;
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The days of a mean year.
@@ -16,27 +16,27 @@ const MONTHS: [&[u8; 3]; 12] = [
 
 /// A log timestamp and its resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct LogTime {
+pub struct LogTime {
     /// Nanoseconds since the Unix epoch.
-    pub(crate) ns: u64,
+    pub ns: u64,
     /// Resolution in nanoseconds.
-    pub(crate) resolution_ns: u64,
+    pub resolution_ns: u64,
     /// Whether it has no zone. It is then local time, and is read as UTC.
-    pub(crate) is_local: bool,
+    pub is_local: bool,
     /// Whether it states its year. Otherwise the caller has supplied one.
-    pub(crate) has_year: bool,
+    pub has_year: bool,
 }
 
 impl LogTime {
     /// Converts a local timestamp to UTC, given the machine's UTC offset.
-    pub(crate) fn in_utc(self, utc_offset_ns: i64) -> LogTime {
+    pub fn in_utc(self, utc_offset_ns: i64) -> LogTime {
         let utc_offset_ns = if self.is_local { utc_offset_ns } else { 0 };
         LogTime { ns: self.ns.saturating_add_signed(-utc_offset_ns), ..self }
     }
 
     /// Infers the UTC offset, in whole quarter hours, of a machine that wrote this local timestamp
     /// at `utc_ns`.
-    pub(crate) fn utc_offset_ns(self, utc_ns: u64) -> Option<i64> {
+    pub fn utc_offset_ns(self, utc_ns: u64) -> Option<i64> {
         const QUARTER_NS: i64 = 900 * SECOND_NS as i64;
         let apart_ns = i64::try_from(self.ns).ok()?.checked_sub(i64::try_from(utc_ns).ok()?)?;
         let utc_offset_ns = (apart_ns + QUARTER_NS / 2).div_euclid(QUARTER_NS) * QUARTER_NS;
@@ -46,11 +46,11 @@ impl LogTime {
 }
 
 /// A cursor that parses digits and separators.
-struct Reader<'a> {
+struct TimestampReader<'a> {
     bytes: &'a [u8],
 }
 
-impl Reader<'_> {
+impl TimestampReader<'_> {
     fn number(&mut self, digits: std::ops::RangeInclusive<usize>) -> Option<u64> {
         let count = self.bytes.iter().take(*digits.end()).take_while(|byte| byte.is_ascii_digit());
         let count = count.count();
@@ -131,23 +131,23 @@ fn log_time(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -
 }
 
 /// Parses the timestamp at the start of `bytes`. `year` is the default year.
-pub(crate) fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
-    read_timestamp(&mut Reader { bytes }, year)
+pub fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
+    read_timestamp(&mut TimestampReader { bytes }, year)
 }
 
 /// Like [`parse_timestamp`], and also returns the length of the timestamp in bytes.
-pub(crate) fn split_timestamp(bytes: &[u8], year: u64) -> Option<(LogTime, usize)> {
-    let mut reader = Reader { bytes };
+pub fn split_timestamp(bytes: &[u8], year: u64) -> Option<(LogTime, usize)> {
+    let mut reader = TimestampReader { bytes };
     let time = read_timestamp(&mut reader, year)?;
     Some((time, bytes.len() - reader.bytes.len()))
 }
 
 /// Returns the year of the day that is `days` after the Unix epoch, give or take a day.
-pub(crate) fn year_after(days: u64) -> u64 {
+pub fn year_after(days: u64) -> u64 {
     1970 + (days as f64 / YEAR_DAYS) as u64
 }
 
-fn read_timestamp(reader: &mut Reader<'_>, year: u64) -> Option<LogTime> {
+fn read_timestamp(reader: &mut TimestampReader<'_>, year: u64) -> Option<LogTime> {
     let bytes = reader.bytes;
     // `W0612 09:14:03.190482`, as Kubernetes writes.
     if let [b'I' | b'W' | b'E' | b'F', date @ ..] = bytes
@@ -193,7 +193,7 @@ fn read_timestamp(reader: &mut Reader<'_>, year: u64) -> Option<LogTime> {
 
 /// Parses seconds, milliseconds, microseconds or nanoseconds since 1970. The number of digits
 /// determines the unit.
-fn since_epoch(number: u64, digits: usize, reader: &mut Reader<'_>) -> Option<LogTime> {
+fn since_epoch(number: u64, digits: usize, reader: &mut TimestampReader<'_>) -> Option<LogTime> {
     let unit = match digits {
         9..=10 => SECOND_NS,
         13 => 1_000_000,
@@ -213,7 +213,7 @@ fn since_epoch(number: u64, digits: usize, reader: &mut Reader<'_>) -> Option<Lo
 }
 
 /// Parses a Go duration to nanoseconds. A bare number is seconds, as some log encoders write it.
-pub(crate) fn parse_duration(text: &str) -> Option<u64> {
+pub fn parse_duration(text: &str) -> Option<u64> {
     let mut rest = text.trim();
     let mut sum = 0.0;
     if rest.is_empty() {

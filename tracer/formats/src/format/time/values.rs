@@ -1,13 +1,14 @@
 //! Parses times: numbers since 1970 in any unit, date strings and durations.
 
+use raftlens_model::{Attribute, Value, find};
+
 use super::dates::{date, date_in_parts};
 use super::{FIRST_NS, LAST_NS, Unit};
 use crate::format::parse::scalars;
-use raftlens_model::{Attribute, Value, find};
 
 /// Parses a timestamp to nanoseconds since the Unix epoch, with the unit in which it was written. A
 /// date string has no unit.
-pub(crate) fn timestamp(value: &Value) -> Option<(u64, Option<Unit>)> {
+pub fn timestamp(value: &Value) -> Option<(u64, Option<Unit>)> {
     let (time_ns, unit) = match value {
         Value::Int(number) => from_integer(i128::from(*number))?,
         Value::Double(number) => from_float(*number)?,
@@ -37,7 +38,7 @@ pub(crate) fn timestamp(value: &Value) -> Option<(u64, Option<Unit>)> {
 }
 
 /// Parses a value as a timestamp, if it is a plausible date for a span.
-pub(crate) fn date_ns(value: &Value) -> Option<u64> {
+pub fn date_ns(value: &Value) -> Option<u64> {
     timestamp(value)
         .map(|timestamp| timestamp.0)
         .filter(|time_ns| (FIRST_NS..LAST_NS).contains(time_ns))
@@ -119,7 +120,7 @@ pub(crate) fn clock_ns(text: &str) -> Option<i128> {
 }
 
 /// Parses a duration with a unit: `5ms`, `1m2.5s`, `PT0.005S`, `00:00:00.0050000`.
-pub(crate) fn duration_ns(text: &str) -> Option<u64> {
+pub fn duration_ns(text: &str) -> Option<u64> {
     let text = text.trim();
     if text.contains(':') {
         // .NET puts days before the hours.
@@ -156,7 +157,7 @@ pub(crate) fn duration_ns(text: &str) -> Option<u64> {
 }
 
 /// Converts a value in `unit` to nanoseconds.
-pub(crate) fn counted(value: &Value, unit: Unit) -> Option<u64> {
+pub fn counted(value: &Value, unit: Unit) -> Option<u64> {
     match value {
         Value::Int(number) => u64::try_from(i128::from(*number) * unit.nanoseconds()).ok(),
         value => {

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use raftlens_model::{ArcStr, Attribute, Span};
 
-use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, Scope, overwritten};
+use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, TracingLogScope, overwritten};
 use super::tree::{LOGGING_NS, MAX_PARENTS, earliest_ns, rounding_ns};
 
 /// Maximum number of spans that stay candidates for one sighting. It bounds memory.
@@ -38,7 +38,7 @@ type LabelId = usize;
 pub(super) struct Context(usize);
 
 /// A span in a context. The nodes form a trie.
-struct Node {
+struct AncestorNode {
     parent: Option<Context>,
     label: LabelId,
     path: Path,
@@ -68,7 +68,7 @@ struct Sighting {
 }
 
 /// A span that has closed.
-struct Closed {
+struct ClosedAncestor {
     label: LabelId,
     interval: Option<Interval>,
     parent: Option<Context>,
@@ -90,10 +90,10 @@ pub(super) struct Ancestors {
     label_ids: HashMap<String, LabelId>,
     /// For each label, the times of the lines whose context ends in it, in nanoseconds.
     shown_ns: Vec<Vec<u64>>,
-    nodes: Vec<Node>,
+    nodes: Vec<AncestorNode>,
     contexts: HashMap<(Option<Context>, LabelId), Context>,
     sightings: Vec<Sighting>,
-    closed: Vec<Closed>,
+    closed: Vec<ClosedAncestor>,
     closed_by_name: HashMap<ArcStr, Vec<usize>>,
 }
 
@@ -103,7 +103,7 @@ impl Ancestors {
         let path = self.path(parent).child(&label.name);
         let label = self.label_id(label);
         *self.contexts.entry((parent, label)).or_insert_with(|| {
-            self.nodes.push(Node { parent, label, path });
+            self.nodes.push(AncestorNode { parent, label, path });
             Context(self.nodes.len() - 1)
         })
     }
@@ -149,7 +149,7 @@ impl Ancestors {
             dated_span.map(|span| Interval { start_ns: span.start_ns, end_ns: span.end_ns });
         self.closed_by_name.entry(label.name.clone()).or_default().push(self.closed.len());
         let label = self.label_id(label);
-        self.closed.push(Closed { label, interval, parent: context, is_matched: false });
+        self.closed.push(ClosedAncestor { label, interval, parent: context, is_matched: false });
         if let Some(context) = context {
             self.add_sighting(context, interval);
         }
@@ -326,7 +326,9 @@ impl Ancestors {
 
     /// Returns whether a line showed the final fields of a span between its start and `time_ns`.
     fn was_shown(&self, index: usize, time_ns: u64) -> bool {
-        let Closed { label, interval: Some(span), .. } = self.closed[index] else { return false };
+        let ClosedAncestor { label, interval: Some(span), .. } = self.closed[index] else {
+            return false;
+        };
 
         let times = &self.shown_ns[label];
         let first = times.get(times.partition_point(|ns| *ns < span.start_ns));
@@ -334,11 +336,13 @@ impl Ancestors {
     }
 
     /// Returns the scope of the closed span at `index`, and its parent.
-    pub(super) fn scopes(&self, index: usize) -> (Scope, Option<Parent>) {
-        let Closed { label, interval, parent, .. } = self.closed[index];
+    pub(super) fn scopes(&self, index: usize) -> (TracingLogScope, Option<Parent>) {
+        let ClosedAncestor { label, interval, parent, .. } = self.closed[index];
         let Label { name, fields } = &self.labels[label];
-        let own =
-            Scope { path: self.path(parent).child(name), fields: Fields::Json(fields.clone()) };
+        let own = TracingLogScope {
+            path: self.path(parent).child(name),
+            fields: Fields::Json(fields.clone()),
+        };
 
         (own, parent.map(|context| self.as_parent(context, interval, index + 1)))
     }

@@ -89,7 +89,7 @@ impl Message {
 }
 
 /// An event whose span has not been found yet.
-pub(super) struct Event {
+pub(super) struct TracingLogEvent {
     pub(super) path: Path,
     /// The fields that its span had at the time.
     pub(super) fields: Vec<Attribute>,
@@ -101,7 +101,7 @@ pub(super) struct Event {
     pub(super) message: Message,
 }
 
-impl Event {
+impl TracingLogEvent {
     /// Whether its line can name this span, whose ancestors have the fields `ancestry`.
     fn names(&self, span: &Span, ancestry: &[Fields]) -> bool {
         // In a JSON log, the ancestors of a task may come from a line before or after this one.
@@ -124,7 +124,7 @@ struct Closed {
 /// The events of a log, and its spans by their path in the order in which they closed.
 #[derive(Default)]
 pub(super) struct SpanEvents {
-    pending: Vec<Event>,
+    pending: Vec<TracingLogEvent>,
     closed: HashMap<Path, Vec<Closed>>,
 }
 
@@ -134,7 +134,7 @@ impl SpanEvents {
         self.closed.entry(path).or_default().push(Closed { index, ancestry });
     }
 
-    pub(super) fn add(&mut self, event: Event) {
+    pub(super) fn add(&mut self, event: TracingLogEvent) {
         self.pending.push(event);
     }
 
@@ -160,7 +160,7 @@ impl SpanEvents {
 }
 
 /// Returns the only one of the spans `closed` that an event can be in.
-fn owner(event: &Event, closed: &[Closed], spans: &[Span]) -> Option<usize> {
+fn owner(event: &TracingLogEvent, closed: &[Closed], spans: &[Span]) -> Option<usize> {
     let later = &closed[closed.partition_point(|span| span.index < event.closed_before)..];
     let is_named = |closed: &Closed| event.names(&spans[closed.index], &closed.ancestry);
 

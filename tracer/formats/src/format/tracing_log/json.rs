@@ -4,10 +4,11 @@
 //! `ancestors.rs` recovers the ancestors that a text log states. From there on, both logs are
 //! read alike by `spans.rs`.
 
+use raftlens_model::internal::fault::Parsed;
 use raftlens_model::{Attribute, SpanKind, Value, find};
 
 use super::ancestors::{Ancestors, Context, Interval, Label};
-use super::events::{Event, Level, Message};
+use super::events::{Level, Message, TracingLogEvent};
 use super::line::{Time, last_time};
 use super::scope::Path;
 use super::spans::{ClosedSpan, Location, LoggedSpans};
@@ -15,10 +16,8 @@ use super::unclosed::Unclosed;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
-use crate::format::reader::Reader;
-use crate::format::reader::advance_by_objects;
+use crate::format::reader::{Reader, advance_by_objects};
 use crate::format::time::values::{duration_ns, timestamp};
-use raftlens_model::fault::Parsed;
 
 /// The keys that `Format<Json>` writes beside the fields of a flattened event.
 const METADATA: [&str; 9] = [
@@ -52,7 +51,7 @@ struct PendingEvent {
 
 /// Line-by-line reader for span close events.
 #[derive(Default)]
-pub(crate) struct SpanLog {
+pub struct SpanLog {
     spans: LoggedSpans,
     ancestors: Ancestors,
     events: Vec<PendingEvent>,
@@ -106,7 +105,14 @@ impl Reader for SpanLog {
             let (path, fields) = ancestors.lasting(context, interval, closed_before);
             let ancestry = ancestors.ancestry_of_event(context, interval, closed_before);
             let fields = attributes(&fields);
-            spans.add_event(Event { path, fields, ancestry, time_ns, closed_before, message });
+            spans.add_event(TracingLogEvent {
+                path,
+                fields,
+                ancestry,
+                time_ns,
+                closed_before,
+                message,
+            });
         }
         spans.finish(builder);
     }

@@ -6,10 +6,10 @@
 mod ancestors;
 mod events;
 pub(crate) mod forest;
-pub(crate) mod json;
+pub mod json;
 mod line;
 mod scope;
 mod spans;
-pub(crate) mod text;
+pub mod text;
 mod tree;
 mod unclosed;

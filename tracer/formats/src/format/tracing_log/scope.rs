@@ -67,7 +67,7 @@ pub(super) struct Parent {
 
 /// A span as its close event names it.
 #[derive(Clone)]
-pub(super) struct Scope {
+pub(super) struct TracingLogScope {
     pub(super) path: Path,
     pub(super) fields: Fields,
 }

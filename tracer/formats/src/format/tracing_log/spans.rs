@@ -1,13 +1,12 @@
 //! Turns the close events and ordinary events of a `tracing` log into spans, for its text and JSON
 //! readers alike.
 
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::conventions::{FILE, LINE};
+use raftlens_model::conventions::{FILE, LINE, SERVICE_NAME};
 use raftlens_model::{Attribute, SpanKind, Value};
 
-use super::events::{Event, SpanEvents};
+use super::events::{SpanEvents, TracingLogEvent};
 use super::line::Time;
-use super::scope::{Parent, Scope};
+use super::scope::{Parent, TracingLogScope};
 use super::tree::{SpanTree, earliest_ns};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
@@ -127,7 +126,7 @@ impl LoggedSpans {
     pub(super) fn link(
         &mut self,
         index: usize,
-        own: Scope,
+        own: TracingLogScope,
         parent: Option<Parent>,
         builder: &mut Builder,
     ) {
@@ -150,7 +149,7 @@ impl LoggedSpans {
     }
 
     /// Adds an ordinary event.
-    pub(super) fn add_event(&mut self, event: Event) {
+    pub(super) fn add_event(&mut self, event: TracingLogEvent) {
         self.events.add(event);
     }
 

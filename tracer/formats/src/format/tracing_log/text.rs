@@ -15,11 +15,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftlens_model::internal::fault::Parsed;
 use raftlens_model::{Attribute, SpanKind, Value};
 
-use super::events::{Event, Message};
+use super::events::{Message, TracingLogEvent};
 use super::line::{Line, Time, plain, split_process};
-use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, Scope};
+use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, TracingLogScope};
 use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
 use crate::format::builder::Builder;
@@ -27,7 +28,6 @@ use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::{Reader, advance_by_lines};
 use crate::format::time::values::duration_ns;
-use raftlens_model::fault::Parsed;
 
 const CLOSE: &str = " close time.busy=";
 const PRETTY_CLOSE: &str = " close, time.busy: ";
@@ -38,7 +38,7 @@ const THREAD_NAMES: [&str; 3] = ["main", "tokio-runtime-worker", "tokio-rt-worke
 const MAX_JOINED_BYTES: usize = 128 << 10;
 
 /// Returns whether the input has a close event in text form.
-pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
+pub fn recognizes(input: &InputPrefix<'_>) -> bool {
     // A prefix or a timestamp may be in brackets.
     let is_json = input.is_json() && (input.lists == 0 || !input.keys.is_empty());
     let lines = || input.text.split(|byte| *byte == b'\n').map(plain);
@@ -303,7 +303,7 @@ fn attributes(text: &str, builder: &mut Builder) -> Vec<Attribute> {
 
 /// Line-by-line reader for close events.
 #[derive(Default)]
-pub(crate) struct SpanTextLog {
+pub struct SpanTextLog {
     spans: LoggedSpans,
     /// The unfinished pretty event of each instance, with its service.
     pretty: BTreeMap<String, (String, PrettyClose)>,
@@ -446,7 +446,7 @@ impl SpanTextLog {
         }
 
         let ((_, own_fields), ancestors) = spans.split_last()?;
-        let event = Event {
+        let event = TracingLogEvent {
             message: Message::parse(message, line.level())?,
             path: path(line.process.1, &spans),
             fields: attributes(own_fields, builder),
@@ -484,7 +484,8 @@ impl SpanTextLog {
         let index = self.spans.push(closed, builder);
 
         let path = path(close.process.1, ancestors);
-        let own = Scope { path: path.child(name), fields: Fields::Text((*own_fields).into()) };
+        let own =
+            TracingLogScope { path: path.child(name), fields: Fields::Text((*own_fields).into()) };
         if !self.unclosed.is_empty() {
             let start_ns = builder.traces.spans[index].start_ns;
             self.unclosed.close(own.path, start_ns, &format!("{:?}", close.scope));

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use raftlens_model::{Span, TraceId};
 
-use super::scope::{Fields, Parent, Path, Scope};
+use super::scope::{Fields, Parent, Path, TracingLogScope};
 use crate::format::builder::Builder;
 use crate::format::parse::ids::fnv1a_128;
 
@@ -30,7 +30,7 @@ const TIE_NS: f64 = 50_000.0;
 const PASSES: usize = 3;
 
 /// A span that has closed. Paths are numbered.
-struct Closed {
+struct ClosedSpan {
     path: usize,
     fields: Fields,
     /// The fields that its line showed for its ancestors, the parent first. They may record more later.
@@ -39,13 +39,13 @@ struct Closed {
     is_dated: bool,
 }
 
-impl Closed {
+impl ClosedSpan {
     fn may_be_child_of(&self, fields: &Fields) -> bool {
         self.ancestry.first().is_some_and(|early| early.may_become(fields))
     }
 
     /// Returns whether this span's ancestors above its parent can be the ancestors of `parent`.
-    fn shares_ancestors(&self, parent: &Closed) -> bool {
+    fn shares_ancestors(&self, parent: &ClosedSpan) -> bool {
         // In a JSON log, the ancestors of a task may come from a line before or after that of its child.
         let mut pairs = self.ancestry.iter().skip(1).zip(parent.ancestry.iter());
         pairs.all(|(own, other)| own.may_become(other) || other.may_become(own))
@@ -58,7 +58,7 @@ pub(super) struct SpanTree {
     paths: HashMap<Path, usize>,
     /// For each path, the spans whose parent has that path and is still open.
     waiting: Vec<Vec<usize>>,
-    closed: Vec<Closed>,
+    closed: Vec<ClosedSpan>,
 }
 
 /// Returns the most by which a logged duration is off, in nanoseconds: it has three significant digits.
@@ -76,7 +76,7 @@ impl SpanTree {
     /// timestamps there is no `earliest_ns`.
     pub(super) fn add(
         &mut self,
-        own: Scope,
+        own: TracingLogScope,
         parent: Option<Parent>,
         earliest_ns: Option<u64>,
         spans: &[Span],
@@ -102,7 +102,7 @@ impl SpanTree {
             let path = self.number(parent.path);
             self.waiting[path].push(index);
         }
-        self.closed.push(Closed {
+        self.closed.push(ClosedSpan {
             path,
             fields: own.fields,
             ancestry: parent.map(|parent| parent.ancestry).unwrap_or_default(),

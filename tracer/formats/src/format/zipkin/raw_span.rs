@@ -1,10 +1,11 @@
 //! Parses a Zipkin span from JSON of either version, or from version 1 Thrift printed as JSON. Keys
 //! may come in any order, unknown keys are ignored, and `null` means absent.
 
+use raftlens_model::internal::fault::Parsed;
+
 use crate::format::parse::ids::ForeignId;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::{Plain, Text};
-use raftlens_model::fault::Parsed;
 
 /// Initial capacity, which suffices for the tags of most spans.
 const COMMON_TAGS: usize = 16;

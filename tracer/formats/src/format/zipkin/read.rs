@@ -8,6 +8,10 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::internal::threads::Threads;
+use raftlens_model::{Attribute, TraceId, TraceSet, Value};
 
 use super::raw_span::RawSpan;
 use super::span::{OfService, into_span};
@@ -18,10 +22,6 @@ use crate::format::parse::ahead::Ahead;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::Cursor;
 use crate::format::reader::Reader;
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::fault::{Fault, Parsed};
-use raftlens_model::threads::Threads;
-use raftlens_model::{Attribute, TraceId, TraceSet, Value};
 
 /// Maximum array nesting, well above what any producer writes.
 const MAX_LEVELS: usize = 16;

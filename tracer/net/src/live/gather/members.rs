@@ -11,11 +11,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::analysis::spans::is_store_span;
+use raftlens_analysis::internal::analysis::spans::is_store_span;
 use raftlens_model::TraceSet;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::{Fetcher, SECOND_NS, Search, is_store_request, median, service_of};
+use super::{Backend, Fetcher, SECOND_NS, Search, is_store_request, median, service_of};
 
 /// The margin on each side of a request, in nanoseconds. A window then has one of the empty
 /// `raft.stall` spans that a store records every ten seconds.
@@ -43,7 +43,7 @@ pub(super) fn services(traces: &TraceSet) -> impl Iterator<Item = &str> {
 }
 
 /// Fetches the context of the selected spans of stores, and records for which periods it is complete.
-pub(super) fn fetch(fetcher: &mut Fetcher<'_>) {
+pub(super) fn fetch<B: Backend>(fetcher: &mut Fetcher<'_, B>) {
     let spans =
         fetcher.selected().filter(|span| is_store_request(span) || BLOCKERS.contains(&&*span.name));
     let mut requests: Vec<Range<u64>> =
@@ -105,8 +105,8 @@ fn windows(requests: &mut [Range<u64>]) -> Vec<Window> {
 }
 
 /// Fetches all traces of all members around a period. Returns the period for which that is complete.
-fn fetch_all(
-    fetcher: &mut Fetcher<'_>,
+fn fetch_all<B: Backend>(
+    fetcher: &mut Fetcher<'_, B>,
     period_ns: &Range<u64>,
     margin_ns: u64,
 ) -> Option<Range<u64>> {
@@ -126,7 +126,7 @@ fn fetch_all(
 }
 
 /// Fetches the work of each member that is long enough to have blocked the slowest requests.
-fn fetch_blockers(fetcher: &mut Fetcher<'_>, requests: &mut [Range<u64>]) {
+fn fetch_blockers<B: Backend>(fetcher: &mut Fetcher<'_, B>, requests: &mut [Range<u64>]) {
     let start_ns = requests.iter().map(|request| request.start).min().unwrap_or(0);
     let end_ns = requests.iter().map(|request| request.end).max().unwrap_or(0);
     requests.order_by_key(|request| Reverse(length(request)));

@@ -7,10 +7,11 @@
 //! 2. fetches what all members of a Raft cluster did around those requests (`members.rs`);
 //! 3. fetches typical requests, if the query chose its own by ID, latency or tags (`typical.rs`).
 //!
-//! Only `backend.rs` knows the backends. Once the query has returned traces, a failure or an exhausted
+//! Each backend implements [`Backend`]. Once the query has returned traces, a failure or an exhausted
 //! budget is no error: it is recorded in the [`Origin`], and becomes a gap of the report.
 
 mod backend;
+mod jaeger;
 mod members;
 mod paging;
 mod typical;
@@ -19,18 +20,17 @@ use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 use std::time::SystemTime;
 
-use raftlens_analysis::analysis::inputs::Origin;
-use raftlens_analysis::analysis::spans::{is_read, is_write};
-use raftlens_analysis::analysis::{Moment, Options};
-use raftlens_model::sorting::Order as _;
+use raftlens_analysis::internal::analysis::inputs::Origin;
+use raftlens_analysis::internal::analysis::spans::{is_read, is_write};
+use raftlens_analysis::{Moment, Options};
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use super::Api;
 use super::client::trace_ids;
 use super::time::{self, SECOND_NS};
-use backend::{Page, Search};
 
-pub use backend::{Backend, BackendError};
+pub use backend::{Backend, GatherError, Page, Search, whole_id};
 
 /// Maximum number of queries for one trace. Finding out which API a Jaeger has may take a 20th.
 const TRACE_QUERIES: usize = 19;
@@ -66,18 +66,18 @@ pub struct Gathered {
 ///
 /// # Errors
 ///
-/// [`BackendError`] if the query itself fails or finds nothing.
-pub fn gather(
-    mut backend: Backend,
+/// [`GatherError`] if the query itself fails or finds nothing.
+pub fn gather<B: Backend>(
+    mut backend: B,
     purpose: Purpose<'_>,
     options: &mut Options,
     now: SystemTime,
     progress: &mut dyn FnMut(usize, usize),
-) -> Result<Gathered, BackendError> {
-    let period_ns = backend.period_ns(time::epoch_ns(now));
+) -> Result<Gathered, GatherError<B::Error>> {
+    let period_ns = backend.period(time::epoch_ns(now));
     let period_ns = if backend.is_search() { restrict(period_ns, options)? } else { period_ns };
     if options.since.or(options.until).is_some() {
-        backend.set_period(period_ns.clone());
+        backend = backend.during(period_ns.clone());
     }
 
     let is_one_trace =
@@ -103,7 +103,7 @@ pub fn gather(
 }
 
 /// Applies `--since` and `--until` to the period of a query.
-fn restrict(period_ns: Range<u64>, options: &mut Options) -> Result<Range<u64>, BackendError> {
+fn restrict<E>(period_ns: Range<u64>, options: &mut Options) -> Result<Range<u64>, GatherError<E>> {
     let since_ns = options.since.map(|since| latest_ns(since, period_ns.end));
     let limit_ns = since_ns.map_or(period_ns.end, |ns| ns.saturating_add(DAY_NS));
     let until_ns = options.until.map(|until| latest_ns(until, limit_ns));
@@ -116,7 +116,7 @@ fn restrict(period_ns: Range<u64>, options: &mut Options) -> Result<Range<u64>, 
         None => end_ns.saturating_sub(period_ns.end.saturating_sub(period_ns.start)),
     };
     if end_ns < start_ns {
-        return Err(BackendError::EmptyPeriod {
+        return Err(GatherError::EmptyPeriod {
             start: time::rfc3339(start_ns),
             end: time::rfc3339(end_ns),
         });
@@ -133,8 +133,8 @@ fn latest_ns(moment: Moment, limit_ns: u64) -> u64 {
 }
 
 /// The state of [`gather`].
-struct Fetcher<'a> {
-    backend: Backend,
+struct Fetcher<'a, B> {
+    backend: B,
     options: &'a Options,
     /// The period of the query if it is a search, in nanoseconds since the Unix epoch.
     period_ns: Range<u64>,
@@ -150,9 +150,9 @@ struct Fetcher<'a> {
     all: Gathered,
 }
 
-impl Fetcher<'_> {
+impl<B: Backend> Fetcher<'_, B> {
     /// Fetches the traces that the user asked for.
-    fn select(&mut self, purpose: Purpose<'_>) -> Result<(), BackendError> {
+    fn select(&mut self, purpose: Purpose<'_>) -> Result<(), B::Error> {
         let Purpose::Explain(digits) = purpose else { return paging::fetch(self) };
         let Some(lookup) = self.backend.lookup(digits) else { return paging::fetch(self) };
 
@@ -169,14 +169,14 @@ impl Fetcher<'_> {
         }
 
         self.backend = lookup;
-        if is_found { Ok(()) } else { Err(self.backend.why_empty()) }
+        if is_found { Ok(()) } else { Err(self.backend.empty_error()) }
     }
 
     fn queries_left(&self) -> usize {
         if self.has_failed { 0 } else { self.max_queries.saturating_sub(self.queries) }
     }
 
-    fn send(&mut self, query: &Backend) -> Result<Page, BackendError> {
+    fn send(&mut self, query: &B) -> Result<Page, B::Error> {
         self.queries += query.cost();
         (self.progress)(self.queries, self.all.traces.spans.len());
         let page = query.fetch_page()?;
@@ -185,7 +185,7 @@ impl Fetcher<'_> {
     }
 
     /// Sends a query that the analysis can do without, if the budget allows it.
-    fn try_send(&mut self, query: Backend) -> Option<Page> {
+    fn try_send(&mut self, query: B) -> Option<Page> {
         if self.queries_left() < query.cost() {
             return None;
         }
@@ -194,7 +194,7 @@ impl Fetcher<'_> {
             Ok(page) => Some(page),
             Err(error) => {
                 self.has_failed = true;
-                self.miss(format!("query {} failed ({})", self.queries, error.brief()));
+                self.miss(format!("query {} failed ({})", self.queries, B::brief(&error)));
                 None
             }
         }
@@ -279,7 +279,7 @@ mod tests {
         options.since = Some(Moment::OfDay(23 * HOUR_NS));
         options.until = Some(Moment::OfDay(HOUR_NS));
 
-        let period_ns = restrict(32 * HOUR_NS..33 * HOUR_NS, &mut options).unwrap();
+        let period_ns = restrict::<()>(32 * HOUR_NS..33 * HOUR_NS, &mut options).unwrap();
         assert_eq!(period_ns, 23 * HOUR_NS..25 * HOUR_NS);
         assert_eq!(options.since, Some(Moment::At(23 * HOUR_NS)));
     }

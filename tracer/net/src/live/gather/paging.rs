@@ -10,42 +10,29 @@ use std::ops::Range;
 use raftlens_model::TraceSet;
 
 use super::backend::Page;
-use super::{Backend, BackendError, Fetcher, median};
+use super::{Backend, Fetcher, median};
 
 /// Maximum number of pages of a search. It leaves a lookup and typical requests within `TRACE_QUERIES`.
 const MAX_PAGES: usize = 16;
-/// The traces per page of Jaeger: about 10 MB of JSON for the Raft examples.
-const JAEGER_PAGE: u32 = 2_000;
 
 /// Fetches the traces of the query.
-pub(super) fn fetch(fetcher: &mut Fetcher<'_>) -> Result<(), BackendError> {
-    // An explicit `limit` is the most that the user wants.
+pub(super) fn fetch<B: Backend>(fetcher: &mut Fetcher<'_, B>) -> Result<(), B::Error> {
     let mut query = fetcher.backend.clone();
-    let mut is_paged = false;
-    if let Backend::Jaeger(jaeger) = &mut query {
-        is_paged = jaeger.limit.is_none();
-        jaeger.limit.get_or_insert(JAEGER_PAGE);
-
-        // The traces of one service would hide a typo in the name of another.
-        if jaeger.services.len() > 1 {
-            fetcher.queries += 1;
-            jaeger.check_services()?;
-        }
-    }
+    let is_paged = query.start_paging(&mut fetcher.queries)?;
 
     let mut page = fetcher.send(&query.clone().with_api(fetcher.api))?;
     let mut parts = Vec::new();
     if is_paged || page.has_lower_limit {
         parts = still_to_fetch(&fetcher.period_ns, &page);
     } else if page.is_full {
-        let (limit, more) = (query.limit(), query.limit().saturating_mul(10));
+        let (limit, more) = (query.max_traces(), query.max_traces().saturating_mul(10));
         page.notes.push(format!(
             "reached the limit of {limit} traces; there may be more: add limit={more}"
         ));
     }
     fetcher.add(page);
     if fetcher.all.traces.spans.is_empty() {
-        return Err(query.why_empty());
+        return Err(query.empty_error());
     }
 
     if !fetch_parts(fetcher, &query, parts) {
@@ -55,7 +42,11 @@ pub(super) fn fetch(fetcher: &mut Fetcher<'_>) -> Result<(), BackendError> {
 }
 
 /// Searches the parts of a period, and returns whether all of their traces were fetched.
-fn fetch_parts(fetcher: &mut Fetcher<'_>, query: &Backend, mut parts: Vec<Range<u64>>) -> bool {
+fn fetch_parts<B: Backend>(
+    fetcher: &mut Fetcher<'_, B>,
+    query: &B,
+    mut parts: Vec<Range<u64>>,
+) -> bool {
     for _ in 1..MAX_PAGES / query.cost().max(1) {
         let longest = (0..parts.len()).max_by_key(|at| parts[*at].end - parts[*at].start);
         let Some(part) = longest.map(|at| parts.swap_remove(at)) else { break };

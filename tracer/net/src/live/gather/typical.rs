@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use raftlens_model::{ArcStr, Span};
 
 use super::{
-    Fetcher, Gathered, HOUR_NS, Purpose, SECOND_NS, Search, is_store_request, median, service_of,
+    Backend, Fetcher, Gathered, HOUR_NS, Purpose, SECOND_NS, Search, is_store_request, median,
+    service_of,
 };
 
 /// How long before the first selected request the earlier searches end, in nanoseconds.
@@ -27,7 +28,7 @@ struct Selected {
     durations_ns: Vec<u64>,
 }
 
-pub(super) fn fetch(fetcher: &mut Fetcher<'_>, purpose: Purpose<'_>) {
+pub(super) fn fetch<B: Backend>(fetcher: &mut Fetcher<'_, B>, purpose: Purpose<'_>) {
     if fetcher.options.baseline.is_some() {
         return;
     }
@@ -49,7 +50,7 @@ pub(super) fn fetch(fetcher: &mut Fetcher<'_>, purpose: Purpose<'_>) {
         return;
     }
 
-    if let Some(faster) = fetcher.backend.faster().filter(|_| !has_store) {
+    if let Some(faster) = fetcher.backend.faster_traces().filter(|_| !has_store) {
         let page = fetcher.try_send(faster).unwrap_or_default();
         return fetcher.add(page);
     }
@@ -74,7 +75,7 @@ pub(super) fn fetch(fetcher: &mut Fetcher<'_>, purpose: Purpose<'_>) {
 }
 
 /// Groups the selected reads and writes, or else the outermost spans of the selected traces.
-fn by_service(fetcher: &Fetcher<'_>, has_store: bool) -> BTreeMap<String, Selected> {
+fn by_service<B: Backend>(fetcher: &Fetcher<'_, B>, has_store: bool) -> BTreeMap<String, Selected> {
     let known: HashSet<_> =
         fetcher.selected().map(|span| (span.trace_id, Some(span.span_id))).collect();
 
@@ -98,7 +99,12 @@ fn by_service(fetcher: &Fetcher<'_>, has_store: bool) -> BTreeMap<String, Select
 }
 
 /// Fetches requests of the same service and operation, from ever earlier periods.
-fn fetch_like(fetcher: &mut Fetcher<'_>, service: &str, selected: &Selected, has_store: bool) {
+fn fetch_like<B: Backend>(
+    fetcher: &mut Fetcher<'_, B>,
+    service: &str,
+    selected: &Selected,
+    has_store: bool,
+) {
     let Selected { operations, starts_ns, .. } = selected;
     let (Some(first_ns), Some(last_ns)) = (starts_ns.first(), starts_ns.last()) else { return };
     let operation = operations.first().filter(|_| operations.len() == 1).map(|name| &**name);
@@ -126,7 +132,7 @@ fn fetch_like(fetcher: &mut Fetcher<'_>, service: &str, selected: &Selected, has
 }
 
 /// Whether the selected requests are slow among all fetched requests of their operations.
-fn stands_out(fetcher: &Fetcher<'_>, selected: &Selected) -> bool {
+fn stands_out<B: Backend>(fetcher: &Fetcher<'_, B>, selected: &Selected) -> bool {
     let has_context = fetcher.selected().count() < fetcher.all.traces.spans.len();
 
     has_context
@@ -135,12 +141,12 @@ fn stands_out(fetcher: &Fetcher<'_>, selected: &Selected) -> bool {
 }
 
 /// Returns the median duration of all fetched requests of the selected operations, in nanoseconds.
-fn median_of_all(fetcher: &Fetcher<'_>, selected: &Selected) -> u64 {
+fn median_of_all<B: Backend>(fetcher: &Fetcher<'_, B>, selected: &Selected) -> u64 {
     let alike =
         fetcher.all.traces.spans.iter().filter(|span| selected.operations.contains(&span.name));
     median(alike.map(Span::duration_ns).collect())
 }
 
-fn limit(fetcher: &Fetcher<'_>) -> usize {
+fn limit<B: Backend>(fetcher: &Fetcher<'_, B>) -> usize {
     TRACES.max(2 * fetcher.all.selected.len()).min(fetcher.backend.context_limit())
 }

@@ -4,11 +4,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftlens_net::receiver::{Receiver, ReceiverError, Settings};
+use prost14::Message as _;
+use raftlens_net::internal::receiver::{Receiver, ReceiverError, Settings};
 
 use super::client::post;
 use super::{PROTOBUF, Running, lines, names, read, request, runtime, settings};
-use prost14::Message as _;
 
 fn listing(directory: &Path) -> Vec<String> {
     let entries = fs::read_dir(directory).unwrap();

@@ -3,7 +3,7 @@
 
 use std::net::TcpListener;
 
-use raftlens_net::live::{Api, Fetched, JaegerQuery, LiveError};
+use raftlens_net::internal::live::{Api, Fetched, JaegerQuery, LiveError};
 use raftlens_test_support::http::{Server, response};
 use raftlens_test_support::ports::reserved_address;
 

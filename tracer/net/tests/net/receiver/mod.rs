@@ -3,16 +3,14 @@
 
 mod client;
 mod files;
-mod forward;
+mod harness;
 #[cfg(feature = "live")]
 mod live;
 
 use std::io::Write as _;
-use std::net::{SocketAddr, TcpListener};
-use std::path::Path;
+use std::net::TcpListener;
 use std::time::Duration;
 
-use client::{begin, begin_accepted, end, post, send};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use opentelemetry_proto::tonic::collector::trace::v1::trace_service_client::TraceServiceClient;
@@ -20,83 +18,19 @@ use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTraceServiceRequest, ExportTraceServiceResponse,
 };
 use opentelemetry_proto::tonic::trace::v1::span::Link;
-use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
 use prost14::Message as _;
-use raftlens_formats::format::{self, Format};
+use raftlens_formats::Format;
+use raftlens_formats::internal::format;
 use raftlens_model::TraceSet;
-use raftlens_net::receiver::{Counts, Reason, Receiver, ReceiverError, Settings};
+use raftlens_net::internal::receiver::{Reason, Receiver, ReceiverError};
 use raftlens_record::{Init, TraceContext, init};
 use raftlens_test_support::ports::reserved_address;
-use tokio::runtime::Runtime;
 use tonic::codec::CompressionEncoding;
 use tonic_types::StatusExt as _;
 use tracing::{Dispatch, dispatcher};
 
-const JSON: &str = "application/json";
-const PROTOBUF: &str = "application/x-protobuf";
-
-/// A receiver on free ports, with the runtime that it runs in.
-struct Running {
-    runtime: Runtime,
-    receiver: Receiver,
-    directory: tempfile::TempDir,
-}
-
-impl Running {
-    fn start(change: impl FnOnce(&mut Settings)) -> Running {
-        let directory = tempfile::tempdir().unwrap();
-        let mut settings = settings(directory.path());
-        change(&mut settings);
-        let runtime = runtime();
-        let receiver = runtime.block_on(Receiver::start(settings)).unwrap();
-        Running { runtime, receiver, directory }
-    }
-
-    fn http(&self) -> SocketAddr {
-        self.receiver.http().unwrap()
-    }
-
-    fn grpc(&self) -> String {
-        format!("http://{}", self.receiver.grpc().unwrap())
-    }
-
-    /// Ends it; yields the spans of its file too.
-    fn stop(self) -> (Counts, TraceSet) {
-        let counts = self.runtime.block_on(self.receiver.stop()).unwrap();
-        let traces = read(&self.directory.path().join("out.otlp.jsonl"));
-        (counts, traces)
-    }
-}
-
-fn settings(directory: &Path) -> Settings {
-    Settings::new("127.0.0.1:0,0".parse().unwrap(), directory.join("out.otlp.jsonl"))
-}
-
-fn runtime() -> Runtime {
-    tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
-}
-
-fn read(path: &Path) -> TraceSet {
-    let text = std::fs::read(path).unwrap();
-    if text.is_empty() { TraceSet::default() } else { format::read(&text[..]).unwrap().traces }
-}
-
-/// A request with spans of these ids.
-fn request(ids: &[u8]) -> ExportTraceServiceRequest {
-    let spans = ids.iter().map(|id| Span {
-        trace_id: vec![*id; 16],
-        span_id: vec![*id; 8],
-        name: format!("span {id}"),
-        ..Span::default()
-    });
-    let scope_spans = vec![ScopeSpans { spans: spans.collect(), ..ScopeSpans::default() }];
-    let resource_spans = vec![ResourceSpans { scope_spans, ..ResourceSpans::default() }];
-    ExportTraceServiceRequest { resource_spans }
-}
-
-fn names(traces: &TraceSet) -> Vec<&str> {
-    traces.spans.iter().map(|span| &*span.name).collect()
-}
+use client::{begin, begin_accepted, end, post, send};
+use harness::{JSON, PROTOBUF, Running, names, read, request, runtime, settings};
 
 /// Everything that a span can have, through an exporter of OpenTelemetry; yields what it recorded.
 fn record(exporter: Init) -> TraceSet {

@@ -1,8 +1,7 @@
 //! Injects faults into a simulated cluster, and compares the findings on its dumps with them.
 
 use raftlens_record::model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
-use raftlens_tracer::analysis::{Analysis, Finding, GapKind, Options};
-use raftlens_tracer::explain::Cause;
+use raftlens_tracer::analysis::{Analysis, Cause, Finding, GapKind, Options};
 
 use super::cluster::{Counts, Fault, Intake, Loop, Scenario, run};
 

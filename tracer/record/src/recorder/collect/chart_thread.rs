@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::recorder::FlightRecorder;
 use crate::recorder::memory::block::{Block, CELL_WORDS, CELLS, FIRST_CELL};
-use crate::recorder::memory::entry::{Kind, POLL_STATE, SPAN_STATE, SpanState, Tag};
+use crate::recorder::memory::entry::{EntryKind, POLL_STATE, SPAN_STATE, SpanState, Tag};
 use crate::recorder::memory::thread;
 use crate::recorder::polls::words::PollState;
 use crate::recorder::recording::Recording;
@@ -20,7 +20,6 @@ const SHORT_PAUSE: Duration = Duration::from_millis(1);
 const BUSY_FILL: f64 = 1.0 / 64.0;
 
 /// A summary of a program's spans, which changes when one starts, ends or fails.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ChartProgress {
@@ -116,8 +115,8 @@ impl ProgressScan {
             }
 
             match tag.kind() {
-                Some(Kind::Hole) => {}
-                Some(Kind::Span) => self.add_span(block, at),
+                Some(EntryKind::Hole) => {}
+                Some(EntryKind::Span) => self.add_span(block, at),
                 _ => self.hasher.write_u64(tag.0),
             }
             cell += tag.cells();

@@ -19,7 +19,7 @@ use crate::recorder::memory::copy::{copy_finished, copy_open, open_root};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::RecentLatencies;
-use crate::recorder::rules::kept::{KeptTrace, Store, trace_set};
+use crate::recorder::rules::kept::{KeptStore, KeptTrace, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use crate::stopwatch::Stopwatch;
 
@@ -54,7 +54,7 @@ pub(crate) enum Storing {
 /// The state of the collector.
 #[derive(Clone)]
 pub(crate) struct Collector {
-    pub(crate) store: Store,
+    pub(crate) store: KeptStore,
     pub(crate) storing: Storing,
     /// The running chart that gets every span.
     pub(crate) span_sink: Option<Box<dyn SpanSink>>,
@@ -82,7 +82,7 @@ pub(crate) struct Collector {
 
 impl Collector {
     pub(crate) fn new(
-        store: Store,
+        store: KeptStore,
         resource: Resource,
         open_after: Option<Duration>,
         baseline_per_second: u32,

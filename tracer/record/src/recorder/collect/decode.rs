@@ -1,9 +1,13 @@
 //! Decodes the words copied from a trace's blocks into spans.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _};
+use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
+use raftlens_model::internal::open_spans::{OPEN, UNPROVEN_CANCELLATION};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::recorded::{DROPPED_ENTRIES, SAMPLED};
+use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, TraceId, Value};
 
 use crate::recorder::admission::Admission;
 use crate::recorder::callsites::{self, Callsite};
@@ -19,9 +23,8 @@ use crate::recorder::memory::block::{
 };
 use crate::recorder::memory::copy::TraceCopy;
 use crate::recorder::memory::entry::{
-    CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
-    LINK_WORDS, MARKS_BASE, MARKS_WORDS, MAX_MARKS, POLL_STATE, RECORD_WORDS, SPAN, SPAN_STATE,
-    SPAN_WORDS, START, SpanState, Tag,
+    CALLSITE, END, EVENT_TIME, EVENT_WORDS, EntryKind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
+    LINK_WORDS, POLL_STATE, RECORD_WORDS, SPAN, SPAN_STATE, SPAN_WORDS, START, SpanState, Tag,
 };
 use crate::recorder::memory::read_fields;
 use crate::recorder::polls::DropsSeen;
@@ -30,11 +33,6 @@ use crate::recorder::recording::Recording;
 use crate::recorder::rules::reasons::Reasons;
 use crate::recorder::timer::Scale;
 use crate::source_path::relative_to_crate;
-use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
-use raftlens_model::open_spans::{OPEN, UNPROVEN_CANCELLATION};
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::recorded::{DROPPED_ENTRIES, SAMPLED};
-use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
 /// The attributes of a span without fields: its file and line, and its busy and idle times.
 const USUAL_ATTRIBUTES: usize = 4;
@@ -97,12 +95,12 @@ impl Decoder {
         let mut polls: Vec<Option<Polls>> = Vec::new();
         let mut index_by_address: HashMap<u64, usize> = HashMap::new();
         let entries = || copied.blocks.iter().flat_map(|block| block.entries());
-        let has_only_spans =
-            entries().all(|(_, tag, _)| matches!(tag.kind(), Some(Kind::Span | Kind::Hole)));
+        let has_only_spans = entries()
+            .all(|(_, tag, _)| matches!(tag.kind(), Some(EntryKind::Span | EntryKind::Hole)));
 
         for block in &copied.blocks {
             for (cell, tag, words) in block.entries() {
-                if tag.kind() != Some(Kind::Span) {
+                if tag.kind() != Some(EntryKind::Span) {
                     continue;
                 }
                 let address = SpanRef::new(block.generation, block.number, cell);
@@ -114,25 +112,20 @@ impl Decoder {
                 polls.push(its_polls);
             }
         }
-        let mut marks: BTreeMap<usize, Vec<Mark>> = BTreeMap::new();
         for block in &copied.blocks {
-            for (cell, tag, words) in block.entries() {
-                if tag.kind() == Some(Kind::Span) {
+            for (_, tag, words) in block.entries() {
+                if tag.kind() == Some(EntryKind::Span) {
                     continue;
                 }
                 let Some(&index) = index_by_address.get(&words[SPAN]) else { continue };
                 match tag.kind() {
-                    Some(Kind::Record) => self.record(&mut spans[index], tag, words),
-                    Some(Kind::Event) => {
+                    Some(EntryKind::Record) => self.record(&mut spans[index], tag, words),
+                    Some(EntryKind::Event) => {
                         let has_ended = polls[index].as_ref().is_some_and(Polls::has_ended);
                         self.event(&mut spans[index], (tag, words), has_ended);
                     }
-                    Some(Kind::Link) => self.link(&mut spans[index], tag, words),
-                    Some(Kind::Marks) => {
-                        let address = SpanRef::new(block.generation, block.number, cell);
-                        marks.entry(index).or_default().extend(self.marks(address, words));
-                    }
-                    Some(Kind::Span | Kind::Hole) | None => {}
+                    Some(EntryKind::Link) => self.link(&mut spans[index], tag, words),
+                    Some(EntryKind::Span | EntryKind::Hole) | None => {}
                 }
             }
         }
@@ -140,10 +133,6 @@ impl Decoder {
         use_adopted_ids(&mut spans);
         if self.admission.is_some() {
             spans.iter_mut().for_each(set_route);
-        }
-        for (index, marks) in marks {
-            let stages = self.stages(&spans[index], &marks);
-            spans.extend(stages);
         }
         if let Some(root) = spans.first_mut() {
             let dropped = i64::try_from(copied.head[HEAD_DROPPED]).unwrap_or(i64::MAX);
@@ -293,40 +282,6 @@ impl Decoder {
             flags: words[CALLSITE] as u32,
         });
     }
-
-    fn marks(&self, address: SpanRef, words: &[u64]) -> Vec<Mark> {
-        let count = (words[CALLSITE] as usize).min(MAX_MARKS);
-        let base = words[MARKS_BASE];
-        let marks = words[MARKS_WORDS..MARKS_WORDS + count].iter().enumerate();
-        let marks = marks.map(|(index, mark)| Mark {
-            callsite: (mark & 0xffff) as u32,
-            start_ns: self.scale.unix_ns(base + (mark >> 16)),
-            span_id: SpanId(self.mixer.span_id(address).rotate_left(index as u32 + 1).max(1)),
-        });
-        marks.collect()
-    }
-
-    /// Converts marks to sequential spans. Each ends where the next starts, the last with its
-    /// parent.
-    fn stages(&mut self, span: &Span, marks: &[Mark]) -> Vec<Span> {
-        let ends = marks.iter().skip(1).map(|mark| mark.start_ns).chain([span.end_ns]);
-        let stages = marks.iter().zip(ends).filter_map(|(mark, end_ns)| {
-            let callsite = callsites::find(mark.callsite)?;
-            Some(Span {
-                trace_id: span.trace_id,
-                span_id: mark.span_id,
-                parent_span_id: Some(span.span_id),
-                flags: 1,
-                name: self.names.get(callsite.name()),
-                kind: SpanKind::Internal,
-                start_ns: mark.start_ns,
-                end_ns: end_ns.max(mark.start_ns),
-                scope_name: self.names.get(callsite.target()),
-                ..Span::default()
-            })
-        });
-        stages.collect()
-    }
 }
 
 /// Whether a span had not ended when it was copied.
@@ -363,11 +318,4 @@ fn use_adopted_ids(spans: &mut [Span]) {
         }
         final_ids.insert(own_id, (span.trace_id, span.span_id));
     }
-}
-
-/// The start of a stage.
-struct Mark {
-    callsite: u32,
-    start_ns: u64,
-    span_id: SpanId,
 }

@@ -14,9 +14,9 @@ use crate::recorder::rules::kept::{KeptTrace, remove_reasons, trace_set};
 use crate::recorder::timer::Timer;
 use crate::recorder::{FlightRecorder, Shared};
 use crate::warn::warn;
-use raftlens_formats::export::WriteFileError;
 #[cfg(feature = "formats")]
-use raftlens_formats::format::Format;
+use raftlens_formats::Format;
+use raftlens_formats::internal::export::WriteFileError;
 use raftlens_model::TraceSet;
 
 /// The destination of a dump. The file is replaced atomically.
@@ -43,9 +43,13 @@ impl DumpTo {
 
     fn write(&self, traces: &TraceSet) -> Result<(), WriteFileError> {
         #[cfg(feature = "formats")]
-        return raftlens_analysis::show::reader_view::write_file(traces, &self.path, self.format);
+        return raftlens_analysis::internal::show::jaeger_export::write_file(
+            traces,
+            &self.path,
+            self.format,
+        );
         #[cfg(not(feature = "formats"))]
-        raftlens_formats::export::write_otlp_protobuf(traces, &self.path)
+        raftlens_formats::internal::export::write_otlp_protobuf(traces, &self.path)
     }
 }
 

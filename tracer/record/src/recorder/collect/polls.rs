@@ -1,12 +1,12 @@
 //! Turns the poll words of a trace's spans into their attributes, starts and outcomes.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_model::view::Key;
-use raftlens_model::view::polls::{
+use raftlens_model::internal::view::Key;
+use raftlens_model::internal::view::polls::{
     CANCELLED, CREATED_BEFORE, FIRST_ENTRY, LONGEST_POLL, OUTCOME, PANICKED, PARENT_RESUMED,
     SPAWNED, TASK, WAKE_UP_NS,
 };
-use raftlens_model::view::recorded::{BUSY as BUSY_NS, IDLE as IDLE_NS};
+use raftlens_model::internal::view::recorded::{BUSY as BUSY_NS, IDLE as IDLE_NS};
 use raftlens_model::{ArcStr, Span, SpanId, Status, Value};
 
 use crate::recorder::collect::attributes::set;

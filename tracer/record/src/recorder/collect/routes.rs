@@ -1,6 +1,6 @@
 //! Gives the span of HTTP middleware the method and the route of its request as one attribute, for a chart.
 
-use raftlens_model::request_names::{METHOD_KEYS, ROUTE, ROUTE_KEYS, is_middleware_name};
+use raftlens_model::internal::request_names::{METHOD_KEYS, ROUTE, ROUTE_KEYS, is_middleware_name};
 use raftlens_model::{Span, SpanKind, Value};
 
 use crate::recorder::collect::attributes::set;

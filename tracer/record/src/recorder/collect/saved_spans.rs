@@ -3,8 +3,8 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use raftlens_model::open_spans::UNPROVEN_CANCELLATION;
-use raftlens_model::view::polls::{CANCELLED, OUTCOME};
+use raftlens_model::internal::open_spans::UNPROVEN_CANCELLATION;
+use raftlens_model::internal::view::polls::{CANCELLED, OUTCOME};
 use raftlens_model::{Attribute, Resource, Span, TraceSet, Value};
 
 use crate::recorder::FlightRecorder;
@@ -15,7 +15,6 @@ use crate::recorder::rules::kept::{KeptTrace, shift_span};
 const PART_SPANS: usize = 2_048;
 
 /// The saved and the open spans of one moment, in parts. The last part counts the traces that were lost.
-#[doc(hidden)]
 pub struct SavedSpans {
     recorder: FlightRecorder,
     resource: Resource,

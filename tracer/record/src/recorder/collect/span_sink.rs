@@ -4,7 +4,7 @@ use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use raftlens_model::open_spans::{OpenSpans, SpanIds, SpanState, Unrecorded};
+use raftlens_model::internal::open_spans::{OpenSpans, SpanIds, SpanState, Unrecorded};
 use raftlens_model::{Resource, Span, SpanId};
 
 use crate::recorder::FlightRecorder;
@@ -15,7 +15,7 @@ use crate::recorder::memory::block::{
     CELL_WORDS, CELLS, FIRST_CELL, HEAD_REMOTE_PARENT, HEAD_ROOT,
 };
 use crate::recorder::memory::copy::{TraceCopy, copy_open, copy_queued, open_root};
-use crate::recorder::memory::entry::{Kind, LINK_SPAN, Tag};
+use crate::recorder::memory::entry::{EntryKind, LINK_SPAN, Tag};
 use crate::recorder::polls::DropsSeen;
 use crate::recorder::recording::Recording;
 use crate::warn::warn;
@@ -99,7 +99,7 @@ impl OpenSpans for LivePool<'_> {
                 if tag.generation() != generation || tag.cells() == 0 {
                     break;
                 }
-                if tag.kind() == Some(Kind::Link) {
+                if tag.kind() == Some(EntryKind::Link) {
                     ids.insert(SpanId(block.get(cell * CELL_WORDS + LINK_SPAN)));
                 }
                 cell += tag.cells();
@@ -114,7 +114,6 @@ impl OpenSpans for LivePool<'_> {
 }
 
 /// The state of a recorder at one moment, for one picture.
-#[doc(hidden)]
 pub struct SinkSnapshot {
     /// A copy of the sink, with all spans that had finished.
     pub sink: Box<dyn SpanSink>,

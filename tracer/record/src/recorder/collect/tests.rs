@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use raftlens_model::Span;
-use raftlens_model::open_spans::OpenSpans;
+use raftlens_model::internal::open_spans::OpenSpans;
 use tracing::info_span;
 
-use crate::recorder::{FlightRecorder, Overload, SpanSink};
+use crate::internal::{Overload, SpanSink};
+use crate::recorder::FlightRecorder;
 
 /// The start of the request, in nanoseconds since the Unix epoch.
 const START_NS: u64 = 1_700_000_000_000_000_000;

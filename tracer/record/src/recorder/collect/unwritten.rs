@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use raftlens_model::view::store_facts::ELAPSED;
+use raftlens_model::internal::view::store_facts::ELAPSED;
 use raftlens_model::{Span, Status, Value};
 
 use crate::recorder::collect::decode::is_open;

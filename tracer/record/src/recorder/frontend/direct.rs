@@ -6,22 +6,17 @@
 //!
 //! static READ: Kind = kind!("kv.read", "key", "region");
 //! static LOCAL: Kind = kind!("local_read");
-//! static CHECK: Kind = kind!("check");
-//! static SNAPSHOT: Kind = kind!("snapshot");
 //!
 //! let recorder = FlightRecorder::builder().build();
 //! recorder.keep_all_for(std::time::Duration::from_secs(60));
-//! let mut read = recorder.start(&READ, |values| values.text(0, "k1").int(1, 7));
+//! let read = recorder.start(&READ, |values| values.text(0, "k1").int(1, 7));
 //! {
 //!     let _local = read.child(&LOCAL, |values| values);
 //! }
-//! // Sequential stages cost one clock read each.
-//! read.mark(&CHECK);
-//! read.mark(&SNAPSHOT);
 //! drop(read);
 //! let kept = recorder.kept();
 //! let names: Vec<_> = kept.spans.iter().map(|span| &*span.name).collect();
-//! assert_eq!(names, ["kv.read", "local_read", "check", "snapshot"]);
+//! assert_eq!(names, ["kv.read", "local_read"]);
 //! ```
 
 use std::ops::Range;
@@ -31,13 +26,8 @@ use crate::recorder::FlightRecorder;
 use crate::recorder::frontend::listener::Timestamp;
 use crate::recorder::kind::Kind;
 use crate::recorder::memory::address::SpanRef;
-use crate::recorder::memory::block::CELL_WORDS;
-use crate::recorder::memory::entry::{
-    CALLSITE, END, Kind as EntryKind, MARKS_BASE, MARKS_CELLS, MARKS_WORDS, MAX_MARKS, SPAN, START,
-    Tag,
-};
+use crate::recorder::memory::entry::{END, START};
 use crate::recorder::memory::fields::Fields;
-use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::{Parent, Recording};
 use crate::recorder::rules::reasons::Reason;
@@ -92,19 +82,7 @@ pub struct ReadContext(pub(super) SpanRef);
 pub struct SpanGuard<'a> {
     recording: &'a Recording,
     span: SpanRef,
-    marks: Marks,
 }
-
-/// The write position of the next mark.
-#[derive(Clone, Copy)]
-struct Marks {
-    block: u32,
-    at: usize,
-    base: u64,
-    count: usize,
-}
-
-const NO_MARKS: Marks = Marks { block: 0, at: 0, base: 0, count: MAX_MARKS };
 
 impl FlightRecorder {
     /// Starts a trace.
@@ -142,7 +120,7 @@ fn begin<'r>(
             values(Values(fields));
         })
     });
-    SpanGuard { recording, span, marks: NO_MARKS }
+    SpanGuard { recording, span }
 }
 
 impl<'r> SpanGuard<'r> {
@@ -190,7 +168,6 @@ impl<'r> SpanGuard<'r> {
     }
 
     /// Ends the span, and gives it the times of work that is already over.
-    #[doc(hidden)]
     pub fn finish_as(self, period: Range<Timestamp>) {
         let Some((block, at)) = self.recording.span(self.span) else { return };
         block.set(at + START, period.start.0);
@@ -199,48 +176,8 @@ impl<'r> SpanGuard<'r> {
     }
 
     /// Forces the span's trace to be kept.
-    #[doc(hidden)]
     pub fn keep(&self) {
         self.recording.keep_when_it_ends(self.span, Reason::Manual);
-    }
-
-    /// Starts a stage and ends the previous one.
-    #[inline]
-    pub fn mark(&mut self, stage: &'static Kind) {
-        let now = self.recording.timer.clock.now();
-        if self.marks.count == MAX_MARKS && !self.more_marks(now) {
-            return;
-        }
-        let Marks { block, at, base, count } = self.marks;
-        let block = self.recording.pool.block(block);
-        let mark = now.saturating_sub(base) << 16 | u64::from(stage.callsite() & 0xffff);
-        block.set(at + MARKS_WORDS + count, mark);
-        block.word(at + CALLSITE).store(count as u64 + 1, Ordering::Release);
-        self.marks.count += 1;
-    }
-
-    /// Claims an entry for more marks. The next mark ends the last stage of the previous entry.
-    #[cold]
-    fn more_marks(&mut self, now: u64) -> bool {
-        let (recording, span) = (self.recording, self.span);
-        let pool = &recording.pool;
-        let claimed = thread::with(|thread| {
-            let claimed = pool.claim(span, MARKS_CELLS, thread, recording);
-            let place = claimed.inspect_err(|_| recording.count_dropped(span)).ok()?;
-            // The span itself keeps the trace alive from here on.
-            pool.release(place.root, thread, recording);
-            Some(place)
-        });
-        let Some(place) = claimed else { return false };
-        let block = recording.pool.block(place.at.block());
-        let at = place.at.cell() * CELL_WORDS;
-        block.set(at + CALLSITE, 0);
-        block.set(at + SPAN, self.span.0);
-        block.set(at + MARKS_BASE, now);
-        let tag = Tag::new(block.state().generation(), EntryKind::Marks, MARKS_CELLS, MAX_MARKS);
-        block.word(at).store(tag.0, Ordering::Release);
-        self.marks = Marks { block: place.at.block(), at, base: now, count: 0 };
-        true
     }
 }
 

@@ -36,7 +36,7 @@ pub(super) fn is_enabled(callsite: &Metadata<'_>) -> bool {
 
 pub(super) fn event(event: &Event<'_>) {
     let callsite = event.metadata();
-    let fields = Fields { record: &|visitor| event.record(visitor), starts_line: true };
+    let fields = LogRecordFields { record: &|visitor| event.record(visitor), starts_line: true };
     write(callsite, callsite.target(), level_of(callsite), format_args!("{fields}"));
 }
 
@@ -47,7 +47,7 @@ pub(super) fn span_fields(
     record: &dyn Fn(&mut dyn Visit),
 ) {
     let target = if is_empty { LIFECYCLE } else { callsite.target() };
-    let fields = Fields { record, starts_line: false };
+    let fields = LogRecordFields { record, starts_line: false };
     write(callsite, target, level_of(callsite), format_args!("{};{fields}", callsite.name()));
 }
 
@@ -108,12 +108,12 @@ fn outside_logger<T>(call: impl FnOnce() -> T) -> Option<T> {
 }
 
 /// Displays fields as `message a=1 b="x"`.
-struct Fields<'a> {
+struct LogRecordFields<'a> {
     record: &'a dyn Fn(&mut dyn Visit),
     starts_line: bool,
 }
 
-impl fmt::Display for Fields<'_> {
+impl fmt::Display for LogRecordFields<'_> {
     fn fmt(&self, output: &mut fmt::Formatter<'_>) -> fmt::Result {
         // The code of a value may log too, and is not the logger's.
         let was_in_logger = IS_IN_LOGGER.replace(false);

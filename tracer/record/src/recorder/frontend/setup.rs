@@ -78,7 +78,6 @@ impl FlightRecorder {
     }
 }
 
-#[doc(hidden)]
 impl<S: Subscriber> Tee<S> {
     /// Adds a listener. Neither side receives the spans and events that only it enables.
     #[must_use]

@@ -43,7 +43,6 @@ thread_local! {
 
 /// Like `Span::current()`, but beside a logger it is the current span of the recorder too. The adapters
 /// use it to find a `raft.read` that the logger has disabled.
-#[doc(hidden)]
 pub fn current_span() -> Span {
     WANTS_BOTH_SIDES.set(true);
     let span = Span::current();

@@ -19,7 +19,7 @@ pub(crate) fn forward_with_parent(
     subscriber: &impl Subscriber,
 ) {
     let fields = event.metadata().fields();
-    let mut values = Values((0..fields.len()).map(|_| None).collect());
+    let mut values = TeeEventValues((0..fields.len()).map(|_| None).collect());
     event.record(&mut values);
 
     // Older versions of `tracing` take only an array. A field without a value is skipped.
@@ -38,9 +38,9 @@ pub(crate) fn forward_with_parent(
 }
 
 /// The values of an event, by field index.
-struct Values(Vec<Option<Box<dyn Value>>>);
+struct TeeEventValues(Vec<Option<Box<dyn Value>>>);
 
-impl Values {
+impl TeeEventValues {
     /// Pairs the fields, of which there must be one, with their values.
     fn padded<'a, const N: usize>(
         &'a self,
@@ -106,7 +106,7 @@ impl Error for CopiedError {
     }
 }
 
-impl Visit for Values {
+impl Visit for TeeEventValues {
     fn record_u64(&mut self, field: &Field, value: u64) {
         self.set(field, value);
     }

@@ -6,13 +6,13 @@ use std::hash::{BuildHasherDefault, Hasher};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use raftlens_model::internal::threads::lock;
 use tracing::span::{Attributes, Id};
 use tracing::{Level, Metadata, Subscriber as _};
 use tracing_core::callsite::DefaultCallsite;
 use tracing_subscriber::Registry;
 
 use crate::recorder::memory::address::SpanRef;
-use raftlens_model::threads::lock;
 
 /// Log2 of the number of shards of a table, which reduce lock contention.
 const SHARD_BITS: u32 = 6;

@@ -18,7 +18,7 @@
 //! `tests/loom` model-checks every interleaving of this file.
 
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
-use crate::recorder::memory::entry::{Kind, Tag};
+use crate::recorder::memory::entry::{EntryKind, Tag};
 use crate::recorder::memory::scratch::LocalWord;
 use crate::recorder::memory::sync::{AtomicU64, Ordering, fence};
 
@@ -321,7 +321,7 @@ impl Block {
     #[inline(always)]
     pub(crate) fn write_hole_of(&self, generation: u64, cells: Cells) {
         if cells.count > 0 {
-            let tag = Tag::new(generation, Kind::Hole, cells.count, 0);
+            let tag = Tag::new(generation, EntryKind::Hole, cells.count, 0);
             self.word(cells.first * CELL_WORDS).store(tag.0, Ordering::Release);
         }
     }

@@ -43,20 +43,14 @@ pub(crate) const LINK_TRACE_HIGH: usize = 3;
 pub(crate) const LINK_TRACE_LOW: usize = 4;
 pub(crate) const LINK_SPAN: usize = 5;
 pub(crate) const LINK_WORDS: usize = 6;
-pub(crate) const MARKS_BASE: usize = 3;
-pub(crate) const MARKS_WORDS: usize = 4;
-/// The size of a marks entry in cells; `MAX_MARKS` is its capacity.
-pub(crate) const MARKS_CELLS: usize = 2;
-pub(crate) const MAX_MARKS: usize = MARKS_CELLS * CELL_WORDS - MARKS_WORDS;
 
 /// The type of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum EntryKind {
     Span,
     Event,
     Record,
     Link,
-    Marks,
     /// Cells that were claimed but hold no entry.
     Hole,
 }
@@ -72,14 +66,13 @@ pub(crate) struct Tag(pub(crate) u64);
 
 impl Tag {
     #[inline(always)]
-    pub(crate) fn new(generation: u64, kind: Kind, cells: usize, words: usize) -> Self {
+    pub(crate) fn new(generation: u64, kind: EntryKind, cells: usize, words: usize) -> Self {
         let kind = match kind {
-            Kind::Span => 1,
-            Kind::Event => 2,
-            Kind::Record => 3,
-            Kind::Link => 4,
-            Kind::Marks => 5,
-            Kind::Hole => 6,
+            EntryKind::Span => 1,
+            EntryKind::Event => 2,
+            EntryKind::Record => 3,
+            EntryKind::Link => 4,
+            EntryKind::Hole => 6,
         };
         Tag(generation << (64 - GENERATION_BITS)
             | kind << (CELLS_BITS + WORDS_BITS)
@@ -93,14 +86,13 @@ impl Tag {
     }
 
     #[inline]
-    pub(crate) fn kind(self) -> Option<Kind> {
+    pub(crate) fn kind(self) -> Option<EntryKind> {
         match self.0 >> (CELLS_BITS + WORDS_BITS) & ((1 << KIND_BITS) - 1) {
-            1 => Some(Kind::Span),
-            2 => Some(Kind::Event),
-            3 => Some(Kind::Record),
-            4 => Some(Kind::Link),
-            5 => Some(Kind::Marks),
-            6 => Some(Kind::Hole),
+            1 => Some(EntryKind::Span),
+            2 => Some(EntryKind::Event),
+            3 => Some(EntryKind::Record),
+            4 => Some(EntryKind::Link),
+            6 => Some(EntryKind::Hole),
             _ => None,
         }
     }

@@ -8,7 +8,7 @@
 //! future just before it drops it. And a future that enters its span by hand has no such entry: its last poll
 //! passes that test. So the mark counts only with further evidence from its callsite (`drops_seen.rs`).
 
-use raftlens_model::view::polls::WAKE_UP_NS;
+use raftlens_model::internal::view::polls::WAKE_UP_NS;
 
 use super::words::{PollState, PollTimes};
 use super::{Words, task};

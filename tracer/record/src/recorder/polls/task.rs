@@ -7,7 +7,7 @@ pub(super) fn current() -> u64 {
     if let Some(id) = tokio::task::try_id() {
         use std::hash::Hash as _;
 
-        let mut number = Number(0);
+        let mut number = TaskNumber(0);
         id.hash(&mut number);
         return number.0 & (u64::MAX >> super::words::PollState::TASK_SHIFT);
     }
@@ -25,10 +25,10 @@ pub(super) fn is_in_runtime() -> bool {
 
 /// Takes the number out of a task ID, which has no accessor but hashes only that.
 #[cfg(feature = "tokio")]
-struct Number(u64);
+struct TaskNumber(u64);
 
 #[cfg(feature = "tokio")]
-impl std::hash::Hasher for Number {
+impl std::hash::Hasher for TaskNumber {
     fn write(&mut self, bytes: &[u8]) {
         self.0 = bytes.iter().rev().fold(self.0, |sum, byte| sum << 8 | u64::from(*byte));
     }

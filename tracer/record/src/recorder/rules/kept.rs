@@ -5,16 +5,16 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use foldhash::HashMap;
+use raftlens_model::internal::view::recorded::KEPT;
+use raftlens_model::internal::view::store_facts::ELAPSED;
+use raftlens_model::sketch::Sketch;
+use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
 use crate::recorder::memory::block::HEAD_LIST;
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::rules::outliers::outlier_threshold_ns;
 use crate::recorder::rules::reasons::{Reason, Reasons};
-use raftlens_model::sketch::Sketch;
-use raftlens_model::view::recorded::KEPT;
-use raftlens_model::view::store_facts::ELAPSED;
-use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
 /// Maximum number of root span names whose durations the store knows. Each takes a few kilobytes.
 const MAX_ROOT_NAMES: usize = 1_000;
@@ -151,7 +151,7 @@ impl Share {
 
 /// The most recently kept traces, bounded in bytes.
 #[derive(Clone)]
-pub(crate) struct Store {
+pub(crate) struct KeptStore {
     by_reason: [Share; Reason::ALL.len()],
     max_bytes: usize,
     added: u64,
@@ -159,9 +159,14 @@ pub(crate) struct Store {
     durations: HashMap<ArcStr, Sketch>,
 }
 
-impl Store {
+impl KeptStore {
     pub(crate) fn new(max_bytes: usize) -> Self {
-        Store { by_reason: Default::default(), max_bytes, added: 0, durations: HashMap::default() }
+        KeptStore {
+            by_reason: Default::default(),
+            max_bytes,
+            added: 0,
+            durations: HashMap::default(),
+        }
     }
 
     pub(crate) fn set_max_bytes(&mut self, bytes: usize) {
@@ -290,7 +295,7 @@ mod tests {
     #[test]
     fn one_reason_does_not_evict_another() {
         let size = trace(Reason::Slow, "").bytes();
-        let mut store = Store::new(10 * size);
+        let mut store = KeptStore::new(10 * size);
         store.push(trace(Reason::Error, "the error"));
         let evicted: u64 = (0..100).map(|_| store.push(trace(Reason::Slow, "slow"))).sum();
         assert_eq!(evicted, 91);
@@ -303,7 +308,7 @@ mod tests {
 
     #[test]
     fn of_all_traces_the_state_of_a_store_outlasts_the_failures_that_it_causes() {
-        let mut store = Store::new(10 * trace(Reason::Manual, "").bytes());
+        let mut store = KeptStore::new(10 * trace(Reason::Manual, "").bytes());
         let mut stop = trace(Reason::Manual, "raft.stop");
         stop.spans[0].attributes.push(Attribute { key: ELAPSED.into(), value: Value::Int(0) });
         store.push(stop);
@@ -318,7 +323,7 @@ mod tests {
 
     #[test]
     fn of_all_traces_the_slow_one_stays_even_if_it_came_first() {
-        let mut store = Store::new(10 * trace(Reason::Manual, "").bytes());
+        let mut store = KeptStore::new(10 * trace(Reason::Manual, "").bytes());
         for ms in [90, 25].into_iter().chain([20; 100]) {
             let mut trace = trace(Reason::Manual, "get");
             trace.spans[0].end_ns = ms * 1_000_000;

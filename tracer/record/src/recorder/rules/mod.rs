@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use raftlens_model::view::store_facts;
+use raftlens_model::internal::view::store_facts;
 
 use crate::recorder::callsites::{self, ByCallsite, Callsite};
 use crate::recorder::histogram::{Distribution, Histograms};

@@ -3,7 +3,8 @@
 
 use std::fmt::Write;
 
-use raftlens_graph::{Direction, Size, SizedGraph, SizedNode};
+use raftlens_graph::Direction;
+use raftlens_graph::internal::{Size, SizedGraph, SizedNode};
 
 use super::{Chart, ChartEdge, ChartNode};
 

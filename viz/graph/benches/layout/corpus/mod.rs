@@ -17,9 +17,8 @@ pub(crate) mod layered;
 mod random;
 mod written;
 
-use raftlens_graph::{
-    Direction, DotOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, SizedGraph, sized,
-};
+use raftlens_graph::internal::{SizedGraph, sized};
+use raftlens_graph::{Direction, DotOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind};
 
 pub(crate) use random::Random;
 

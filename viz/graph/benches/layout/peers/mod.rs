@@ -7,10 +7,10 @@ pub(crate) mod dot;
 mod order;
 
 mod geometry {
-    pub(super) use raftlens_graph::*;
+    pub(super) use raftlens_graph::internal::*;
 }
 
-use raftlens_graph::{Embedded, Layout, Placed, SizedGraph};
+use raftlens_graph::internal::{Embedded, Layout, Placed, SizedGraph};
 
 /// Runs our layout; `None` if it fails.
 pub(crate) fn ours(graph: &SizedGraph) -> Option<Placed> {

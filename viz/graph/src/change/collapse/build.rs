@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::select::{GroupKey, Grouping, OTHER_NODES};
 use super::{CollapsedGroup, GroupMember};

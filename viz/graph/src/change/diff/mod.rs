@@ -2,7 +2,7 @@
 //!
 //! The graphs may be two runs or two versions of a chart. Nodes are matched by owner and identity;
 //! edges by endpoints, kind, hand-off and ports. The union of both graphs is laid out once; with
-//! the first graph's positions as [`Previous`](crate::Previous), unchanged nodes stay in place.
+//! the first graph's positions as [`Previous`](crate::internal::Previous), unchanged nodes stay in place.
 //! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;
@@ -14,8 +14,6 @@ use crate::graph::latency::Latency;
 use crate::graph::provenance::Provenance;
 use crate::graph::units;
 
-#[doc(hidden)]
-pub use self::ChangeKind as How;
 pub use shift::{Shift, shift};
 
 /// Minimum reported change, as a fraction of the previous median.
@@ -30,14 +28,14 @@ pub struct Difference {
     /// measurements.
     pub graph: FlowGraph,
     /// The changes: nodes in graph order, then edges.
-    pub changes: Vec<Change>,
+    pub changes: Vec<DiffChange>,
     /// Number of shared nodes and edges without a significant change.
     pub same: usize,
 }
 
 /// One change.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Change {
+pub struct DiffChange {
     /// The kind of change.
     pub how: ChangeKind,
     /// Owners and identity of the node, or of the edge's tail.
@@ -124,7 +122,7 @@ impl DiffBuilder {
             };
             self.record(
                 kind,
-                Change {
+                DiffChange {
                     how: kind.unwrap_or(ChangeKind::Added),
                     from: full_name(old),
                     to: None,
@@ -141,7 +139,7 @@ impl DiffBuilder {
             ids[1].push(known.unwrap_or_else(|| {
                 self.record(
                     Some(ChangeKind::Added),
-                    Change {
+                    DiffChange {
                         how: ChangeKind::Added,
                         from: full_name(new),
                         to: None,
@@ -203,7 +201,7 @@ impl DiffBuilder {
         let Some(displayed) = new.or(old) else { return };
         let graph = &self.difference.graph;
         let shift = old.zip(new).and_then(|(old, new)| shift(&old.latency, &new.latency));
-        let change = Change {
+        let change = DiffChange {
             how: kind.unwrap_or(ChangeKind::Added),
             from: full_name(graph.node(from)),
             to: Some(full_name(graph.node(to))),
@@ -222,7 +220,7 @@ impl DiffBuilder {
         self.difference.graph.add_parallel_edge(from, to, edge);
     }
 
-    fn record(&mut self, kind: Option<ChangeKind>, change: Change) {
+    fn record(&mut self, kind: Option<ChangeKind>, change: DiffChange) {
         match kind {
             Some(_) => self.difference.changes.push(change),
             None => self.difference.same += 1,

@@ -1,7 +1,8 @@
 //! Tests of graph diffs: matching, and the marks for added, removed, slower and faster elements.
 
 use super::*;
-use crate::{Chart, DrawOptions, draw};
+use crate::internal::Chart;
+use crate::{DrawOptions, draw};
 
 fn run(edges: &[(&str, &str, u64)]) -> FlowGraph {
     let mut graph = FlowGraph::new("run");
@@ -21,7 +22,7 @@ fn run(edges: &[(&str, &str, u64)]) -> FlowGraph {
 }
 
 fn descriptions(difference: &Difference) -> Vec<String> {
-    let name = |change: &Change| match &change.to {
+    let name = |change: &DiffChange| match &change.to {
         Some(to) => format!("{} -> {to}", change.from),
         None => change.from.clone(),
     };

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::error::DotErrorKind;
 
@@ -20,15 +20,15 @@ const MAX_DEFAULTS: usize = 250;
 
 /// The maximum size of a graph. It is checked before the edges of a statement are built.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
+pub(crate) struct DocumentLimits {
     /// Of nodes, and of subgraphs.
     pub(crate) nodes: usize,
     pub(crate) edges: usize,
 }
 
-impl Default for Limits {
-    fn default() -> Limits {
-        Limits { nodes: MAX_NODES, edges: MAX_EDGES }
+impl Default for DocumentLimits {
+    fn default() -> DocumentLimits {
+        DocumentLimits { nodes: MAX_NODES, edges: MAX_EDGES }
     }
 }
 
@@ -154,7 +154,7 @@ pub(crate) struct Document {
     pub(crate) more_graphs: u64,
     /// The byte of the text that has its closing brace.
     pub(crate) end: usize,
-    limits: Limits,
+    limits: DocumentLimits,
     by_name: HashMap<Rc<str>, usize>,
     subgraph_by_name: HashMap<(usize, Rc<str>), usize>,
     // Edges that must be unique: all edges of a strict graph, and those with a `key`.
@@ -185,7 +185,7 @@ impl Document {
         is_strict: bool,
         is_directed: bool,
         name: Option<Rc<str>>,
-        limits: Limits,
+        limits: DocumentLimits,
     ) -> Document {
         let is_anonymous = name.is_none();
         let root = Subgraph {

@@ -9,7 +9,7 @@ mod lexer;
 mod parser;
 
 pub(crate) use document::{
-    Attributes, Document, Edge, EdgeEnd, LayeredAttributes, Limits, Subgraph, Value,
+    Attributes, Document, DocumentLimits, Edge, EdgeEnd, LayeredAttributes, Subgraph, Value,
 };
 pub use error::{DotError, DotErrorKind};
 
@@ -17,11 +17,14 @@ use super::preprocess::Source;
 
 /// Parses the first graph of `source`; further graphs are validated and counted.
 pub(crate) fn document(source: &Source) -> Result<Document, DotError> {
-    document_within(source, Limits::default())
+    document_within(source, DocumentLimits::default())
 }
 
 /// Like [`document`], with other limits than those of a drawing.
-pub(crate) fn document_within(source: &Source, limits: Limits) -> Result<Document, DotError> {
+pub(crate) fn document_within(
+    source: &Source,
+    limits: DocumentLimits,
+) -> Result<Document, DotError> {
     parser::parse(&source.text, limits).map_err(|(at, kind)| {
         let (file, line, column) = source.location(at);
         DotError { file, line, column, fault: kind }

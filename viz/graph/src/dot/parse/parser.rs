@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use raftlens_model::text::truncated;
+use raftlens_model::internal::text::truncated;
 
-use super::document::{Attributes, DefaultsTarget, Document, EdgeEnd, Limits, Value};
+use super::document::{Attributes, DefaultsTarget, Document, DocumentLimits, EdgeEnd, Value};
 use super::error::DotErrorKind;
 use super::lexer::{Lexer, OffsetError, Token};
 
@@ -12,7 +12,7 @@ use super::lexer::{Lexer, OffsetError, Token};
 pub(super) const MAX_DEPTH: usize = 500;
 
 /// Reads a whole file.
-pub(super) fn parse(text: &str, limits: Limits) -> Result<Document, OffsetError> {
+pub(super) fn parse(text: &str, limits: DocumentLimits) -> Result<Document, OffsetError> {
     let mut lexer = Lexer::new(text);
     let (at, token) = lexer.next()?;
     let mut parser = Parser { lexer, offset: at, token, limits };
@@ -34,7 +34,7 @@ enum Endpoint {
 }
 
 /// The endpoints of an edge statement parsed so far.
-struct Statement {
+struct ParserStatement {
     offset: usize,
     ends: Vec<Endpoint>,
 }
@@ -43,7 +43,7 @@ struct Parser<'a> {
     lexer: Lexer<'a>,
     offset: usize,
     token: Token<'a>,
-    limits: Limits,
+    limits: DocumentLimits,
 }
 
 impl<'a> Parser<'a> {
@@ -111,7 +111,7 @@ impl<'a> Parser<'a> {
     /// depend on nesting depth.
     fn statements(&mut self, document: &mut Document) -> Result<(), OffsetError> {
         let mut scope = 0;
-        let mut enclosing: Vec<(usize, Statement)> = Vec::new();
+        let mut enclosing: Vec<(usize, ParserStatement)> = Vec::new();
         loop {
             let statement = if self.is_punct(b'}') || self.token == Token::End {
                 let Some((outer, mut statement)) = enclosing.pop() else { return Ok(()) };
@@ -141,7 +141,7 @@ impl<'a> Parser<'a> {
         &mut self,
         document: &mut Document,
         scope: usize,
-    ) -> Result<Option<Statement>, OffsetError> {
+    ) -> Result<Option<ParserStatement>, OffsetError> {
         let at = self.offset;
         let kinds = [
             ("graph", DefaultsTarget::Graph),
@@ -160,7 +160,7 @@ impl<'a> Parser<'a> {
             }
         }
         if self.at_subgraph() {
-            return Ok(Some(Statement { offset: at, ends: Vec::new() }));
+            return Ok(Some(ParserStatement { offset: at, ends: Vec::new() }));
         }
         let Some(name) = self.optional_id()? else {
             return Err(self.unexpected("a statement or `}`"));
@@ -174,7 +174,7 @@ impl<'a> Parser<'a> {
             return Ok(None);
         }
         let nodes = self.nodes(document, scope, name.text, at)?;
-        Ok(Some(Statement { offset: at, ends: vec![Endpoint::Nodes(nodes)] }))
+        Ok(Some(ParserStatement { offset: at, ends: vec![Endpoint::Nodes(nodes)] }))
     }
 
     /// Parses a statement's endpoints; returns whether it reached a subgraph.
@@ -182,7 +182,7 @@ impl<'a> Parser<'a> {
         &mut self,
         document: &mut Document,
         scope: usize,
-        statement: &mut Statement,
+        statement: &mut ParserStatement,
     ) -> Result<bool, OffsetError> {
         if statement.ends.is_empty() {
             return Ok(true);
@@ -209,9 +209,9 @@ impl<'a> Parser<'a> {
         &mut self,
         document: &mut Document,
         scope: usize,
-        statement: Statement,
+        statement: ParserStatement,
     ) -> Result<(), OffsetError> {
-        let Statement { offset: at, ends: groups } = statement;
+        let ParserStatement { offset: at, ends: groups } = statement;
         let list = self.attributes()?;
         if let [Endpoint::Nodes(nodes)] = groups.as_slice() {
             nodes.iter().for_each(|end| document.set_node(end, &list));

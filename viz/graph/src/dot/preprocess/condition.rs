@@ -9,7 +9,7 @@ const MAX_DEPTH: usize = 50;
 
 /// Whether a condition holds.
 pub(super) fn evaluate(text: &str, macros: &Macros) -> Result<bool, DotErrorKind> {
-    let mut parser = Parser { rest: text, macros, depth: 0 };
+    let mut parser = ConditionParser { rest: text, macros, depth: 0 };
     let value = parser.or_expr();
     match value {
         Some(value) if parser.rest.trim().is_empty() || parser.rest.trim().starts_with('/') => {
@@ -22,13 +22,13 @@ pub(super) fn evaluate(text: &str, macros: &Macros) -> Result<bool, DotErrorKind
     }
 }
 
-struct Parser<'a> {
+struct ConditionParser<'a> {
     rest: &'a str,
     macros: &'a Macros,
     depth: usize,
 }
 
-impl<'a> Parser<'a> {
+impl<'a> ConditionParser<'a> {
     fn eat(&mut self, operator: &str) -> bool {
         self.rest = self.rest.trim_start();
         match self.rest.strip_prefix(operator) {
@@ -103,7 +103,8 @@ impl<'a> Parser<'a> {
         }
         // An identifier evaluates to its value, or to zero if it has none.
         let Some(found) = self.macros.get(name) else { return Some(0) };
-        let mut inner = Parser { rest: &found.body, macros: self.macros, depth: self.depth };
+        let mut inner =
+            ConditionParser { rest: &found.body, macros: self.macros, depth: self.depth };
         let value = inner.or_expr();
         value.filter(|_| inner.rest.trim().is_empty())
     }

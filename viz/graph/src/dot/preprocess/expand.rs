@@ -2,7 +2,7 @@
 //!
 //! As in C, a macro is not expanded recursively, so expansion terminates. Output size is bounded.
 
-use super::lines::{State, spans};
+use super::lines::{LineState, spans};
 use super::macros::{Macro, Macros, name_length};
 use super::too_long;
 use crate::dot::parse::DotErrorKind;
@@ -25,7 +25,7 @@ pub(super) enum Expansion {
 /// Expands one line, advancing `state` from its start to its end.
 pub(super) fn line(
     text: &str,
-    state: &mut State,
+    state: &mut LineState,
     macros: &Macros,
 ) -> Result<Expansion, DotErrorKind> {
     let mut expander = Expander {
@@ -39,12 +39,12 @@ pub(super) fn line(
     let mut failed = None;
     // cpp treats the continuation of a multi-line string as code to expand, and charts rely on
     // that.
-    let mut is_continued = *state == State::String;
+    let mut is_continued = *state == LineState::String;
     spans(text, state, |part, state| {
         let is_expanded = match state {
-            State::Code | State::Html(_) => true,
-            State::String => is_continued,
-            State::Comment => false,
+            LineState::Code | LineState::Html(_) => true,
+            LineState::String => is_continued,
+            LineState::Comment => false,
         };
         is_continued = false;
         if !is_expanded || failed.is_some() {
@@ -156,10 +156,10 @@ impl<'a> Expander<'a> {
         self.active.push(name);
         let before = self.has_unterminated_call;
         // Strings in a body stay as they are.
-        let mut state = State::Code;
+        let mut state = LineState::Code;
         let mut failed = None;
         spans(body, &mut state, |part, state| match state {
-            State::Code if failed.is_none() => failed = self.expand(part, out).err(),
+            LineState::Code if failed.is_none() => failed = self.expand(part, out).err(),
             _ => out.push_str(part),
         });
         self.active.pop();

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 /// The lexical state at the end of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum LineState {
     Code,
     String,
     Comment,
@@ -14,7 +14,7 @@ pub(super) enum State {
 
 /// A logical line, with backslash continuations joined.
 #[derive(Clone, Debug)]
-pub(super) struct Line<'t> {
+pub(super) struct PreprocessLine<'t> {
     /// Number of its first line in the file, from 1.
     pub(super) number: usize,
     /// Number of physical lines.
@@ -25,9 +25,9 @@ pub(super) struct Line<'t> {
     own_len: usize,
 }
 
-impl Line<'_> {
+impl PreprocessLine<'_> {
     /// Appends the next line, to complete a macro's arguments.
-    pub(super) fn join(&mut self, more: &Line<'_>) {
+    pub(super) fn join(&mut self, more: &PreprocessLine<'_>) {
         let text = self.text.to_mut();
         text.push(' ');
         text.push_str(more.text.trim_start());
@@ -54,7 +54,7 @@ impl<'t> Lines<'t> {
         Lines { rest: text.strip_prefix('\u{feff}').unwrap_or(text), number: 1 }
     }
 
-    pub(super) fn next(&mut self) -> Option<Line<'t>> {
+    pub(super) fn next(&mut self) -> Option<PreprocessLine<'t>> {
         if self.rest.is_empty() {
             return None;
         }
@@ -74,7 +74,7 @@ impl<'t> Lines<'t> {
             }
             if joined.is_none() {
                 let own_len = text.len();
-                return Some(Line { number, count: self.number - number, text, own_len });
+                return Some(PreprocessLine { number, count: self.number - number, text, own_len });
             }
         }
     }
@@ -86,7 +86,7 @@ impl<'t> Lines<'t> {
 }
 
 /// Returns the lexical state after a line.
-pub(super) fn state_after(text: &str, state: State) -> State {
+pub(super) fn state_after(text: &str, state: LineState) -> LineState {
     let mut state = state;
     spans(text, &mut state, |_, _| {});
     state
@@ -96,75 +96,79 @@ pub(super) fn state_after(text: &str, state: State) -> State {
 ///
 /// An HTML string counts as code, because its macros are expanded, as cpp does. But it has no comments, and a quote
 /// in it may have no partner.
-pub(super) fn spans<'t>(text: &'t str, state: &mut State, mut visit: impl FnMut(&'t str, State)) {
+pub(super) fn spans<'t>(
+    text: &'t str,
+    state: &mut LineState,
+    mut visit: impl FnMut(&'t str, LineState),
+) {
     let bytes = text.as_bytes();
     let (mut start, mut at) = (0, 0);
     let mut has_hash = false;
     while at < bytes.len() {
         match (*state, &bytes[at..]) {
-            (State::Code, [b'"', ..]) => {
-                visit(&text[start..at], State::Code);
-                (start, *state) = (at, State::String);
+            (LineState::Code, [b'"', ..]) => {
+                visit(&text[start..at], LineState::Code);
+                (start, *state) = (at, LineState::String);
                 at += 1;
             }
-            (State::Code, [b'/', b'/', ..]) => {
-                visit(&text[start..at], State::Code);
-                visit(&text[at..], State::Comment);
+            (LineState::Code, [b'/', b'/', ..]) => {
+                visit(&text[start..at], LineState::Code);
+                visit(&text[at..], LineState::Comment);
                 return;
             }
-            (State::Code, [b'/', b'*', ..]) => {
-                visit(&text[start..at], State::Code);
-                (start, *state) = (at, State::Comment);
+            (LineState::Code, [b'/', b'*', ..]) => {
+                visit(&text[start..at], LineState::Code);
+                (start, *state) = (at, LineState::Comment);
                 at += 2;
             }
-            (State::Code, [b'#', ..]) => {
+            (LineState::Code, [b'#', ..]) => {
                 has_hash = true;
                 at += 1;
             }
-            (State::Code, [b'<', ..]) => {
-                *state = State::Html(1);
+            (LineState::Code, [b'<', ..]) => {
+                *state = LineState::Html(1);
                 at += 1;
             }
-            (State::Html(depth), [b'<', ..]) => {
-                *state = State::Html(depth + 1);
+            (LineState::Html(depth), [b'<', ..]) => {
+                *state = LineState::Html(depth + 1);
                 at += 1;
             }
-            (State::Html(depth), [b'>', ..]) => {
-                *state = if depth == 1 { State::Code } else { State::Html(depth - 1) };
+            (LineState::Html(depth), [b'>', ..]) => {
+                *state = if depth == 1 { LineState::Code } else { LineState::Html(depth - 1) };
                 at += 1;
             }
-            (State::Html(_), [b'"', ..]) => {
+            (LineState::Html(_), [b'"', ..]) => {
                 let Some(length) = quoted_length_in_html(&text[at..]) else {
                     at += 1;
                     continue;
                 };
-                visit(&text[start..at], State::Code);
-                visit(&text[at..at + length], State::String);
+                visit(&text[start..at], LineState::Code);
+                visit(&text[at..at + length], LineState::String);
                 at += length;
                 start = at;
             }
-            (State::String, [b'\\', _, ..]) => at += 2,
-            (State::String, [b'"', ..]) => {
+            (LineState::String, [b'\\', _, ..]) => at += 2,
+            (LineState::String, [b'"', ..]) => {
                 at += 1;
-                visit(&text[start..at], State::String);
-                (start, *state) = (at, State::Code);
+                visit(&text[start..at], LineState::String);
+                (start, *state) = (at, LineState::Code);
             }
-            (State::Comment, [b'*', b'/', ..]) => {
+            (LineState::Comment, [b'*', b'/', ..]) => {
                 at += 2;
-                visit(&text[start..at], State::Comment);
-                (start, *state) = (at, State::Code);
+                visit(&text[start..at], LineState::Comment);
+                (start, *state) = (at, LineState::Code);
             }
             _ => at += 1,
         }
     }
     if start < text.len() {
-        let is_html = matches!(state, State::Html(_));
-        visit(&text[start..], if is_html { State::Code } else { *state });
+        let is_html = matches!(state, LineState::Html(_));
+        visit(&text[start..], if is_html { LineState::Code } else { *state });
     }
 
     // DOT skips the rest of a line after `#`, so nothing that opens there goes on.
     if has_hash {
-        *state = State::Code;
+        *state = LineState::Code;
     }
 }
 

@@ -41,7 +41,7 @@ impl Macros {
     pub(crate) fn names_to_undefine(&self, text: &str) -> Vec<&str> {
         use super::expand::{self, Expansion};
 
-        let mut state = super::lines::State::Code;
+        let mut state = super::lines::LineState::Code;
         let mut expansions = text.lines().map(|line| expand::line(line, &mut state, self));
         if expansions.all(|expansion| matches!(expansion, Ok(Expansion::Unchanged))) {
             return Vec::new();
@@ -108,10 +108,10 @@ fn function_like(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
 
 /// Returns the replacement text without a trailing comment.
 fn body(text: &str) -> String {
-    let mut state = super::lines::State::Code;
+    let mut state = super::lines::LineState::Code;
     let mut out = String::new();
     super::lines::spans(text, &mut state, |part, state| match state {
-        super::lines::State::Comment => out.push(' '),
+        super::lines::LineState::Comment => out.push(' '),
         _ => out.push_str(part),
     });
     out.trim().to_owned()

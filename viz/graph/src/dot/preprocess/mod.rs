@@ -13,10 +13,10 @@ mod source;
 
 use std::path::{Path, PathBuf};
 
-use raftlens_model::text::with_line_feeds;
+use raftlens_model::internal::text::with_line_feeds;
 
 use super::parse::{DotError, DotErrorKind};
-use lines::{Line, Lines, State};
+use lines::{LineState, Lines, PreprocessLine};
 pub(crate) use macros::Macros;
 pub(crate) use source::Source;
 use source::Writer;
@@ -98,12 +98,12 @@ impl Preprocessor<'_> {
         };
         let index = self.out.file(name.clone());
         let mut branches: Vec<Branch> = Vec::new();
-        let mut state = State::Code;
+        let mut state = LineState::Code;
         let mut lines = Lines::new(text);
         while let Some(line) = lines.next() {
             let is_active = branches.last().is_none_or(|branch| branch.is_active);
             // In a string or a comment of several lines a `#` is text.
-            let is_text = matches!(state, State::String | State::Comment);
+            let is_text = matches!(state, LineState::String | LineState::Comment);
             let found = if is_text { None } else { directive(&line.text) };
             match found {
                 Some(("include", text)) if is_active => {
@@ -148,10 +148,10 @@ impl Preprocessor<'_> {
     /// there.
     fn text<'t>(
         &self,
-        line: Line<'t>,
+        line: PreprocessLine<'t>,
         lines: &mut Lines<'t>,
-        state: &mut State,
-    ) -> Result<(Line<'t>, Option<String>), (usize, DotErrorKind)> {
+        state: &mut LineState,
+    ) -> Result<(PreprocessLine<'t>, Option<String>), (usize, DotErrorKind)> {
         /// Maximum number of lines that one macro's arguments may span.
         const MAX_LINES: usize = 100;
         let mut line = line;

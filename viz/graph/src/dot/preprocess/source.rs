@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::lines::Line;
+use super::lines::PreprocessLine;
 use super::macros::Macros;
 
 /// The origin of a text range, which extends to the start of the next.
@@ -45,7 +45,12 @@ impl Writer {
     }
 
     /// Appends a line, verbatim or expanded.
-    pub(super) fn line(&mut self, file: usize, line: &Line<'_>, expanded: Option<String>) {
+    pub(super) fn line(
+        &mut self,
+        file: usize,
+        line: &PreprocessLine<'_>,
+        expanded: Option<String>,
+    ) {
         let is_exact = expanded.is_none() && line.count == 1;
         self.origin(file, line.number, is_exact);
         match &expanded {
@@ -118,12 +123,12 @@ impl Source {
 /// The start of each line of a [`Source`] in bytes, with its line in the main file. It serves many lookups, which
 /// [`Source::location`] would answer in quadratic time.
 #[cfg(feature = "source")]
-pub(crate) struct Lines(Vec<(usize, usize)>);
+pub(crate) struct SourceLines(Vec<(usize, usize)>);
 
 #[cfg(feature = "source")]
 impl Source {
     /// Indexes its lines. Those of an included file count as the last line before them.
-    pub(crate) fn lines(&self) -> Lines {
+    pub(crate) fn lines(&self) -> SourceLines {
         let mut origins = self.origins.iter().peekable();
         let (mut lines, mut start) = (Vec::new(), 0);
         let (mut number, mut advances) = (0, true);
@@ -137,12 +142,12 @@ impl Source {
             lines.push((start, number));
             start += line.len();
         }
-        Lines(lines)
+        SourceLines(lines)
     }
 }
 
 #[cfg(feature = "source")]
-impl Lines {
+impl SourceLines {
     /// Returns the line of a byte, from 1.
     pub(crate) fn at(&self, offset: usize) -> usize {
         let after = self.0.partition_point(|(start, _)| *start <= offset);

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::clusters::Clusters;
 use super::label::Substitutions;

@@ -48,7 +48,7 @@ struct Table {
 
 /// The cell that an HTML label describes.
 pub(crate) fn cells(raw: &str, names: &Substitutions<'_>) -> Cell {
-    let mut parser = Parser { stack: vec![OpenElement::Text(Text::default())], count: 0 };
+    let mut parser = HtmlParser { stack: vec![OpenElement::Text(Text::default())], count: 0 };
     let mut rest = raw;
     while !rest.is_empty() {
         if let Some(comment) = rest.strip_prefix("<!--") {
@@ -95,12 +95,12 @@ fn tag_end(tag: &str) -> usize {
     tag.len()
 }
 
-struct Parser {
+struct HtmlParser {
     stack: Vec<OpenElement>,
     count: usize,
 }
 
-impl Parser {
+impl HtmlParser {
     /// Appends text content, collapsing whitespace and newlines to one space.
     fn text(&mut self, text: &str, names: &Substitutions<'_>) {
         let Some(OpenElement::Text(open)) = self.stack.last_mut() else { return };

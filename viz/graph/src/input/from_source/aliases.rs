@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_source::aliases::{Alias, Target};
-use raftlens_source::outline::Outlines;
+use raftlens_source::internal::aliases::{Alias, Target};
+use raftlens_source::internal::outline::Outlines;
 
 use super::{Function, SourceGraph, flow};
 use crate::graph::spelling::is_joined_path;

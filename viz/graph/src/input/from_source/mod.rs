@@ -9,11 +9,7 @@ pub(crate) mod read;
 
 use std::path::PathBuf;
 
-#[doc(hidden)]
-pub use self::UnresolvedReason as WhyUnresolved;
 pub use flow::{callers_graph, flow_graph};
-#[doc(hidden)]
-pub use parts::Cycle as Circle;
 pub use parts::{CallSite, Cycle, Dependency, Part, PartKind, Parts};
 pub use precise::{CorrectionCounts, ScipError, ScipIndex};
 pub use raftlens_source::{
@@ -71,22 +67,7 @@ impl SourceGraph {
     /// Fails if a path cannot be opened or contains no Rust. A file that fails to parse is not an
     /// error; it is listed in [`SourceGraph::left_out`].
     pub fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
-        raftlens_source::read(paths, &Features::default()).map(|source| read::split(source).0)
+        raftlens_source::internal::read(paths, &Features::default())
+            .map(|source| read::split(source).0)
     }
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed to `SkippedSource`"]
-pub type SourceLeftOut = SkippedSource;
-
-#[doc(hidden)]
-#[deprecated = "renamed to `Dependency`"]
-pub type Use = Dependency;
-
-#[doc(hidden)]
-#[deprecated = "renamed to `CallSite`"]
-pub type Place = CallSite;
-
-#[doc(hidden)]
-#[deprecated = "renamed to `CorrectionCounts`"]
-pub type Precise = CorrectionCounts;

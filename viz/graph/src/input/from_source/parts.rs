@@ -41,7 +41,6 @@ pub struct Parts {
 
 /// A crate, module or file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Part {
     /// `shop::cart`, or the path of a file.
     pub name: String,
@@ -222,7 +221,6 @@ impl Parts {
     }
 
     /// Returns the `count` parts with the most calls from and to other parts, and their dependencies.
-    #[doc(hidden)]
     pub fn busiest(&self, count: usize) -> Parts {
         let mut calls = vec![0; self.parts.len()];
         for used in &self.uses {

@@ -1,8 +1,8 @@
 //! Builds a [`SourceGraph`] from what `raftlens-source` reads.
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::Source;
-use raftlens_source::outline::Outlines;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::Source;
+use raftlens_source::internal::outline::Outlines;
 
 use super::SourceGraph;
 

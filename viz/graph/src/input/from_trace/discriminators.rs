@@ -9,10 +9,10 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use raftlens_model::conventions::{FUNCTION, LINE};
-use raftlens_model::operation_names::shape;
-use raftlens_model::profile::is_slice;
-use raftlens_model::view::Key;
-use raftlens_model::view::recorded::BUSY;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::profile::is_slice;
+use raftlens_model::internal::view::Key;
+use raftlens_model::internal::view::recorded::BUSY;
 use raftlens_model::{Span, SpanKind, TraceSet, Value};
 
 use super::scope::Scope;
@@ -36,13 +36,13 @@ pub(crate) struct Discriminators {
 
 /// Statistics of a candidate discriminator attribute.
 #[derive(Default)]
-struct Candidate {
+struct DiscriminatorCandidate {
     differs: usize,
     /// The distinct (caller value, callee value) transitions.
     transitions: HashSet<(String, String)>,
 }
 
-impl Candidate {
+impl DiscriminatorCandidate {
     fn add(&mut self, from: String, to: String) {
         if from != to {
             self.differs += 1;
@@ -130,7 +130,7 @@ impl Discriminators {
 
 /// Returns the attribute that distinguishes callers from callees, if any.
 fn best_attribute<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
-    let mut candidates: BTreeMap<&str, Candidate> = BTreeMap::new();
+    let mut candidates: BTreeMap<&str, DiscriminatorCandidate> = BTreeMap::new();
     for (caller, callee) in calls {
         for attribute in &callee.attributes {
             let (Some(own), Some(other)) = (

@@ -3,12 +3,11 @@
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::conventions::{EVENT_CASE, FLOW, FROM, LINK_KIND, PORT, TITLE};
-use raftlens_model::coverage::Coverage;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::coverage::Coverage;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Link, Span, SpanEvent, TraceSet, Value, find};
 
-use super::node_map::NodeMap;
-use super::node_map::event_text;
+use super::node_map::{NodeMap, event_text};
 use super::scope::Scope;
 use super::times;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};

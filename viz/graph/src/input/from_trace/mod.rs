@@ -13,10 +13,9 @@ mod roots;
 mod scope;
 pub(crate) mod sites;
 pub(crate) mod times;
-mod workers;
 
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::redact::Redaction;
-use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 use thiserror::Error;
 

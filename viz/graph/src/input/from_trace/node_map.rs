@@ -8,8 +8,8 @@ use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::conventions::{
     EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE, FIELDS, FILE, FUNCTION, LINE, OWNER, TITLE, owner_of,
 };
-use raftlens_model::operation_names::{OperationName, shape};
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::operation_names::{OperationName, shape};
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, Value, find};
 
 use super::discriminators::Discriminators;

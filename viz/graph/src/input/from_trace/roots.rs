@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_model::operation_names::{OperationName, shape};
-use raftlens_model::routes::{RequestCount, shared_routes};
-use raftlens_model::sorting::Order as _;
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::operation_names::{OperationName, shape};
+use raftlens_model::internal::routes::{RequestCount, shared_routes};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 /// All requests with the same root operation and service.
@@ -26,12 +26,7 @@ pub struct RootOperation {
     pub spans: usize,
 }
 
-impl RootOperation {
-    /// Whether it is all that happens in its traces.
-    pub fn has_no_child_spans(&self) -> bool {
-        self.spans <= self.traces.len()
-    }
-}
+impl RootOperation {}
 
 /// Returns the root operations of `traces`, by descending total time.
 ///

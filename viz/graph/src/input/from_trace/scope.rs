@@ -8,12 +8,11 @@ use std::sync::OnceLock;
 use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashMapExt as _};
 use hashbrown::HashTable;
-use raftlens_model::conventions;
-use raftlens_model::operation_names::is_name_of;
-use raftlens_model::routes::is_route_of;
-use raftlens_model::view::SpanView as _;
-use raftlens_model::view::store_facts::StoreFact;
-use raftlens_model::{Span, SpanId, TraceId, TraceSet};
+use raftlens_model::internal::operation_names::is_name_of;
+use raftlens_model::internal::routes::is_route_of;
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::internal::view::store_facts::StoreFact;
+use raftlens_model::{Span, SpanId, TraceId, TraceSet, conventions};
 
 use super::{FromTraceError, Options, similar_names};
 

@@ -2,8 +2,9 @@
 
 use std::collections::HashSet;
 
+use raftlens_model::Span;
 use raftlens_model::conventions::{FILE, FUNCTION, LINE};
-use raftlens_model::{Span, profile};
+use raftlens_model::internal::profile;
 
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::graph::units;

@@ -1,6 +1,6 @@
 //! Self time, waits and transit time of spans.
 
-use raftlens_model::coverage::Coverage;
+use raftlens_model::internal::coverage::Coverage;
 use raftlens_model::{Span, SpanKind, TraceSet};
 
 use super::node_map::NodeMap;

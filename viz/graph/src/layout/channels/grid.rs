@@ -41,21 +41,21 @@ pub(super) struct GridPoint {
     arrowheads: i16,
 }
 
-pub(super) struct Grid {
+pub(super) struct ChannelGrid {
     pub(super) columns: usize,
     pub(super) rows: usize,
     pub(super) points: Vec<GridPoint>,
 }
 
-impl Grid {
+impl ChannelGrid {
     /// Returns the grid of a layout without any edge; `None` if that is too large.
-    pub(super) fn new(graph: &SizedGraph, placed: &Placed) -> Option<Grid> {
+    pub(super) fn new(graph: &SizedGraph, placed: &Placed) -> Option<ChannelGrid> {
         let count = |length: f64| ((length + 2.0 * MARGIN) / PITCH) as usize + 1;
         let (columns, rows) = (count(placed.size.width), count(placed.size.height));
         let total = columns.checked_mul(rows).filter(|total| *total <= MAX_POINTS)?;
 
         let outside = GridPoint { fixed_cost: [OUTSIDE_COST; 2], ..GridPoint::default() };
-        let mut grid = Grid { columns, rows, points: vec![outside; total] };
+        let mut grid = ChannelGrid { columns, rows, points: vec![outside; total] };
         let whole = Rect { x: 0.0, y: 0.0, width: placed.size.width, height: placed.size.height };
         grid.update(&whole, |point| point.fixed_cost = [0.0; 2]);
 
@@ -94,8 +94,8 @@ impl Grid {
 
     pub(super) fn position(&self, index: usize) -> Point {
         Point {
-            x: Grid::coordinate(index % self.columns),
-            y: Grid::coordinate(index / self.columns),
+            x: ChannelGrid::coordinate(index % self.columns),
+            y: ChannelGrid::coordinate(index / self.columns),
         }
     }
 
@@ -107,8 +107,8 @@ impl Grid {
     }
 
     fn update(&mut self, area: &Rect, change: impl Fn(&mut GridPoint)) {
-        for row in Grid::lines(area.y, area.bottom(), self.rows) {
-            for column in Grid::lines(area.x, area.right(), self.columns) {
+        for row in ChannelGrid::lines(area.y, area.bottom(), self.rows) {
+            for column in ChannelGrid::lines(area.x, area.right(), self.columns) {
                 change(&mut self.points[row * self.columns + column]);
             }
         }

@@ -1,6 +1,6 @@
 //! Puts each label where it visibly belongs to one edge: on it or beside it, and on nothing else.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::grid::PITCH;
 use super::{grown, samples};

@@ -10,10 +10,10 @@ mod search;
 
 use std::collections::HashMap;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::{Placed, Point, Rect, SizedGraph};
-use grid::{Grid, PITCH};
+use grid::{ChannelGrid, PITCH};
 use search::Router;
 
 /// Most edges that are routed again. No map with more can be read, and the search would take seconds.
@@ -123,7 +123,7 @@ pub(crate) fn separate_edges(graph: &SizedGraph, placed: &mut Placed) {
     if placed.arrows.len() > MAX_EDGES {
         return;
     }
-    let Some(mut grid) = Grid::new(graph, placed) else { return };
+    let Some(mut grid) = ChannelGrid::new(graph, placed) else { return };
 
     let unclear = unclear_edges(graph, placed);
     for index in (0..placed.arrows.len()).filter(|index| !unclear.contains(index)) {
@@ -159,7 +159,7 @@ pub(crate) fn add_edges(
         return Some(placed);
     }
 
-    let mut grid = Grid::new(graph, &placed).filter(|_| missing.len() <= MAX_EDGES)?;
+    let mut grid = ChannelGrid::new(graph, &placed).filter(|_| missing.len() <= MAX_EDGES)?;
     for edge in &placed.arrows {
         grid.occupy(&edge.points, 1);
         edge.label.inspect(|label| grid.avoid(label));

@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
-use super::grid::{Grid, HORIZONTAL, PITCH, VERTICAL};
+use super::grid::{ChannelGrid, HORIZONTAL, PITCH, VERTICAL};
 use super::{grown, samples};
 use crate::layout::{Placed, Point, Rect, SizedGraph};
 
@@ -49,7 +49,7 @@ pub(super) struct Router<'a> {
 }
 
 impl<'a> Router<'a> {
-    pub(super) fn new(graph: &'a SizedGraph, grid: &Grid) -> Router<'a> {
+    pub(super) fn new(graph: &'a SizedGraph, grid: &ChannelGrid) -> Router<'a> {
         let states = HEADINGS.len() * grid.points.len();
         Router { graph, costs: vec![0.0; states], previous: vec![0; states] }
     }
@@ -57,7 +57,7 @@ impl<'a> Router<'a> {
     /// Returns the path of an edge; `None` if one of its nodes is enclosed.
     pub(super) fn route(
         &mut self,
-        grid: &Grid,
+        grid: &ChannelGrid,
         placed: &Placed,
         index: usize,
     ) -> Option<Vec<Point>> {
@@ -99,7 +99,7 @@ impl<'a> Router<'a> {
     /// Returns the last state of the cheapest path, and its terminal at the head.
     fn search(
         &mut self,
-        grid: &Grid,
+        grid: &ChannelGrid,
         starts: &[Terminal],
         ends: &HashMap<usize, Vec<Terminal>>,
         target: &Rect,
@@ -154,7 +154,7 @@ impl<'a> Router<'a> {
     /// Returns the free places on a node or, if the edge has a port, on the two ends of that row.
     fn terminals(
         &self,
-        grid: &Grid,
+        grid: &ChannelGrid,
         placed: &Placed,
         (node, port): (usize, Option<usize>),
         is_tail: bool,
@@ -169,8 +169,8 @@ impl<'a> Router<'a> {
         let beside = row.or(header).unwrap_or(*rect);
 
         let mut borders: Vec<(Point, usize, f64)> = Vec::new();
-        for y in Grid::lines(beside.y + CORNER, beside.bottom() - CORNER, grid.rows)
-            .map(Grid::coordinate)
+        for y in ChannelGrid::lines(beside.y + CORNER, beside.bottom() - CORNER, grid.rows)
+            .map(ChannelGrid::coordinate)
         {
             let offset = y - beside.center().y;
             borders.extend([
@@ -180,8 +180,9 @@ impl<'a> Router<'a> {
         }
 
         // A node is wide, so its middle matters less at the top and the bottom.
-        let columns = Grid::lines(rect.x + 2.0 * CORNER, rect.right() - 2.0 * CORNER, grid.columns);
-        for x in columns.map(Grid::coordinate).filter(|_| row.is_none()) {
+        let columns =
+            ChannelGrid::lines(rect.x + 2.0 * CORNER, rect.right() - 2.0 * CORNER, grid.columns);
+        for x in columns.map(ChannelGrid::coordinate).filter(|_| row.is_none()) {
             let offset = (x - rect.center().x) / 8.0;
             borders.extend([
                 (Point { x, y: rect.bottom() }, 1, offset),
@@ -219,7 +220,7 @@ struct Preferences {
 
 impl Preferences {
     /// Returns the cost of a step to a grid point.
-    fn cost(&self, grid: &Grid, index: usize, heading: usize) -> f32 {
+    fn cost(&self, grid: &ChannelGrid, index: usize, heading: usize) -> f32 {
         let mut cost = PITCH as f32 + grid.cost(index, axis(heading));
         if grid.points[index].cluster.is_some_and(|cluster| !self.own_clusters.contains(&cluster)) {
             cost += FOREIGN_CLUSTER_COST;
@@ -236,7 +237,7 @@ fn axis(heading: usize) -> usize {
 }
 
 /// Returns the next grid point in a heading, if it is free.
-fn step(grid: &Grid, index: usize, heading: usize) -> Option<usize> {
+fn step(grid: &ChannelGrid, index: usize, heading: usize) -> Option<usize> {
     let (dx, dy) = HEADINGS[heading];
     let column = (index % grid.columns).checked_add_signed(dx).filter(|at| *at < grid.columns)?;
     let row = (index / grid.columns).checked_add_signed(dy).filter(|at| *at < grid.rows)?;

@@ -5,11 +5,11 @@
 //! horizontal ends. In a fan, the longest edge bends nearest to the hub, so the curves lie within each other.
 //! A further edge into a node may come from anywhere, so it takes a vertical track that no other is near.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::LABEL_INDENT;
-use super::grid::Grid;
-use super::rows::Draft;
+use super::grid::ColumnGrid;
+use super::rows::RowDraft;
 use super::tree::Tree;
 use crate::layout::geometry::{PlacedEdge, Point};
 use crate::layout::labels::title_rect;
@@ -31,14 +31,14 @@ const SEGMENTS: u32 = 10;
 
 /// One end of an edge.
 #[derive(Clone, Copy, Default)]
-struct Port {
+struct CurvePort {
     y: f64,
     /// The part of the gap between it and the bend; `None` if no other edge of its node goes the same way.
     bend: Option<f64>,
 }
 
 /// Gives each edge its points. Returns those that lead backwards, or would cross a title.
-pub(super) fn add(tree: &Tree<'_>, grid: &Grid, draft: &mut Draft) -> Vec<usize> {
+pub(super) fn add(tree: &Tree<'_>, grid: &ColumnGrid, draft: &mut RowDraft) -> Vec<usize> {
     let edges = &tree.graph.arrows;
     let (mut forward, mut missing) = (Vec::new(), Vec::new());
     for (index, edge) in edges.iter().enumerate() {
@@ -83,13 +83,13 @@ pub(super) fn add(tree: &Tree<'_>, grid: &Grid, draft: &mut Draft) -> Vec<usize>
 }
 
 /// Returns the left and the right end of the gap after a column, without its margins.
-fn channel(draft: &Draft, grid: &Grid, column: usize) -> (f64, f64) {
+fn channel(draft: &RowDraft, grid: &ColumnGrid, column: usize) -> (f64, f64) {
     let left = draft.lefts[column] + draft.widths[column] + grid.margins[column].right;
     (left, left + grid.margins[column].channel)
 }
 
 /// Returns each x at which an edge may run up or down to a port after a column, the best first.
-fn tracks(draft: &Draft, grid: &Grid, column: usize, end: Port) -> Vec<f64> {
+fn tracks(draft: &RowDraft, grid: &ColumnGrid, column: usize, end: CurvePort) -> Vec<f64> {
     let (left, right) = channel(draft, grid, column);
     let best = right - (right - left) * end.bend.unwrap_or(0.5);
 
@@ -131,7 +131,7 @@ fn length_along(one: &[Point], other: &[Point]) -> f64 {
 }
 
 /// Returns the edge to a callee below its caller.
-fn straight_down(tree: &Tree<'_>, draft: &Draft, index: usize) -> Vec<Point> {
+fn straight_down(tree: &Tree<'_>, draft: &RowDraft, index: usize) -> Vec<Point> {
     let edge = &tree.graph.arrows[index];
     let (tail, head) = (draft.placed.boxes[edge.from], draft.placed.boxes[edge.to]);
 
@@ -140,9 +140,15 @@ fn straight_down(tree: &Tree<'_>, draft: &Draft, index: usize) -> Vec<Point> {
 }
 
 /// Returns, by edge, the port at its tail or at its head. The ports of a node are in the order of their targets.
-fn ports(tree: &Tree<'_>, grid: &Grid, draft: &Draft, edges: &[usize], is_tail: bool) -> Vec<Port> {
+fn ports(
+    tree: &Tree<'_>,
+    grid: &ColumnGrid,
+    draft: &RowDraft,
+    edges: &[usize],
+    is_tail: bool,
+) -> Vec<CurvePort> {
     let line = |node: usize| draft.placed.boxes[node].y + tree.anchor(node);
-    let mut ports = vec![Port::default(); tree.graph.arrows.len()];
+    let mut ports = vec![CurvePort::default(); tree.graph.arrows.len()];
 
     // By node: its edges, each with the y that it bends to.
     let mut fans = vec![Vec::new(); tree.graph.boxes.len()];
@@ -178,7 +184,7 @@ fn ports(tree: &Tree<'_>, grid: &Grid, draft: &Draft, edges: &[usize], is_tail: 
                 if rank < above { (rank, above) } else { (count - 1 - rank, below) };
             let share = (from_outside as f64 + 0.5) / on_side.max(1) as f64;
 
-            ports[*index] = Port {
+            ports[*index] = CurvePort {
                 y: line(node) + gap * (rank as f64 - middle),
                 bend: (on_side > 1)
                     .then(|| NEAREST_BEND + (FARTHEST_BEND - NEAREST_BEND) * share.min(1.0)),
@@ -191,10 +197,10 @@ fn ports(tree: &Tree<'_>, grid: &Grid, draft: &Draft, edges: &[usize], is_tail: 
 /// Returns the points of an edge to a later column. With a `track`, it reaches its head along that x.
 fn curve(
     tree: &Tree<'_>,
-    grid: &Grid,
-    draft: &Draft,
+    grid: &ColumnGrid,
+    draft: &RowDraft,
     index: usize,
-    (start, end): (Port, Port),
+    (start, end): (CurvePort, CurvePort),
     track: Option<f64>,
 ) -> Vec<Point> {
     let edge = &tree.graph.arrows[index];

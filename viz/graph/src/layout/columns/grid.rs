@@ -26,7 +26,7 @@ const CHANNEL_PER_EDGE: f64 = 4.0;
 const MAX_CHANNEL: f64 = 52.0;
 
 /// The columns of a tree.
-pub(crate) struct Grid {
+pub(crate) struct ColumnGrid {
     /// By node.
     pub(crate) columns: Vec<usize>,
     /// By frame: its columns, and how far it extends beyond them on the left and on the right, in points.
@@ -181,13 +181,13 @@ fn remove_stacks(constraints: &Constraints, hints: &mut [EdgeHints], max_columns
     }
 }
 
-impl Grid {
+impl ColumnGrid {
     /// Returns the columns that the hints of a graph's edges ask for; `None` if those contradict each other.
-    pub(crate) fn of(graph: &SizedGraph) -> Option<Grid> {
-        Grid::of_tree(&Tree::new(graph))
+    pub(crate) fn of(graph: &SizedGraph) -> Option<ColumnGrid> {
+        ColumnGrid::of_tree(&Tree::new(graph))
     }
 
-    pub(super) fn of_tree(tree: &Tree<'_>) -> Option<Grid> {
+    pub(super) fn of_tree(tree: &Tree<'_>) -> Option<ColumnGrid> {
         let edges = &tree.graph.arrows;
         let mut constraints = Constraints::of(tree);
         for (index, edge) in edges.iter().enumerate() {
@@ -204,7 +204,7 @@ impl Grid {
         }
 
         let count = columns.iter().max().map_or(0, |last| last + 1);
-        let mut grid = Grid {
+        let mut grid = ColumnGrid {
             frame_columns: first_columns
                 .into_iter()
                 .zip(last_columns)

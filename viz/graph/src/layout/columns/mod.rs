@@ -19,7 +19,7 @@ mod tree;
 
 use super::geometry::{Placed, Size, SizedGraph};
 use super::{LayoutError, channels, validate};
-pub(crate) use grid::{Grid, limit_columns};
+pub(crate) use grid::{ColumnGrid, limit_columns};
 use tree::Tree;
 
 /// Padding of a frame, in points.
@@ -33,7 +33,7 @@ const TRACK_ROOM: f64 = 18.0;
 pub(crate) fn place_columns(graph: &SizedGraph) -> Result<Option<Placed>, LayoutError> {
     validate(graph)?;
     let tree = Tree::new(graph);
-    let Some(grid) = Grid::of_tree(&tree) else { return Ok(None) };
+    let Some(grid) = ColumnGrid::of_tree(&tree) else { return Ok(None) };
 
     let mut draft = rows::place(&tree, &grid);
     let missing = curves::add(&tree, &grid, &mut draft);
@@ -51,7 +51,7 @@ pub(crate) fn track_room(graph: &SizedGraph) -> f64 {
 pub(crate) fn size_in_columns(graph: &SizedGraph) -> Result<Option<Size>, LayoutError> {
     validate(graph)?;
     let tree = Tree::new(graph);
-    let Some(grid) = Grid::of_tree(&tree) else { return Ok(None) };
+    let Some(grid) = ColumnGrid::of_tree(&tree) else { return Ok(None) };
 
     let mut placed = rows::place(&tree, &grid).placed;
     placed.normalize();

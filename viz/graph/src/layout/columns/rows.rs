@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::grid::Grid;
+use super::grid::ColumnGrid;
 use super::tree::Tree;
 use super::{FRAME_PADDING, LABEL_INDENT};
 use crate::layout::geometry::{Placed, PlacedEdge, Rect, Size};
@@ -26,7 +26,7 @@ const LABEL_GAP: f64 = 1.0;
 const SNAP_DISTANCE: f64 = 12.0;
 
 /// A layout whose edges have no points yet.
-pub(super) struct Draft {
+pub(super) struct RowDraft {
     pub(super) placed: Placed,
     /// By edge: the y at which it passes the columns between its ends.
     pub(super) lanes: Vec<f64>,
@@ -80,7 +80,7 @@ impl Contour {
 
 /// What has a y relative to a caller.
 #[derive(Clone, Copy)]
-enum Part {
+enum RowPart {
     Node(usize),
     /// The lane of a further edge into a node.
     Lane(usize),
@@ -89,7 +89,7 @@ enum Part {
 
 /// One of the siblings below a caller.
 struct Sibling {
-    part: Part,
+    part: RowPart,
     contour: Contour,
     /// The frames around it that do not hold the caller, outermost first.
     frames: Vec<usize>,
@@ -97,24 +97,24 @@ struct Sibling {
 
 /// Some siblings with their frames, each with its y.
 #[derive(Default)]
-struct Block {
+struct RowBlock {
     contour: Contour,
-    parts: Vec<(Part, f64)>,
+    parts: Vec<(RowPart, f64)>,
 }
 
 struct Stacker<'a> {
     tree: &'a Tree<'a>,
-    grid: &'a Grid,
+    grid: &'a ColumnGrid,
     /// By node, relative to the line of its edges: the contour of its subtree until its caller takes that, and
     /// the parts directly below it.
     contours: Vec<Contour>,
-    parts: Vec<Vec<(Part, f64)>>,
+    parts: Vec<Vec<(RowPart, f64)>>,
     /// By frame, in points.
     frame_heights: Vec<f64>,
 }
 
 /// Places all nodes, frames and labels.
-pub(super) fn place(tree: &Tree<'_>, grid: &Grid) -> Draft {
+pub(super) fn place(tree: &Tree<'_>, grid: &ColumnGrid) -> RowDraft {
     let count = tree.graph.boxes.len();
     let mut stacker = Stacker {
         tree,
@@ -130,7 +130,7 @@ pub(super) fn place(tree: &Tree<'_>, grid: &Grid) -> Draft {
     let mut roots = Vec::from_iter(roots.map(|root| stacker.take_subtree(root)));
     let forest = stacker.stack(&mut roots, 0, TREE_GAP);
 
-    let mut draft = Draft::new(tree, grid);
+    let mut draft = RowDraft::new(tree, grid);
     stacker.set_parts(&mut draft, &forest.parts, 0.0);
     for node in 0..count {
         let line = draft.placed.boxes[node].y + tree.anchor(node);
@@ -190,7 +190,7 @@ impl Stacker<'_> {
                 let mut contour = Contour::default();
                 let label = edge.label.map_or(0.0, |label| label.height + LABEL_GAP);
                 contour.add(first, Extent { top: -label, bottom: 0.0 });
-                Sibling { part: Part::Lane(index), contour, frames: Vec::new() }
+                Sibling { part: RowPart::Lane(index), contour, frames: Vec::new() }
             } else {
                 continue;
             };
@@ -200,8 +200,8 @@ impl Stacker<'_> {
 
         // A lane between two members of a frame runs through that.
         for at in 1..siblings.len() {
-            let next = siblings[at..].iter().find(|it| matches!(it.part, Part::Node(_)));
-            if let (Part::Lane(_), Some(next)) = (siblings[at].part, next) {
+            let next = siblings[at..].iter().find(|it| matches!(it.part, RowPart::Node(_)));
+            if let (RowPart::Lane(_), Some(next)) = (siblings[at].part, next) {
                 let common = siblings[at - 1].frames.iter().zip(&next.frames);
                 siblings[at].frames = common.take_while(|(a, b)| a == b).map(|it| *it.0).collect();
             }
@@ -211,24 +211,24 @@ impl Stacker<'_> {
 
     fn take_subtree(&mut self, node: usize) -> Sibling {
         Sibling {
-            part: Part::Node(node),
+            part: RowPart::Node(node),
             contour: std::mem::take(&mut self.contours[node]),
             frames: self.tree.frames[node][self.tree.shared_frames(node)..].to_vec(),
         }
     }
 
     /// Pushes together some siblings that share their first `depth` frames.
-    fn stack(&mut self, siblings: &mut [Sibling], depth: usize, gap: f64) -> Block {
+    fn stack(&mut self, siblings: &mut [Sibling], depth: usize, gap: f64) -> RowBlock {
         let frame = |sibling: &Sibling| sibling.frames.get(depth).copied();
 
-        let mut all = Block::default();
+        let mut all = RowBlock::default();
         for run in siblings.chunk_by_mut(|a, b| frame(a).is_some() && frame(a) == frame(b)) {
             let block = match frame(&run[0]) {
                 Some(frame) => {
                     let members = self.stack(run, depth + 1, gap);
                     self.enclose(members, frame)
                 }
-                None => Block {
+                None => RowBlock {
                     contour: std::mem::take(&mut run[0].contour),
                     parts: vec![(run[0].part, 0.0)],
                 },
@@ -242,7 +242,7 @@ impl Stacker<'_> {
     }
 
     /// Puts a frame around all that a block has in the columns of that frame.
-    fn enclose(&mut self, mut block: Block, frame: usize) -> Block {
+    fn enclose(&mut self, mut block: RowBlock, frame: usize) -> RowBlock {
         let columns = self.grid.frame_columns[frame].clone();
         let inner = block.contour.0.range(columns.clone()).map(|(_, extent)| *extent);
         let inner = inner.reduce(Extent::union).unwrap_or_default();
@@ -253,18 +253,18 @@ impl Stacker<'_> {
         columns.for_each(|column| block.contour.add(column, outer));
 
         self.frame_heights[frame] = outer.bottom - outer.top;
-        block.parts.push((Part::Frame(frame), outer.top));
+        block.parts.push((RowPart::Frame(frame), outer.top));
         block
     }
 
     /// Sets the positions of some parts, whose caller has its edges at the y `line`.
-    fn set_parts(&self, draft: &mut Draft, parts: &[(Part, f64)], line: f64) {
+    fn set_parts(&self, draft: &mut RowDraft, parts: &[(RowPart, f64)], line: f64) {
         let (tree, grid) = (self.tree, self.grid);
 
         for (part, offset) in parts.iter().copied() {
             let y = line + offset;
             match part {
-                Part::Node(node) => {
+                RowPart::Node(node) => {
                     let top = y - tree.anchor(node);
                     draft.placed.boxes[node].y = top;
 
@@ -273,12 +273,12 @@ impl Stacker<'_> {
                     draft.lanes[edge] = y;
                     draft.set_label(tree, edge, (column, top), grid.columns[tail] == column);
                 }
-                Part::Lane(edge) => {
+                RowPart::Lane(edge) => {
                     let column = grid.columns[tree.graph.arrows[edge].from] + 1;
                     draft.lanes[edge] = y;
                     draft.set_label(tree, edge, (column, y), false);
                 }
-                Part::Frame(frame) => {
+                RowPart::Frame(frame) => {
                     let (first, last) = grid.frame_columns[frame].clone().into_inner();
                     let x = draft.lefts[first] - grid.frame_margins[frame].0;
                     let right =
@@ -292,8 +292,8 @@ impl Stacker<'_> {
 }
 
 /// Returns the y at which the caller of a block has its edges.
-fn middle(block: &Block) -> f64 {
-    let callees = block.parts.iter().filter(|(part, _)| !matches!(part, Part::Frame(_)));
+fn middle(block: &RowBlock) -> f64 {
+    let callees = block.parts.iter().filter(|(part, _)| !matches!(part, RowPart::Frame(_)));
     let lines = Vec::from_iter(callees.map(|(_, y)| *y));
     let Some((first, last)) = lines.first().zip(lines.last()) else { return 0.0 };
 
@@ -303,9 +303,9 @@ fn middle(block: &Block) -> f64 {
     nearest.filter(|y| (y - middle).abs() <= SNAP_DISTANCE).unwrap_or(middle)
 }
 
-impl Draft {
+impl RowDraft {
     /// Returns a layout in which each node has its x.
-    fn new(tree: &Tree<'_>, grid: &Grid) -> Draft {
+    fn new(tree: &Tree<'_>, grid: &ColumnGrid) -> RowDraft {
         let graph = tree.graph;
         let mut widths = vec![0.0_f64; grid.len()];
         for (node, column) in graph.boxes.iter().zip(&grid.columns) {
@@ -328,7 +328,7 @@ impl Draft {
             arrows: vec![PlacedEdge::default(); graph.arrows.len()],
             size: Size::default(),
         };
-        Draft { placed, lanes: vec![0.0; graph.arrows.len()], lefts, widths }
+        RowDraft { placed, lanes: vec![0.0; graph.arrows.len()], lefts, widths }
     }
 
     /// Puts the label of an edge into a column, above a y.
@@ -342,7 +342,7 @@ impl Draft {
     }
 
     /// Moves each leaf that earlier nodes lead to as well up to the middle of them, as far as it has room.
-    fn raise_outcomes(&mut self, tree: &Tree<'_>, grid: &Grid) {
+    fn raise_outcomes(&mut self, tree: &Tree<'_>, grid: &ColumnGrid) {
         let mut tails = vec![Vec::new(); tree.graph.boxes.len()];
         for edge in tree.graph.arrows.iter().filter(|edge| edge.hints.constraint) {
             tails[edge.to].push(edge.from);
@@ -366,7 +366,7 @@ impl Draft {
     }
 
     /// Returns the bottom of the nearest node, frame, title or lane above a node.
-    fn bottom_above(&self, tree: &Tree<'_>, grid: &Grid, node: usize) -> f64 {
+    fn bottom_above(&self, tree: &Tree<'_>, grid: &ColumnGrid, node: usize) -> f64 {
         let column = grid.columns[node];
         let mut bottoms = Vec::new();
 

@@ -1,6 +1,6 @@
 //! Places the nodes, frames and tree edges of an indented tree, once it is decided whose callees stand beside them.
 
-use super::{BRANCH, CAPTION_INDENT, PADDING, ROW_GAP, STUB, Tree};
+use super::{BRANCH, CAPTION_INDENT, IndentedTree, PADDING, ROW_GAP, STUB};
 use crate::layout::geometry::{Placed, PlacedEdge, Point, Rect, Size};
 
 /// The length of the edge to a callee straight below its caller, in points.
@@ -24,7 +24,7 @@ impl Skyline {
 
 /// One layout of a tree, while it is built.
 pub(super) struct Draft<'a> {
-    tree: &'a Tree<'a>,
+    tree: &'a IndentedTree<'a>,
     /// By node: whether its callees stand below it, and the x at which the edges to them run down.
     is_below: &'a [bool],
     trunks: Vec<f64>,
@@ -33,7 +33,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    pub(super) fn place(tree: &Tree<'_>, is_below: &[bool]) -> Placed {
+    pub(super) fn place(tree: &IndentedTree<'_>, is_below: &[bool]) -> Placed {
         let rect = |size: Size| Rect { width: size.width, height: size.height, ..Rect::default() };
         let placed = Placed {
             boxes: tree.graph.boxes.iter().map(|node| rect(node.size)).collect(),

@@ -1,12 +1,12 @@
 //! Routes a further edge into a node on the right of the tree, away from the trunks of the calls.
 
-use super::{BRANCH, PADDING, ROW_GAP, STUB, Tree};
+use super::{BRANCH, IndentedTree, PADDING, ROW_GAP, STUB};
 use crate::layout::labels::title_rect;
 use crate::layout::{Placed, Point, Rect};
 
 /// Routes an edge to the right, and then up or down to its head. Returns `false` if no such way is free, or
 /// the edge needs room for a label.
-pub(super) fn add(tree: &Tree<'_>, index: usize, placed: &mut Placed) -> bool {
+pub(super) fn add(tree: &IndentedTree<'_>, index: usize, placed: &mut Placed) -> bool {
     let edge = &tree.graph.arrows[index];
     if edge.label.is_some() {
         return false;
@@ -48,7 +48,7 @@ pub(super) fn add(tree: &Tree<'_>, index: usize, placed: &mut Placed) -> bool {
 }
 
 /// Whether the segments between `points` of an edge touch no other node, text or edge.
-fn is_free(tree: &Tree<'_>, index: usize, placed: &Placed, points: &[Point]) -> bool {
+fn is_free(tree: &IndentedTree<'_>, index: usize, placed: &Placed, points: &[Point]) -> bool {
     let edge = &tree.graph.arrows[index];
     let ends = [placed.boxes[edge.from], placed.boxes[edge.to]];
 

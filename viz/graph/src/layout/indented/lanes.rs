@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::{STUB, Tree};
+use super::{IndentedTree, STUB};
 use crate::layout::geometry::{Placed, PlacedEdge, Point, Rect, SizedEdge, SizedGraph};
 
 /// Most and least distance between lanes, in points, and the share of the width beyond which they close up.
@@ -21,16 +21,16 @@ struct Bundle {
 }
 
 /// The lanes of a tree.
-pub(super) struct Lanes {
+pub(super) struct IndentedLanes {
     /// The shortest first, so that nested ones do not cross.
     bundles: Vec<Bundle>,
     /// The distance between two lanes, in points.
     distance: f64,
 }
 
-impl Lanes {
+impl IndentedLanes {
     /// Bundles some edges of a tree that may be `width` points wide.
-    pub(super) fn new(graph: &SizedGraph, edges: &[usize], width: f64) -> Lanes {
+    pub(super) fn new(graph: &SizedGraph, edges: &[usize], width: f64) -> IndentedLanes {
         let mut by_head = BTreeMap::new();
         for index in edges.iter().copied() {
             let SizedEdge { from, to, .. } = graph.arrows[index];
@@ -44,7 +44,7 @@ impl Lanes {
         bundles.order_by_key(|bundle| bundle.span.1 - bundle.span.0);
         let distance =
             (LANES_SHARE * width / bundles.len().max(1) as f64).clamp(MIN_LANE, MAX_LANE);
-        Lanes { bundles, distance }
+        IndentedLanes { bundles, distance }
     }
 
     /// Returns the most width that they can need, in points.
@@ -53,13 +53,13 @@ impl Lanes {
     }
 
     /// Adds their edges to a layout that has all others.
-    pub(super) fn route(&self, tree: &Tree<'_>, placed: &mut Placed) {
+    pub(super) fn route(&self, tree: &IndentedTree<'_>, placed: &mut Placed) {
         let (edges, bundles) = (&tree.graph.arrows, &self.bundles);
 
-        let mut sides: Vec<Side> = placed
+        let mut sides: Vec<IndentedSide> = placed
             .boxes
             .iter()
-            .map(|node| Side { node: *node, ends: 0, used: 0, label_x: node.right() })
+            .map(|node| IndentedSide { node: *node, ends: 0, used: 0, label_x: node.right() })
             .collect();
         for bundle in bundles {
             sides[bundle.head].ends += 1;
@@ -106,7 +106,7 @@ impl Lanes {
 }
 
 /// The right side of a node, over which the ends of edges are spread evenly.
-struct Side {
+struct IndentedSide {
     node: Rect,
     ends: u32,
     used: u32,
@@ -114,7 +114,7 @@ struct Side {
     label_x: f64,
 }
 
-impl Side {
+impl IndentedSide {
     fn next_end(&mut self) -> Point {
         self.used += 1;
         let share = f64::from(self.used) / f64::from(self.ends + 1);

@@ -23,7 +23,7 @@ use super::geometry::{Placed, Size, SizedGraph};
 use super::{Layout, LayoutError, channels, validate};
 use crate::graph::annotations::CallTree;
 use draft::Draft;
-use lanes::Lanes;
+use lanes::IndentedLanes;
 
 /// The gap between two nodes above each other, in points.
 const ROW_GAP: f64 = 6.0;
@@ -53,7 +53,7 @@ const MAX_SEARCHED: usize = 300;
 /// Returns `None` if a further edge into a node cannot be routed.
 pub(crate) fn place_tree(graph: &SizedGraph, width: f64) -> Result<Option<Placed>, LayoutError> {
     validate(graph)?;
-    let tree = Tree::new(graph);
+    let tree = IndentedTree::new(graph);
     let mut placed = tree.search(width);
 
     let mut missing = tree.further_edges.clone();
@@ -64,7 +64,7 @@ pub(crate) fn place_tree(graph: &SizedGraph, width: f64) -> Result<Option<Placed
 /// Returns the size that [`place_tree`] needs. It routes no further edge, which would take most of the time.
 pub(crate) fn tree_size(graph: &SizedGraph, width: f64) -> Result<Size, LayoutError> {
     validate(graph)?;
-    let tree = Tree::new(graph);
+    let tree = IndentedTree::new(graph);
     let Size { width, height } = tree.search(width).size;
 
     // Such an edge may also need call numbers, and so another row of the legend.
@@ -83,8 +83,8 @@ impl Layout for CallTree {
             graph.arrows.iter_mut().for_each(|edge| std::mem::swap(&mut edge.from, &mut edge.to));
         }
 
-        let mut tree = Tree::new(&graph);
-        let lanes = Lanes::new(&graph, &tree.use_lanes(), self.inner_width());
+        let mut tree = IndentedTree::new(&graph);
+        let lanes = IndentedLanes::new(&graph, &tree.use_lanes(), self.inner_width());
         let mut placed = tree.search(self.inner_width() - lanes.width());
         lanes.route(&tree, &mut placed);
 
@@ -103,7 +103,7 @@ fn cost(placed: &Placed) -> f64 {
     placed.size.height + EDGE_COST * excess.sum::<f64>()
 }
 
-struct Tree<'a> {
+struct IndentedTree<'a> {
     graph: &'a SizedGraph,
     /// The first edge into each node, and all others.
     edges: Vec<Option<usize>>,
@@ -121,10 +121,10 @@ struct Tree<'a> {
     side_labels: Vec<Option<f64>>,
 }
 
-impl<'a> Tree<'a> {
-    fn new(graph: &'a SizedGraph) -> Tree<'a> {
+impl<'a> IndentedTree<'a> {
+    fn new(graph: &'a SizedGraph) -> IndentedTree<'a> {
         let count = graph.boxes.len();
-        let mut tree = Tree {
+        let mut tree = IndentedTree {
             graph,
             edges: vec![None; count],
             further_edges: Vec::new(),

@@ -7,8 +7,7 @@
 
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
-
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 /// Size of the largest strongly connected component that is searched; the search is quadratic.
 const MAX_SCC_SIZE: usize = 150;

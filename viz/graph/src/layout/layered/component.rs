@@ -6,7 +6,7 @@
 use petgraph::unionfind::UnionFind;
 
 use crate::layout::geometry::{EdgeHints, RankKind, SizedGraph};
-use crate::layout::layered::frame::{ClusterPadding, Frame, Node};
+use crate::layout::layered::frame::{ClusterPadding, Frame, FrameNode};
 
 /// A cluster of a component.
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ pub(crate) struct ComponentEdge {
 /// A connected component.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Component {
-    pub(crate) nodes: Vec<Node>,
+    pub(crate) nodes: Vec<FrameNode>,
     /// Each node's index in the full graph.
     pub(crate) global_indices: Vec<usize>,
     /// Outer clusters before inner ones.

@@ -39,7 +39,7 @@ pub(crate) struct Port {
 
 /// A node in the normalized frame.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Node {
+pub(crate) struct FrameNode {
     pub(crate) along: f64,
     pub(crate) across: f64,
     pub(crate) cluster: Option<usize>,
@@ -85,7 +85,7 @@ impl ClusterPadding {
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
     direction: Direction,
-    pub(crate) nodes: Vec<Node>,
+    pub(crate) nodes: Vec<FrameNode>,
     pub(crate) padding: Vec<ClusterPadding>,
     /// Label sizes: along, across.
     pub(crate) labels: Vec<Option<(f64, f64)>>,
@@ -115,7 +115,7 @@ impl Frame {
                     side: port.side.map(|side| face_of(direction, side)),
                 }
             });
-            Node {
+            FrameNode {
                 along,
                 across,
                 cluster: sized.cluster,

@@ -28,7 +28,7 @@ pub(crate) enum Kind {
 
 /// An element of a rank.
 #[derive(Clone, Debug)]
-pub(crate) struct Item {
+pub(crate) struct LayerItem {
     pub(crate) kind: Kind,
     pub(crate) rank: usize,
     pub(crate) cluster: Option<usize>,
@@ -61,7 +61,7 @@ pub(crate) struct RankSpan {
 /// The proper layered graph of a component.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Layers {
-    pub(crate) items: Vec<Item>,
+    pub(crate) items: Vec<LayerItem>,
     /// Items of each rank, in their order across.
     pub(crate) ranks: Vec<Vec<u32>>,
     pub(crate) segments: Vec<Segment>,
@@ -95,7 +95,7 @@ impl Layers {
         }
         for (index, node) in component.nodes.iter().enumerate() {
             let half = node.across / 2.0;
-            layers.add(Item {
+            layers.add(LayerItem {
                 kind: Kind::Node(index),
                 rank: ranking.rank[index],
                 cluster: node.cluster,
@@ -111,7 +111,7 @@ impl Layers {
         layers
     }
 
-    fn add(&mut self, item: Item) -> u32 {
+    fn add(&mut self, item: LayerItem) -> u32 {
         let id = self.items.len() as u32;
         self.ranks[item.rank].push(id);
         self.items.push(item);
@@ -149,7 +149,7 @@ impl Layers {
             };
             let label = edge.label.filter(|_| rank == label_rank);
             let half = label.map_or(0.0, |label| label.1 / 2.0);
-            chain.push(self.add(Item {
+            chain.push(self.add(LayerItem {
                 kind: if label.is_some() { Kind::Label(index) } else { Kind::Dummy(index) },
                 rank,
                 cluster,
@@ -223,7 +223,7 @@ impl Layers {
                 for outer in component.ancestors(Some(cluster)) {
                     has_item[outer][rank - self.spans[outer].first] = true;
                 }
-                self.add(Item {
+                self.add(LayerItem {
                     kind: Kind::Placeholder,
                     rank,
                     cluster: Some(cluster),

@@ -25,7 +25,7 @@ use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNo
 use component::Component;
 use frame::Frame;
 use place::{across, along, ports};
-use route::Scene;
+use route::RouteScene;
 
 /// Default node separation within a rank, in points.
 const NODE_GAP: f64 = 16.0;
@@ -106,7 +106,7 @@ fn place_component(
     let offsets = ports::offsets(component, &ranking, &layers);
     let across = across::place(component, &layers, &offsets, node_gap);
     let along = along::place(component, &layers, rank_gap);
-    let scene = Scene {
+    let scene = RouteScene {
         net: component,
         ranking: &ranking,
         layers: &layers,

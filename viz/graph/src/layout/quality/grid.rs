@@ -6,16 +6,16 @@ use super::shapes::Bounds;
 use crate::layout::geometry::Point;
 
 /// A uniform grid with a list of objects per cell.
-pub(super) struct Grid {
+pub(super) struct QualityGrid {
     cell_size: f64,
     cell_indices: HashMap<(i64, i64), usize>,
     /// Cells in order of first use, which keeps iteration deterministic.
     pub(super) cells: Vec<Vec<usize>>,
 }
 
-impl Grid {
+impl QualityGrid {
     pub(super) fn new(cell_size: f64) -> Self {
-        Grid { cell_size, cell_indices: HashMap::new(), cells: Vec::new() }
+        QualityGrid { cell_size, cell_indices: HashMap::new(), cells: Vec::new() }
     }
 
     fn add(&mut self, cell: (i64, i64), object: usize) {

@@ -1,8 +1,8 @@
 //! Tests that the output conforms to the Mermaid grammar subset in use, for any label text.
 
 use super::*;
-use crate::FlowEdge;
-use crate::{Chart, DrawOptions, Format, draw};
+use crate::internal::Chart;
+use crate::{DrawOptions, FlowEdge, Format, draw};
 
 fn mermaid(graph: &FlowGraph) -> String {
     let options = DrawOptions { format: Format::Mermaid, ..DrawOptions::default() };

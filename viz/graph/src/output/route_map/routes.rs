@@ -56,7 +56,7 @@ impl Vertical {
 
 /// The way of one edge.
 #[derive(Clone, Copy)]
-enum Route {
+enum OutputRoute {
     /// Down its own track.
     Straight,
     /// Between the tracks, down the side track or down beside the main line.
@@ -97,22 +97,24 @@ pub(super) fn find(
 
     let (mut side, mut beside_main) = (Vertical::default(), Vertical::default());
     let mut lanes: Vec<Vertical> = Vec::new();
-    let mut routes = vec![Route::Straight; all.len()];
+    let mut routes = vec![OutputRoute::Straight; all.len()];
     for at in order {
         let ends = all[at];
         let is_free = |track| map.rows[ends.from + 1..ends.to].iter().all(|row| row.track != track);
 
         routes[at] = match (map.rows[ends.from].track, map.rows[ends.to].track) {
-            (_, Track::Exit) => Route::ToExit,
-            (Track::Main, Track::Main) if is_free(Track::Main) => Route::Straight,
+            (_, Track::Exit) => OutputRoute::ToExit,
+            (Track::Main, Track::Main) if is_free(Track::Main) => OutputRoute::Straight,
             (Track::Side, Track::Side) if is_free(Track::Side) && side.take(ends) => {
-                Route::Straight
+                OutputRoute::Straight
             }
-            (from, to) if from != to && is_free(Track::Side) && side.take(ends) => Route::BySide,
+            (from, to) if from != to && is_free(Track::Side) && side.take(ends) => {
+                OutputRoute::BySide
+            }
             (from, to) if from != to && is_free(Track::Main) && beside_main.take(ends) => {
-                Route::ByMain
+                OutputRoute::ByMain
             }
-            _ => Route::Lane(take_lane(&mut lanes, ends)),
+            _ => OutputRoute::Lane(take_lane(&mut lanes, ends)),
         };
     }
 
@@ -120,8 +122,9 @@ pub(super) fn find(
     let track = |row: usize| map.rows[row].track;
     let mut sides = vec![RightSide::default(); boxes.len()];
     for (ends, route) in all.iter().zip(&routes) {
-        let is_branch = |row: usize| matches!(route, Route::BySide) && track(row) == Track::Main;
-        let is_lane = matches!(route, Route::Lane(_));
+        let is_branch =
+            |row: usize| matches!(route, OutputRoute::BySide) && track(row) == Track::Main;
+        let is_lane = matches!(route, OutputRoute::Lane(_));
         sides[ends.from].branch_leaves |= is_branch(ends.from);
         sides[ends.from].any_leaves |= is_branch(ends.from) || is_lane;
         sides[ends.to].branch_enters |= is_branch(ends.to);
@@ -131,7 +134,7 @@ pub(super) fn find(
     let mut lines = Vec::new();
     for (ends, route) in all.iter().zip(&routes) {
         // A lane takes the other port of a node if a branch has its own, and no line needs that one.
-        let is_lane = matches!(route, Route::Lane(_));
+        let is_lane = matches!(route, OutputRoute::Lane(_));
         let starts_above =
             is_lane && sides[ends.from].branch_leaves && !sides[ends.from].any_enters;
         let ends_below = is_lane && sides[ends.to].branch_enters && !sides[ends.to].any_leaves;
@@ -158,28 +161,32 @@ fn take_lane(lanes: &mut Vec<Vertical>, ends: Ends) -> usize {
 
 /// Returns the corners of a line, given the heights at which it leaves and enters the side of a node.
 fn points(
-    route: Route,
+    route: OutputRoute,
     [from, to]: [Rect; 2],
     is_from_main: bool,
     ([leaves_y, enters_y], lane_distance): ([f64; 2], f64),
 ) -> Vec<Point> {
     let corners = match (route, is_from_main) {
-        (Route::Straight, _) => vec![[from.center().x, from.bottom()], [from.center().x, to.y]],
-        (Route::BySide, true) => vec![[from.right(), leaves_y], [SIDE_X, leaves_y], [SIDE_X, to.y]],
-        (Route::BySide, false) => {
+        (OutputRoute::Straight, _) => {
+            vec![[from.center().x, from.bottom()], [from.center().x, to.y]]
+        }
+        (OutputRoute::BySide, true) => {
+            vec![[from.right(), leaves_y], [SIDE_X, leaves_y], [SIDE_X, to.y]]
+        }
+        (OutputRoute::BySide, false) => {
             vec![[SIDE_X, from.bottom()], [SIDE_X, enters_y], [to.right(), enters_y]]
         }
-        (Route::ByMain, true) => {
+        (OutputRoute::ByMain, true) => {
             vec![[BESIDE_MAIN_X, from.bottom()], [BESIDE_MAIN_X, enters_y], [to.x, enters_y]]
         }
-        (Route::ByMain, false) => {
+        (OutputRoute::ByMain, false) => {
             vec![[from.x, leaves_y], [BESIDE_MAIN_X, leaves_y], [BESIDE_MAIN_X, to.y]]
         }
-        (Route::ToExit, _) => {
+        (OutputRoute::ToExit, _) => {
             let x = to.x + EXIT_INDENT;
             vec![[from.x, leaves_y], [x, leaves_y], [x, to.y]]
         }
-        (Route::Lane(lane), _) => {
+        (OutputRoute::Lane(lane), _) => {
             let x = LANES[0] + lane_distance * lane as f64;
             vec![[from.right(), leaves_y], [x, leaves_y], [x, enters_y], [to.right(), enters_y]]
         }

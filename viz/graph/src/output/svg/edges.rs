@@ -1,21 +1,17 @@
 //! Renders edges with rounded corners, arrowheads and labels.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::Shading;
-use super::arrowheads;
-use super::authored;
-use super::frames;
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::nodes::classes;
+use super::{Shading, arrowheads, authored, frames};
 use crate::graph::authored::AuthoredEdge;
-use crate::graph::describe;
-use crate::graph::failures;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, Tone};
 use crate::graph::source_link::{sanitize_link, source_link};
 use crate::graph::style::{self, EDGE_LABEL_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
+use crate::graph::{describe, failures};
 use crate::layout::{Corner, Placed, Point, Rect, corners};
 use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 

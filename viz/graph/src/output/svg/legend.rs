@@ -1,8 +1,7 @@
 //! The legend: a sample of each element kind in the chart, and notes on anything not drawn.
 
-use super::Shading;
 use super::markup::{Markup, TextStyle};
-use super::{edges, nodes};
+use super::{Shading, edges, nodes};
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowEdge, FlowGraph, NodeKind, Omitted, Tone};
 use crate::graph::heat::STEPS;
@@ -25,13 +24,13 @@ const CAPTION_STYLE: TextStyle =
 
 /// A sample with its caption.
 struct Entry {
-    sample: Sample,
+    sample: LegendSample,
     caption: Line,
     /// Font size of the caption, in points.
     size: f64,
 }
 
-enum Sample {
+enum LegendSample {
     Node(NodeKind),
     Edge((EdgeKind, Tone), f64),
     Error,
@@ -116,13 +115,13 @@ impl Legend {
 
 impl Entry {
     /// Measures the caption, so that rows can be wrapped before drawing.
-    fn new(sample: Sample, caption: &str) -> Entry {
+    fn new(sample: LegendSample, caption: &str) -> Entry {
         Entry { sample, caption: Line::new(caption, SIZE), size: SIZE }
     }
 
     /// Returns the sample's width, including the gap to its caption.
     fn sample_width(&self) -> f64 {
-        if matches!(self.sample, Sample::None) { 0.0 } else { SAMPLE + 6.0 }
+        if matches!(self.sample, LegendSample::None) { 0.0 } else { SAMPLE + 6.0 }
     }
 
     /// Width by the widest font, so that entries do not run into each other in any viewer.
@@ -134,14 +133,14 @@ impl Entry {
     fn write(&self, out: &mut Markup, corner: Point) {
         let middle = corner.y + ROW / 2.0;
         match &self.sample {
-            Sample::Node(kind) => {
+            LegendSample::Node(kind) => {
                 let style = style::node_style(kind);
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", style.class)]);
                 nodes::shape(out, &rect, kind, style);
                 out.close("g");
             }
-            Sample::Mark(mark) => {
+            LegendSample::Mark(mark) => {
                 let (style, stroke) = (style::mark_style(*mark), style::mark_stroke(*mark));
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", style.class), stroke]);
@@ -151,13 +150,13 @@ impl Entry {
                 }
                 out.close("g");
             }
-            Sample::Error => {
+            LegendSample::Error => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow data wrong")]);
                 edges::line(out, &ends, style::ERROR.stroke.light, None, 2.6);
                 out.close("g");
             }
-            Sample::Edge((kind, tone), width) => {
+            LegendSample::Edge((kind, tone), width) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 let class = match kind {
                     EdgeKind::Call => "arrow call",
@@ -169,7 +168,7 @@ impl Entry {
                 edges::line(out, &ends, color, dashed, *width);
                 out.close("g");
             }
-            Sample::Provenance(provenance) => {
+            LegendSample::Provenance(provenance) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 let edge = FlowEdge { provenance: *provenance, ..FlowEdge::new(EdgeKind::Call) };
                 let dashed = provenance.is_dashed().then_some("3 3");
@@ -178,21 +177,21 @@ impl Entry {
                 edges::line(out, &ends, color, dashed, style::edge_width(0.2));
                 out.close("g");
             }
-            Sample::Faint => {
+            LegendSample::Faint => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow call faint"), ("opacity", "0.45")]);
                 let color = style::edge_color(EdgeKind::Call).light;
                 edges::line(out, &ends, color, None, style::edge_width(0.0));
                 out.close("g");
             }
-            Sample::Inferred(kind) => {
+            LegendSample::Inferred(kind) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", &format!("arrow {} inferred", edges::class(*kind)))]);
                 let color = style::edge_color(*kind).light;
                 edges::line(out, &ends, color, Some(edges::DOTTED), style::edge_width(0.1));
                 out.close("g");
             }
-            Sample::Concurrent => {
+            LegendSample::Concurrent => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow call concurrent")]);
                 let color = style::edge_color(EdgeKind::Call).light;
@@ -200,26 +199,26 @@ impl Entry {
                 edges::parallel_bars(out, &ends, color);
                 out.close("g");
             }
-            Sample::Awaited => {
+            LegendSample::Awaited => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow data")]);
                 let color = style::edge_color(EdgeKind::Data).light;
                 edges::line(out, &ends, color, None, style::edge_width(0.1));
                 out.close("g");
             }
-            Sample::Finding => {
+            LegendSample::Finding => {
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", "accent"), ("stroke-width", "2")]);
                 nodes::shape(out, &rect, &NodeKind::Function, style::FINDING);
                 out.close("g");
             }
-            Sample::MainPath => {
+            LegendSample::MainPath => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow call main")]);
                 edges::line(out, &ends, style::MAIN_PATH.light, None, style::BOLD_WIDTH);
                 out.close("g");
             }
-            Sample::Heat(scale) => {
+            LegendSample::Heat(scale) => {
                 let side = SAMPLE / scale.len() as f64;
                 for (step, (fill, line)) in scale.iter().enumerate() {
                     let x = corner.x + side * step as f64;
@@ -229,7 +228,7 @@ impl Entry {
                     out.close("g");
                 }
             }
-            Sample::None => {}
+            LegendSample::None => {}
         }
         let at = Point { x: corner.x + self.sample_width(), y: middle + BASELINE };
         out.text(TextStyle { size: self.size, ..CAPTION_STYLE }, &self.caption, at);
@@ -244,12 +243,12 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     if graph.authored.is_some() && (graph.is_merged() || !has_counts) {
         entries.extend(overlay_entries(graph, shading));
         entries.extend(
-            omitted_caption(graph.left_out).map(|caption| Entry::new(Sample::None, &caption)),
+            omitted_caption(graph.left_out).map(|caption| Entry::new(LegendSample::None, &caption)),
         );
         return entries;
     }
     if !graph.emphasis.finding_nodes.is_empty() {
-        entries.push(Entry::new(Sample::Finding, style::FINDING.name));
+        entries.push(Entry::new(LegendSample::Finding, style::FINDING.name));
     }
     let is_map = graph.annotations.map_width.is_some();
     let kinds = [
@@ -276,7 +275,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
                 ChartKind::Flow => graph.node_noun.unwrap_or(style.name),
                 ChartKind::Time => timeline_caption(&kind),
             };
-            entries.push(Entry::new(Sample::Node(kind), caption));
+            entries.push(Entry::new(LegendSample::Node(kind), caption));
         }
     }
     for mark in Mark::ALL {
@@ -284,7 +283,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         if !is_obvious
             && graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark))
         {
-            entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
+            entries.push(Entry::new(LegendSample::Mark(mark), style::mark_style(mark).name));
         }
     }
     let is_tree = graph.annotations.is_context_tree;
@@ -311,40 +310,41 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             .edges()
             .any(|(id, .., edge)| is_plain(edge) && !is_dotted(id) && !awaited.contains(&id))
         {
-            let sample = Sample::Edge((kind, Tone::Plain), style::edge_width(0.1));
+            let sample = LegendSample::Edge((kind, Tone::Plain), style::edge_width(0.1));
             entries.push(Entry::new(sample, caption));
         }
     }
     if !awaited.is_empty() {
-        entries.push(Entry::new(Sample::Awaited, "awaited remote call"));
+        entries.push(Entry::new(LegendSample::Awaited, "awaited remote call"));
     }
     if !graph.emphasis.inferred_edges.is_empty() {
         entries.push(match is_map {
-            true => Entry::new(Sample::Inferred(EdgeKind::Data), "stated by the author"),
-            false => {
-                Entry::new(Sample::Inferred(EdgeKind::Call), "runs during it; no call is recorded")
-            }
+            true => Entry::new(LegendSample::Inferred(EdgeKind::Data), "stated by the author"),
+            false => Entry::new(
+                LegendSample::Inferred(EdgeKind::Call),
+                "runs during it; no call is recorded",
+            ),
         });
     }
     if !graph.emphasis.concurrent_edges.is_empty() && !graph.annotations.has_columns {
-        entries.push(Entry::new(Sample::Concurrent, "concurrent"));
+        entries.push(Entry::new(LegendSample::Concurrent, "concurrent"));
     }
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
         let caption = match graph.reading {
             ChartKind::Flow => "back edge of a cycle",
             ChartKind::Time => style::ERROR.name,
         };
-        entries.push(Entry::new(Sample::Error, caption));
+        entries.push(Entry::new(LegendSample::Error, caption));
     }
     if graph.main_path().contains(&true) {
         let is_by_time = is_tree && graph.emphasis.finding_nodes.is_empty();
         let caption = if is_by_time { "the most time" } else { graph.emphasis.main_path_name() };
-        entries.push(Entry::new(Sample::MainPath, caption));
+        entries.push(Entry::new(LegendSample::MainPath, caption));
     } else if !is_tree
         && !graph.annotations.omits_times
         && graph.edges().any(|(.., edge)| edge.latency.count() > 0)
     {
-        let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
+        let hot = LegendSample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "edge width: share of time"));
     }
     let has_percentiles = graph.edges().any(|(.., edge)| edge.latency.count() > 1)
@@ -352,39 +352,43 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
 
     // A tree of contexts says itself what its figures are.
     if has_percentiles && !is_tree && !graph.annotations.omits_times {
-        entries.push(Entry::new(Sample::None, "n× p50 / p99: calls, latency"));
+        entries.push(Entry::new(LegendSample::None, "n× p50 / p99: calls, latency"));
     } else if !is_tree
         && graph.edges().any(|(.., edge)| edge.count > u64::from(graph.is_from_spans()))
     {
-        entries.push(Entry::new(Sample::None, "n×: calls"));
+        entries.push(Entry::new(LegendSample::None, "n×: calls"));
     }
     if !is_tree && !graph.collapsed_groups().is_empty() {
-        entries.push(Entry::new(Sample::None, "n more: collapsed nodes, listed in the tooltip"));
+        entries
+            .push(Entry::new(LegendSample::None, "n more: collapsed nodes, listed in the tooltip"));
     }
     entries.extend(overlay_entries(graph, shading));
     if shading.not_executed.any() && !graph.is_merged() {
-        entries.push(Entry::new(Sample::Faint, "faint: not executed in this run"));
+        entries.push(Entry::new(LegendSample::Faint, "faint: not executed in this run"));
     }
     if graph.repeated_calls().contains(&true) {
-        entries.push(Entry::new(Sample::Faint, "another caller"));
+        entries.push(Entry::new(LegendSample::Faint, "another caller"));
     }
-    entries
-        .extend(graph.annotations.legend.iter().map(|caption| Entry::new(Sample::None, caption)));
-    entries
-        .extend(omitted_caption(graph.left_out).map(|caption| Entry::new(Sample::None, &caption)));
+    entries.extend(
+        graph.annotations.legend.iter().map(|caption| Entry::new(LegendSample::None, caption)),
+    );
+    entries.extend(
+        omitted_caption(graph.left_out).map(|caption| Entry::new(LegendSample::None, &caption)),
+    );
     entries
 }
 
 /// Returns the entries for the shading, and for the marks of a check or a comparison.
 fn overlay_entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
-    let heat = Sample::Heat(shading.heat_map.scale);
+    let heat = LegendSample::Heat(shading.heat_map.scale);
     let mut entries =
         Vec::from_iter(shading.heat_map.legend_text().map(|caption| Entry::new(heat, &caption)));
 
     for provenance in Provenance::all_set().filter(|provenance| !graph.mutes(*provenance)) {
         let nodes = graph.nodes().any(|(_, item)| item.provenance == provenance);
         if nodes || graph.edges().any(|(.., item)| item.provenance == provenance) {
-            entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));
+            entries
+                .push(Entry::new(LegendSample::Provenance(provenance), provenance.description()));
         }
     }
     entries

@@ -17,16 +17,15 @@ mod plot;
 pub(crate) mod route_map;
 mod stylesheet;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use crate::graph::describe;
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowGraph};
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::latency::Latency;
 use crate::graph::provenance::NotExecuted;
 use crate::graph::style::{self, BACKGROUND, CLUSTER_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
-use crate::graph::units;
+use crate::graph::{describe, units};
 use crate::layout::{Direction, Placed, Point, Rect, Size};
 use crate::output::draw_options::DrawOptions;
 use crate::output::measure::{CLUSTER_LINE, Scene, embolden};

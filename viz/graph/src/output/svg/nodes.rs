@@ -1,19 +1,17 @@
 //! Renders nodes: the shape for each kind, title, measurements and record fields.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::Shading;
-use super::authored;
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
+use super::{Shading, authored};
 use crate::graph::annotations::Mark;
-use crate::graph::describe;
-use crate::graph::failures;
 use crate::graph::flow_graph::{ChartKind, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, NOTE_SIZE, NodeStyle, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 use crate::graph::text::Line;
+use crate::graph::{describe, failures};
 use crate::layout::{Placed, Point, Rect};
 use crate::output::measure::compact::{PlacedText, Role};
 use crate::output::measure::{FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, Scene, TITLE_LINE};

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::markup::{Markup, TextStyle, number};
 use crate::graph::distribution::{Distribution, PlotKind, Series};

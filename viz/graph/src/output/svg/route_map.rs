@@ -75,7 +75,8 @@ pub(crate) fn write(
 ) -> String {
     let size = layout.placed.size;
     let summary = "A map with one row for each step, read from top to bottom. The width of a line is its count.";
-    let mut writer = Writer { out: Markup::new(), graph, map, layout, ids: Ids::new(graph) };
+    let mut writer =
+        RouteMapWriter { out: Markup::new(), graph, map, layout, ids: Ids::new(graph) };
     super::open(&mut writer.out, graph, summary, (size, 1.0));
     let background = Rect { x: 0.0, y: 0.0, width: size.width, height: size.height };
     writer.out.rect("ground", &background, 0.0, &[("fill", BACKGROUND.light)]);
@@ -94,7 +95,7 @@ pub(crate) fn write(
     writer.out.finish()
 }
 
-struct Writer<'a> {
+struct RouteMapWriter<'a> {
     out: Markup,
     graph: &'a FlowGraph,
     map: &'a RouteMap,
@@ -102,7 +103,7 @@ struct Writer<'a> {
     ids: Ids,
 }
 
-impl Writer<'_> {
+impl RouteMapWriter<'_> {
     /// Writes lines of text below each other, from the baseline of the first.
     fn paragraph(&mut self, style: TextStyle, lines: &[Line], first: Point, distance: f64) {
         for (row, line) in lines.iter().enumerate() {
@@ -338,7 +339,7 @@ impl Writer<'_> {
     fn columns(&mut self) {
         let (map, layout) = (self.map, self.layout);
         self.out.open("g", &[("class", "columns")]);
-        self.bold(Writer::column_headings);
+        self.bold(RouteMapWriter::column_headings);
 
         for (index, row) in map.rows.iter().enumerate().skip(1) {
             let y = self.middle(index);

@@ -3,12 +3,12 @@
 //! Branches exclude each other, so no run orders them. Their events are often emitted together, after
 //! the decision. The decision itself is where the code builds the variant that the event names.
 
-use raftlens_source::outline::{NameId, StepKind};
+use raftlens_source::internal::outline::{NameId, StepKind};
 
-use super::Chart;
+use super::ChartOfSpans;
 use super::states::MAX_CALLS;
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Returns the position at which the function of a site first builds the variant `title`.
     pub(super) fn decision_position(&self, site: usize, title: &str) -> Option<Vec<usize>> {
         let place = self.places[site].filter(|place| place.is_whole)?;

@@ -6,12 +6,12 @@
 
 use std::collections::HashSet;
 
-use raftlens_source::outline::{
+use raftlens_source::internal::outline::{
     Block, BlockKind, EarlyExit, ExitKind, MacroCall, Outline, StepKind,
 };
 
 use super::places::Place;
-use super::{Chart, Program};
+use super::{ChartOfSpans, Program};
 use crate::graph::span_source::{Term, TermKind};
 use crate::source_chart::branches::blocks_around;
 use crate::source_chart::comments::tokens;
@@ -156,7 +156,7 @@ pub(super) fn switches<'a>(program: &Program<'a>) -> HashSet<&'a str> {
     names
 }
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Puts a test on the call path between two spans into words.
     pub(super) fn term(&self, from: Place, to: Place, condition: &Condition) -> Term {
         let Condition { calls, function, test } = condition;

@@ -24,7 +24,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
-use raftlens_source::outline::StepKind;
+use raftlens_source::internal::outline::StepKind;
 
 use super::comments::{SourceText, first_sentence, repeats_name};
 use super::program::Program;
@@ -38,7 +38,7 @@ use places::{Place, Places};
 const MAX_NOTE_CHARS: usize = 160;
 
 /// A source, with an author's choice of notes and labels.
-struct Source {
+struct SourceOfSpans {
     model: Arc<SourceModel>,
     options: CallFlowOptions,
 }
@@ -51,15 +51,14 @@ impl From<SourceModel> for SpanSource {
 
 impl SpanSource {
     /// Of `options`, only the amount of notes and the labels of conditions count.
-    #[doc(hidden)]
     pub fn new(model: Arc<SourceModel>, options: &CallFlowOptions) -> SpanSource {
         let (notes, conditions) = (options.notes, options.conditions.clone());
         let options = CallFlowOptions { notes, conditions, ..CallFlowOptions::default() };
-        SpanSource(Arc::new(Source { model, options }))
+        SpanSource(Arc::new(SourceOfSpans { model, options }))
     }
 }
 
-impl Source {
+impl SourceOfSpans {
     fn text(&self, file: &str) -> SourceText<'_> {
         SourceText::new(self.model.outlines.texts.get(file).map_or("", String::as_str))
     }
@@ -112,7 +111,7 @@ impl Source {
     }
 }
 
-impl Words for Source {
+impl Words for SourceOfSpans {
     fn place(&self, sites: &[&SpanSite]) -> Vec<Placement> {
         let places = Places::new(&self.model).find_all(sites);
 
@@ -140,7 +139,7 @@ impl Words for Source {
 
         let whole = places.iter().flatten().filter(|place| place.is_whole);
         let program = Program::new(&self.model, &self.options);
-        Box::new(Chart {
+        Box::new(ChartOfSpans {
             source: self,
             switches: conditions::switches(&program),
             program,
@@ -153,8 +152,8 @@ impl Words for Source {
 }
 
 /// The source, as one chart sees it.
-struct Chart<'a> {
-    source: &'a Source,
+struct ChartOfSpans<'a> {
+    source: &'a SourceOfSpans,
     program: Program<'a>,
     /// By site.
     places: Vec<Option<Place>>,
@@ -182,7 +181,7 @@ fn callers(model: &SourceModel) -> Vec<Vec<usize>> {
     callers
 }
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Whether the code of a span awaits or receives anything, and calls no function value that could
     /// be its child.
     fn may_wait(&self, place: Place) -> bool {
@@ -223,7 +222,7 @@ impl Chart<'_> {
     }
 }
 
-impl Reader for Chart<'_> {
+impl Reader for ChartOfSpans<'_> {
     fn call(&self, caller: usize, callee: usize, passage: Passage<'_>) -> CallWords {
         if let Passage::Queue(name) = passage {
             return CallWords { queue: self.recorded_queue(name), ..CallWords::default() };

@@ -7,7 +7,7 @@ use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
-use raftlens_source::outline::BlockKind;
+use raftlens_source::internal::outline::BlockKind;
 
 use super::callsites::{Callsites, given_name, instrument_arguments, literal};
 use crate::graph::span_source::{Placement, SpanSite};

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, NameId, Outline, StepKind};
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{BlockKind, NameId, Outline, StepKind};
 
-use super::Chart;
+use super::ChartOfSpans;
 use super::places::Place;
 use super::routes::Distances;
 use crate::graph::span_source::{Queue, QueueEnd, State};
@@ -45,7 +45,7 @@ enum Carries {
     Yes,
 }
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Returns the queue that spans name, if that is a field. Nothing records the methods at its ends.
     pub(super) fn recorded_queue(&self, name: &str) -> Option<Queue> {
         let [field] = find_fields(self.program.model, name)[..] else { return None };

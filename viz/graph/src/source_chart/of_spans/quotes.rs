@@ -1,10 +1,10 @@
 //! Verifies the code that an author quotes in a node.
 
-use super::Chart;
+use super::ChartOfSpans;
 use super::states::MAX_CALLS;
 use crate::source_chart::comments::{tokens, without_block_comments};
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Whether a quote is in a function, or in one without a span that it calls.
     pub(super) fn has_quote(&self, start: usize, quote: &str) -> bool {
         let functions = self.reach(start, MAX_CALLS, |it| !self.with_spans.contains(&it));

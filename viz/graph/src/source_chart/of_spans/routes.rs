@@ -4,9 +4,9 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use raftlens_source::outline::{BlockKind, MacroCall, StepKind};
+use raftlens_source::internal::outline::{BlockKind, MacroCall, StepKind};
 
-use super::Chart;
+use super::ChartOfSpans;
 use super::conditions::{self, Condition, Test};
 use super::places::Place;
 use crate::graph::span_source::CallWords;
@@ -46,15 +46,15 @@ impl Route {
 }
 
 /// The search for the routes to one span.
-struct Search<'a, 'm> {
-    chart: &'a Chart<'m>,
+struct RouteSearch<'a, 'm> {
+    chart: &'a ChartOfSpans<'m>,
     to: Place,
     distances: &'a Distances,
     /// By function.
     known: HashMap<usize, Option<Route>>,
 }
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Searches breadth first from the function of a span, up to the functions that have spans themselves.
     pub(super) fn distances_to(&self, to: Place) -> Distances {
         let mut distances = Distances::from([(to.host, 0)]);
@@ -88,7 +88,7 @@ impl Chart<'_> {
 
     pub(super) fn route(&self, from: Place, to: Place, distances: &Distances) -> Option<Route> {
         distances.get(&from.host).filter(|distance| **distance <= MAX_BETWEEN + 1)?;
-        let mut search = Search { chart: self, to, distances, known: HashMap::new() };
+        let mut search = RouteSearch { chart: self, to, distances, known: HashMap::new() };
         let mut route = search.from(from.host, 0)?;
 
         // What comes before a span within a function decides on that span, and not on its children.
@@ -115,7 +115,7 @@ impl Chart<'_> {
     }
 }
 
-impl Search<'_, '_> {
+impl RouteSearch<'_, '_> {
     /// Returns the routes from a function that lies `depth` calls below the parent span.
     fn from(&mut self, function: usize, depth: usize) -> Option<Route> {
         if let Some(known) = self.known.get(&function) {

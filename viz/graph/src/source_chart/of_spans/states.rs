@@ -1,9 +1,9 @@
 //! Describes the fields and records that an author shows, and finds the steps that use them.
 
 use raftlens_source::NameKind;
-use raftlens_source::outline::{NameId, StepKind};
+use raftlens_source::internal::outline::{NameId, StepKind};
 
-use super::{Chart, Source};
+use super::{ChartOfSpans, SourceOfSpans};
 use crate::graph::span_source::{Placement, State, StepWords};
 use crate::input::from_source::aliases::ends_with;
 use crate::source_chart::fields::{Transfer, find_fields};
@@ -15,7 +15,7 @@ const MAX_ROWS: usize = 5;
 /// Most methods that the edge to a field names.
 const MAX_METHODS: usize = 3;
 
-impl Source {
+impl SourceOfSpans {
     /// Returns the fields, structs and variants that a name may mean.
     pub(super) fn find_states(&self, name: &str) -> Vec<NameId> {
         let (names, data) = (&self.model.graph.names, &self.model.outlines.data);
@@ -77,7 +77,7 @@ impl Source {
     }
 }
 
-impl Chart<'_> {
+impl ChartOfSpans<'_> {
     /// Returns the state that a name means. Of several, that is the first which a step uses.
     pub(super) fn find_state(&self, name: &str) -> Option<NameId> {
         let found = self.source.find_states(name);

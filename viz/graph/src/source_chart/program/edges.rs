@@ -1,38 +1,40 @@
 //! Finds the edges that leave a node: its calls, the data that it uses, and its hand-offs.
 
+use std::rc::Rc;
+
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::{BlockKind, NameId, SelfType, Step, StepKind};
+
 use super::{
-    Edge, External, MAX_SEND_DEPTH, MAX_WRAPPERS, MESSAGE, Node, OTHER_BUILD, Program, RESULT,
-    Relation,
+    External, MAX_SEND_DEPTH, MAX_WRAPPERS, MESSAGE, OTHER_BUILD, Program, ProgramEdge,
+    ProgramNode, ProgramRelation, RESULT,
 };
 use crate::source_chart::hand_offs::{Site, may_send};
 use crate::source_chart::relevance::{Noise, Relevance};
 use crate::source_chart::site_names::SiteName;
-use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, NameId, SelfType, Step, StepKind};
-use std::rc::Rc;
 
 impl Program<'_> {
     /// Returns the edges that leave `node`, in evaluation order, and runs them through wrappers.
-    pub(in crate::source_chart) fn edges(&self, node: &Node) -> Rc<[Edge]> {
+    pub(in crate::source_chart) fn edges(&self, node: &ProgramNode) -> Rc<[ProgramEdge]> {
         let Some(kept) = &self.kept_wrappers else { return self.direct_edges(node) };
         if let Some(known) = self.edges.borrow().get(node) {
             return Rc::clone(known);
         }
-        let through_wrappers = |mut edge: Edge| {
-            while let Node::Function(wrapper) = edge.to
+        let through_wrappers = |mut edge: ProgramEdge| {
+            while let ProgramNode::Function(wrapper) = edge.to
                 && edge.noise.is_none()
-                && matches!(edge.kind, Relation::Call | Relation::Deferred)
+                && matches!(edge.kind, ProgramRelation::Call | ProgramRelation::Deferred)
                 && edge.condition.is_none()
                 && edge.via.len() < MAX_WRAPPERS
                 && !kept.contains(&wrapper)
                 && let Some(callee) = self.wrapped_by(wrapper)
             {
                 edge.via.push(wrapper);
-                edge.to = Node::Function(callee);
+                edge.to = ProgramNode::Function(callee);
             }
             edge
         };
-        let edges: Rc<[Edge]> =
+        let edges: Rc<[ProgramEdge]> =
             self.direct_edges(node).iter().cloned().map(through_wrappers).collect();
         self.edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
@@ -41,12 +43,14 @@ impl Program<'_> {
     /// Returns the callee of a wrapper: a function whose only call is unconditional, and to a function
     /// with the same name or an extension of it, as from `get` to `get_with_options`.
     fn wrapped_by(&self, wrapper: usize) -> Option<usize> {
-        let edges = self.direct_edges(&Node::Function(wrapper));
+        let edges = self.direct_edges(&ProgramNode::Function(wrapper));
         let mut relevant = edges.iter().filter(|edge| edge.noise.is_none());
         let only = relevant.next().filter(|only| {
-            only.kind == Relation::Call && only.noise.is_none() && only.condition.is_none()
+            only.kind == ProgramRelation::Call && only.noise.is_none() && only.condition.is_none()
         })?;
-        let (Node::Function(callee), None) = (&only.to, relevant.next()) else { return None };
+        let (ProgramNode::Function(callee), None) = (&only.to, relevant.next()) else {
+            return None;
+        };
         let (outline, functions) = (self.outline(wrapper), &self.model.graph.functions);
         let is_unconditional = outline.branch(outline.steps[only.step?].block) == 0;
 
@@ -61,7 +65,7 @@ impl Program<'_> {
     }
 
     /// Returns the edges that leave `node`, except for the calls that the picks in `show` leave out.
-    pub(in crate::source_chart) fn direct_edges(&self, node: &Node) -> Rc<[Edge]> {
+    pub(in crate::source_chart) fn direct_edges(&self, node: &ProgramNode) -> Rc<[ProgramEdge]> {
         if self.picks.is_empty() {
             return self.all_edges(node);
         }
@@ -69,7 +73,7 @@ impl Program<'_> {
             return Rc::clone(known);
         }
 
-        let is_picked = |edge: &&Edge| {
+        let is_picked = |edge: &&ProgramEdge| {
             // A pick is not about a namesake that its callee delegates to, or that is shown by its own name.
             let is_about = |pick: &&SiteName<'_>| {
                 pick.callee.matches(self, &edge.to)
@@ -79,39 +83,46 @@ impl Program<'_> {
             let mut picks = self.picks.iter().filter(is_about).peekable();
             picks.peek().is_none() || picks.any(|pick| pick.matches(self, node, edge))
         };
-        let edges: Rc<[Edge]> = self.all_edges(node).iter().filter(is_picked).cloned().collect();
+        let edges: Rc<[ProgramEdge]> =
+            self.all_edges(node).iter().filter(is_picked).cloned().collect();
         self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
     }
 
     /// Returns an edge for each step of `node`.
-    pub(in crate::source_chart) fn all_edges(&self, node: &Node) -> Rc<[Edge]> {
+    pub(in crate::source_chart) fn all_edges(&self, node: &ProgramNode) -> Rc<[ProgramEdge]> {
         if let Some(known) = self.all_edges.borrow().get(node) {
             return Rc::clone(known);
         }
 
         let mut edges = match (node, node.body()) {
-            (Node::Provided(_, self_type), Some(site)) => self.body_edges(site, Some(*self_type)),
+            (ProgramNode::Provided(_, self_type), Some(site)) => {
+                self.body_edges(site, Some(*self_type))
+            }
             (_, Some(site)) => self.body_edges(site, None),
-            (Node::Data(id), None) => self.receiver_edges(*id),
-            (Node::Field(id), None) => self.record_edges(*id),
-            (Node::Method(declared), None) => self.implementation_edges(*declared),
+            (ProgramNode::Data(id), None) => self.receiver_edges(*id),
+            (ProgramNode::Field(id), None) => self.record_edges(*id),
+            (ProgramNode::Method(declared), None) => self.implementation_edges(*declared),
             (_, None) => Vec::new(),
         };
         for edge in &mut edges {
             edge.noise = edge.noise.filter(|noise| !self.shown.contains(noise));
         }
 
-        let edges: Rc<[Edge]> = edges.into();
+        let edges: Rc<[ProgramEdge]> = edges.into();
         self.all_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
     }
 
     /// Whether a selection may follow an edge of `tail`. A helper's parameter is the closure of just one
     /// caller, so that closure is reached from its creator, unless the helper is the root or `show` pairs them.
-    pub(in crate::source_chart) fn can_follow(&self, tail: &Node, edge: &Edge) -> bool {
+    pub(in crate::source_chart) fn can_follow(
+        &self,
+        tail: &ProgramNode,
+        edge: &ProgramEdge,
+    ) -> bool {
         let Some(((function, _), step)) = tail.body().zip(edge.step) else { return true };
-        let invokes_parameter = edge.kind == Relation::Invoke
+        let invokes_parameter = edge.kind == ProgramRelation::Invoke
             && matches!(self.outline(function).steps[step].kind, StepKind::InvokeParameter);
 
         !invokes_parameter
@@ -120,16 +131,17 @@ impl Program<'_> {
     }
 
     /// Whether the default build lacks a call or its callee.
-    pub(in crate::source_chart) fn is_in_other_build(&self, edge: &Edge) -> bool {
+    pub(in crate::source_chart) fn is_in_other_build(&self, edge: &ProgramEdge) -> bool {
         edge.condition.is_some_and(|id| !self.model.outlines.conditions[id].is_default)
             || edge.to.body().is_some_and(|(callee, _)| self.outline(callee).is_in_other_build)
     }
 
     /// Returns an edge to each struct that a field holds.
-    fn record_edges(&self, field: NameId) -> Vec<Edge> {
+    fn record_edges(&self, field: NameId) -> Vec<ProgramEdge> {
         let held =
             self.model.outlines.fields.get(&field).into_iter().flat_map(|field| &field.holds);
-        held.map(|id| Edge::new(Node::Data(*id), Relation::Holds, (1.0, None))).collect()
+        held.map(|id| ProgramEdge::new(ProgramNode::Data(*id), ProgramRelation::Holds, (1.0, None)))
+            .collect()
     }
 
     /// Whether the uses of a field have edges.
@@ -137,28 +149,36 @@ impl Program<'_> {
         self.restored.is_none() || self.fields.contains(&id)
     }
 
-    fn receiver_edges(&self, message: NameId) -> Vec<Edge> {
+    fn receiver_edges(&self, message: NameId) -> Vec<ProgramEdge> {
         let sites = self.hand_offs.receivers.get(&message).map_or(&[][..], Vec::as_slice);
         let edge = |site: &Site| {
-            let to = if site.1 == 0 { Node::Function(site.0) } else { Node::Handler(*site) };
+            let to = if site.1 == 0 {
+                ProgramNode::Function(site.0)
+            } else {
+                ProgramNode::Handler(*site)
+            };
             let noise = self.relevance.is_test_double(site.0).then_some(Noise::TestDouble);
             // The receiver that does the most work is the likeliest.
             let work = |site: &Site| self.relevance.work_weight(*site);
             let rank = sites.iter().filter(|other| work(other) >= work(site)).count();
-            Edge::new(to, Relation::Receive, (Relevance::inferred_weight(rank), noise))
+            ProgramEdge::new(
+                to,
+                ProgramRelation::Receive,
+                (Relevance::inferred_weight(rank), noise),
+            )
         };
         sites.iter().map(edge).collect()
     }
 
     /// Returns the edges of a body. `self_type` is the type that a provided method is called on.
-    fn body_edges(&self, (function, body): Site, self_type: Option<NameId>) -> Vec<Edge> {
+    fn body_edges(&self, (function, body): Site, self_type: Option<NameId>) -> Vec<ProgramEdge> {
         let outline = self.outline(function);
-        let is_built = |edge: &Edge, message: &Node| {
+        let is_built = |edge: &ProgramEdge, message: &ProgramNode| {
             let is_sent = |step: usize| matches!(outline.steps[step].kind, StepKind::Send(_));
             edge.to == *message && !edge.step.is_some_and(is_sent)
         };
 
-        let mut edges: Vec<Edge> = Vec::new();
+        let mut edges: Vec<ProgramEdge> = Vec::new();
         for index in outline.blocks[body].steps.clone() {
             let step = &outline.steps[index];
             if matches!(step.kind, StepKind::Field { id, .. } if !self.has_field(id)) {
@@ -189,8 +209,8 @@ impl Program<'_> {
                     edge.weight *= OTHER_BUILD;
                 }
                 edge.noise = Relevance::context_noise(step).or(edge.noise);
-                if is_deferred && edge.kind == Relation::Call {
-                    edge.kind = Relation::Deferred;
+                if is_deferred && edge.kind == ProgramRelation::Call {
+                    edge.kind = ProgramRelation::Deferred;
                 }
 
                 // A message is drawn where it is sent, and not again where it was built.
@@ -203,18 +223,30 @@ impl Program<'_> {
             }
 
             if let Some(receiver) = self.hand_offs.channel_receiver(outline, index) {
-                let edge = Edge::new(Node::Function(receiver), Relation::Receive, (MESSAGE, None));
-                edges.push(Edge { step: Some(index), ..edge });
+                let edge = ProgramEdge::new(
+                    ProgramNode::Function(receiver),
+                    ProgramRelation::Receive,
+                    (MESSAGE, None),
+                );
+                edges.push(ProgramEdge { step: Some(index), ..edge });
             }
         }
 
         self.join_implementations(function, edges)
     }
 
-    pub(in crate::source_chart) fn step_edges(&self, function: usize, step: &Step) -> Vec<Edge> {
-        let edge = Edge::new;
+    pub(in crate::source_chart) fn step_edges(
+        &self,
+        function: usize,
+        step: &Step,
+    ) -> Vec<ProgramEdge> {
+        let edge = ProgramEdge::new;
         let gap = |rating| {
-            edge(Node::Gap(function, self.written_callee(function, step)), Relation::Call, rating)
+            edge(
+                ProgramNode::Gap(function, self.written_callee(function, step)),
+                ProgramRelation::Call,
+                rating,
+            )
         };
         let relevance = &self.relevance;
         match &step.kind {
@@ -223,19 +255,19 @@ impl Program<'_> {
                 let alternatives =
                     declared.map_or(1, |declared| relevance.implementations(declared));
                 let kind = match (is_by_name, alternatives) {
-                    (true, _) => Relation::ByName,
-                    (false, 2..) => Relation::Dispatch,
-                    (false, _) => Relation::Call,
+                    (true, _) => ProgramRelation::ByName,
+                    (false, 2..) => ProgramRelation::Dispatch,
+                    (false, _) => ProgramRelation::Call,
                 };
                 let call = edge(
-                    Node::Function(*to),
+                    ProgramNode::Function(*to),
                     kind,
                     relevance.call(function, step, *to, alternatives),
                 );
                 // A simple constructor is drawn as the record that it builds.
-                let built = relevance
-                    .built_by(*to)
-                    .map(|id| edge(Node::Data(id), Relation::Build, relevance.data(id)));
+                let built = relevance.built_by(*to).map(|id| {
+                    edge(ProgramNode::Data(id), ProgramRelation::Build, relevance.data(id))
+                });
                 std::iter::once(call).chain(built).collect()
             }
             StepKind::Boundary(boundary) if boundary.is_unresolved => {
@@ -255,8 +287,8 @@ impl Program<'_> {
                     .clone()
                     .filter(|_| owner.as_deref().is_none_or(naming::is_plain_std));
                 vec![edge(
-                    Node::Boundary(External { owner, name, receiver }),
-                    Relation::Call,
+                    ProgramNode::Boundary(External { owner, name, receiver }),
+                    ProgramRelation::Call,
                     rating,
                 )]
             }
@@ -265,20 +297,21 @@ impl Program<'_> {
                 let is_returned =
                     |id| !step.context.decides && self.outline(function).returns.contains(&id);
                 let node = match data.enum_id {
-                    None => Node::Data(*id),
+                    None => ProgramNode::Data(*id),
                     Some(enum_id) if self.hand_offs.is_message(self.model, *id) => {
                         // A variant that stays in its function is only a value.
                         if is_returned(enum_id) || may_send(self.model, function, MAX_SEND_DEPTH) {
-                            Node::Data(*id)
+                            ProgramNode::Data(*id)
                         } else {
-                            Node::Returned((function, 0), *id)
+                            ProgramNode::Returned((function, 0), *id)
                         }
                     }
-                    Some(enum_id) if is_returned(enum_id) => {
-                        Node::Returned((function, self.outline(function).branch(step.block)), *id)
-                    }
+                    Some(enum_id) if is_returned(enum_id) => ProgramNode::Returned(
+                        (function, self.outline(function).branch(step.block)),
+                        *id,
+                    ),
                     Some(_) if naming::is_error_type(&self.model.graph.names[*id].name) => {
-                        Node::Data(*id)
+                        ProgramNode::Data(*id)
                     }
                     Some(_) => return Vec::new(),
                 };
@@ -291,20 +324,24 @@ impl Program<'_> {
                     && self.outline(function).returns.contains(id);
                 vec![edge(
                     node,
-                    Relation::Build,
+                    ProgramRelation::Build,
                     (if is_result { RESULT * weight } else { weight }, noise),
                 )]
             }
             StepKind::Field { id, .. } if self.has_field(*id) => {
                 let noise = (!self.fields.contains(id)).then_some(Noise::Plumbing);
-                vec![edge(Node::Field(*id), Relation::Use, (1.0, noise))]
+                vec![edge(ProgramNode::Field(*id), ProgramRelation::Use, (1.0, noise))]
             }
             StepKind::Send(id) if self.hand_offs.receivers.contains_key(id) => {
-                vec![edge(Node::Data(*id), Relation::Build, relevance.data(*id))]
+                vec![edge(ProgramNode::Data(*id), ProgramRelation::Build, relevance.data(*id))]
             }
             StepKind::Closure(block) if self.hand_offs.deferred.contains(&(function, *block)) => {
                 let weight = relevance.work_weight((function, *block));
-                vec![edge(Node::Callback((function, *block)), Relation::Store, (weight, None))]
+                vec![edge(
+                    ProgramNode::Callback((function, *block)),
+                    ProgramRelation::Store,
+                    (weight, None),
+                )]
             }
             StepKind::Invoke | StepKind::InvokeParameter => {
                 let sites = self.invoked(function, step);
@@ -317,7 +354,9 @@ impl Program<'_> {
                 let weight = Relevance::inferred_weight(sites.len());
                 sites
                     .into_iter()
-                    .map(|site| edge(Node::Callback(site), Relation::Invoke, (weight, None)))
+                    .map(|site| {
+                        edge(ProgramNode::Callback(site), ProgramRelation::Invoke, (weight, None))
+                    })
                     .collect()
             }
             StepKind::Field { .. }

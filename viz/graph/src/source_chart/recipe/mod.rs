@@ -15,9 +15,8 @@ use std::path::PathBuf;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-pub use super::snapshot::{Change, ChangeKind, Rename, Snapshot};
-use super::{CallFlowOptions, Notes, Style};
-use super::{Emphasis, HiddenEdge, StatedEdge};
+pub use super::snapshot::{Change, Rename, Snapshot, SnapshotChangeKind};
+use super::{CallFlowOptions, HiddenEdge, Notes, OptionEmphasis, StatedEdge, Style};
 use crate::graph::style::max_map_width;
 use crate::input::from_source::{Features, TargetOs};
 use crate::input::from_trace::similar_names;
@@ -394,7 +393,7 @@ impl Recipe {
             style: if self.style.as_deref() == Some("map") { Style::Map } else { Style::Steps },
             guards: self.guards.unwrap_or(defaults.guards),
             other_roots: self.other_roots.clone(),
-            emphasis: Emphasis {
+            emphasis: OptionEmphasis {
                 highlight: self.highlight.clone(),
                 quote: self.quote.functions.clone(),
                 number: self.number.clone(),

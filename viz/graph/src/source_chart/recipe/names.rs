@@ -2,14 +2,13 @@
 
 use std::ops::Range;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::Rename;
 use crate::input::from_source::aliases::ends_with;
-use crate::source_chart::CallFlowError;
-use crate::source_chart::site_names;
+use crate::source_chart::{CallFlowError, site_names};
 
 /// A name of a node, and its bytes in the recipe with any quotes.
 type Mention = (String, Range<usize>);

@@ -1,15 +1,15 @@
 //! Adds the edges of a chart, and labels them.
 
-use super::{LABEL_LINES, Place, Renderer, SIDE_LABEL_WIDTH};
+use super::{LABEL_LINES, RenderPlace, Renderer, SIDE_LABEL_WIDTH};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, NodeId};
 use crate::graph::style::TREE_TEXT_SIZE;
 use crate::graph::text::wrap;
-use crate::source_chart::program::{Edge, Node, Relation};
+use crate::source_chart::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::source_chart::unfold::Call;
 
 impl Renderer<'_, '_> {
     /// Adds the edge between a call and its parent.
-    pub(super) fn add_tree_edge(&mut self, call: &Call, id: NodeId, place: &Place) {
+    pub(super) fn add_tree_edge(&mut self, call: &Call, id: NodeId, place: &RenderPlace) {
         let (Some(parent), Some(edge)) = (call.parent, &call.edge) else { return };
         let (parent_id, width) = (self.node_ids[&parent], place.text_width());
 
@@ -32,7 +32,7 @@ impl Renderer<'_, '_> {
     /// Adds the edges beside the tree: the author's, and the further calls in a tree of callers.
     pub(super) fn add_side_edges(&mut self) {
         for edge in &self.tree.side_edges {
-            let mut stated = relation_edge(Relation::Stated);
+            let mut stated = relation_edge(ProgramRelation::Stated);
             stated.words = wrapped(&edge.label, SIDE_LABEL_WIDTH);
             self.graph.add_edge(self.node_ids[&edge.from], self.node_ids[&edge.to], stated);
         }
@@ -44,7 +44,7 @@ impl Renderer<'_, '_> {
         }
     }
 
-    fn add_other_calls(&mut self, caller: &Node, from: NodeId) {
+    fn add_other_calls(&mut self, caller: &ProgramNode, from: NodeId) {
         for edge in self.program.edges(caller).iter() {
             let Some(to) =
                 self.tree.bodies.get(&edge.to.displayed_as()).map(|index| self.node_ids[index])
@@ -58,7 +58,7 @@ impl Renderer<'_, '_> {
     }
 
     /// Returns an edge of the chart, whose labels wrap at `width` points.
-    fn flow_edge(&self, edge: &Edge, labels: &[String], width: f64) -> FlowEdge {
+    fn flow_edge(&self, edge: &ProgramEdge, labels: &[String], width: f64) -> FlowEdge {
         let mut drawn = relation_edge(edge.kind);
         drawn.words.extend(edge.condition.map(|id| self.program.condition_label(id)));
         drawn.words.extend_from_slice(labels);
@@ -74,19 +74,19 @@ pub(super) fn wrapped(label: &str, width: f64) -> Vec<String> {
     wrap(label, TREE_TEXT_SIZE, width, LABEL_LINES).into_iter().map(|line| line.text).collect()
 }
 
-pub(super) fn relation_edge(kind: Relation) -> FlowEdge {
+pub(super) fn relation_edge(kind: ProgramRelation) -> FlowEdge {
     let (kind, via, label): (_, _, &[&str]) = match kind {
-        Relation::Call | Relation::Build => (EdgeKind::Call, None, &[]),
-        Relation::Dispatch => (EdgeKind::Call, None, &["trait"]),
-        Relation::ByName => (EdgeKind::Call, None, &["by name"]),
-        Relation::Inferred => (EdgeKind::Data, Some("name"), &["by name (inferred)"]),
-        Relation::Deferred => (EdgeKind::Data, Some("a closure or a future"), &[]),
-        Relation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
-        Relation::Receive => (EdgeKind::Data, Some("message"), &["message (inferred)"]),
-        Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes (inferred)"]),
-        Relation::Use => (EdgeKind::Data, Some("field"), &[]),
-        Relation::Holds => (EdgeKind::Data, Some("type"), &[]),
-        Relation::Stated => (EdgeKind::Data, Some("author"), &[]),
+        ProgramRelation::Call | ProgramRelation::Build => (EdgeKind::Call, None, &[]),
+        ProgramRelation::Dispatch => (EdgeKind::Call, None, &["trait"]),
+        ProgramRelation::ByName => (EdgeKind::Call, None, &["by name"]),
+        ProgramRelation::Inferred => (EdgeKind::Data, Some("name"), &["by name (inferred)"]),
+        ProgramRelation::Deferred => (EdgeKind::Data, Some("a closure or a future"), &[]),
+        ProgramRelation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
+        ProgramRelation::Receive => (EdgeKind::Data, Some("message"), &["message (inferred)"]),
+        ProgramRelation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes (inferred)"]),
+        ProgramRelation::Use => (EdgeKind::Data, Some("field"), &[]),
+        ProgramRelation::Holds => (EdgeKind::Data, Some("type"), &[]),
+        ProgramRelation::Stated => (EdgeKind::Data, Some("author"), &[]),
     };
     let label = label.iter().map(|word| (*word).to_owned()).collect();
     FlowEdge { via: via.map(str::to_owned), words: label, ..FlowEdge::new(kind) }

@@ -8,9 +8,9 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 use super::comments::{Comment, SourceText};
-use super::program::{Node, Program};
+use super::program::{Program, ProgramNode};
 use super::select::Selection;
-use super::unfold::{Call, Frame, SiteTree};
+use super::unfold::{Call, SiteTree, UnfoldFrame};
 use super::{CallFlowOptions, Collapsed, labels, omitted};
 use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
@@ -32,14 +32,14 @@ const LABEL_LINES: usize = 8;
 const MAX_FRAMES: usize = 16;
 
 /// Where a call is drawn.
-struct Place {
+struct RenderPlace {
     /// The width that is left if every level above it is indented, in points.
     width: f64,
     /// The comment above the call.
     comment: Option<Comment>,
 }
 
-impl Place {
+impl RenderPlace {
     fn text_width(&self) -> f64 {
         self.width.clamp(MIN_TEXT_WIDTH, MAX_TEXT_WIDTH)
     }
@@ -59,7 +59,7 @@ struct Renderer<'a, 'm> {
     /// The functions and lines of the comments that a node has taken.
     used_comments: HashSet<(usize, usize)>,
     /// The position in `labels` of each callee that has been added.
-    callees: HashMap<Node, usize>,
+    callees: HashMap<ProgramNode, usize>,
     /// The candidate labels of each callee.
     labels: Vec<Vec<String>>,
     /// For each node: its callee's position in `labels`, and the suffix of its label.
@@ -131,7 +131,7 @@ impl<'m> Renderer<'_, 'm> {
     }
 
     /// Returns siblings with their places below a parent that has `width` points, last first.
-    fn places(&mut self, siblings: &[usize], width: f64) -> Vec<(usize, Place)> {
+    fn places(&mut self, siblings: &[usize], width: f64) -> Vec<(usize, RenderPlace)> {
         // Of a chain of only children, the layout indents just the first.
         let calls = &self.tree.calls;
         let is_chain = matches!(siblings, [only] if calls[*only].frames.is_empty());
@@ -141,15 +141,15 @@ impl<'m> Renderer<'_, 'm> {
         for (index, comment) in siblings.iter().zip(self.call_comments(siblings)).rev() {
             let frames = calls[*index].frames.len().min(MAX_FRAMES);
             let width = width - indent - 2.0 * CallTree::FRAME_PADDING * frames as f64;
-            places.push((*index, Place { width, comment }));
+            places.push((*index, RenderPlace { width, comment }));
         }
         places
     }
 
     /// Returns the cluster path of nested frames, and records their titles.
-    fn cluster_path(&mut self, frames: &[Frame], width: f64) -> Vec<String> {
+    fn cluster_path(&mut self, frames: &[UnfoldFrame], width: f64) -> Vec<String> {
         let mut path = Vec::new();
-        for Frame { id, title, is_group } in frames {
+        for UnfoldFrame { id, title, is_group } in frames {
             // The numbers keep equal titles apart.
             let kind = if *is_group { "group" } else { "frame" };
             path.push(format!("{} ({kind} {id})", title.replace('\n', "; ")));
@@ -168,7 +168,7 @@ impl<'m> Renderer<'_, 'm> {
     }
 
     /// Adds the node of a call, and the edge from its parent.
-    fn add_node(&mut self, index: usize, place: &Place) {
+    fn add_node(&mut self, index: usize, place: &RenderPlace) {
         let call = &self.tree.calls[index];
         let (node, width) = (call.node.displayed_as(), place.text_width());
         let is_first = !self.callees.contains_key(&node);
@@ -203,11 +203,11 @@ impl<'m> Renderer<'_, 'm> {
         self.add_tree_edge(call, id, place);
     }
 
-    fn mark(&self, node: &Node, is_highlighted: bool) -> Option<Mark> {
+    fn mark(&self, node: &ProgramNode, is_highlighted: bool) -> Option<Mark> {
         match node {
             _ if is_highlighted => Some(Mark::Highlight),
-            Node::Boundary(_) => Some(Mark::External),
-            Node::Function(_) if self.selection.targets.contains(node) => Some(Mark::Target),
+            ProgramNode::Boundary(_) => Some(Mark::External),
+            ProgramNode::Function(_) if self.selection.targets.contains(node) => Some(Mark::Target),
             _ => None,
         }
     }
@@ -264,7 +264,7 @@ impl<'m> Renderer<'_, 'm> {
         if self.titles.iter().any(|(.., suffix)| !suffix.is_empty()) {
             entries.push("+n: more callees".to_owned());
         }
-        if self.tree.calls.iter().any(|call| matches!(call.node, Node::Gap(..))) {
+        if self.tree.calls.iter().any(|call| matches!(call.node, ProgramNode::Gap(..))) {
             entries.push("?: unresolved call (see --precise)".to_owned());
         }
         if self.tree.calls.iter().any(|call| call.number.is_some()) {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::outline::{BlockKind, NameId, Step, StepKind};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::outline::{BlockKind, NameId, Step, StepKind};
 
 use super::Renderer;
 use crate::graph::flow_graph::{FlowNode, NodeKind};
@@ -13,7 +13,7 @@ use crate::source_chart::Notes;
 use crate::source_chart::comments::{Comment, first_sentence, repeats_name};
 use crate::source_chart::hand_offs::Site;
 use crate::source_chart::measured::base_name;
-use crate::source_chart::program::{Node, Relation};
+use crate::source_chart::program::{ProgramNode, ProgramRelation};
 use crate::source_chart::unfold::Call;
 
 /// Maximum width of a note, in points of the widest font: about 65 characters.
@@ -49,41 +49,46 @@ impl Renderer<'_, '_> {
             place.map(|((caller, _), step)| at(self.file(caller), step.line)).unwrap_or_default()
         };
         match node {
-            Node::Function(function)
-            | Node::Provided(function, _)
-            | Node::Method(function)
-            | Node::Handler((function, _)) => {
+            ProgramNode::Function(function)
+            | ProgramNode::Provided(function, _)
+            | ProgramNode::Method(function)
+            | ProgramNode::Handler((function, _)) => {
                 let declared = &graph.functions[*function];
                 FlowNode { title: name, ..at(&declared.file, declared.line) }
             }
-            Node::Callback((function, block)) => {
+            ProgramNode::Callback((function, block)) => {
                 let declared = &graph.functions[*function];
                 let short = declared.name.rsplit("::").next().unwrap_or(&declared.name);
                 let line = self.program.outline(*function).blocks[*block].line;
                 FlowNode { title: format!("closure in {short}"), ..at(&declared.file, line) }
             }
-            Node::Data(id) => {
+            ProgramNode::Data(id) => {
                 let kind = NodeKind::Struct { fields: self.fields(*id, width, &BTreeSet::new()) };
                 let declared = &graph.names[*id];
                 FlowNode { title: name, kind, ..at(&declared.file, declared.line) }
             }
-            Node::Field(_) => FlowNode { title: name, kind: NodeKind::Variable, ..at_call() },
-            Node::Gap(..) => FlowNode { title: name, ..at_call() },
-            Node::Returned(..) => FlowNode { title: name, kind: NodeKind::Variable, ..at_call() },
-            Node::Boundary(_) => FlowNode { title: self.program.label(node), ..at_call() },
+            ProgramNode::Field(_) => {
+                FlowNode { title: name, kind: NodeKind::Variable, ..at_call() }
+            }
+            ProgramNode::Gap(..) => FlowNode { title: name, ..at_call() },
+            ProgramNode::Returned(..) => {
+                FlowNode { title: name, kind: NodeKind::Variable, ..at_call() }
+            }
+            ProgramNode::Boundary(_) => FlowNode { title: self.program.label(node), ..at_call() },
         }
     }
 
     /// Returns ` +N` if a draft omits N callees of a call that are not noise.
     pub(super) fn omitted_suffix(&self, call: &Call) -> String {
-        if !self.options.is_draft() || !call.is_open || matches!(call.node, Node::Method(_)) {
+        if !self.options.is_draft() || !call.is_open || matches!(call.node, ProgramNode::Method(_))
+        {
             return String::new();
         }
 
         let edges = self.program.edges(&call.node);
-        let omitted: BTreeSet<&Node> = edges
+        let omitted: BTreeSet<&ProgramNode> = edges
             .iter()
-            .filter(|edge| edge.noise.is_none() && edge.kind != Relation::Invoke)
+            .filter(|edge| edge.noise.is_none() && edge.kind != ProgramRelation::Invoke)
             .filter(|edge| {
                 let is_linked =
                     self.selection.links.contains(&(call.node.clone(), edge.to.clone()));
@@ -102,13 +107,13 @@ impl Renderer<'_, '_> {
         let data = &model.outlines.data;
         if self.options.notes != Notes::Full
             && self.options.show.is_empty()
-            && self.program.edges(&Node::Data(id)).is_empty()
+            && self.program.edges(&ProgramNode::Data(id)).is_empty()
         {
             return Vec::new();
         }
         let is_inlined = |payload: &NameId| {
             data.get(payload).is_some_and(|data| data.fields.len() > 1)
-                && !self.selection.displayed.contains(&Node::Data(*payload))
+                && !self.selection.displayed.contains(&ProgramNode::Data(*payload))
         };
         let id = data.get(&id).and_then(|data| data.payload).filter(is_inlined).unwrap_or(id);
         let ranges = data.get(&id).map_or(&[][..], |data| &data.fields);
@@ -130,10 +135,12 @@ impl Renderer<'_, '_> {
         fields
     }
 
-    pub(super) fn unique_identity(&mut self, node: &Node) -> String {
+    pub(super) fn unique_identity(&mut self, node: &ProgramNode) -> String {
         // Spans are matched by identity, and have no type arguments.
         let name = match node {
-            Node::Function(function) => self.program.model.graph.functions[*function].name.clone(),
+            ProgramNode::Function(function) => {
+                self.program.model.graph.functions[*function].name.clone()
+            }
             other => self.program.name(other),
         };
         let count = self.identities.entry(name.clone()).or_default();
@@ -233,12 +240,12 @@ impl Renderer<'_, '_> {
             lines.extend(wrapped(&format!("via {}", names.join(", ")), SHORT_LINES));
         }
         match call.node {
-            Node::Method(declared) if call.children.is_empty() => {
-                let edges = self.program.edges(&Node::Method(declared));
+            ProgramNode::Method(declared) if call.children.is_empty() => {
+                let edges = self.program.edges(&ProgramNode::Method(declared));
                 let count = edges.iter().filter(|edge| edge.noise.is_none()).count();
                 lines.push(format!("{count} implementations"));
             }
-            Node::Function(function) if !functions[function].has_body => {
+            ProgramNode::Function(function) if !functions[function].has_body => {
                 lines.push("(no implementation in this source)".to_owned());
             }
             _ => {}
@@ -250,7 +257,7 @@ impl Renderer<'_, '_> {
 
     fn doc_comment(&self, call: &Call) -> Option<Comment> {
         let graph = &self.program.model.graph;
-        if let Node::Data(id) | Node::Field(id) = call.node {
+        if let ProgramNode::Data(id) | ProgramNode::Field(id) = call.node {
             return self.text(&graph.names[id].file).item_comment(graph.names[id].line);
         }
 
@@ -272,7 +279,7 @@ impl Renderer<'_, '_> {
         let body = *self.tree.bodies.get(&call.node).filter(|_| !call.is_open)?;
         let mut callees =
             self.tree.calls[body].children.iter().map(|child| &self.tree.calls[*child]);
-        if !callees.any(|callee| callee.relation() != Some(Relation::Stated)) {
+        if !callees.any(|callee| callee.relation() != Some(ProgramRelation::Stated)) {
             return None;
         }
         Some(if self.node_ids.contains_key(&body) { "see above" } else { "see below" })

@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Selection;
-use crate::source_chart::CallFlowOptions;
 use crate::source_chart::omitted::certain_callees;
-use crate::source_chart::program::{Node, Program};
+use crate::source_chart::program::{Program, ProgramNode};
 use crate::source_chart::relevance::Noise;
 use crate::source_chart::search::{dijkstra, dijkstra_until, path_to, successors};
-use crate::source_chart::site_names;
+use crate::source_chart::{CallFlowOptions, site_names};
 
 /// Most helpers that are added between a function and a step. Set by hand: further down, nearly every
 /// function of a large program leads to a lock or a write, and the legend names those.
@@ -39,18 +38,18 @@ pub(super) fn add_omitted(
 /// that one handles with a drawn call.
 pub(super) fn add_hand_offs(program: &Program<'_>, selection: &mut Selection) {
     let roots = selection.nodes.iter().filter(|(_, parent)| parent.is_none());
-    let roots: Vec<Node> = roots.map(|(root, _)| root.clone()).collect();
+    let roots: Vec<ProgramNode> = roots.map(|(root, _)| root.clone()).collect();
 
     for root in roots.iter().skip(1) {
         let (sender, receiver) =
             (below(program, selection, &roots[0]), below(program, selection, root));
-        let shown: BTreeSet<Node> = receiver.iter().map(Node::displayed_as).collect();
+        let shown: BTreeSet<ProgramNode> = receiver.iter().map(ProgramNode::displayed_as).collect();
         if sender.iter().any(|node| shown.contains(&node.displayed_as())) {
             continue;
         }
 
-        let is_handler = |node: &Node| {
-            matches!(node, Node::Handler(_))
+        let is_handler = |node: &ProgramNode| {
+            matches!(node, ProgramNode::Handler(_))
                 && shown.contains(&node.displayed_as())
                 && program.edges(node).iter().any(|edge| shown.contains(&edge.to.displayed_as()))
         };
@@ -63,9 +62,10 @@ pub(super) fn add_hand_offs(program: &Program<'_>, selection: &mut Selection) {
 }
 
 /// Returns a node, and all that are drawn below it.
-fn below(program: &Program<'_>, selection: &Selection, node: &Node) -> Vec<Node> {
-    let drawn =
-        |node: &Node| selection.calls(program, node).into_iter().map(|edge| (edge.to, 1)).collect();
+fn below(program: &Program<'_>, selection: &Selection, node: &ProgramNode) -> Vec<ProgramNode> {
+    let drawn = |node: &ProgramNode| {
+        selection.calls(program, node).into_iter().map(|edge| (edge.to, 1)).collect()
+    };
     dijkstra(std::slice::from_ref(node), drawn).into_keys().collect()
 }
 
@@ -77,7 +77,7 @@ fn add_twins(program: &Program<'_>, selection: &mut Selection, name: &str) {
     let mut twins = Vec::new();
     for (tail, _) in &selection.nodes {
         for edge in program.edges(tail).iter() {
-            let is_twin = matches!(edge.to, Node::Function(_) | Node::Returned(..))
+            let is_twin = matches!(edge.to, ProgramNode::Function(_) | ProgramNode::Returned(..))
                 && !matches!(edge.noise, Some(Noise::Logging | Noise::TestDouble))
                 && !selection.displayed.contains(&edge.to)
                 && labels.contains(&program.label(&edge.to))
@@ -93,12 +93,12 @@ fn add_twins(program: &Program<'_>, selection: &mut Selection, name: &str) {
 }
 
 /// Whether a name fits a node; it may have a module that excludes a namesake.
-fn is_meant(program: &Program<'_>, name: &str, node: &Node) -> bool {
+fn is_meant(program: &Program<'_>, name: &str, node: &ProgramNode) -> bool {
     site_names::SiteName::new(program.model, name).callee.matches(program, node)
 }
 
 /// Connects a step to each function that is drawn with other calls, and reaches it through helpers.
-fn add_through_helpers(program: &Program<'_>, selection: &mut Selection, step: &Node) {
+fn add_through_helpers(program: &Program<'_>, selection: &mut Selection, step: &ProgramNode) {
     // A predicate has no effect that a function could seem to skip.
     let is_predicate = step.function().is_some_and(|own| program.outline(own).is_predicate);
     if !step.is_call() || is_predicate {
@@ -106,14 +106,15 @@ fn add_through_helpers(program: &Program<'_>, selection: &mut Selection, step: &
     }
 
     // Callees come first, since a path from one of them also serves its callers.
-    let functions: Vec<Node> = selection.nodes.iter().rev().map(|(node, _)| node.clone()).collect();
-    let has_helper = |node: &Node| {
+    let functions: Vec<ProgramNode> =
+        selection.nodes.iter().rev().map(|(node, _)| node.clone()).collect();
+    let has_helper = |node: &ProgramNode| {
         let mut callees = certain_callees(program, node).into_iter();
         callees.any(|callee| {
             callee.body().is_some() && !selection.displayed.contains(&callee.displayed_as())
         })
     };
-    let functions: Vec<Node> =
+    let functions: Vec<ProgramNode> =
         functions.into_iter().filter(|node| node.body().is_some() && has_helper(node)).collect();
     for function in &functions {
         while let Some(path) = path_through_helpers(program, selection, function, step)
@@ -125,10 +126,11 @@ fn add_through_helpers(program: &Program<'_>, selection: &mut Selection, step: &
 }
 
 /// Whether a chart without a path from a drawn function to a shown step would mislead.
-fn is_missing(program: &Program<'_>, selection: &Selection, path: &[Node]) -> bool {
+fn is_missing(program: &Program<'_>, selection: &Selection, path: &[ProgramNode]) -> bool {
     let [function, _, .., step] = path else { return false };
-    let drawn =
-        |node: &Node| selection.calls(program, node).into_iter().map(|edge| (edge.to, 1)).collect();
+    let drawn = |node: &ProgramNode| {
+        selection.calls(program, node).into_iter().map(|edge| (edge.to, 1)).collect()
+    };
     let below = dijkstra(std::slice::from_ref(function), drawn);
 
     match below.get(step) {
@@ -136,7 +138,9 @@ fn is_missing(program: &Program<'_>, selection: &Selection, path: &[Node]) -> bo
         None => below.len() > 1 || selection.nodes.contains(&(function.clone(), None)),
         // `write_all` on two files is two steps, as two functions of one name are. Both are drawn if they
         // are equally near.
-        Some(reached) => matches!(step, Node::Boundary(_)) && reached.depth + 1 == path.len(),
+        Some(reached) => {
+            matches!(step, ProgramNode::Boundary(_)) && reached.depth + 1 == path.len()
+        }
     }
 }
 
@@ -144,9 +148,9 @@ fn is_missing(program: &Program<'_>, selection: &Selection, path: &[Node]) -> bo
 fn path_through_helpers(
     program: &Program<'_>,
     selection: &Selection,
-    function: &Node,
-    step: &Node,
-) -> Option<Vec<Node>> {
+    function: &ProgramNode,
+    step: &ProgramNode,
+) -> Option<Vec<ProgramNode>> {
     let mut depths = BTreeMap::from([(function.clone(), 0)]);
     let mut level = vec![function.clone()];
     for depth in 1..=MAX_HELPERS {
@@ -159,7 +163,7 @@ fn path_through_helpers(
         level.dedup();
     }
 
-    let next = |node: &Node| {
+    let next = |node: &ProgramNode| {
         let callees = certain_callees(program, node).into_iter();
         callees.filter(|to| to == step || depths.contains_key(to)).map(|to| (to, 1)).collect()
     };

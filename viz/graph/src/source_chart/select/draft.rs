@@ -9,11 +9,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, HashMap};
 
-use raftlens_source::naming;
+use raftlens_source::internal::naming;
 
 use super::Selection;
 use crate::source_chart::CallFlowOptions;
-use crate::source_chart::program::{Edge, Node, Program, Relation};
+use crate::source_chart::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use crate::source_chart::relevance::Noise;
 
 /// Exponent of the damping: 0 would favour depth without limit, 1 would be PageRank's even split.
@@ -45,9 +45,9 @@ enum Tier {
 }
 
 #[derive(Clone)]
-struct Candidate {
-    node: Node,
-    parent: Option<Node>,
+struct DraftCandidate {
+    node: ProgramNode,
+    parent: Option<ProgramNode>,
     /// The score that it passes on to its callees.
     score: f64,
     depth: usize,
@@ -59,11 +59,11 @@ struct Candidate {
     is_repeat: bool,
 }
 
-struct Draft<'a, 'm> {
+struct SelectDraft<'a, 'm> {
     program: &'a Program<'m>,
     max_depth: usize,
-    expanded: BTreeSet<Node>,
-    candidates: Vec<Candidate>,
+    expanded: BTreeSet<ProgramNode>,
+    candidates: Vec<DraftCandidate>,
     /// Scores are positive, so their bits order them. Ties go to the earlier candidate.
     queue: BinaryHeap<(Tier, u64, Reverse<usize>)>,
 }
@@ -76,7 +76,7 @@ pub(super) fn fill(
     max_calls: usize,
 ) {
     let expanded = options.expanded_names().filter_map(|name| selection.named.get(name));
-    let mut draft = Draft {
+    let mut draft = SelectDraft {
         program,
         max_depth: options.max_depth.unwrap_or(usize::MAX),
         expanded: expanded.flatten().cloned().collect(),
@@ -85,7 +85,7 @@ pub(super) fn fill(
     };
 
     let mut calls = 0;
-    let mut depths: HashMap<&Node, usize> = HashMap::new();
+    let mut depths: HashMap<&ProgramNode, usize> = HashMap::new();
     for (node, parent) in &selection.nodes {
         let depth = parent.as_ref().map_or(0, |parent| depths[parent] + 1);
         depths.insert(node, depth);
@@ -94,7 +94,7 @@ pub(super) fn fill(
             draft.expanded.insert(node.clone());
         }
         let score = if depth == 0 || draft.expanded.contains(node) { 1.0 } else { PATH_SCORE };
-        let candidate = Candidate {
+        let candidate = DraftCandidate {
             node: node.clone(),
             parent: parent.clone(),
             score,
@@ -114,7 +114,7 @@ pub(super) fn fill(
     {
         let best = draft.candidates[index].clone();
         let is_linked =
-            |parent: &Node| selection.links.contains(&(parent.clone(), best.node.clone()));
+            |parent: &ProgramNode| selection.links.contains(&(parent.clone(), best.node.clone()));
         if best.parent.as_ref().is_some_and(is_linked) || calls + best.calls > max_calls {
             continue;
         }
@@ -133,7 +133,7 @@ pub(super) fn fill(
 }
 
 /// Returns the number of statements and branches of `caller` that call `callee`.
-fn count_calls(program: &Program<'_>, caller: &Node, callee: &Node) -> usize {
+fn count_calls(program: &Program<'_>, caller: &ProgramNode, callee: &ProgramNode) -> usize {
     let Some((function, _)) = caller.body() else { return 1 };
     let edges = program.edges(caller);
     let calls =
@@ -144,8 +144,8 @@ fn count_calls(program: &Program<'_>, caller: &Node, callee: &Node) -> usize {
     places.len().max(1)
 }
 
-impl Draft<'_, '_> {
-    fn offer_callees(&mut self, caller: &Candidate) {
+impl SelectDraft<'_, '_> {
+    fn offer_callees(&mut self, caller: &DraftCandidate) {
         let is_expanded = self.expanded.contains(&caller.node);
         if caller.depth >= self.max_depth && !is_expanded {
             return;
@@ -156,12 +156,12 @@ impl Draft<'_, '_> {
             _ if !self.program.can_follow(&caller.node, edge) => false,
             None => true,
             Some(Noise::Logging) => false,
-            Some(_) => is_expanded && !matches!(edge.to, Node::Boundary(_)),
+            Some(_) => is_expanded && !matches!(edge.to, ProgramNode::Boundary(_)),
         }));
-        let is_detail = |edge: &Edge| {
+        let is_detail = |edge: &ProgramEdge| {
             caller.depth > 0 && (caller.holds_details || self.is_detail(&caller.node, &edge.to))
         };
-        let details: Vec<&Node> =
+        let details: Vec<&ProgramNode> =
             callees.iter().filter(|edge| is_detail(edge)).map(|edge| &edge.to).collect();
         let total: f64 =
             callees.iter().filter(|edge| !is_detail(edge)).map(|edge| edge.weight).sum();
@@ -181,7 +181,7 @@ impl Draft<'_, '_> {
             let score = caller.score * edge.weight * share;
             let priority = if is_helper { score / (calls as f64).sqrt() } else { score };
             self.queue.push((tier, priority.to_bits(), Reverse(self.candidates.len())));
-            self.candidates.push(Candidate {
+            self.candidates.push(DraftCandidate {
                 node: edge.to.clone(),
                 parent: Some(caller.node.clone()),
                 score: score * (self.size(&edge.to) / largest).powf(SIZE_EXPONENT),
@@ -193,69 +193,69 @@ impl Draft<'_, '_> {
         }
     }
 
-    fn size(&self, node: &Node) -> f64 {
+    fn size(&self, node: &ProgramNode) -> f64 {
         1.0 + node.body().map_or(0.0, |site| self.program.relevance.size(site))
     }
 
-    fn encodes(&self, node: &Node) -> bool {
+    fn encodes(&self, node: &ProgramNode) -> bool {
         match node {
-            Node::Function(index) => {
+            ProgramNode::Function(index) => {
                 naming::is_encoding(self.program.model.graph.functions[*index].short_name())
             }
-            Node::Boundary(_) => naming::is_encoding(&self.program.label(node)),
+            ProgramNode::Boundary(_) => naming::is_encoding(&self.program.label(node)),
             _ => false,
         }
     }
 
     /// Encoding is a detail, unless the chart is about it.
-    fn starts_encoding(&self, caller: &Node, step: &Node) -> bool {
+    fn starts_encoding(&self, caller: &ProgramNode, step: &ProgramNode) -> bool {
         self.encodes(step) && !self.encodes(caller)
     }
 
     /// Whether a step is how `caller` does its job: its encoding, its records, its locks and its collections.
-    fn is_detail(&self, caller: &Node, step: &Node) -> bool {
-        let is_local_record = matches!(step, Node::Data(id) if !self.program.model.outlines.sent.contains(id) && !self.program.is_received(*id));
+    fn is_detail(&self, caller: &ProgramNode, step: &ProgramNode) -> bool {
+        let is_local_record = matches!(step, ProgramNode::Data(id) if !self.program.model.outlines.sent.contains(id) && !self.program.is_received(*id));
         if is_local_record || self.starts_encoding(caller, step) {
             return true;
         }
-        let Node::Boundary(external) = step else { return false };
+        let ProgramNode::Boundary(external) = step else { return false };
         let (owner, name) = (external.owner.as_deref(), &external.name);
         naming::is_lock(owner, name)
             || (naming::is_mutation(name) && owner.is_some_and(naming::is_plain_std))
     }
 
-    fn is_on_success_path(&self, caller: &Node, edge: &Edge) -> bool {
+    fn is_on_success_path(&self, caller: &ProgramNode, edge: &ProgramEdge) -> bool {
         let Some(((function, _), step)) = caller.body().zip(edge.step) else { return true };
         let outline = self.program.outline(function);
-        edge.kind != Relation::Invoke
+        edge.kind != ProgramRelation::Invoke
             && !outline
                 .ancestors(outline.steps[step].block)
                 .any(|block| outline.blocks[block].is_error_path)
     }
 
     /// Whether a node is drawn without its callees.
-    fn stays_closed(&self, candidate: &Candidate) -> bool {
+    fn stays_closed(&self, candidate: &DraftCandidate) -> bool {
         let Some(parent) = &candidate.parent else { return false };
         if self.expanded.contains(&candidate.node) {
             return false;
         }
-        if matches!(candidate.node, Node::Method(_)) {
+        if matches!(candidate.node, ProgramNode::Method(_)) {
             return true;
         }
 
         // What lies behind one of many possible callbacks is speculation.
         let edges = self.program.edges(parent);
-        let invoked: Vec<&Edge> =
-            edges.iter().filter(|edge| edge.kind == Relation::Invoke).collect();
+        let invoked: Vec<&ProgramEdge> =
+            edges.iter().filter(|edge| edge.kind == ProgramRelation::Invoke).collect();
         invoked.len() > MAX_FOLLOWED_CALLBACKS
             && invoked.iter().any(|edge| edge.to == candidate.node)
     }
 }
 
 /// Returns the edge with the largest weight to each callee, in the order of the first calls.
-fn strongest<'e>(edges: impl Iterator<Item = &'e Edge>) -> Vec<&'e Edge> {
-    let mut best: Vec<&Edge> = Vec::new();
-    let mut positions: HashMap<&Node, usize> = HashMap::new();
+fn strongest<'e>(edges: impl Iterator<Item = &'e ProgramEdge>) -> Vec<&'e ProgramEdge> {
+    let mut best: Vec<&ProgramEdge> = Vec::new();
+    let mut positions: HashMap<&ProgramNode, usize> = HashMap::new();
     for edge in edges {
         let position = *positions.entry(&edge.to).or_insert(best.len());
         match best.get_mut(position) {

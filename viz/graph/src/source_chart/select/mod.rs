@@ -9,7 +9,7 @@ mod paths;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::Pattern;
-use super::program::{Edge, Node, Program};
+use super::program::{Program, ProgramEdge, ProgramNode};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Collapsed, gaps};
 
@@ -17,29 +17,29 @@ use super::{CallFlowError, CallFlowOptions, Collapsed, gaps};
 #[derive(Default)]
 pub(super) struct Selection {
     /// Each node with the node that it is drawn below; a parent precedes its children.
-    pub(super) nodes: Vec<(Node, Option<Node>)>,
+    pub(super) nodes: Vec<(ProgramNode, Option<ProgramNode>)>,
     /// The nodes to highlight.
-    pub(super) targets: Vec<Node>,
+    pub(super) targets: Vec<ProgramNode>,
     /// The nodes that each name of the options was found to mean.
-    pub(super) named: BTreeMap<String, Vec<Node>>,
+    pub(super) named: BTreeMap<String, Vec<ProgramNode>>,
     /// The callers and callees that were selected together. A draft draws no other calls.
-    pub(super) links: BTreeSet<(Node, Node)>,
+    pub(super) links: BTreeSet<(ProgramNode, ProgramNode)>,
     /// The unresolved calls that were followed by name, each with its tail.
-    pub(super) inferred: Vec<(Node, Edge)>,
+    pub(super) inferred: Vec<(ProgramNode, ProgramEdge)>,
     /// In a map: the named nodes that only an unresolved call may lead to, each with the caller of that call.
-    pub(super) unreached: Vec<(Node, Node)>,
+    pub(super) unreached: Vec<(ProgramNode, ProgramNode)>,
     pub(super) is_draft: bool,
     /// Whether each function is one node, which must then have all its calls of the others.
     is_map: bool,
     pub(super) collapsed: Collapsed,
     /// The selected nodes, and the nodes that represent them.
-    pub(super) selected: BTreeSet<Node>,
-    pub(super) displayed: BTreeSet<Node>,
+    pub(super) selected: BTreeSet<ProgramNode>,
+    pub(super) displayed: BTreeSet<ProgramNode>,
 }
 
 impl Selection {
     /// Adds a node below a parent, and returns whether the node is new.
-    fn add(&mut self, node: &Node, parent: Option<&Node>) -> bool {
+    fn add(&mut self, node: &ProgramNode, parent: Option<&ProgramNode>) -> bool {
         self.links.extend(parent.map(|parent| (parent.clone(), node.clone())));
 
         let is_new = self.selected.insert(node.clone());
@@ -51,8 +51,14 @@ impl Selection {
     }
 
     /// As [`Selection::add`], for a node that only an unresolved call of `parent` may lead to.
-    fn add_inferred(&mut self, program: &Program<'_>, node: &Node, parent: Option<&Node>) {
-        let is_new_link = |parent: &&Node| !self.links.contains(&((*parent).clone(), node.clone()));
+    fn add_inferred(
+        &mut self,
+        program: &Program<'_>,
+        node: &ProgramNode,
+        parent: Option<&ProgramNode>,
+    ) {
+        let is_new_link =
+            |parent: &&ProgramNode| !self.links.contains(&((*parent).clone(), node.clone()));
         if let Some(parent) = parent.filter(is_new_link) {
             let guesses =
                 gaps::guesses(program, parent).into_iter().filter(|edge| edge.to == *node);
@@ -64,13 +70,13 @@ impl Selection {
     }
 
     /// Whether an author has asked for a node by name.
-    pub(super) fn is_named(&self, node: &Node) -> bool {
+    pub(super) fn is_named(&self, node: &ProgramNode) -> bool {
         self.named.values().flatten().any(|named| named == node)
     }
 
     /// Returns the named nodes, and those on the way to them.
-    pub(super) fn required(&self) -> BTreeSet<Node> {
-        let mut required: BTreeSet<Node> = self.named.values().flatten().cloned().collect();
+    pub(super) fn required(&self) -> BTreeSet<ProgramNode> {
+        let mut required: BTreeSet<ProgramNode> = self.named.values().flatten().cloned().collect();
         for (node, parent) in self.nodes.iter().rev() {
             if required.contains(node) {
                 required.extend(parent.clone());
@@ -81,32 +87,33 @@ impl Selection {
 
     /// Returns the edges of `tail` that are drawn. Of the calls of one callee these are all or none,
     /// apart from those in log statements and metrics.
-    pub(super) fn calls(&self, program: &Program<'_>, tail: &Node) -> Vec<Edge> {
+    pub(super) fn calls(&self, program: &Program<'_>, tail: &ProgramNode) -> Vec<ProgramEdge> {
         let all = program.edges(tail);
         let is_incidental =
-            |edge: &Edge| matches!(edge.noise, Some(Noise::Logging | Noise::Metric));
-        let drawn: BTreeSet<&Node> = all
+            |edge: &ProgramEdge| matches!(edge.noise, Some(Noise::Logging | Noise::Metric));
+        let drawn: BTreeSet<&ProgramNode> = all
             .iter()
             .filter(|edge| self.draws(program, tail, edge))
             .map(|edge| &edge.to)
             .collect();
-        let with_steps: BTreeSet<&Node> =
+        let with_steps: BTreeSet<&ProgramNode> =
             all.iter().filter(|edge| !is_incidental(edge)).map(|edge| &edge.to).collect();
 
-        let is_kept = |edge: &&Edge| {
+        let is_kept = |edge: &&ProgramEdge| {
             drawn.contains(&edge.to) && !(is_incidental(edge) && with_steps.contains(&edge.to))
         };
-        let mut edges: Vec<Edge> = all.iter().filter(is_kept).cloned().collect();
+        let mut edges: Vec<ProgramEdge> = all.iter().filter(is_kept).cloned().collect();
 
         // A guess takes the place of its unresolved call.
         for (_, guess) in self.inferred.iter().filter(|(own, _)| own == tail) {
-            edges.retain(|edge| !matches!(edge.to, Node::Gap(..)) || edge.step != guess.step);
+            edges
+                .retain(|edge| !matches!(edge.to, ProgramNode::Gap(..)) || edge.step != guess.step);
             edges.push(guess.clone());
         }
         edges
     }
 
-    fn draws(&self, program: &Program<'_>, tail: &Node, edge: &Edge) -> bool {
+    fn draws(&self, program: &Program<'_>, tail: &ProgramNode, edge: &ProgramEdge) -> bool {
         if self.links.contains(&(tail.clone(), edge.to.clone())) {
             return true;
         }
@@ -120,13 +127,13 @@ impl Selection {
         // Two values of one struct have nothing else in common, unless it is a message. Neither have two
         // calls into another crate.
         let is_shared = match &edge.to {
-            Node::Function(_) | Node::Provided(..) => {
+            ProgramNode::Function(_) | ProgramNode::Provided(..) => {
                 self.displayed.contains(&edge.to.displayed_as())
             }
-            Node::Data(_) => {
+            ProgramNode::Data(_) => {
                 self.selected.contains(&edge.to) && !program.edges(&edge.to).is_empty()
             }
-            Node::Boundary(_) => false,
+            ProgramNode::Boundary(_) => false,
             _ => self.selected.contains(&edge.to),
         };
         if !self.is_map {
@@ -143,7 +150,7 @@ impl Selection {
         let roots = self.nodes.iter().filter(|(_, parent)| parent.is_none()).map(|(root, _)| root);
         let roots =
             roots.filter(|root| root.function().is_some_and(|own| namesakes.contains(&own)));
-        let (idle, active): (Vec<&Node>, Vec<&Node>) = roots.partition(|root| {
+        let (idle, active): (Vec<&ProgramNode>, Vec<&ProgramNode>) = roots.partition(|root| {
             let is_linked = self.links.iter().any(|(tail, _)| tail == *root);
             !is_linked && !self.is_named(root) && self.calls(program, root).is_empty()
         });
@@ -151,7 +158,7 @@ impl Selection {
             return;
         }
 
-        let idle: Vec<Node> = idle.into_iter().cloned().collect();
+        let idle: Vec<ProgramNode> = idle.into_iter().cloned().collect();
         self.nodes.retain(|(node, _)| !idle.contains(node));
         self.selected.retain(|node| !idle.contains(node));
         self.displayed.retain(|node| !idle.contains(node));
@@ -195,7 +202,7 @@ pub(super) fn select(
             let (is_draft, is_map) = (options.is_draft(), options.is_map());
             let mut selection = Selection { is_draft, is_map, ..Selection::default() };
             for root in roots.iter().take(options.max_nodes.max(1)) {
-                selection.add(&Node::Function(*root), None);
+                selection.add(&ProgramNode::Function(*root), None);
             }
             named::add(program, &mut selection, options, errors);
             if options.is_draft() {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::Selection;
 use crate::source_chart::names::Pattern;
-use crate::source_chart::program::{Node, Program};
+use crate::source_chart::program::{Program, ProgramNode};
 use crate::source_chart::search::{CALL_COST, Reached, dijkstra_until, path_to, successors};
 use crate::source_chart::site_names::{self, SiteName};
 use crate::source_chart::{CallFlowError, CallFlowOptions, gaps};
@@ -25,7 +25,7 @@ struct Pending<'a, 'm> {
     /// The positions of those that have no node yet.
     open: BTreeSet<usize>,
     /// For each node that a search has met, the positions of all that match it.
-    matches: RefCell<HashMap<Node, Vec<usize>>>,
+    matches: RefCell<HashMap<ProgramNode, Vec<usize>>>,
 }
 
 impl<'a, 'm> Pending<'a, 'm> {
@@ -41,7 +41,7 @@ impl<'a, 'm> Pending<'a, 'm> {
     }
 
     /// Returns the positions of the open names that match a node.
-    fn matching(&self, node: &Node) -> Vec<usize> {
+    fn matching(&self, node: &ProgramNode) -> Vec<usize> {
         let find = || {
             self.open
                 .iter()
@@ -66,13 +66,13 @@ pub(super) fn add(
     let callee = |entry| SiteName::new(program.model, entry).callee;
     let tails: Vec<Pattern<'_>> = options.edges.iter().map(|edge| callee(&edge.from)).collect();
     let heads = options.edges.iter().map(|edge| callee(&edge.to).definition(program));
-    let stated: Vec<(&str, Node)> =
+    let stated: Vec<(&str, ProgramNode)> =
         tails.iter().zip(heads).filter_map(|(tail, head)| Some((tail.text, head?))).collect();
     let mut pending = Pending::new(program, options);
     let (mut frontier, mut seen) = (Vec::new(), 0);
 
     while !pending.open.is_empty() {
-        let is_wanted = |node: &Node| !pending.matching(node).is_empty();
+        let is_wanted = |node: &ProgramNode| !pending.matching(node).is_empty();
 
         // A search need not start at a node whose callees are all selected, so a chain takes linear time.
         frontier.extend(selection.nodes[seen..].iter().map(|(node, _)| node.clone()));
@@ -97,12 +97,13 @@ pub(super) fn add(
                 continue;
             }
 
-            let next = |node: &Node| gaps::with_guesses(program, node, &is_wanted);
-            let tree: Vec<Node> = selection.nodes.iter().map(|(node, _)| node.clone()).collect();
+            let next = |node: &ProgramNode| gaps::with_guesses(program, node, &is_wanted);
+            let tree: Vec<ProgramNode> =
+                selection.nodes.iter().map(|(node, _)| node.clone()).collect();
             reached = search(selection, &tree, &stated, &next, &is_wanted);
         }
 
-        let found: Vec<&Node> = reached.keys().filter(|node| is_wanted(node)).collect();
+        let found: Vec<&ProgramNode> = reached.keys().filter(|node| is_wanted(node)).collect();
         if found.is_empty() {
             for pattern in pending.open.iter().map(|index| &pending.patterns[*index]) {
                 errors.push(unreached(
@@ -152,9 +153,10 @@ pub(super) fn add(
 }
 
 /// Adds the end of a path that follows an unresolved call as a root, since a map has no guessed edge.
-fn add_without_path(program: &Program<'_>, selection: &mut Selection, path: &[&Node]) {
+fn add_without_path(program: &Program<'_>, selection: &mut Selection, path: &[&ProgramNode]) {
     let Some(node) = path.last() else { return };
-    let is_guess = |call: &&[&Node]| program.edges(call[0]).iter().all(|edge| edge.to != *call[1]);
+    let is_guess =
+        |call: &&[&ProgramNode]| program.edges(call[0]).iter().all(|edge| edge.to != *call[1]);
     if let Some(call) = path.windows(2).find(is_guess) {
         selection.unreached.push(((*node).clone(), call[0].clone()));
     }
@@ -164,13 +166,13 @@ fn add_without_path(program: &Program<'_>, selection: &mut Selection, path: &[&N
 /// Searches from `starts` to the nearest wanted nodes, along `next` and the stated edges.
 fn search(
     selection: &Selection,
-    starts: &[Node],
-    stated: &[(&str, Node)],
-    next: &dyn Fn(&Node) -> Vec<(Node, u32)>,
-    is_wanted: &dyn Fn(&Node) -> bool,
-) -> BTreeMap<Node, Reached> {
-    let edges = |node: &Node| {
-        let penalty = if matches!(node, Node::Data(_)) { MESSAGE_PENALTY } else { 0 };
+    starts: &[ProgramNode],
+    stated: &[(&str, ProgramNode)],
+    next: &dyn Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>,
+    is_wanted: &dyn Fn(&ProgramNode) -> bool,
+) -> BTreeMap<ProgramNode, Reached> {
+    let edges = |node: &ProgramNode| {
+        let penalty = if matches!(node, ProgramNode::Data(_)) { MESSAGE_PENALTY } else { 0 };
         let own = next(node).into_iter().map(|(to, cost)| (to, cost + penalty));
 
         // A stated edge leads on from the node that its tail was found to mean.
@@ -181,8 +183,8 @@ fn search(
     };
 
     // A path never returns into the selection, whose nodes all count as starts.
-    let outwards = |node: &Node| {
-        let mut edges: Vec<(Node, u32)> = edges(node);
+    let outwards = |node: &ProgramNode| {
+        let mut edges: Vec<(ProgramNode, u32)> = edges(node);
         edges.retain(|(to, _)| !selection.selected.contains(to));
         edges
     };

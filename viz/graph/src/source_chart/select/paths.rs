@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::Selection;
 use crate::source_chart::names::Pattern;
-use crate::source_chart::program::{Node, Program};
+use crate::source_chart::program::{Program, ProgramNode};
 use crate::source_chart::search::{CALL_COST, dijkstra, path_to, predecessors, successors};
 use crate::source_chart::{CallFlowOptions, gaps};
 
@@ -22,8 +22,8 @@ pub(super) fn paths(
     max_nodes: usize,
     options: &CallFlowOptions,
 ) -> Option<Selection> {
-    let is_target = |node: &Node| target.is_target(program, node);
-    let along = |next: &dyn Fn(&Node) -> Vec<(Node, u32)>| {
+    let is_target = |node: &ProgramNode| target.is_target(program, node);
+    let along = |next: &dyn Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>| {
         paths_along(program, roots, target, max_nodes, next)
     };
 
@@ -39,17 +39,18 @@ fn paths_along(
     roots: &[usize],
     target: &Pattern<'_>,
     max_nodes: usize,
-    next: &dyn Fn(&Node) -> Vec<(Node, u32)>,
+    next: &dyn Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>,
 ) -> Option<Selection> {
-    let nodes =
-        |functions: &[usize]| functions.iter().copied().map(Node::Function).collect::<Vec<_>>();
-    let is_target = |node: &Node| target.is_target(program, node);
+    let nodes = |functions: &[usize]| {
+        functions.iter().copied().map(ProgramNode::Function).collect::<Vec<_>>()
+    };
+    let is_target = |node: &ProgramNode| target.is_target(program, node);
     let forward =
         dijkstra(&nodes(roots), |node| if is_target(node) { Vec::new() } else { next(node) });
-    let ends: Vec<Node> = forward.keys().filter(|node| is_target(node)).cloned().collect();
+    let ends: Vec<ProgramNode> = forward.keys().filter(|node| is_target(node)).cloned().collect();
     let before = predecessors(forward.keys().filter(|node| !is_target(node)), next);
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
-    let mut through: Vec<(u32, &Node)> =
+    let mut through: Vec<(u32, &ProgramNode)> =
         backward.iter().map(|(node, rest)| (forward[node].cost + rest.cost, node)).collect();
     through.order();
     let cheapest = through.first()?.0;
@@ -73,7 +74,7 @@ fn paths_along(
             }
         }
     }
-    let on_paths: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
+    let on_paths: BTreeSet<ProgramNode> = backward.keys().map(ProgramNode::displayed_as).collect();
     selection.collapsed.others = on_paths.len() - selection.displayed.len();
     Some(selection)
 }
@@ -84,21 +85,22 @@ pub(super) fn callers(
     target: &Pattern<'_>,
     options: &CallFlowOptions,
 ) -> Selection {
-    let functions: Vec<Node> =
-        (0..program.model.graph.functions.len()).map(Node::Function).collect();
+    let functions: Vec<ProgramNode> =
+        (0..program.model.graph.functions.len()).map(ProgramNode::Function).collect();
     let all = dijkstra(&functions, |node| successors(program, node));
     let before = predecessors(all.keys(), |node| successors(program, node));
-    let is_target = |node: &&Node| target.is_target(program, node);
-    let ends: Vec<Node> = all.keys().filter(is_target).cloned().collect();
+    let is_target = |node: &&ProgramNode| target.is_target(program, node);
+    let ends: Vec<ProgramNode> = all.keys().filter(is_target).cloned().collect();
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
-    let mut nearest: Vec<(u32, &Node)> =
+    let mut nearest: Vec<(u32, &ProgramNode)> =
         backward.iter().map(|(node, found)| (found.cost, node)).collect();
     nearest.order();
     let mut selection = Selection::default();
     for (_, node) in nearest {
         // A tree of callers has each function once, whichever part of it makes the call.
         let found = &backward[node];
-        let (node, callee) = (node.displayed_as(), found.previous.as_ref().map(Node::displayed_as));
+        let (node, callee) =
+            (node.displayed_as(), found.previous.as_ref().map(ProgramNode::displayed_as));
 
         let fits = selection.displayed.len() < options.max_nodes.max(1);
         let is_connected = callee.as_ref().is_none_or(|callee| selection.selected.contains(callee));
@@ -106,7 +108,8 @@ pub(super) fn callers(
             selection.add(&node, callee.as_ref());
         }
     }
-    let all_callers: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
+    let all_callers: BTreeSet<ProgramNode> =
+        backward.keys().map(ProgramNode::displayed_as).collect();
     selection.collapsed.others = all_callers.len() - selection.displayed.len();
     selection
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::renames::{normalized, normalized_condition};
 use super::sites::{self, Difference};
 use super::{
-    CurrentStep, DrawnFunction, Rename, Snapshot, Step, VERSION, current_steps, version_1,
+    CurrentStep, DrawnFunction, Rename, Snapshot, SnapshotStep, VERSION, current_steps, version_1,
 };
 use crate::source_chart::program::Program;
 use crate::source_chart::{CallFlowOptions, SourceModel};
@@ -14,14 +14,14 @@ use crate::source_chart::{CallFlowOptions, SourceModel};
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
     /// What happened.
-    pub kind: ChangeKind,
+    pub kind: SnapshotChangeKind,
     /// One sentence, with the place in the source.
     pub text: String,
 }
 
 /// The kind of a [`Change`].
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum ChangeKind {
+pub enum SnapshotChangeKind {
     /// A drawn function has another step.
     New,
     /// A drawn step no longer exists.
@@ -40,18 +40,18 @@ pub enum ChangeKind {
     Invalid,
 }
 
-impl ChangeKind {
+impl SnapshotChangeKind {
     /// Returns its name in reports.
     pub fn name(self) -> &'static str {
         match self {
-            ChangeKind::New => "new",
-            ChangeKind::Gone => "gone",
-            ChangeKind::Renamed => "renamed",
-            ChangeKind::Moved => "moved",
-            ChangeKind::Reordered => "reordered",
-            ChangeKind::Condition => "condition",
-            ChangeKind::Outdated => "outdated",
-            ChangeKind::Invalid => "invalid",
+            SnapshotChangeKind::New => "new",
+            SnapshotChangeKind::Gone => "gone",
+            SnapshotChangeKind::Renamed => "renamed",
+            SnapshotChangeKind::Moved => "moved",
+            SnapshotChangeKind::Reordered => "reordered",
+            SnapshotChangeKind::Condition => "condition",
+            SnapshotChangeKind::Outdated => "outdated",
+            SnapshotChangeKind::Invalid => "invalid",
         }
     }
 }
@@ -73,7 +73,7 @@ impl Snapshot {
         for Rename { old, new, function, .. } in &renames {
             let function = &model.graph.functions[*function];
             changes.push(Change {
-                kind: ChangeKind::Renamed,
+                kind: SnapshotChangeKind::Renamed,
                 text: format!("{old} is now {new} ({}:{})", function.file, function.line),
             });
         }
@@ -89,7 +89,7 @@ impl Snapshot {
                     "{} has moved from {} ({}:{})",
                     function.name, old.file, function.file, function.line
                 );
-                changes.push(Change { kind: ChangeKind::Moved, text });
+                changes.push(Change { kind: SnapshotChangeKind::Moved, text });
             }
 
             for (kind, text, line) in self.compare(&program, old, index, &renames, options) {
@@ -126,7 +126,9 @@ impl Snapshot {
         }
 
         // The calls say more exactly how the order and the conditions have changed.
-        differences.retain(|(kind, ..)| matches!(kind, ChangeKind::New | ChangeKind::Gone));
+        differences.retain(|(kind, ..)| {
+            matches!(kind, SnapshotChangeKind::New | SnapshotChangeKind::Gone)
+        });
 
         // A map says nothing about either. Its numbers and branches are part of its digest.
         // That of an earlier version cannot be computed again.
@@ -172,16 +174,16 @@ fn compare_steps(
                 .last()
                 .map(|(_, before)| format!(" after {}", before.step.name))
                 .unwrap_or_default();
-            report(ChangeKind::New, format!("{name} is a new step{after}"), Some(now.line));
+            report(SnapshotChangeKind::New, format!("{name} is a new step{after}"), Some(now.line));
         }
     }
 
     for (position, before) in old.steps.iter().enumerate() {
         let Some((_, now)) = kept.iter().find(|(known, _)| *known == position) else {
-            report(ChangeKind::Gone, format!("{} is no longer a step", before.name), None);
+            report(SnapshotChangeKind::Gone, format!("{} is no longer a step", before.name), None);
             continue;
         };
-        let conditions = |step: &Step, renames| {
+        let conditions = |step: &SnapshotStep, renames| {
             step.conditions
                 .iter()
                 .map(|code| normalized_condition(code, renames))
@@ -191,7 +193,7 @@ fn compare_steps(
             && conditions(before, &[]) != conditions(&now.step, renames)
         {
             report(
-                ChangeKind::Condition,
+                SnapshotChangeKind::Condition,
                 format!("{} now runs {}; it ran {}", now.step.name, when(&now.step), when(before)),
                 Some(now.line),
             );
@@ -201,7 +203,7 @@ fn compare_steps(
     for pair in kept.windows(2).filter(|pair| pair[0].0 > pair[1].0) {
         let (first, second) = (pair[0].1, pair[1].1);
         report(
-            ChangeKind::Reordered,
+            SnapshotChangeKind::Reordered,
             format!("{} now comes before {}", first.step.name, second.step.name),
             Some(first.line),
         );
@@ -213,6 +215,6 @@ fn is_same_code(old: &str, new: &str, renames: &[Rename]) -> bool {
     old == new || !renames.is_empty() && normalized(old, &[]) == normalized(new, renames)
 }
 
-fn when(step: &Step) -> String {
+fn when(step: &SnapshotStep) -> String {
     step.conditions.iter().map(|code| sites::when(code)).collect::<Vec<_>>().join(" and ")
 }

@@ -12,17 +12,17 @@ mod version_3;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::outline::{BlockKind, StepKind};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::outline::{BlockKind, StepKind};
 use serde::{Deserialize, Serialize};
 
 use super::hand_offs::Site;
-use super::program::{Node, Program, Relation};
+use super::program::{Program, ProgramNode, ProgramRelation};
 use super::relevance::{Noise, Relevance};
 use super::{CallFlow, CallFlowError, CallFlowOptions, SourceModel, call_sites, render};
 use crate::graph::annotations::{DrawnCalls, Mark};
 use crate::graph::flow_graph::{FlowGraph, NodeKind};
-pub use changes::{Change, ChangeKind};
+pub use changes::{Change, SnapshotChangeKind};
 pub use renames::Rename;
 use sites::DrawnCall;
 
@@ -60,7 +60,7 @@ struct DrawnFunction {
     /// Hash of its signature and body, by which it is recognized under another name.
     fingerprint: String,
     /// The steps that are drawn, in the order of execution.
-    steps: Vec<Step>,
+    steps: Vec<SnapshotStep>,
     /// The names of its other steps, if any step is drawn.
     others: BTreeSet<String>,
     /// The path of its file from the `src` directory; empty in version 1.
@@ -73,7 +73,7 @@ struct DrawnFunction {
 
 /// All calls of one callee in a function.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Step {
+struct SnapshotStep {
     name: String,
     /// For each call, the branches around it; empty if there is none.
     conditions: BTreeSet<String>,
@@ -81,8 +81,8 @@ struct Step {
 
 /// A step as the source has it now.
 struct CurrentStep {
-    step: Step,
-    nodes: Vec<Node>,
+    step: SnapshotStep,
+    nodes: Vec<ProgramNode>,
     /// The indices of its calls among the steps of the function.
     calls: Vec<usize>,
     noise: Option<Noise>,
@@ -91,7 +91,6 @@ struct CurrentStep {
 
 impl SourceModel {
     /// As [`SourceModel::call_flow`], with a snapshot in the graph.
-    #[doc(hidden)]
     pub fn call_flow_with_snapshot(
         &self,
         options: &CallFlowOptions,
@@ -103,7 +102,7 @@ impl SourceModel {
         // The functions in `via` notes are part of the picture too, and so are unresolved calls that
         // were followed by name.
         let mut drawn = tree.displayed();
-        drawn.extend(tree.passed_functions().into_iter().map(Node::Function));
+        drawn.extend(tree.passed_functions().into_iter().map(ProgramNode::Function));
         for (tail, edge) in &selection.inferred {
             let own = program.all_edges(tail);
             drawn.extend(own.iter().filter(|own| own.step == edge.step).map(|own| own.to.clone()));
@@ -178,7 +177,11 @@ fn unescaped(xml: &str) -> String {
         .fold(xml.to_owned(), |text, (entity, character)| text.replace(entity, character))
 }
 
-fn drawn_function(program: &Program<'_>, index: usize, drawn: &BTreeSet<Node>) -> DrawnFunction {
+fn drawn_function(
+    program: &Program<'_>,
+    index: usize,
+    drawn: &BTreeSet<ProgramNode>,
+) -> DrawnFunction {
     let functions = &program.model.graph.functions;
     let function = &functions[index];
     let (steps, others): (Vec<_>, Vec<_>) = current_steps(program, index)
@@ -219,15 +222,15 @@ fn current_steps(program: &Program<'_>, function: usize) -> Vec<CurrentStep> {
         for edge in program
             .step_edges(function, call)
             .into_iter()
-            .filter(|edge| edge.kind != Relation::Invoke)
+            .filter(|edge| edge.kind != ProgramRelation::Invoke)
         {
             let name = match edge.to {
-                Node::Function(callee) => program.model.graph.functions[callee].name.clone(),
+                ProgramNode::Function(callee) => program.model.graph.functions[callee].name.clone(),
                 _ => program.label(&edge.to),
             };
             let position = *positions.entry(name.clone()).or_insert(steps.len());
             if position == steps.len() {
-                let step = Step { name, conditions: BTreeSet::new() };
+                let step = SnapshotStep { name, conditions: BTreeSet::new() };
                 steps.push(CurrentStep {
                     step,
                     nodes: Vec::new(),
@@ -248,14 +251,14 @@ fn current_steps(program: &Program<'_>, function: usize) -> Vec<CurrentStep> {
             step.nodes.push(edge.to);
             // A draft may draw the trait's method in place of its implementations.
             if let StepKind::Call { declared: Some(declared), .. } = call.kind {
-                step.nodes.push(Node::Function(declared));
+                step.nodes.push(ProgramNode::Function(declared));
             }
         }
     }
     steps
 }
 
-/// Whether version 1 knew this kind of block. [`Step::conditions`] has no others, so that it compares
+/// Whether version 1 knew this kind of block. [`SnapshotStep::conditions`] has no others, so that it compares
 /// across versions.
 fn is_in_version_1(program: &Program<'_>, (function, block): Site) -> bool {
     let kind = program.outline(function).blocks[block].kind;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::outline::Jump;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::outline::Jump;
 use serde::{Deserialize, Serialize};
 
 use super::renames::{normalized, normalized_condition};
-use super::{ChangeKind, CurrentStep, Rename};
+use super::{CurrentStep, Rename, SnapshotChangeKind};
 use crate::source_chart::branches::{blocks_around, final_jump, guards};
 use crate::source_chart::program::Program;
 use crate::source_chart::wording::{Wording, jump_suffix};
@@ -26,7 +26,7 @@ pub(super) struct DrawnCall {
 }
 
 /// A difference, with its sentence and its line.
-pub(super) type Difference = (ChangeKind, String, Option<u32>);
+pub(super) type Difference = (SnapshotChangeKind, String, Option<u32>);
 
 /// Returns the part of a path that is the same in every checkout: from `src` on, or else the file name.
 pub(super) fn stable_path(file: &str) -> String {
@@ -108,7 +108,11 @@ pub(super) fn compare_counts(
             new.iter().filter(|(own, _)| own.name == call.name).map(|(_, line)| *line).collect();
 
         if lines.len() != before {
-            let kind = if lines.len() > before { ChangeKind::New } else { ChangeKind::Gone };
+            let kind = if lines.len() > before {
+                SnapshotChangeKind::New
+            } else {
+                SnapshotChangeKind::Gone
+            };
             let text = format!(
                 "{} is called {}; it was called {}",
                 call.name,
@@ -141,7 +145,7 @@ pub(super) fn compare_calls(
         if !is_same(&before.name, name) {
             // All later calls are shifted, and would only repeat this.
             let text = format!("{name} now comes before {}", before.name);
-            differences.push((ChangeKind::Reordered, text, line));
+            differences.push((SnapshotChangeKind::Reordered, text, line));
             break;
         }
 
@@ -151,13 +155,13 @@ pub(super) fn compare_calls(
                 when(&now.conditions),
                 when(&before.conditions)
             );
-            differences.push((ChangeKind::Condition, text, line));
+            differences.push((SnapshotChangeKind::Condition, text, line));
         }
         for guard in
             now.guards.iter().filter(|new| !before.guards.iter().any(|old| is_same(old, new)))
         {
             differences.push((
-                ChangeKind::Condition,
+                SnapshotChangeKind::Condition,
                 format!("{name} has a new guard before it: `{guard}`"),
                 line,
             ));
@@ -166,7 +170,7 @@ pub(super) fn compare_calls(
             before.guards.iter().filter(|old| !now.guards.iter().any(|new| is_same(old, new)))
         {
             differences.push((
-                ChangeKind::Condition,
+                SnapshotChangeKind::Condition,
                 format!("{name} has lost the guard `{guard}`"),
                 line,
             ));

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Change, ChangeKind, Snapshot, VERSION, hash};
+use super::{Change, Snapshot, SnapshotChangeKind, VERSION, hash};
 use crate::graph::annotations::{DrawnCalls, NamedCall};
 use crate::graph::flow_graph::FlowGraph;
 
@@ -57,8 +57,10 @@ impl Snapshot {
             steps.contains(&*call.0)
                 && !forms.iter().any(|it| old.drawn.contains(it) || old.recorded.contains(it))
         };
-        let gone = old.drawn.difference(&new.recorded).map(|call| change(ChangeKind::Gone, call));
-        let added = new.drawn.iter().filter(is_new).map(|call| change(ChangeKind::New, call));
+        let gone =
+            old.drawn.difference(&new.recorded).map(|call| change(SnapshotChangeKind::Gone, call));
+        let added =
+            new.drawn.iter().filter(is_new).map(|call| change(SnapshotChangeKind::New, call));
 
         // A span that has lost its place has lost its words too.
         let reworded = old
@@ -66,7 +68,7 @@ impl Snapshot {
             .difference(&new.words)
             .filter(|entry| new.drawn.contains(&entry.0) && !new.earlier_words.contains(entry));
         let reworded = reworded.map(|(NamedCall(_, callee), _)| Change {
-            kind: ChangeKind::Outdated,
+            kind: SnapshotChangeKind::Outdated,
             text: format!(
                 "the source now has another note, condition, queue or field for {callee}"
             ),
@@ -90,11 +92,17 @@ fn changes_in_stages(old: &DrawnCalls, new: &DrawnCalls) -> Option<Vec<Change>> 
 
     let is_gone =
         |call: &&NamedCall| !call.1.contains(' ') && !new.steps_of_reads.contains(&call.1);
-    Some(old.drawn.iter().filter(is_gone).map(|call| change(ChangeKind::Gone, call)).collect())
+    Some(
+        old.drawn
+            .iter()
+            .filter(is_gone)
+            .map(|call| change(SnapshotChangeKind::Gone, call))
+            .collect(),
+    )
 }
 
-fn change(kind: ChangeKind, NamedCall(caller, callee): &NamedCall) -> Change {
-    let text = match (kind == ChangeKind::New, caller.is_empty()) {
+fn change(kind: SnapshotChangeKind, NamedCall(caller, callee): &NamedCall) -> Change {
+    let text = match (kind == SnapshotChangeKind::New, caller.is_empty()) {
         (true, true) => format!("the trace now has {callee}"),
         (true, false) => format!("{caller} now calls {callee}"),
         (false, true) => format!("the trace no longer has {callee}"),

@@ -5,15 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_source::outline::BlockKind;
+use raftlens_source::internal::outline::BlockKind;
 
 use super::sites::Difference;
-use super::{ChangeKind, CurrentStep, DrawnFunction, Snapshot, unescaped};
+use super::{CurrentStep, DrawnFunction, Snapshot, SnapshotChangeKind, unescaped};
 use crate::graph::flow_graph::FlowGraph;
 use crate::source_chart::CallFlowOptions;
 use crate::source_chart::branches::final_jump;
 use crate::source_chart::names::Pattern;
-use crate::source_chart::program::{Node, Program};
+use crate::source_chart::program::{Program, ProgramNode};
 
 /// Returns the text of an SVG without its tags and white space, so that wrapping does not matter.
 pub(super) fn visible_text(svg: &str) -> String {
@@ -51,23 +51,23 @@ pub(super) fn misstatements(
     let mut differences = Vec::new();
     for step in steps {
         // Each place that returns a variant had its own node.
-        let is_returned = step.nodes.iter().any(|node| matches!(node, Node::Returned(..)));
+        let is_returned = step.nodes.iter().any(|node| matches!(node, ProgramNode::Returned(..)));
         let nodes: BTreeSet<_> = step.calls.iter().map(node_of).collect();
         if !is_returned && nodes.len() < step.calls.len() {
             let text =
                 format!("the picture merges the {} calls of {}", step.calls.len(), step.step.name);
-            differences.push((ChangeKind::Outdated, text, Some(step.line)));
+            differences.push((SnapshotChangeKind::Outdated, text, Some(step.line)));
         }
     }
 
-    let node = Node::Function(function);
+    let node = ProgramNode::Function(function);
     let is_hidden =
         options.hide.iter().any(|name| Pattern::new(program.model, name).matches(program, &node));
     let has_condition =
         old.steps.iter().flat_map(|step| &step.conditions).any(|code| !code.is_empty());
     if is_hidden && (has_condition || old.steps.len() > 1) {
         let text = "the picture does not keep the order and conditions of this hidden function";
-        differences.push((ChangeKind::Outdated, text.to_owned(), None));
+        differences.push((SnapshotChangeKind::Outdated, text.to_owned(), None));
     }
     differences
 }

@@ -6,14 +6,14 @@
 use super::Snapshot;
 use super::version_1::{has_steps_and_texts, squeezed};
 use crate::graph::flow_graph::FlowGraph;
-use crate::source_chart::{CallFlowOptions, Emphasis};
+use crate::source_chart::{CallFlowOptions, OptionEmphasis};
 
 /// Whether a recipe asks for something that no picture of version 1 or 2 has.
 pub(super) fn has_later_options(options: &CallFlowOptions) -> bool {
     options.is_map()
         || !options.guards
         || !options.other_roots.is_empty()
-        || options.emphasis != Emphasis::default()
+        || options.emphasis != OptionEmphasis::default()
 }
 
 /// Whether an old picture has the nodes and the texts of `chart`, whose snapshot is `current`.

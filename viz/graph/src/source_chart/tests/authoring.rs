@@ -123,8 +123,8 @@ fn a_chart_saved_as_dot_is_the_same_picture_and_passes_the_check() {
                 .contains("#123456")
         );
 
-        let report = crate::check::check(
-            &crate::Chart::parse(&dot).unwrap(),
+        let report = crate::internal::check::check(
+            &crate::internal::Chart::parse(&dot).unwrap(),
             model.graph(),
             None,
             Default::default(),

@@ -312,7 +312,7 @@ fn times_are_those_of_the_drawn_path() {
         ("flush", 70),
     ];
     let log: String = log.into_iter().map(|(path, ms)| span(path, ms)).collect();
-    let traces = raftlens_formats::format::read(log.as_bytes()).unwrap().traces;
+    let traces = raftlens_formats::read(log.as_bytes()).unwrap().traces;
 
     let model = model(&format!(
         "fn commit() {{ save(); flush(); grow() }} fn save() {{ flush() }} fn grow() {{ flush() }} {LEAVES}"

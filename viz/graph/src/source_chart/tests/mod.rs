@@ -14,11 +14,13 @@ mod wording;
 
 use super::*;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
+use crate::internal::{fitted_font_size, sized};
 use crate::layout::{Layout as _, layout_violations};
-use crate::{DrawOptions, Format, draw, fitted_font_size, sized};
+use crate::{DrawOptions, Format, draw};
 
 const BAKERY: &str = r#"
 use std::sync::mpsc::{Receiver, Sender};
+
 use ledger::Book;
 
 pub struct Order {
@@ -329,22 +331,6 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
         let read_back = FlowGraph::from_dot(dot.as_bytes(), &Default::default()).unwrap();
         assert_eq!(read_back.node_count(), graph.node_count());
     }
-}
-
-#[test]
-#[expect(deprecated, reason = "released functions must keep working")]
-fn spans_measure_the_functions_of_the_same_name() {
-    let mut run = FlowGraph::new("");
-    for (identity, duration_ns) in [("bakery::Shop::take", 900), ("turn", 20), ("GET /", 5_000)] {
-        let mut measured =
-            FlowNode { identity: identity.to_owned(), calls: 1, ..FlowNode::default() };
-        measured.latency.record(duration_ns);
-        run.add_node(measured);
-    }
-    assert_eq!(model(BAKERY).measured_root(&run).as_deref(), Some("Shop::take"));
-    let mut graph = chart(BAKERY, "Shop::take", "");
-    assert_eq!(graph.add_measurements(&run), 2);
-    assert_eq!(node(&graph, "Tray::turn").latency.p50_ns(), Some(20));
 }
 
 #[test]

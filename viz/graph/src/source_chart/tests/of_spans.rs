@@ -63,7 +63,7 @@ impl<'a> Run<'a> {
         tree.set_source(Some(SpanSource::new(model(self.source).into(), &recipe.options())));
 
         let scope = Scope::new(&self.traces, &Options::default(), |_| true).unwrap();
-        tree.add(&raftlens_model::assemble::Assembly::new(&self.traces), &scope);
+        tree.add(&raftlens_model::internal::assemble::Assembly::new(&self.traces), &scope);
         tree.chart(&Limits { edits: recipe.edits(), ..Limits::default() }, &|_| {}).unwrap().graph
     }
 }

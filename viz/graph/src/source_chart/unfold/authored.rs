@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
-use super::{Call, Cluster, Frame, SideEdge, Unfolder};
-use crate::source_chart::program::{Edge, Node, Relation};
+use super::{Call, SideEdge, UnfoldCluster, UnfoldFrame, Unfolder};
+use crate::source_chart::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::source_chart::site_names::SiteName;
 use crate::source_chart::{CallFlowError, StatedEdge};
 
 /// The calls of one branch or loop, or a single call outside of any.
-struct Item<'m, 'a> {
+struct AuthoredItem<'m, 'a> {
     calls: &'m [usize],
     is_framed: bool,
     /// The title of the group that all of its calls belong to.
@@ -56,7 +56,7 @@ impl<'a> Unfolder<'a, '_> {
                 return Ok(false);
             };
             let (parent, head) = (tails.remove(0), self.tree.calls.len());
-            let stated = Edge::new(node, Relation::Stated, (1.0, None));
+            let stated = ProgramEdge::new(node, ProgramRelation::Stated, (1.0, None));
             let mut call = Call::new(&self.tree.calls[parent].node, stated);
             call.parent = Some(parent);
             call.labels.push(label.clone());
@@ -70,11 +70,11 @@ impl<'a> Unfolder<'a, '_> {
     }
 
     /// Returns the head of an edge, if the selection has reached it through that edge.
-    fn stated_head(&self, edge: &StatedEdge, tail: &Node) -> Option<Node> {
+    fn stated_head(&self, edge: &StatedEdge, tail: &ProgramNode) -> Option<ProgramNode> {
         let name = SiteName::new(self.program.model, &edge.to);
         let heads = self.selection.named.get(name.callee.text)?;
         let is_linked =
-            |head: &&Node| self.selection.links.contains(&(tail.clone(), (*head).clone()));
+            |head: &&ProgramNode| self.selection.links.contains(&(tail.clone(), (*head).clone()));
         heads.iter().find(is_linked).cloned()
     }
 
@@ -132,7 +132,8 @@ impl<'a> Unfolder<'a, '_> {
             }
         }
         if groups.is_empty() || self.options.is_map() {
-            let cluster = |(call, title): (usize, &str)| (call, Cluster::Group(title.to_owned()));
+            let cluster =
+                |(call, title): (usize, &str)| (call, UnfoldCluster::Group(title.to_owned()));
             self.tree.clusters.extend(groups.into_iter().map(cluster));
             return;
         }
@@ -159,13 +160,14 @@ impl<'a> Unfolder<'a, '_> {
 
             for run in items.chunk_by(|a, b| a.group.is_some() && a.group == b.group) {
                 // A frame without a neighbour of its group gets the group inside.
-                if let [Item { calls, is_framed: true, .. }] = run {
+                if let [AuthoredItem { calls, is_framed: true, .. }] = run {
                     stack.push((calls.to_vec(), depth + 1));
                     continue;
                 }
 
                 let Some(title) = run[0].group else { continue };
-                let frame = Frame { is_group: true, ..self.frame_ids.frame(title.to_owned()) };
+                let frame =
+                    UnfoldFrame { is_group: true, ..self.frame_ids.frame(title.to_owned()) };
                 for index in run.iter().flat_map(|item| item.calls) {
                     self.tree.calls[*index].frames.insert(depth, frame.clone());
                 }
@@ -179,14 +181,14 @@ impl<'a> Unfolder<'a, '_> {
         members: &'m [usize],
         depth: usize,
         group: &dyn Fn(&usize) -> Option<&'a str>,
-    ) -> Vec<Item<'m, 'a>> {
+    ) -> Vec<AuthoredItem<'m, 'a>> {
         let frame = |index: &usize| self.tree.calls[*index].frames.get(depth).map(|frame| frame.id);
 
         let mut items = Vec::new();
         for calls in members.chunk_by(|a, b| frame(a).is_some() && frame(a) == frame(b)) {
             let first = group(&calls[0]);
             let group = first.filter(|_| calls.iter().all(|index| group(index) == first));
-            items.push(Item { calls, is_framed: frame(&calls[0]).is_some(), group });
+            items.push(AuthoredItem { calls, is_framed: frame(&calls[0]).is_some(), group });
         }
         items
     }

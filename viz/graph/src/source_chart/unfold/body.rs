@@ -3,28 +3,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::sorting::Order as _;
-use raftlens_source::data_flow::Flag;
-use raftlens_source::execution_order::Runner;
-use raftlens_source::outline::{BlockKind, Exit, StepKind};
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_source::internal::data_flow::Flag;
+use raftlens_source::internal::execution_order::Runner;
+use raftlens_source::internal::outline::{BlockKind, Exit, StepKind};
 
 use super::frames::Framer;
 use super::{Call, Unfolder};
 use crate::source_chart::branches::{blocks_around, final_jump};
 use crate::source_chart::comments::tokens;
 use crate::source_chart::hand_offs::Site;
-use crate::source_chart::program::{Edge, Node, Relation};
+use crate::source_chart::program::{ProgramEdge, ProgramNode, ProgramRelation};
 
 /// A closure whose calls are drawn below the function that it is passed to.
 pub(super) struct Passed {
-    creator: Node,
+    creator: ProgramNode,
     closure: Site,
-    edges: Vec<Edge>,
+    edges: Vec<ProgramEdge>,
 }
 
 /// A body that is being drawn.
 struct Body<'a> {
-    tail: &'a Node,
+    tail: &'a ProgramNode,
     site: Site,
     is_hidden: bool,
     /// The functions that are being drawn around it.
@@ -50,19 +50,24 @@ impl Unfolder<'_, '_> {
         };
 
         // The arm that receives a message is drawn inside its loop and its `match`.
-        let block = if matches!(call.node, Node::Handler(_)) { 0 } else { block };
+        let block = if matches!(call.node, ProgramNode::Handler(_)) { 0 } else { block };
         let body = Body { tail: &call.node, site: (function, block), is_hidden, ancestors };
         self.arrange(&body, edges, passed)
     }
 
     /// Returns the receivers of a message, or the implementations of a method.
-    fn alternatives(&self, tail: &Node, edges: Vec<Edge>) -> Vec<Call> {
+    fn alternatives(&self, tail: &ProgramNode, edges: Vec<ProgramEdge>) -> Vec<Call> {
         let frame = (edges.len() > 1).then(|| self.frame_ids.frame("one of".to_owned()));
         let call = |edge| Call { frames: Vec::from_iter(frame.clone()), ..Call::new(tail, edge) };
         edges.into_iter().map(call).collect()
     }
 
-    fn arrange(&self, body: &Body<'_>, edges: Vec<Edge>, passed: Option<Passed>) -> Vec<Call> {
+    fn arrange(
+        &self,
+        body: &Body<'_>,
+        edges: Vec<ProgramEdge>,
+        passed: Option<Passed>,
+    ) -> Vec<Call> {
         let function = body.site.0;
 
         // A hidden call that leaves nothing behind must not make its branch count as drawn.
@@ -125,7 +130,7 @@ impl Unfolder<'_, '_> {
     }
 
     /// Returns a call for each edge, except for those that move into the call that runs their closure.
-    fn pass_closures(&self, body: &Body<'_>, edges: Vec<Edge>) -> Vec<Call> {
+    fn pass_closures(&self, body: &Body<'_>, edges: Vec<ProgramEdge>) -> Vec<Call> {
         let outline = self.program.outline(body.site.0);
         let mut moved: BTreeMap<usize, Passed> = BTreeMap::new();
         let mut calls = Vec::new();
@@ -159,17 +164,18 @@ impl Unfolder<'_, '_> {
     }
 
     /// Whether a closure has exactly one place in a drawn function that runs it.
-    fn can_move(&self, body: &Body<'_>, runner: &Runner, edges: &[Edge]) -> bool {
+    fn can_move(&self, body: &Body<'_>, runner: &Runner, edges: &[ProgramEdge]) -> bool {
         let outline = self.program.outline(body.site.0);
         let Some(helper) = outline.blocks[runner.closure].passed_to else { return false };
-        let is_call =
-            |edge: &&Edge| edge.step == Some(runner.call) && edge.to.function() == Some(helper);
+        let is_call = |edge: &&ProgramEdge| {
+            edge.step == Some(runner.call) && edge.to.function() == Some(helper)
+        };
         let Some(edge) = edges.iter().find(is_call) else { return false };
 
         // A hidden function of a draft takes its callees with it, which these are not.
         let is_dropped = self.options.is_draft() && self.hidden.hides(body.tail, edge);
         let is_recursive = body.site.0 == helper || body.ancestors.contains(&helper);
-        if is_dropped || is_recursive || edge.kind == Relation::Dispatch {
+        if is_dropped || is_recursive || edge.kind == ProgramRelation::Dispatch {
             return false;
         }
 
@@ -231,7 +237,7 @@ impl Unfolder<'_, '_> {
 
     /// Returns the literal Booleans of a call that decide which drawn calls of its callee run:
     /// `exists: false`. Without them, those calls would all seem possible.
-    fn flags(&self, function: usize, step: usize, callee: &Node) -> Vec<String> {
+    fn flags(&self, function: usize, step: usize, callee: &ProgramNode) -> Vec<String> {
         let flags = self.program.outline(function).flags.iter();
         let mut flags = flags.filter(|flag| flag.call.contains(&step)).peekable();
         let (Some(own), Some(_)) = (callee.function(), flags.peek()) else { return Vec::new() };
@@ -258,10 +264,11 @@ impl Unfolder<'_, '_> {
             let (function, step) = call.step()?;
             let first = self.program.outline(function).steps[step].context.dispatch?;
             // A constructor's record shares the step of its call.
-            matches!(call.node, Node::Function(_) | Node::Provided(..)).then_some((function, first))
+            matches!(call.node, ProgramNode::Function(_) | ProgramNode::Provided(..))
+                .then_some((function, first))
         };
         let is_same_call = |a: &Call, b: &Call| {
-            let is_guess = |call: &Call| call.relation() == Some(Relation::Inferred);
+            let is_guess = |call: &Call| call.relation() == Some(ProgramRelation::Inferred);
             is_guess(a) && is_guess(b) && a.step() == b.step()
                 || dispatch(a).is_some() && dispatch(a) == dispatch(b)
         };

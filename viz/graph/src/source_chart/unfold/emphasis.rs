@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::{Call, Cluster, Unfolder};
+use super::{Call, UnfoldCluster, Unfolder};
 use crate::source_chart::CallFlowError;
 use crate::source_chart::hand_offs::Site;
-use crate::source_chart::program::{Node, Relation};
+use crate::source_chart::program::{ProgramNode, ProgramRelation};
 use crate::source_chart::site_names::{UNDER, is_under};
 
 /// Most lines of a quoted body. The hand-drawn charts of TiKV's read path quote up to three.
@@ -89,8 +89,8 @@ impl Unfolder<'_, '_> {
     fn runs_in_place(&self, call: &Call) -> bool {
         let is_deferred = |(function, step)| self.program.outline(function).is_deferred(0, step);
         match call.relation() {
-            Some(Relation::Stated | Relation::Receive) => false,
-            Some(Relation::Deferred) if self.options.is_map() => false,
+            Some(ProgramRelation::Stated | ProgramRelation::Receive) => false,
+            Some(ProgramRelation::Deferred) if self.options.is_map() => false,
             _ => !self.options.is_map() || !call.step().is_some_and(is_deferred),
         }
     }
@@ -153,14 +153,14 @@ impl Unfolder<'_, '_> {
                 .push(format!("{entry:?} has no cluster: all its calls also run outside it"));
         }
 
-        let cluster = Cluster::Branch(branch, self.wording.branch(branch, &BTreeSet::new()));
+        let cluster = UnfoldCluster::Branch(branch, self.wording.branch(branch, &BTreeSet::new()));
         for call in members {
             self.tree.clusters.entry(call).or_insert_with(|| cluster.clone());
         }
     }
 
     /// Returns the nodes that the roots lead to without any of these calls.
-    fn reached_without(&self, excluded: &[usize]) -> BTreeSet<Node> {
+    fn reached_without(&self, excluded: &[usize]) -> BTreeSet<ProgramNode> {
         let calls = &self.tree.calls;
         let mut reached = BTreeSet::new();
         let mut stack = self.tree.roots.clone();

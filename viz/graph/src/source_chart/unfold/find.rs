@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Call, Unfolder};
 use crate::source_chart::CallFlowError;
-use crate::source_chart::program::Node;
+use crate::source_chart::program::ProgramNode;
 use crate::source_chart::site_names::SiteName;
 
 impl Unfolder<'_, '_> {
@@ -18,7 +18,7 @@ impl Unfolder<'_, '_> {
         // A name means here what it meant in `show`. Otherwise an exact label comes first, and a node
         // that is only on the way to a named one last.
         let shown = self.selection.named.get(name.callee.text);
-        let preferences: [&dyn Fn(&Node) -> bool; 3] = [
+        let preferences: [&dyn Fn(&ProgramNode) -> bool; 3] = [
             &|node| {
                 shown.into_iter().flatten().any(|own| own.displayed_as() == node.displayed_as())
             },
@@ -79,7 +79,7 @@ impl Unfolder<'_, '_> {
                 continue;
             }
 
-            let is_picked = |tail: &Node| {
+            let is_picked = |tail: &ProgramNode| {
                 program.edges(tail).iter().any(|edge| name.matches(program, tail, edge))
             };
             let is_inferred =

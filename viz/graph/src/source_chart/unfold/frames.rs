@@ -7,7 +7,7 @@
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_source::outline::{BlockKind, Exit, Jump, Outline};
+use raftlens_source::internal::outline::{BlockKind, Exit, Jump, Outline};
 
 use crate::source_chart::branches::{Guard, blocks_around, final_jump, guards};
 use crate::source_chart::hand_offs::Site;
@@ -18,7 +18,7 @@ const MAX_DRAFT_GUARDS: usize = 3;
 
 /// A frame around consecutive calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::source_chart) struct Frame {
+pub(in crate::source_chart) struct UnfoldFrame {
     /// Unique in the chart.
     pub id: usize,
     /// It may have several lines.
@@ -32,29 +32,29 @@ pub(in crate::source_chart) struct Frame {
 pub(super) struct FrameIds(Cell<usize>);
 
 impl FrameIds {
-    pub(super) fn frame(&self, title: String) -> Frame {
+    pub(super) fn frame(&self, title: String) -> UnfoldFrame {
         self.0.set(self.0.get() + 1);
-        Frame { id: self.0.get(), title, is_group: false }
+        UnfoldFrame { id: self.0.get(), title, is_group: false }
     }
 }
 
 /// A block around the latest step, with its own frame and those of the guards directly in it.
 struct Level {
     block: usize,
-    frames: Vec<Frame>,
+    frames: Vec<UnfoldFrame>,
     /// The frame of the guards before the latest item of the block.
-    guards: Option<(Item, Frame)>,
+    guards: Option<(FrameItem, UnfoldFrame)>,
 }
 
 impl Level {
-    fn new(block: usize, frames: Vec<Frame>) -> Level {
+    fn new(block: usize, frames: Vec<UnfoldFrame>) -> Level {
         Level { block, frames, guards: None }
     }
 }
 
 /// A part of a block that a frame must not split.
 #[derive(Clone, Copy, PartialEq)]
-enum Item {
+enum FrameItem {
     /// A call, by its first step.
     Call(usize),
     /// A loop, or an `if` or a `match` with all its branches, by its first block.
@@ -75,7 +75,7 @@ pub(super) struct Framer<'a, 'm> {
 
 impl Framer<'_, '_> {
     /// Returns the frames of each of `steps`, which are in the order of execution.
-    pub(super) fn frames(&self, steps: &[usize]) -> Vec<Vec<Frame>> {
+    pub(super) fn frames(&self, steps: &[usize]) -> Vec<Vec<UnfoldFrame>> {
         let paths: Vec<Vec<usize>> = steps.iter().map(|step| self.path(*step)).collect();
         let drawn: BTreeSet<usize> = paths.iter().flatten().copied().collect();
 
@@ -104,10 +104,10 @@ impl Framer<'_, '_> {
     }
 
     /// Returns the item that has a step, in the block at `depth` of its path.
-    fn item(&self, step: usize, path: &[usize], depth: usize) -> Item {
+    fn item(&self, step: usize, path: &[usize], depth: usize) -> FrameItem {
         match path.get(depth) {
-            Some(block) => Item::Block(self.outline.blocks[*block].choice.unwrap_or(*block)),
-            None => Item::Call(self.outline.steps[step].context.dispatch.unwrap_or(step)),
+            Some(block) => FrameItem::Block(self.outline.blocks[*block].choice.unwrap_or(*block)),
+            None => FrameItem::Call(self.outline.steps[step].context.dispatch.unwrap_or(step)),
         }
     }
 
@@ -204,7 +204,7 @@ impl Framer<'_, '_> {
         &self,
         block: usize,
         drawn: &BTreeSet<usize>,
-        tests: &mut BTreeMap<usize, Frame>,
+        tests: &mut BTreeMap<usize, UnfoldFrame>,
     ) -> Level {
         if !self.outline.is_framed(block) {
             return Level::new(block, Vec::new());
@@ -244,7 +244,7 @@ impl Framer<'_, '_> {
         }
     }
 
-    fn guard_frame(&self, mut titles: Vec<String>) -> Option<Frame> {
+    fn guard_frame(&self, mut titles: Vec<String>) -> Option<UnfoldFrame> {
         if titles.is_empty() {
             return None;
         }

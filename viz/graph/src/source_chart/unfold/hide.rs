@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use crate::source_chart::CallFlowError;
-use crate::source_chart::program::{Edge, Node, Program};
+use crate::source_chart::program::{Program, ProgramEdge, ProgramNode};
 use crate::source_chart::select::Selection;
 use crate::source_chart::site_names::SiteName;
 
@@ -13,13 +13,13 @@ pub(super) struct Hidden<'a, 'm> {
     selection: &'a Selection,
     names: Vec<SiteName<'a>>,
     /// The nodes that an author has named, and those on the way to them.
-    required: BTreeSet<Node>,
+    required: BTreeSet<ProgramNode>,
     /// The entries that have hidden a call.
     used: RefCell<BTreeSet<&'a str>>,
     /// The nodes that have a hidden call.
-    nodes: RefCell<BTreeSet<Node>>,
+    nodes: RefCell<BTreeSet<ProgramNode>>,
     /// The nodes below which something is drawn, even if they are hidden themselves.
-    with_visible_calls: BTreeSet<Node>,
+    with_visible_calls: BTreeSet<ProgramNode>,
 }
 
 impl<'a, 'm> Hidden<'a, 'm> {
@@ -64,7 +64,7 @@ impl<'a, 'm> Hidden<'a, 'm> {
 
     /// Returns the calls that take the place of a hidden node. A draft keeps only those that lead to a
     /// node which the author has named.
-    pub(super) fn calls(&self, hidden: &Node) -> Vec<Edge> {
+    pub(super) fn calls(&self, hidden: &ProgramNode) -> Vec<ProgramEdge> {
         let mut edges = self.selection.calls(self.program, hidden);
         if self.selection.is_draft {
             edges.retain(|edge| self.required.contains(&edge.to));
@@ -73,17 +73,17 @@ impl<'a, 'm> Hidden<'a, 'm> {
     }
 
     /// Whether a call is drawn, or something takes its place.
-    pub(super) fn leaves_node(&self, tail: &Node, edge: &Edge) -> bool {
+    pub(super) fn leaves_node(&self, tail: &ProgramNode, edge: &ProgramEdge) -> bool {
         !self.hides(tail, edge) || self.with_visible_calls.contains(&edge.to.displayed_as())
     }
 
     /// Returns the nodes that had a hidden call.
-    pub(super) fn take_nodes(&self) -> BTreeSet<Node> {
+    pub(super) fn take_nodes(&self) -> BTreeSet<ProgramNode> {
         self.nodes.take()
     }
 
     /// Whether the call that `edge` of `tail` stands for is hidden.
-    pub(super) fn hides(&self, tail: &Node, edge: &Edge) -> bool {
+    pub(super) fn hides(&self, tail: &ProgramNode, edge: &ProgramEdge) -> bool {
         let mut used = self.used.borrow_mut();
         let mut is_hidden = false;
         for name in self.names.iter().filter(|name| self.covers(name, tail, edge)) {
@@ -94,7 +94,7 @@ impl<'a, 'm> Hidden<'a, 'm> {
         is_hidden
     }
 
-    fn covers(&self, name: &SiteName<'_>, tail: &Node, edge: &Edge) -> bool {
+    fn covers(&self, name: &SiteName<'_>, tail: &ProgramNode, edge: &ProgramEdge) -> bool {
         let program = self.program;
         if name.is_specific() {
             return name.matches(program, tail, edge);
@@ -104,7 +104,7 @@ impl<'a, 'm> Hidden<'a, 'm> {
         if self.selection.is_named(&edge.to) && !name.callee.matches(program, &edge.to) {
             return false;
         }
-        let wrappers = edge.via.iter().map(|wrapper| Node::Function(*wrapper));
+        let wrappers = edge.via.iter().map(|wrapper| ProgramNode::Function(*wrapper));
         wrappers.chain([edge.to.clone()]).any(|node| name.callee.covers(program, &node))
     }
 

@@ -15,13 +15,13 @@ mod hide;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::hand_offs::Site;
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::select::Selection;
 use super::wording::Wording;
 use super::{CallFlowError, CallFlowOptions};
 use body::Passed;
-pub(super) use frames::Frame;
 use frames::FrameIds;
+pub(super) use frames::UnfoldFrame;
 use hide::Hidden;
 
 /// Most calls of a chart besides one for each selected node. Hidden functions are inlined at each of
@@ -30,12 +30,12 @@ const MAX_REPEATS: usize = 2_000;
 
 /// A call site, or a root.
 pub(super) struct Call {
-    pub(super) node: Node,
+    pub(super) node: ProgramNode,
     /// The node whose body has the call. It is not the parent if it is hidden, or passes a closure.
-    pub(super) caller: Option<Node>,
-    pub(super) edge: Option<Edge>,
+    pub(super) caller: Option<ProgramNode>,
+    pub(super) edge: Option<ProgramEdge>,
     /// The frames between it and its parent, outermost first.
-    pub(super) frames: Vec<Frame>,
+    pub(super) frames: Vec<UnfoldFrame>,
     /// The labels of its edge, besides those of the relation.
     pub(super) labels: Vec<String>,
     /// The number of adjacent calls that it stands for.
@@ -62,7 +62,7 @@ pub(super) struct Call {
 }
 
 impl Call {
-    fn root(node: Node) -> Call {
+    fn root(node: ProgramNode) -> Call {
         Call {
             node,
             caller: None,
@@ -84,7 +84,7 @@ impl Call {
         }
     }
 
-    fn new(caller: &Node, edge: Edge) -> Call {
+    fn new(caller: &ProgramNode, edge: ProgramEdge) -> Call {
         let node = edge.to.clone();
         Call { caller: Some(caller.clone()), edge: Some(edge), ..Call::root(node) }
     }
@@ -94,7 +94,7 @@ impl Call {
         Some((self.caller.as_ref()?.body()?.0, self.edge.as_ref()?.step?))
     }
 
-    pub(super) fn relation(&self) -> Option<Relation> {
+    pub(super) fn relation(&self) -> Option<ProgramRelation> {
         self.edge.as_ref().map(|edge| edge.kind)
     }
 
@@ -113,7 +113,7 @@ pub(super) struct SideEdge {
 
 /// A cluster of a map that an author asks for.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Cluster {
+pub(super) enum UnfoldCluster {
     Group(String),
     /// A branch of a function, with its condition.
     Branch(Site, String),
@@ -125,7 +125,7 @@ pub(super) struct SiteTree {
     pub(super) calls: Vec<Call>,
     pub(super) roots: Vec<usize>,
     /// For each node, the call that its body is drawn below.
-    pub(super) bodies: HashMap<Node, usize>,
+    pub(super) bodies: HashMap<ProgramNode, usize>,
     pub(super) side_edges: Vec<SideEdge>,
     /// For each edge that an author removes from a map, the calls at its tail and at its head.
     pub(super) hidden_edges: Vec<(Vec<usize>, Vec<usize>)>,
@@ -134,15 +134,15 @@ pub(super) struct SiteTree {
     /// The lines of code that a call shows of its callee.
     pub(super) quotes: HashMap<usize, Vec<String>>,
     /// For a map: the title of the group or the branch that a call is in.
-    pub(super) clusters: BTreeMap<usize, Cluster>,
+    pub(super) clusters: BTreeMap<usize, UnfoldCluster>,
     /// The nodes that have a hidden call.
-    pub(super) hidden: BTreeSet<Node>,
+    pub(super) hidden: BTreeSet<ProgramNode>,
     pub(super) warnings: Vec<String>,
 }
 
 impl SiteTree {
     /// Returns the nodes that stand for its calls.
-    pub(super) fn displayed(&self) -> BTreeSet<Node> {
+    pub(super) fn displayed(&self) -> BTreeSet<ProgramNode> {
         self.calls.iter().map(|call| call.node.displayed_as()).collect()
     }
 
@@ -165,7 +165,7 @@ struct Unfolder<'a, 'm> {
     wording: Wording<'a, 'm>,
     hidden: Hidden<'a, 'm>,
     /// The caller through which each node was selected.
-    homes: HashMap<&'a Node, Option<&'a Node>>,
+    homes: HashMap<&'a ProgramNode, Option<&'a ProgramNode>>,
     frame_ids: FrameIds,
     tree: SiteTree,
     /// The number of calls that may still be visited.
@@ -311,9 +311,13 @@ impl<'a, 'm> Unfolder<'a, 'm> {
             // The joined edge is a hand-off, or uncertain, if either part is.
             let Some(edge) = &mut call.edge else { continue };
             edge.via.splice(0..0, via.clone());
-            let is_plain =
-                matches!(outer.kind, Relation::Call | Relation::Build | Relation::Dispatch);
-            if !is_plain || edge.kind == Relation::Call && outer.kind != Relation::Build {
+            let is_plain = matches!(
+                outer.kind,
+                ProgramRelation::Call | ProgramRelation::Build | ProgramRelation::Dispatch
+            );
+            if !is_plain
+                || edge.kind == ProgramRelation::Call && outer.kind != ProgramRelation::Build
+            {
                 edge.kind = outer.kind;
             }
         }
@@ -358,11 +362,11 @@ impl<'a, 'm> Unfolder<'a, 'm> {
     }
 
     /// Returns the selected callers of a node. A tree of callers has no order, and each function once.
-    fn callers(&self, callee: &Node) -> Vec<Call> {
+    fn callers(&self, callee: &ProgramNode) -> Vec<Call> {
         let callers =
             self.selection.nodes.iter().filter(|(_, parent)| parent.as_ref() == Some(callee));
-        let call = |(caller, _): &(Node, _)| {
-            Call::new(callee, Edge::new(caller.clone(), Relation::Call, (1.0, None)))
+        let call = |(caller, _): &(ProgramNode, _)| {
+            Call::new(callee, ProgramEdge::new(caller.clone(), ProgramRelation::Call, (1.0, None)))
         };
         callers.map(call).collect()
     }

@@ -1,6 +1,6 @@
 //! Finds the work that a server does after it has sent its response.
 
-use raftlens_model::request_names::ROUTE;
+use raftlens_model::internal::request_names::ROUTE;
 use raftlens_model::{Span, SpanKind};
 
 use super::forest::{Callee, Forest};

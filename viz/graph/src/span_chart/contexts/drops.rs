@@ -5,7 +5,7 @@
 //! may look like that by chance, so its last slice must: the last thing that happens to a future is its drop.
 
 use foldhash::HashMap;
-use raftlens_model::profile::lane_of;
+use raftlens_model::internal::profile::lane_of;
 
 use super::Operation;
 use super::forest::Forest;

@@ -3,7 +3,7 @@
 use std::ops::{Deref, Range};
 use std::sync::LazyLock;
 
-use raftlens_model::view::polls::WAKE_UP_NS;
+use raftlens_model::internal::view::polls::WAKE_UP_NS;
 
 use super::union::{Union, union_ns};
 use crate::graph::latency::Latency;

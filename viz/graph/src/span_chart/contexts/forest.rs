@@ -1,10 +1,11 @@
 //! Finds the caller of each span: its parent, the source of its link, or the step that it runs during.
 
 use foldhash::HashMap;
-use raftlens_model::adoption::{self, orphans};
-use raftlens_model::assemble::{Assembly, InferredParent, Place};
-use raftlens_model::view::SpanView as _;
-use raftlens_model::{Span, SpanKind, profile};
+use raftlens_model::internal::adoption::{self, orphans};
+use raftlens_model::internal::assemble::{Assembly, InferredParent, Place};
+use raftlens_model::internal::profile;
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::{Span, SpanKind};
 
 use super::overlaps::{TICK_NS, clock_error_ns, latest_start_ns};
 use super::{MAX_DEPTH, nesting};

@@ -1,7 +1,7 @@
 //! Counts the spans that a recorder has marked as unfinished, as one of a sample, or as possibly cancelled.
 
-use raftlens_model::open_spans::{OPEN, OpenSpans, UNPROVEN_CANCELLATION};
-use raftlens_model::view::recorded::{KEPT, SAMPLED};
+use raftlens_model::internal::open_spans::{OPEN, OpenSpans, UNPROVEN_CANCELLATION};
+use raftlens_model::internal::view::recorded::{KEPT, SAMPLED};
 use raftlens_model::{Span, Value};
 
 use super::{ContextId, ContextTree};
@@ -46,20 +46,5 @@ impl ContextTree {
                 self.contexts[id].figures.cancellations += count;
             }
         }
-    }
-
-    /// Lets its chart have the words of version 0.1.4, which the stored PNG and PDF files of tests have: no mark
-    /// on an unfinished call, a plain count of cancellations, and no width of a fan-out.
-    pub fn use_released_words(&mut self) {
-        self.has_released_words = true;
-        self.overlaps.peaks.clear();
-        self.contexts.iter_mut().for_each(|context| context.figures.unfinished = 0);
-    }
-
-    /// Names the requests that are added from now on as up to version 0.1.5: not after an RPC method, a
-    /// URL or a route that rare paths share.
-    #[doc(hidden)]
-    pub fn keep_span_names(&mut self) {
-        self.operations.keeps_span_names = true;
     }
 }

@@ -29,9 +29,9 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use foldhash::{HashMap, HashSet};
-use raftlens_model::assemble::Assembly;
-use raftlens_model::open_spans::Unrecorded;
-use raftlens_model::view::recorded::Dropped;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::open_spans::Unrecorded;
+use raftlens_model::internal::view::recorded::Dropped;
 
 use super::names::{self, ExactNames};
 use crate::graph::flow_graph::Omitted;
@@ -115,7 +115,7 @@ pub struct ContextTree {
     /// The operations whose own names look like patterns, by those names. It is built when a user's name is one.
     pub(super) exact_names: OnceLock<ExactNames>,
     /// The context that each call leads to.
-    callees: HashMap<Call, ContextId>,
+    callees: HashMap<ContextCall, ContextId>,
     /// The names of the queues.
     queues: Vec<String>,
     pub(super) order: CallOrder,
@@ -142,19 +142,18 @@ pub struct ContextTree {
     /// What the recorder had no room for.
     pub(crate) dropped: Dropped,
     /// The same for a running program, which also knows how much it has recorded.
-    pub(crate) sample: Option<Sample>,
+    pub(crate) sample: Option<ContextSample>,
     /// Whether its spans are those that a flight recorder has kept of many more.
     pub(crate) is_tail_sample: bool,
     /// The number of spans that look cancelled, by context and callsite.
     unproven_cancellations: BTreeMap<(ContextId, u32), u64>,
     /// Whether its chart must not depend on any duration.
     pub(crate) is_timeless: bool,
-    pub(crate) has_released_words: bool,
 }
 
 /// How much of a running program is in its tree.
 #[derive(Clone, Copy)]
-pub(crate) struct Sample {
+pub(crate) struct ContextSample {
     /// The numbers of recorded root spans, and of all recorded spans.
     pub(crate) requests: u64,
     pub(crate) spans: u64,
@@ -175,7 +174,7 @@ enum Feed {
 
 /// A call of an operation, or a link to it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Call {
+struct ContextCall {
     caller: Option<ContextId>,
     operation: usize,
     is_link: bool,
@@ -184,9 +183,9 @@ struct Call {
     is_apart: bool,
 }
 
-impl Call {
-    fn new(caller: Option<ContextId>, operation: usize) -> Call {
-        Call { caller, operation, is_link: false, queue: None, is_apart: false }
+impl ContextCall {
+    fn new(caller: Option<ContextId>, operation: usize) -> ContextCall {
+        ContextCall { caller, operation, is_link: false, queue: None, is_apart: false }
     }
 }
 
@@ -354,14 +353,14 @@ impl ContextTree {
     /// Returns the wait with this title that the spans of a context record.
     pub fn wait_of(&self, id: ContextId, title: &str) -> Option<ContextId> {
         let operation = self.operations.find_wait(self.contexts[id].operation, title)?;
-        self.callees.get(&Call::new(Some(id), operation)).copied()
+        self.callees.get(&ContextCall::new(Some(id), operation)).copied()
     }
 
     /// Counts a wait of `ns` nanoseconds that a log line states of a span of a context. Returns its context.
     pub fn add_logged_wait(&mut self, id: ContextId, title: &str, ns: u64) -> ContextId {
         let operation =
             self.operations.of_titled_wait(self.contexts[id].operation, title.to_owned());
-        let wait = self.callee(Call::new(Some(id), operation), false);
+        let wait = self.callee(ContextCall::new(Some(id), operation), false);
 
         let figures = &mut self.contexts[wait].figures;
         figures.calls += 1;
@@ -395,13 +394,13 @@ impl ContextTree {
 
     /// Returns the context that a call leads to, which is new if it is the first. Beyond the limits, all
     /// further callees of a context share one.
-    fn callee(&mut self, mut call: Call, may_recur: bool) -> ContextId {
+    fn callee(&mut self, mut call: ContextCall, may_recur: bool) -> ContextId {
         if let Some(known) = self.callees.get(&call).copied() {
             let is_recursion = Some(known) <= call.caller;
             if may_recur || !is_recursion {
                 return known;
             }
-            return self.callee(Call { is_apart: true, ..call }, false);
+            return self.callee(ContextCall { is_apart: true, ..call }, false);
         }
 
         let depth = call.caller.map_or(0, |caller| self.contexts[caller].depth + 1);
@@ -418,7 +417,7 @@ impl ContextTree {
 
         let ancestor = if may_recur { self.ancestor(call) } else { None };
         let id = ancestor.unwrap_or_else(|| {
-            let Call { caller, operation, is_link, queue, .. } = call;
+            let ContextCall { caller, operation, is_link, queue, .. } = call;
             self.contexts.push(Context {
                 caller,
                 operation,
@@ -438,7 +437,7 @@ impl ContextTree {
     /// Returns the context that a recursive call returns to. A request that comes back to a proxy or a
     /// gateway is no recursion, so the search ends at the border of a service. Links can form a loop
     /// across services.
-    fn ancestor(&self, call: Call) -> Option<ContextId> {
+    fn ancestor(&self, call: ContextCall) -> Option<ContextId> {
         let operation = &self.operations.all[call.operation];
         let mut namesakes = std::iter::successors(call.caller, |id| self.contexts[*id].caller)
             .take_while(|id| call.is_link || self.operation(*id).service == operation.service)

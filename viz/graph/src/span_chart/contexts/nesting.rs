@@ -4,7 +4,8 @@
 //! its jobs, and so does an async track. There a job may lie within another by chance.
 
 use foldhash::HashMap;
-use raftlens_model::{TraceSet, profile};
+use raftlens_model::TraceSet;
+use raftlens_model::internal::profile;
 
 /// A process interleaves its jobs if more than 1/N of its slices cross another on their thread. A few
 /// crossings also come from lost events.

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 
 use foldhash::HashMap;
-use raftlens_model::adoption::is_request;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::client_names::{STATEMENT_KEYS, derived_name, first_table};
 use raftlens_model::conventions::{FILE, FUNCTION, LINE, OWNER, TITLE};
-use raftlens_model::operation_names::{OperationName, shape};
-use raftlens_model::request_names::ROUTE;
-use raftlens_model::view::SpanView as _;
-use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, profile};
+use raftlens_model::internal::adoption::is_request;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::client_names::{STATEMENT_KEYS, derived_name, first_table};
+use raftlens_model::internal::operation_names::{OperationName, shape};
+use raftlens_model::internal::profile;
+use raftlens_model::internal::request_names::ROUTE;
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet};
 
 use super::routes::{Routes, service_of};
 use crate::graph::flow_graph::{EdgeKind, FlowNode};
@@ -85,7 +86,7 @@ impl Operation {
 enum Key {
     Span {
         service: String,
-        place: Place<String>,
+        place: OperationPlace<String>,
         name: String,
     },
     /// An event or a wait, by the operation of its span.
@@ -99,7 +100,7 @@ enum Key {
 
 /// Where a span was created.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-struct Place<T> {
+struct OperationPlace<T> {
     owner: Option<T>,
     module: Option<T>,
     line: Option<i64>,
@@ -116,8 +117,6 @@ pub(super) struct Operations {
     discriminators: Option<Discriminators>,
     /// The routes that rare paths share, by service. The first chunk chooses them too.
     routes: Option<Routes>,
-    /// Whether requests keep the names of their spans, as up to version 0.1.5.
-    pub(super) keeps_span_names: bool,
     ignores_line_numbers: bool,
     /// The number from which all further operations are one. A program can make new names for ever.
     pub(super) max_count: Option<usize>,
@@ -134,13 +133,10 @@ impl Operations {
         let discriminators = self
             .discriminators
             .get_or_insert_with(|| Discriminators::find(traces, scope, &|at| assembly.parent(at)));
-        if !self.keeps_span_names {
-            self.routes.get_or_insert_with(|| Routes::find(assembly, scope));
-        }
+        self.routes.get_or_insert_with(|| Routes::find(assembly, scope));
         let mut namer = Namer {
             traces,
             discriminators: discriminators.clone(),
-            keeps_span_names: self.keeps_span_names,
             templates: self.templates.clone(),
             has_source: self.has_source,
             spans: HashMap::default(),
@@ -226,13 +222,13 @@ struct SpanKey<'a> {
     renamed_from: Option<&'a str>,
     function: Option<&'a str>,
     discriminator: Option<&'a str>,
-    place: Place<&'a str>,
+    place: OperationPlace<&'a str>,
 }
 
 impl Hash for SpanKey<'_> {
     /// Skips the fields that a span lacks, which are most. This runs for every span.
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let Place { owner, module, line, database, .. } = self.place;
+        let OperationPlace { owner, module, line, database, .. } = self.place;
         state.write_i64(line.unwrap_or(0) << 32 | i64::from(self.resource));
         state.write(self.name.as_bytes());
         for text in [self.function, self.discriminator, owner, module, database].iter().flatten() {
@@ -243,7 +239,6 @@ impl Hash for SpanKey<'_> {
 
 /// Looks up the operations of one chunk. It has a million spans but few names, so each is examined once.
 pub(super) struct Namer<'a> {
-    keeps_span_names: bool,
     traces: &'a TraceSet,
     discriminators: Discriminators,
     templates: BTreeMap<String, String>,
@@ -271,13 +266,13 @@ impl<'a> Namer<'a> {
         let name = route.map_or(name, str::to_owned);
         let without_ids = shape(&name).filter(|_| key.function.or(key.renamed_from).is_none());
 
-        let Place { owner, module, mut line, database, is_client } = key.place;
+        let OperationPlace { owner, module, mut line, database, is_client } = key.place;
         if let Some(lines) = self.lines.get(&(key.name.clone(), module)) {
             line = line.map(|line| lines.range(..line).count() as i64);
         }
         let global = Key::Span {
             service: service.to_owned(),
-            place: Place {
+            place: OperationPlace {
                 owner: owner.map(str::to_owned),
                 module: module.map(str::to_owned),
                 line,
@@ -353,7 +348,10 @@ impl<'a> Namer<'a> {
     }
 
     fn key(&self, span: &'a Span) -> SpanKey<'a> {
-        let mut place = Place { is_client: span.kind == SpanKind::Client, ..Place::default() };
+        let mut place = OperationPlace {
+            is_client: span.kind == SpanKind::Client,
+            ..OperationPlace::default()
+        };
         let (mut function, mut route) = (None, None);
 
         // The second names are those of earlier semantic conventions.
@@ -388,7 +386,7 @@ impl<'a> Namer<'a> {
 
         // A request is named as in reports. With a source, its node is the function of the span.
         let is_function = function.is_some() || self.has_source;
-        if new_name.is_none() && !place.is_client && !is_function && !self.keeps_span_names {
+        if new_name.is_none() && !place.is_client && !is_function {
             new_name = derived_name(span).map(ArcStr::from);
         }
         if let Some(name) = new_name {

@@ -41,7 +41,7 @@ type Starts = Vec<(u64, ContextId)>;
 
 /// The callees of a context in the current request.
 #[derive(Clone, Default)]
-struct Pending {
+struct PendingOrder {
     /// The number of its latest call, and the callees of that.
     visit: u64,
     latest: Starts,
@@ -64,7 +64,7 @@ pub(crate) struct CallOrder {
     /// The contexts of the sequences of one call that are kept only as pairs.
     in_pairs: HashSet<u32>,
     /// By context, and the contexts for which it has starts.
-    pending: Vec<Pending>,
+    pending: Vec<PendingOrder>,
     callers: Vec<ContextId>,
     /// Only a buffer.
     sequence: Vec<FirstCall>,
@@ -74,7 +74,7 @@ impl CallOrder {
     /// Adds a call of a context to the latest call of its caller.
     pub(super) fn add(&mut self, contexts: &[Context], id: ContextId, start_ns: u64) {
         let Some(caller) = contexts[id].caller else { return };
-        self.pending.resize_with(contexts.len(), Pending::default);
+        self.pending.resize_with(contexts.len(), PendingOrder::default);
 
         if self.pending[caller].latest.is_empty() {
             self.callers.push(caller);

@@ -9,10 +9,11 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 
 use foldhash::HashMap;
-use raftlens_model::view::SpanView as _;
-use raftlens_model::view::polls::nanoseconds;
-use raftlens_model::view::recorded::{BUSY, IDLE};
-use raftlens_model::{Span, profile};
+use raftlens_model::Span;
+use raftlens_model::internal::profile;
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::internal::view::polls::nanoseconds;
+use raftlens_model::internal::view::recorded::{BUSY, IDLE};
 
 use super::ContextId;
 use super::forest::{Callee, SYNCHRONOUS_PERCENT};

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use foldhash::HashMap;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::operation_names::shape;
-use raftlens_model::routes::{RequestCount, routes, shared_routes};
-use raftlens_model::view::SpanView as _;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::routes::{RequestCount, routes, shared_routes};
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{ArcStr, Span, TraceSet};
 
 use crate::input::from_trace::Scope;

@@ -7,16 +7,16 @@
 //! tree keeps a [`Split`] for it: while it is open, and for as long as any undelivered span names it.
 
 use foldhash::HashMap;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::open_spans::{OPEN, OpenSpans, SpanIds, SpanState, Unrecorded};
-use raftlens_model::view::recorded::Dropped;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::open_spans::{OPEN, OpenSpans, SpanIds, SpanState, Unrecorded};
+use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::{Span, SpanId, TraceSet};
 
 use super::split::{Split, Splits, Turn};
 use super::subject::Roots;
 use super::walk::Chunk;
 use super::whole_run::RootTimes;
-use super::{ContextTree, Feed, Sample, Subject};
+use super::{ContextSample, ContextTree, Feed, Subject};
 use crate::input::from_trace::{Options, Scope};
 
 /// The number of spans up to which a program is drawn as a whole input, with the tasks that run during its
@@ -78,7 +78,8 @@ impl RunningTree {
         // A trace counts its own dropped subtrees.
         let traces = u32::try_from(unrecorded.requests).unwrap_or(u32::MAX);
         self.tree.dropped.add(Dropped { entries: 0, traces });
-        let sample = Sample { requests: self.root_count, spans: self.span_count, unrecorded };
+        let sample =
+            ContextSample { requests: self.root_count, spans: self.span_count, unrecorded };
         self.tree.sample = Some(sample).filter(|_| unrecorded.requests + unrecorded.subtrees > 0);
 
         if self.tree.feed == Feed::Whole {

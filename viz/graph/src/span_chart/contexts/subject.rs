@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_model::adoption::is_request;
-use raftlens_model::assemble::Place;
-use raftlens_model::request_names::ROUTE;
-use raftlens_model::{SpanKind, profile};
+use raftlens_model::SpanKind;
+use raftlens_model::internal::adoption::is_request;
+use raftlens_model::internal::assemble::Place;
+use raftlens_model::internal::profile;
+use raftlens_model::internal::request_names::ROUTE;
 
 use super::forest::{Callee, Forest};
 

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use raftlens_model::coverage::covered_ns;
+use raftlens_model::internal::coverage::covered_ns;
 
 /// The union of some periods.
 #[derive(Clone, Debug, Default)]

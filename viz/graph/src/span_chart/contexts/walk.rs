@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
-use raftlens_model::assemble::{Assembly, Place};
 use raftlens_model::conventions::{EVENT_DATA, FROM, PORT};
-use raftlens_model::coverage::{self, Coverage};
-use raftlens_model::read_stages::StageRole;
-use raftlens_model::view::polls::{LONGEST_POLL, nanoseconds};
-use raftlens_model::view::recorded::BUSY;
-use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::internal::assemble::{Assembly, Place};
+use raftlens_model::internal::coverage::{self, Coverage};
+use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::internal::view::polls::{LONGEST_POLL, nanoseconds};
+use raftlens_model::internal::view::recorded::BUSY;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{Link, Span, SpanKind};
 
 use super::forest::{Callee, Forest, Relation, Visibility};
@@ -16,7 +16,7 @@ use super::operations::Namer;
 use super::overlaps::TICK_NS;
 use super::split::{Splits, Turn};
 use super::subject::Roots;
-use super::{Call, ContextId, ContextTree, Feed, Recursion, SpanContexts, drops};
+use super::{ContextCall, ContextId, ContextTree, Feed, Recursion, SpanContexts, drops};
 use crate::input::from_trace::node_map::event_text;
 use crate::input::from_trace::{Scope, times};
 
@@ -130,7 +130,7 @@ struct Walk<'a, 'b, 'c> {
 impl Walk<'_, '_, '_> {
     fn request(&mut self, root: usize) {
         self.tree.requests += 1;
-        let id = self.place(root, Call::new(None, self.operations[root] as usize), false);
+        let id = self.place(root, ContextCall::new(None, self.operations[root] as usize), false);
 
         if self.is_counted_now(root) {
             let place = self.forest.assembly.place(root);
@@ -145,7 +145,7 @@ impl Walk<'_, '_, '_> {
     }
 
     /// Finds the context of a span. One that is split keeps the context that its earlier callees are below.
-    fn place(&mut self, at: usize, call: Call, may_recur: bool) -> ContextId {
+    fn place(&mut self, at: usize, call: ContextCall, may_recur: bool) -> ContextId {
         let id = match self.splits.get_mut(&at) {
             Some(split) => *split.context.get_or_insert_with(|| self.tree.callee(call, may_recur)),
             None => self.tree.callee(call, may_recur),
@@ -167,7 +167,7 @@ impl Walk<'_, '_, '_> {
 
         self.tree.requests += 1;
         let operation = self.tree.operations.run();
-        let id = self.tree.callee(Call::new(None, operation), false);
+        let id = self.tree.callee(ContextCall::new(None, operation), false);
         self.tree.contexts[id].arrivals.count += 1;
         self.count(id, Some(start_ns..end_ns), 0);
 
@@ -429,7 +429,11 @@ impl Walk<'_, '_, '_> {
         let is_hand_off = is_hand_off || queue.is_some();
 
         // The times alone make no call, and so no recursion.
-        let call = Call { is_link, queue, ..Call::new(Some(caller), self.operations[at] as usize) };
+        let call = ContextCall {
+            is_link,
+            queue,
+            ..ContextCall::new(Some(caller), self.operations[at] as usize)
+        };
         let id = self.place(at, call, is_recorded);
 
         // A function that calls itself makes the same further calls at any depth.
@@ -524,7 +528,7 @@ impl Walk<'_, '_, '_> {
                 if is_read { span.end_ns.saturating_add(position) } else { span.start_ns };
             let operation =
                 self.tree.operations.of_wait(self.tree.contexts[caller].operation, name);
-            let id = self.tree.callee(Call::new(Some(caller), operation), false);
+            let id = self.tree.callee(ContextCall::new(Some(caller), operation), false);
             if id > caller {
                 let time_ns = span.start_ns..span.start_ns.saturating_add(wait_ns);
                 self.count(id, Some(time_ns), direct_from);
@@ -557,7 +561,7 @@ impl Walk<'_, '_, '_> {
         let source = event_text(event, FROM).and_then(|_| visited.find(is_source));
         let caller = source.unwrap_or(function);
 
-        let id = self.tree.callee(Call::new(Some(caller), operation), false);
+        let id = self.tree.callee(ContextCall::new(Some(caller), operation), false);
         if id <= caller {
             return;
         }

@@ -15,15 +15,15 @@ use crate::span_chart::steps::{CallId, Steps};
 const QUESTION_MARKS: &str = "unless an earlier ? returns";
 
 /// A callee, with the number of its caller's spans that reached it.
-struct Callee {
+struct ConditionCallee {
     call: CallId,
     terms: Vec<Term>,
     count: u64,
 }
 
 /// The callees of one step, and the number of its spans.
-struct Evidence {
-    callees: Vec<Callee>,
+struct ConditionEvidence {
+    callees: Vec<ConditionCallee>,
     all: u64,
 }
 
@@ -31,7 +31,7 @@ struct Evidence {
 pub(super) fn labels(steps: &Steps<'_>, words: &SourceWords<'_>) -> HashMap<CallId, Vec<String>> {
     let callee = |id: &CallId| {
         let call = Some(&steps.calls[*id]).filter(|it| it.is_shown && it.transit_ns.is_none())?;
-        Some(Callee {
+        Some(ConditionCallee {
             call: *id,
             terms: words.call(call.context).condition?,
             count: call.arrivals.callers,
@@ -41,7 +41,7 @@ pub(super) fn labels(steps: &Steps<'_>, words: &SourceWords<'_>) -> HashMap<Call
     let mut labels = HashMap::new();
     for step in &steps.steps {
         let callees = step.calls.iter().filter_map(callee).collect();
-        let evidence = Evidence { callees, all: step.figures.calls + step.before.calls };
+        let evidence = ConditionEvidence { callees, all: step.figures.calls + step.before.calls };
         let own = Vec::from_iter(
             evidence.callees.iter().filter_map(|it| Some((it, evidence.label(it)?))),
         );
@@ -61,8 +61,8 @@ fn may_repeat(terms: &[Term]) -> bool {
     terms.iter().any(|term| matches!(term.kind, TermKind::Loop | TermKind::Unknown))
 }
 
-impl Evidence {
-    fn label(&self, Callee { terms, count, .. }: &Callee) -> Option<Vec<String>> {
+impl ConditionEvidence {
+    fn label(&self, ConditionCallee { terms, count, .. }: &ConditionCallee) -> Option<Vec<String>> {
         // A condition that has always held explains nothing.
         if *count >= self.all || self.at_least(terms) > self.at_most(terms) {
             return None;

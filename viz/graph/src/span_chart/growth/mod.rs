@@ -20,15 +20,14 @@ mod outline;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::contexts::{ContextId, ContextTree, Subject};
 use super::edits::{Edits, StepError};
-use super::names;
-use super::samples;
 use super::siblings::{GroupName, Siblings};
 use super::source_words::SourceWords;
 use super::steps::{CallId, Steps};
+use super::{names, samples};
 use crate::change::collapse::ExpandError;
 use crate::graph::span_source::Placement;
 pub(super) use chart::Form;
@@ -56,7 +55,7 @@ pub struct Limits {
 
 /// How much a call matters, the most important last.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Tier {
+enum GrowthTier {
     #[default]
     Detail,
     Changed,
@@ -64,7 +63,7 @@ enum Tier {
 }
 
 /// An order of growth, with the number of its calls before the details.
-pub(super) struct Ranking {
+pub(super) struct GrowthRanking {
     order: Vec<CallId>,
     major: usize,
 }
@@ -78,7 +77,7 @@ pub(super) struct Growth<'a> {
     conditions: HashMap<CallId, Vec<String>>,
     /// By call: the most time of it or of any call below it, in nanoseconds, and their highest tier.
     weights: Vec<u128>,
-    tiers: Vec<Tier>,
+    tiers: Vec<GrowthTier>,
     /// By call: whether it or any call below it has failed.
     has_failures: Vec<bool>,
     /// By step.
@@ -204,11 +203,11 @@ impl<'a> Growth<'a> {
         if self.edits.is_indented && self.steps.has_services() { &[3, 2, 1, 0] } else { &[1, 0] }
     }
 
-    pub(super) fn ranking(&self) -> Ranking {
-        Ranking { order: self.order.clone(), major: self.major }
+    pub(super) fn ranking(&self) -> GrowthRanking {
+        GrowthRanking { order: self.order.clone(), major: self.major }
     }
 
-    pub(super) fn set_ranking(&mut self, Ranking { order, major }: Ranking) {
+    pub(super) fn set_ranking(&mut self, GrowthRanking { order, major }: GrowthRanking) {
         (self.order, self.major) = (order, major);
     }
 
@@ -307,13 +306,13 @@ impl<'a> Growth<'a> {
 
         // A client span comes before its server span, and has its time.
         self.weights = vec![0; self.steps.calls.len()];
-        self.tiers = vec![Tier::Detail; self.steps.calls.len()];
+        self.tiers = vec![GrowthTier::Detail; self.steps.calls.len()];
         for (id, call) in self.steps.call_of.iter().copied().enumerate() {
             if tree.contexts[id].caller.is_none_or(|caller| self.steps.call_of[caller] != call) {
                 self.weights[call] += weights[id];
             }
             if is_changed[id] {
-                self.tiers[call] = Tier::Changed;
+                self.tiers[call] = GrowthTier::Changed;
             }
         }
 
@@ -321,7 +320,7 @@ impl<'a> Growth<'a> {
             (0..weights.len()).filter(|id| tree.is_root(*id)).map(|id| weights[id]).sum();
         for (tier, weight) in self.tiers.iter_mut().zip(&self.weights) {
             if *weight > 0 && weight * STAGE_DIVISOR >= all_ns {
-                *tier = Tier::Stage;
+                *tier = GrowthTier::Stage;
             }
         }
     }
@@ -404,7 +403,7 @@ impl<'a> Growth<'a> {
                 continue;
             }
             self.push(call);
-            if tier > Tier::Detail {
+            if tier > GrowthTier::Detail {
                 self.major = self.order.len();
             }
 
@@ -444,9 +443,7 @@ fn minor_roots(steps: &Steps<'_>) -> Vec<ContextId> {
     let mut roots = Vec::from_iter((0..tree.node_count()).filter(|id| tree.is_root(*id)));
 
     // A producer is short, and the work that it hands off may have the time.
-    let steps_to_compare =
-        (0..tree.node_count()).filter(|id| tree.is_root(*id) || !steps.is_as_released);
-    let longest_ns = steps_to_compare.map(|id| time_ns(&id)).max().unwrap_or(0);
+    let longest_ns = (0..tree.node_count()).map(|id| time_ns(&id)).max().unwrap_or(0);
 
     let has_requests = roots.iter().any(|id| tree.operation(*id).is_request);
     let is_step = (0..tree.node_count()).map(|id| !tree.operation(id).is_client);
@@ -483,7 +480,7 @@ fn equal_siblings(
     is_shown: &[bool],
     is_expanded: &[bool],
 ) -> Vec<Option<GroupName>> {
-    if tree.total_ns > 0 || tree.is_comparison || tree.has_released_words {
+    if tree.total_ns > 0 || tree.is_comparison {
         return Vec::new();
     }
 

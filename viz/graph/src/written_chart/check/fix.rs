@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::Mismatch;
 use crate::input::chart::{Chart, ChartNode};
@@ -149,12 +149,12 @@ fn rename_mentions(
     let tokens = tokens(text);
     let mut edits = Vec::new();
     for (at, (range, token)) in tokens.iter().enumerate() {
-        let Token::Name(value) = token else { continue };
+        let FixToken::Name(value) = token else { continue };
         let key = match &tokens[..at] {
-            [.., (_, Token::Name(key)), (_, Token::Punct('='))] => key.as_str(),
+            [.., (_, FixToken::Name(key)), (_, FixToken::Punct('='))] => key.as_str(),
             _ => "",
         };
-        let is_key = matches!(tokens.get(at + 1), Some((_, Token::Punct('='))));
+        let is_key = matches!(tokens.get(at + 1), Some((_, FixToken::Punct('='))));
         let is_own = own.iter().any(|statement| statement.range.contains(&range.start));
 
         let names = match key {
@@ -227,7 +227,11 @@ fn insert_edge(
     let line_end = text[range.end..].find('\n').map_or(line_start, |at| range.end + at + 1);
     let line_break = if text[..line_end].ends_with("\r\n") { "\r\n" } else { "\n" };
     let edge = format!("{line_break}{indent}{} -> {} [class=\"call\"];", dot_id(from), dot_id(to));
-    Some(vec![(range.end..range.end, edge)])
+
+    // A comment behind that edge stays with it.
+    let rest = text[range.end..].lines().next().unwrap_or_default();
+    let at = if rest.trim_start().starts_with("//") { range.end + rest.len() } else { range.end };
+    Some(vec![(at..at, edge)])
 }
 
 /// Formats a name as a DOT ID.
@@ -245,15 +249,15 @@ fn statements(text: &str) -> Vec<Statement> {
     let (mut after_edge_op, mut after_colon, mut depth) = (false, false, 0usize);
     for (range, token) in tokens {
         match token {
-            Token::Punct('[') => depth += 1,
-            Token::Punct(']') => {
+            FixToken::Punct('[') => depth += 1,
+            FixToken::Punct(']') => {
                 depth = depth.saturating_sub(1);
                 if let Some(statement) = &mut current {
                     statement.range.end = range.end;
                 }
             }
             _ if depth > 0 => {}
-            Token::Punct(';' | ',') => {
+            FixToken::Punct(';' | ',') => {
                 if let Some(mut statement) = current.take() {
                     statement.range.end = range.end;
                     found.push(statement);
@@ -261,34 +265,34 @@ fn statements(text: &str) -> Vec<Statement> {
                 (after_edge_op, after_colon) = (false, false);
             }
             // The last statement of a cluster needs no semicolon.
-            Token::Punct('}')
+            FixToken::Punct('}')
                 if current.as_ref().is_some_and(|last| text[last.range.clone()].ends_with(']')) =>
             {
                 found.extend(current.take())
             }
-            Token::Punct('{' | '}' | '=') => {
+            FixToken::Punct('{' | '}' | '=') => {
                 // Part of a group, or `name=value`: not a statement of interest.
                 if let Some(statement) = &mut current {
                     statement.is_plain = false;
-                    if after_edge_op || matches!(token, Token::Punct('=')) {
+                    if after_edge_op || matches!(token, FixToken::Punct('=')) {
                         statement.range.end = range.end;
                     }
                 }
-                if !after_edge_op && !matches!(token, Token::Punct('=')) {
+                if !after_edge_op && !matches!(token, FixToken::Punct('=')) {
                     found.extend(current.take());
                 }
                 (after_edge_op, after_colon) = (false, false);
             }
-            Token::Punct(':') => after_colon = true,
-            Token::Punct(_) => {}
-            Token::EdgeOp => after_edge_op = true,
-            Token::Name(_) if after_colon => {
+            FixToken::Punct(':') => after_colon = true,
+            FixToken::Punct(_) => {}
+            FixToken::EdgeOp => after_edge_op = true,
+            FixToken::Name(_) if after_colon => {
                 after_colon = false;
                 if let Some(statement) = &mut current {
                     statement.range.end = range.end;
                 }
             }
-            Token::Name(name) => match &mut current {
+            FixToken::Name(name) => match &mut current {
                 Some(statement) if after_edge_op => {
                     statement.ends.push(name);
                     statement.range.end = range.end;
@@ -305,14 +309,14 @@ fn statements(text: &str) -> Vec<Statement> {
     found
 }
 
-enum Token {
+enum FixToken {
     Name(String),
     EdgeOp,
     Punct(char),
 }
 
 /// Tokenizes names, edge operators and punctuation with their ranges, skipping comments.
-fn tokens(text: &str) -> Vec<(Range<usize>, Token)> {
+fn tokens(text: &str) -> Vec<(Range<usize>, FixToken)> {
     let mut found = Vec::new();
     let mut at = 0;
     while let Some(first) = text[at..].chars().next() {
@@ -333,7 +337,7 @@ fn tokens(text: &str) -> Vec<(Range<usize>, Token)> {
                 });
                 let end = end.map_or(rest.len(), |(end, _)| end + 1);
                 let inner = rest[1..end].trim_end_matches('"').replace("\\\"", "\"");
-                (end, Some(Token::Name(inner)))
+                (end, Some(FixToken::Name(inner)))
             }
             '<' => {
                 let mut depth = 0usize;
@@ -346,18 +350,18 @@ fn tokens(text: &str) -> Vec<(Range<usize>, Token)> {
                     depth == 0
                 });
                 let end = end.map_or(rest.len(), |(end, _)| end + 1);
-                (end, Some(Token::Name(rest[..end].to_owned())))
+                (end, Some(FixToken::Name(rest[..end].to_owned())))
             }
-            '-' if rest.starts_with("->") || rest.starts_with("--") => (2, Some(Token::EdgeOp)),
+            '-' if rest.starts_with("->") || rest.starts_with("--") => (2, Some(FixToken::EdgeOp)),
             first if first.is_alphanumeric() || matches!(first, '_' | '.' | '-') => {
                 let is_name =
                     |character: char| character.is_alphanumeric() || matches!(character, '_' | '.');
                 let end = rest[first.len_utf8()..].find(|c| !is_name(c));
                 let end = end.map_or(rest.len(), |end| end + first.len_utf8());
-                (end, Some(Token::Name(rest[..end].to_owned())))
+                (end, Some(FixToken::Name(rest[..end].to_owned())))
             }
             first if first.is_whitespace() => (first.len_utf8(), None),
-            first => (first.len_utf8(), Some(Token::Punct(first))),
+            first => (first.len_utf8(), Some(FixToken::Punct(first))),
         };
         if let Some(token) = token {
             found.push((at..at + length, token));

@@ -11,10 +11,6 @@ mod fix;
 
 use std::fmt;
 
-#[doc(hidden)]
-pub use self::Mismatch as Fault;
-#[doc(hidden)]
-pub use fix::Fixed as Mended;
 pub use fix::{Fixed, fix};
 
 use crate::graph::flow_graph::FlowGraph;
@@ -155,13 +151,3 @@ pub fn check(
     let evidence = Evidence::of_graph(Some(source), run.as_ref());
     WrittenChart::from(chart).check(&evidence, options).report
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed to `fix`"]
-pub fn mend(text: &str, chart: &Chart, mismatches: &[Mismatch]) -> Fixed {
-    fix(text, chart, mismatches)
-}
-
-#[doc(hidden)]
-#[deprecated = "renamed to `CheckReport`"]
-pub type Checked = CheckReport;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::Relation;
+use super::EvidenceRelation;
 use super::code::{Item, functions};
 use super::in_code::InCode;
 use crate::graph::flow_graph::NodeKind;
@@ -46,12 +46,12 @@ impl<'a> InCode<'a> {
     }
 
     /// Returns what the source says about the edge with this index.
-    pub(crate) fn relation(&self, index: usize) -> Relation {
+    pub(crate) fn relation(&self, index: usize) -> EvidenceRelation {
         let edge = self.chart.edges[index];
         let (tail, head) = (&self.matches[edge.from], &self.matches[edge.to]);
         let (tails, heads) = (functions(&tail.items), functions(&head.items));
         if tails.is_empty() {
-            return Relation::default();
+            return EvidenceRelation::default();
         }
 
         let (calls, is_wrong) = if self.chart.is_call_tree() {
@@ -69,11 +69,11 @@ impl<'a> InCode<'a> {
         let is_external = declared.is_external() && declared.kind == NodeKind::Function;
         let is_certain = tail.is_certain() && (head.is_certain() || is_external);
 
-        Relation {
+        EvidenceRelation {
             calls,
             are_siblings: !calls && self.are_siblings(edge.from, edge.to),
             is_ruled_out: is_wrong && is_certain,
-            ..Relation::default()
+            ..EvidenceRelation::default()
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::path::PathBuf;
 
-use raftlens_source::outline::Outlines;
+use raftlens_source::internal::outline::Outlines;
 
 use crate::graph::spelling::{has_same_words, letters};
 use crate::input::from_source::aliases::{find_data, find_functions};
@@ -27,12 +27,12 @@ pub(crate) struct Code<'s> {
     pub(super) paths: &'s [PathBuf],
     /// By the letters of their names, with and without their types.
     by_letters: HashMap<String, Vec<Item>>,
-    pub(super) bodies: Vec<Body<'s>>,
+    pub(super) bodies: Vec<CodeBody<'s>>,
 }
 
 /// What one function uses, and what uses it.
 #[derive(Clone, Default)]
-pub(super) struct Body<'s> {
+pub(super) struct CodeBody<'s> {
     /// Each callee with its call. A call through a trait also goes to the declaration.
     pub(super) calls: Vec<(usize, &'s Call)>,
     pub(super) callers: Vec<&'s Call>,
@@ -43,7 +43,7 @@ pub(super) struct Body<'s> {
 
 impl<'s> Code<'s> {
     pub(super) fn new(graph: &'s SourceGraph, outlines: Option<&'s Outlines>) -> Code<'s> {
-        let mut bodies = vec![Body::default(); graph.functions.len()];
+        let mut bodies = vec![CodeBody::default(); graph.functions.len()];
         for call in &graph.calls {
             let declared = call.declared.filter(|declared| *declared != call.to);
             for callee in [call.to].into_iter().chain(declared) {

@@ -11,14 +11,14 @@ use crate::source_chart::comments::SourceText;
 const MAX_NAME: usize = 200;
 
 /// Some names, of which each may be one identifier of a text or several in a row.
-pub(super) struct Search {
+pub(super) struct CodeTextSearch {
     /// Their letters, and all prefixes of those.
     prefixes: HashSet<String>,
     found: HashSet<String>,
 }
 
-impl Search {
-    pub(super) fn new<'n>(names: impl IntoIterator<Item = &'n str>) -> Search {
+impl CodeTextSearch {
+    pub(super) fn new<'n>(names: impl IntoIterator<Item = &'n str>) -> CodeTextSearch {
         let mut prefixes = HashSet::new();
         for name in names.into_iter().filter(|name| name.len() <= MAX_NAME) {
             let mut prefix = String::new();
@@ -27,7 +27,7 @@ impl Search {
                 prefixes.insert(prefix.clone());
             }
         }
-        Search { prefixes, found: HashSet::new() }
+        CodeTextSearch { prefixes, found: HashSet::new() }
     }
 
     pub(super) fn has_found(&self, name: &str) -> bool {
@@ -66,7 +66,7 @@ impl Search {
 
 impl Code<'_> {
     /// Searches the whole source, and the names of its files and modules.
-    pub(super) fn search(&self, search: &mut Search) {
+    pub(super) fn search(&self, search: &mut CodeTextSearch) {
         if search.prefixes.is_empty() {
             return;
         }
@@ -88,7 +88,7 @@ impl Code<'_> {
     pub(super) fn is_written_in(&self, functions: &[usize], name: &str) -> bool {
         let Some(outlines) = self.outlines else { return false };
 
-        let mut search = Search::new([name]);
+        let mut search = CodeTextSearch::new([name]);
         for &function in functions {
             let Some(text) = outlines.texts.get(&self.graph.functions[function].file) else {
                 continue;

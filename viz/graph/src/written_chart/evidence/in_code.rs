@@ -2,14 +2,14 @@
 
 use std::collections::HashSet;
 
-use raftlens_source::generators::DERIVED_METHODS;
+use raftlens_source::internal::generators::DERIVED_METHODS;
 
 use super::code::{Code, Item, functions, is_same_file};
-use super::code_text::Search;
+use super::code_text::CodeTextSearch;
 use super::unread::MissingName;
 use crate::graph::flow_graph::NodeKind;
 use crate::graph::spelling::has_same_words;
-use crate::written_chart::model::{Role, WrittenChart, has_class};
+use crate::written_chart::model::{ModelRole, WrittenChart, has_class};
 use crate::written_chart::names::{
     Claim, Match, Name, Names, best_match, last_segment, linked_file, prefer,
 };
@@ -88,7 +88,7 @@ impl<'a> InCode<'a> {
         let is_declared = self.names[node].is_declared;
 
         // A question may have the words of a variant or a getter. A file is not the function of its name.
-        let is_question = self.chart.nodes[node].role == Role::Decision && !is_declared;
+        let is_question = self.chart.nodes[node].role == ModelRole::Decision && !is_declared;
         let is_code = name.text.contains(['_', ':']) && !name.text.contains(' ');
         if declared.is_external() || is_question && !is_code || name.text.ends_with(".rs") {
             return Match::default();
@@ -203,7 +203,8 @@ impl<'a> InCode<'a> {
         let claims = Vec::from_iter(nodes.clone().map(|node| self.unmatched_claim(node)));
 
         let paths = claims.iter().flatten().map(|claim| claim.path.as_str());
-        let mut search = Search::new(paths.flat_map(|path| path.split([':', '.']).chain([path])));
+        let mut search =
+            CodeTextSearch::new(paths.flat_map(|path| path.split([':', '.']).chain([path])));
         self.code.search(&mut search);
 
         let wrong_node = |node: usize| match claims[node] {
@@ -237,7 +238,7 @@ impl<'a> InCode<'a> {
 
         // A call tree has nodes for closures, and for calls that it could not resolve.
         let is_unnamed = claim.path.ends_with("{closure}") || claim.path.ends_with(" ?");
-        let is_symbol = self.chart.nodes[node].role != Role::Step && !names.is_declared;
+        let is_symbol = self.chart.nodes[node].role != ModelRole::Step && !names.is_declared;
         let is_exempt = is_unnamed || is_symbol || declared.is_external();
 
         // An ID or a single word does not make up for a label that names something else.
@@ -247,7 +248,7 @@ impl<'a> InCode<'a> {
         (is_unmatched && !is_exempt).then_some(claim)
     }
 
-    fn missing(&self, node: usize, claim: &Claim, search: &Search) -> Option<WrongNode> {
+    fn missing(&self, node: usize, claim: &Claim, search: &CodeTextSearch) -> Option<WrongNode> {
         let declared = &self.chart.chart.boxes[node];
         let is_stated = linked_file(declared).is_some() || has_class(declared, "function");
         if !is_stated && self.exists(&claim.path, search) {
@@ -267,7 +268,7 @@ impl<'a> InCode<'a> {
     }
 
     /// Whether the source may have what a path names, although it has no such item.
-    fn exists(&self, path: &str, search: &Search) -> bool {
+    fn exists(&self, path: &str, search: &CodeTextSearch) -> bool {
         if search.has_found(path) {
             return true;
         }

@@ -3,14 +3,14 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use raftlens_model::pod_names::workload;
+use raftlens_model::internal::pod_names::workload;
 
-use super::Relation;
+use super::EvidenceRelation;
 use super::run::{Period, Run};
 use crate::graph::latency::Latency;
 use crate::graph::spelling::key;
 use crate::span_chart::{Operation, is_frame};
-use crate::written_chart::model::{Role, WrittenChart};
+use crate::written_chart::model::{ModelRole, WrittenChart};
 use crate::written_chart::names::{Match, Names, best_match, last_segment, prefer};
 
 /// An undrawn step is worth a note if it has one part in this many of its caller's time.
@@ -27,7 +27,7 @@ pub(crate) struct InSpans<'a> {
     /// The nodes of each context.
     nodes: Vec<Vec<usize>>,
     /// By node, and then by trace.
-    extents: Vec<OnceCell<HashMap<usize, Extent>>>,
+    extents: Vec<OnceCell<HashMap<usize, SpanExtent>>>,
     /// By caller and callee.
     pub(crate) calls: BTreeMap<(usize, usize), TracedCall>,
 }
@@ -135,7 +135,7 @@ impl<'a> InSpans<'a> {
 
         // A decision may be named like the step that it evaluates, and calls nothing.
         let written = &self.chart.nodes[node];
-        is_weak |= written.role == Role::Decision && written.binding.is_none();
+        is_weak |= written.role == ModelRole::Decision && written.binding.is_none();
 
         // The span of a stage has one name in several functions.
         prefer(&mut found, |it| all[*it].node.title == name);
@@ -258,12 +258,12 @@ impl<'a> InSpans<'a> {
     }
 
     /// Returns what the spans say about an edge.
-    pub(crate) fn relation(&self, from: usize, to: usize) -> Relation {
+    pub(crate) fn relation(&self, from: usize, to: usize) -> EvidenceRelation {
         if self.calls(from, to) || self.calls_through_client(from, to) {
-            return Relation { calls: true, ..Relation::default() };
+            return EvidenceRelation { calls: true, ..EvidenceRelation::default() };
         }
         if !self.is_step(from) || !self.is_step(to) {
-            return Relation::default();
+            return EvidenceRelation::default();
         }
 
         let [tails, heads] = [from, to].map(|node| self.extents(node));
@@ -274,7 +274,7 @@ impl<'a> InSpans<'a> {
         let is_always_before =
             both.iter().all(|(tail, head)| head.last_end_ns <= tail.first_start_ns);
         let precedes = !both.is_empty() && is_always_before && !follows && self.can_judge(from, to);
-        Relation { are_siblings: follows, precedes, ..Relation::default() }
+        EvidenceRelation { are_siblings: follows, precedes, ..EvidenceRelation::default() }
     }
 
     /// Whether a node calls another through a client span that is drawn too.
@@ -307,15 +307,15 @@ impl<'a> InSpans<'a> {
     }
 
     /// Returns when the spans of a node ran, by trace.
-    fn extents(&self, node: usize) -> &HashMap<usize, Extent> {
+    fn extents(&self, node: usize) -> &HashMap<usize, SpanExtent> {
         self.extents[node].get_or_init(|| {
-            let mut extents: HashMap<usize, Extent> = HashMap::new();
+            let mut extents: HashMap<usize, SpanExtent> = HashMap::new();
             for span in self.matches[node].items.iter().flat_map(|id| &self.run.contexts[*id].spans)
             {
                 extents
                     .entry(span.trace)
                     .and_modify(|it| it.add(span))
-                    .or_insert(Extent::new(span));
+                    .or_insert(SpanExtent::new(span));
             }
             extents
         })
@@ -433,16 +433,16 @@ fn stated_owner(operation: &Operation) -> Option<&str> {
 }
 
 /// The first and the last times of some spans of one trace, in nanoseconds since the Unix epoch.
-struct Extent {
+struct SpanExtent {
     first_start_ns: u64,
     first_end_ns: u64,
     last_start_ns: u64,
     last_end_ns: u64,
 }
 
-impl Extent {
-    fn new(&Period { start_ns, end_ns, .. }: &Period) -> Extent {
-        Extent {
+impl SpanExtent {
+    fn new(&Period { start_ns, end_ns, .. }: &Period) -> SpanExtent {
+        SpanExtent {
             first_start_ns: start_ns,
             first_end_ns: end_ns,
             last_start_ns: start_ns,

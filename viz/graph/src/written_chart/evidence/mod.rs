@@ -48,7 +48,7 @@ impl<'a> Evidence<'a> {
 
 /// What the source or the spans say about an edge between two nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Relation {
+pub(super) struct EvidenceRelation {
     /// Whether the tail calls the head.
     pub(super) calls: bool,
     /// Whether the edge may stand for the order of two steps. In a source, they have one caller. In some request, the

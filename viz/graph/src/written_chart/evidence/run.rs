@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use raftlens_model::TraceSet;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::pod_names::workload;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::pod_names::workload;
 
 use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
 use crate::graph::latency::Latency;
@@ -18,7 +18,7 @@ use crate::span_chart::{ContextTree, NameIndex, Operation};
 #[non_exhaustive]
 pub struct Run {
     pub(super) operations: Vec<Operation>,
-    pub(super) contexts: Vec<Context>,
+    pub(super) contexts: Vec<RunContext>,
     pub(super) names: NameIndex,
     /// The contexts of each operation.
     pub(super) by_operation: Vec<Vec<usize>>,
@@ -30,7 +30,7 @@ pub struct Run {
 
 /// The spans of one operation below one caller.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Context {
+pub(super) struct RunContext {
     pub(super) operation: usize,
     /// Whether it has no caller, or one in another service.
     pub(super) is_entry: bool,
@@ -39,12 +39,12 @@ pub(super) struct Context {
     pub(super) latency: Latency,
     /// The time in which any of its spans is open, in nanoseconds.
     pub(super) open_ns: u128,
-    pub(super) callees: Vec<Callee>,
+    pub(super) callees: Vec<RunCallee>,
     pub(super) spans: Vec<Period>,
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Callee {
+pub(super) struct RunCallee {
     pub(super) context: usize,
     pub(super) count: u64,
     /// Whether the spans record it as a call, and not as a link, an event or a guess from the times.
@@ -74,14 +74,14 @@ impl Run {
         for (id, context) in tree.contexts.iter().enumerate() {
             let service = &tree.operation(id).service;
             let caller = context.caller.filter(|caller| !tree.operation(*caller).is_run);
-            contexts.push(Context {
+            contexts.push(RunContext {
                 operation: context.operation,
                 is_entry: caller.is_none_or(|caller| tree.operation(caller).service != *service),
                 is_root: caller.is_none(),
                 calls: context.figures.calls,
                 latency: context.figures.latency.clone(),
                 open_ns: context.figures.open_ns,
-                ..Context::default()
+                ..RunContext::default()
             });
         }
 
@@ -92,7 +92,7 @@ impl Run {
 
             // A consumer that nobody waits for has got a message, and no call.
             let is_message = tree.operation(id).is_request && arrivals.detached == arrivals.count;
-            contexts[caller].callees.push(Callee {
+            contexts[caller].callees.push(RunCallee {
                 context: id,
                 count: if is_recursion { callee.figures.recursive_calls } else { arrivals.count },
                 is_call: is_recorded && !is_recursion && !callee.is_link && !is_message,
@@ -153,18 +153,18 @@ impl From<&FlowGraph> for Run {
 
             let (calls, latency) = (node.calls, node.latency.clone());
             let operation = id.index();
-            run.contexts.push(Context {
+            run.contexts.push(RunContext {
                 operation,
                 is_root: true,
                 calls,
                 latency,
-                ..Context::default()
+                ..RunContext::default()
             });
         }
 
         for (_, from, to, edge) in graph.edges() {
             let is_call = edge.kind == EdgeKind::Call;
-            let callee = Callee { context: to.index(), count: edge.count, is_call };
+            let callee = RunCallee { context: to.index(), count: edge.count, is_call };
             run.contexts[from.index()].callees.push(callee);
             run.contexts[to.index()].is_root = false;
         }

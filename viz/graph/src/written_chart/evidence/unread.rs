@@ -8,11 +8,11 @@ use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::SkippedSource;
 
 use super::code::{Code, is_same_file};
-use super::code_text::Search;
+use super::code_text::CodeTextSearch;
 use crate::written_chart::ChartLanguage;
 use crate::written_chart::names::last_segment;
 
@@ -54,7 +54,7 @@ impl Code<'_> {
             return places;
         }
 
-        let mut search = Search::new(names.iter().map(|name| last_segment(name.path)));
+        let mut search = CodeTextSearch::new(names.iter().map(|name| last_segment(name.path)));
         for path in self.unread_files() {
             search.forget_found();
             read_into(&mut search, &path);
@@ -107,7 +107,7 @@ fn may_be_code(path: &Path) -> bool {
 }
 
 /// Searches a file, unless it is binary. Like Git, it takes a NUL byte near the start for that.
-fn read_into(search: &mut Search, path: &Path) {
+fn read_into(search: &mut CodeTextSearch, path: &Path) {
     let Ok(mut file) = File::open(path).map(BufReader::new) else { return };
     if file.fill_buf().is_ok_and(|start| start.contains(&0)) {
         return;

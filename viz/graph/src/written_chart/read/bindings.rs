@@ -1,7 +1,7 @@
 //! Reads the comments by which an author binds a node to a name, as in `%% raftlens: pay = charge_card`.
 
 use super::BlockError;
-use crate::written_chart::model::{Role, WrittenChart};
+use crate::written_chart::model::{ModelRole, WrittenChart};
 
 /// The starts of a comment in Mermaid and in DOT.
 const COMMENT_STARTS: [&str; 3] = ["%%", "//", "/*"];
@@ -45,7 +45,7 @@ pub(super) fn apply(text: &str, chart: &mut WrittenChart) -> Result<(), BlockErr
                     "a name is missing after `=`; add it, or `-` for none",
                 ));
             }
-            NO_NAME => chart.nodes[node].role = Role::Ignored,
+            NO_NAME => chart.nodes[node].role = ModelRole::Ignored,
             _ => chart.nodes[node].binding = Some(name.to_owned()),
         }
     }

@@ -4,14 +4,16 @@ use std::path::PathBuf;
 
 use super::budget::{self, Budget};
 use super::{BlockError, Parsed};
-use crate::dot::parse::{self, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Limits};
+use crate::dot::parse::{
+    self, Document, DocumentLimits, DotError, DotErrorKind, Edge, LayeredAttributes,
+};
 use crate::dot::preprocess::{self, Source};
 use crate::graph::authored::{Cell, Shape};
 use crate::graph::flow_graph::FlowNode;
 use crate::input::chart::{ChartError, convert};
 use crate::input::from_dot::{self, DotOptions};
 use crate::written_chart::figures::{DotLabel, Labels};
-use crate::written_chart::model::{Meaning, Role, WrittenChart, WrittenEdge, WrittenNode};
+use crate::written_chart::model::{Meaning, ModelRole, WrittenChart, WrittenEdge, WrittenNode};
 
 /// Reads a chart, and adds the files that it includes to `included`.
 pub(super) fn read(
@@ -28,7 +30,7 @@ pub(super) fn read(
     included.extend(source.included_files());
 
     // The graph itself counts as a subgraph.
-    let limits = Limits { nodes: budget.nodes + 1, edges: budget.edges };
+    let limits = DocumentLimits { nodes: budget.nodes + 1, edges: budget.edges };
     let document = parse::document_within(&source, limits).map_err(of_dot)?;
     budget.spend_elements(document.nodes.len(), document.edges.len())?;
 
@@ -87,11 +89,11 @@ fn written_node(node: &FlowNode, has_label: bool, line: usize) -> WrittenNode {
     let Some(authored) = &node.authored else { return WrittenNode::default() };
 
     let role = match authored.shape {
-        _ if authored.look.is_invisible => Role::Ignored,
-        Shape::Point => Role::Ignored,
-        Shape::Diamond | Shape::Hexagon => Role::Decision,
-        Shape::Cylinder | Shape::Note | Shape::Parallelogram => Role::Symbol,
-        _ => Role::Step,
+        _ if authored.look.is_invisible => ModelRole::Ignored,
+        Shape::Point => ModelRole::Ignored,
+        Shape::Diamond | Shape::Hexagon => ModelRole::Decision,
+        Shape::Cylinder | Shape::Note | Shape::Parallelogram => ModelRole::Symbol,
+        _ => ModelRole::Step,
     };
     let label = if has_label { first_field(&authored.cell) } else { Vec::new() };
     WrittenNode { line, label, binding: None, role }

@@ -1,6 +1,6 @@
 //! Maps the positions in the text of a chart to those in its file, which may indent or quote it.
 
-use super::{Block, BlockError, Place, ReadChartError};
+use super::{BlockError, ReadBlock, ReadChartError, ReadPlace};
 use crate::written_chart::figures::Stripped;
 
 /// The lines of a file.
@@ -21,19 +21,19 @@ impl<'a> FileLines<'a> {
     }
 
     /// Returns the number of a block's line in the file as it is saved, with its figures.
-    pub(super) fn number(&self, block: &Block, line: usize) -> usize {
+    pub(super) fn number(&self, block: &ReadBlock, line: usize) -> usize {
         self.stripped.line_in_file(block.first_line + line.saturating_sub(1))
     }
 
     /// Returns the offset and the text of the file's line that has a line of a block, and the block's part of it.
-    fn line<'b>(&self, block: &'b Block, line: usize) -> Option<(usize, &'a str, &'b str)> {
+    fn line<'b>(&self, block: &'b ReadBlock, line: usize) -> Option<(usize, &'a str, &'b str)> {
         let index = line.checked_sub(1)?;
         let (offset, whole) = *self.lines.get(block.first_line - 1 + index)?;
         Some((offset, whole, without_return(block.text.split('\n').nth(index)?)))
     }
 
     /// Returns the place in the file of a position in a block.
-    pub(super) fn end_in_file(&self, block: &Block, end: usize) -> Option<Place> {
+    pub(super) fn end_in_file(&self, block: &ReadBlock, end: usize) -> Option<ReadPlace> {
         let (head, tail) = block.text.split_at_checked(end)?;
         let (offset, whole, own) = self.line(block, head.matches('\n').count() + 1)?;
         let rest_of_line = without_return(tail.split('\n').next()?);
@@ -43,7 +43,7 @@ impl<'a> FileLines<'a> {
         let before = whole.strip_suffix(statement)?;
         let margin = whole.strip_suffix(own).unwrap_or(before);
 
-        Some(Place {
+        Some(ReadPlace {
             offset: offset + whole.strip_suffix(rest_of_line)?.len(),
             margin: margin.to_owned(),
             indentation: before.strip_prefix(margin)?.to_owned(),
@@ -51,7 +51,12 @@ impl<'a> FileLines<'a> {
     }
 
     /// Gives an error in a block its place in the file `name`.
-    pub(super) fn locate(&self, block: &Block, error: BlockError, name: &str) -> ReadChartError {
+    pub(super) fn locate(
+        &self,
+        block: &ReadBlock,
+        error: BlockError,
+        name: &str,
+    ) -> ReadChartError {
         let BlockError { included, line, mut column, reason, .. } = error;
         if let Some(file) = included {
             return ReadChartError { file, line, column, reason };

@@ -1,16 +1,16 @@
 //! Finds the code blocks of a Markdown page that hold charts.
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::{Block, ChartLanguage};
+use super::{ChartLanguage, ReadBlock};
 use crate::fences;
 
 /// The tags that start a chart in the templates of Hugo and Jekyll.
 const SHORTCODES: [&str; 3] = ["{{<", "{{%", "{%"];
 
 /// Returns the fenced blocks of the languages `mermaid`, `dot` and `graphviz`, in order.
-pub(super) fn blocks(page: &str) -> Vec<Block> {
+pub(super) fn blocks(page: &str) -> Vec<ReadBlock> {
     let page = without_tabs_after_fences(page.trim_start_matches('\u{feff}'));
     let line_breaks = Vec::from_iter(page.match_indices('\n').map(|(at, _)| at));
     let line_after = |fence: usize| line_breaks.partition_point(|at| *at < fence) + 2;
@@ -25,13 +25,13 @@ pub(super) fn blocks(page: &str) -> Vec<Block> {
         while let Some((Event::Text(part), _)) = events.next() {
             text.push_str(&part);
         }
-        blocks.push(Block { language, text, first_line: line_after(range.start) });
+        blocks.push(ReadBlock { language, text, first_line: line_after(range.start) });
     }
 
     for fenced in fences::of_extensions(&page, |info| language(info).is_some()) {
         let Some(language) = language(fenced.info) else { continue };
         let first_line = line_after(fenced.range.start);
-        blocks.push(Block { language, text: fenced.text, first_line });
+        blocks.push(ReadBlock { language, text: fenced.text, first_line });
     }
     blocks.order_by_key(|block| block.first_line);
     blocks

@@ -5,9 +5,9 @@ use super::{BlockError, Parsed};
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::input::chart::{Chart, ChartEdge, ChartNode};
 use crate::input::from_dot::DotOptions;
-use crate::mermaid::{self, Edge, Flowchart, MermaidError, MermaidErrorKind, Node};
+use crate::mermaid::{self, Flowchart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode};
 use crate::written_chart::figures::Labels;
-use crate::written_chart::model::{Meaning, Role, WrittenChart, WrittenEdge, WrittenNode};
+use crate::written_chart::model::{Meaning, ModelRole, WrittenChart, WrittenEdge, WrittenNode};
 
 pub(super) fn read(text: &str, budget: &mut Budget) -> Result<Parsed, BlockError> {
     let flowchart = mermaid::parse(text).map_err(|MermaidError { line, column, kind }| {
@@ -40,7 +40,7 @@ pub(super) fn read(text: &str, budget: &mut Budget) -> Result<Parsed, BlockError
     })
 }
 
-fn node(flowchart: &Flowchart, node: &Node) -> (ChartNode, WrittenNode) {
+fn node(flowchart: &Flowchart, node: &MermaidNode) -> (ChartNode, WrittenNode) {
     let frames = std::iter::successors(node.subgraph, |at| flowchart.subgraphs[*at].parent);
     let mut owner = Vec::from_iter(frames.map(|at| flowchart.subgraphs[at].title.clone()));
     owner.reverse();
@@ -51,11 +51,11 @@ fn node(flowchart: &Flowchart, node: &Node) -> (ChartNode, WrittenNode) {
     let label = title.or_else(|| node.label.clone()).unwrap_or_default();
 
     let role = if node.shape.is_decision() {
-        Role::Decision
+        ModelRole::Decision
     } else if node.is_subgraph || node.shape.is_data() {
-        Role::Symbol
+        ModelRole::Symbol
     } else {
-        Role::Step
+        ModelRole::Step
     };
 
     let declared = ChartNode {
@@ -68,12 +68,12 @@ fn node(flowchart: &Flowchart, node: &Node) -> (ChartNode, WrittenNode) {
     (declared, WrittenNode { line: node.line, label, binding: None, role })
 }
 
-fn edge(edge: &Edge) -> (ChartEdge, WrittenEdge) {
-    let Edge { from, to, line, .. } = *edge;
+fn edge(edge: &MermaidEdge) -> (ChartEdge, WrittenEdge) {
+    let MermaidEdge { from, to, line, .. } = *edge;
     let meaning = match edge {
-        Edge { is_invisible: true, .. } => Meaning::Invisible,
-        Edge { is_directed: false, .. } => Meaning::Undirected,
-        Edge { is_dotted: true, .. } => Meaning::Dashed,
+        MermaidEdge { is_invisible: true, .. } => Meaning::Invisible,
+        MermaidEdge { is_directed: false, .. } => Meaning::Undirected,
+        MermaidEdge { is_dotted: true, .. } => Meaning::Dashed,
         _ => Meaning::Arrow,
     };
 

@@ -53,13 +53,13 @@ pub struct ChartFile {
 #[derive(Debug)]
 pub(super) struct ChartEnd {
     /// None if that statement is in an included file.
-    pub(super) place: Option<Place>,
+    pub(super) place: Option<ReadPlace>,
     pub(super) labels: Labels,
 }
 
 /// A position in a file at which lines can be added to a chart.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct ReadPlace {
     /// In bytes.
     pub(super) offset: usize,
     /// What starts each line of the chart in Markdown: the indentation of a list, and the marks of a quote.
@@ -80,7 +80,7 @@ pub struct ReadChartError {
 }
 
 /// The text of one chart, and its place in its file.
-struct Block {
+struct ReadBlock {
     language: ChartLanguage,
     text: String,
     /// The line of the file on which `text` starts, from 1.
@@ -155,7 +155,7 @@ impl ChartFile {
         let language = language.unwrap_or_else(|| ChartLanguage::of_text(&stripped.text));
         let blocks = match language {
             ChartLanguage::Markdown => markdown::blocks(&stripped.text),
-            _ => vec![Block { language, text: stripped.text.clone(), first_line: 1 }],
+            _ => vec![ReadBlock { language, text: stripped.text.clone(), first_line: 1 }],
         };
 
         let (charts, skipped, ends) = (Vec::new(), Vec::new(), Vec::new());
@@ -192,7 +192,7 @@ impl ChartFile {
 
     fn add(
         &mut self,
-        block: &Block,
+        block: &ReadBlock,
         lines: &FileLines<'_>,
         options: &DotOptions,
         budget: &mut Budget,

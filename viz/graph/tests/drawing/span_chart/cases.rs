@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
 use raftlens_graph::{FlowGraph, Format, Options};
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -180,7 +180,7 @@ fn cases(graph: &FlowGraph) -> Vec<Case<'_>> {
         std::iter::successors(of_node[node], |it| frames[*it].parent).any(|it| it == frame)
     };
 
-    let case = |(index, frame): (usize, &raftlens_graph::Cluster)| {
+    let case = |(index, frame): (usize, &raftlens_graph::internal::Cluster)| {
         let mut lines = frame.path.last().unwrap().lines().map(str::to_owned);
         let entries = graph
             .edges()

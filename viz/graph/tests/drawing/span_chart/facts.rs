@@ -84,8 +84,10 @@ fn a_link_between_calls_of_one_function_is_no_recursion() {
         .spans
         .iter_mut()
         .for_each(|span| set(span, "code.module.name", Value::Str("peer".into())));
-    let link =
-        raftlens_model::profile::inferred_link((spans.spans[0].trace_id, spans.spans[0].span_id));
+    let link = raftlens_model::internal::profile::inferred_link((
+        spans.spans[0].trace_id,
+        spans.spans[0].span_id,
+    ));
     spans.spans[1].links.push(raftlens_model::Link { attributes: Vec::new(), ..link });
 
     let dot = text(&spans, Format::Dot);

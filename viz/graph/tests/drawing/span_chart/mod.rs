@@ -11,10 +11,11 @@ mod samples;
 mod siblings;
 mod subject;
 
-use programs::{Program, check, check_layout, check_node_limits};
 use raftlens_graph::internal::{ContextTree, Limits, Scope};
 use raftlens_graph::{FlowGraph, Options};
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
+
+use programs::{Program, check, check_layout, check_node_limits};
 
 #[test]
 fn solid_paths_happened_and_callees_stand_in_their_order() {

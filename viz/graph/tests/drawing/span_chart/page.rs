@@ -2,7 +2,7 @@
 
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope, draw_with_geometry};
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Heat, Options, draw};
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, TraceSet, Value};
 
 use super::facts::{chart, set, text, titles};

@@ -3,10 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_graph::internal::draw_with_geometry;
-use raftlens_graph::{
-    DrawOptions, EdgeKind, FlowEdge, FlowGraph, NodeId, Size, layout_violations, sized,
-};
+use raftlens_graph::internal::{Size, draw_with_geometry, layout_violations, sized};
+use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, NodeId};
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};

@@ -1,8 +1,8 @@
 //! A time that lacks dropped or unfinished calls is a lower bound, and is not ranked against whole times.
 
 use raftlens_graph::Format;
-use raftlens_model::open_spans::OPEN;
-use raftlens_model::view::recorded::SAMPLED;
+use raftlens_model::internal::open_spans::OPEN;
+use raftlens_model::internal::view::recorded::SAMPLED;
 use raftlens_model::{TraceSet, Value};
 
 use super::facts::{chart, set, text, titles};

@@ -2,7 +2,7 @@
 
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
 use raftlens_graph::{Format, Options};
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{SpanKind, TraceSet, Value};
 
 use super::facts::{chart, set, text, titles};

@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_model::pod_names::workload;
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::pod_names::workload;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::PathTotals;
 use crate::detect::paths::on_paths::Longest;
 use crate::results::budget::{LongestRequest, OperationLatency};
 use crate::results::finding::Component;
 use crate::results::tables::Operation;
-use crate::stats::regression_gate::Outcomes;
+use crate::stats::regression_gate::RegressionGateOutcomes;
 
 /// Maximum number of operations in a budget, which every export stores.
 const MAX_LATENCIES: usize = 100;
@@ -20,10 +20,10 @@ impl PathTotals {
     /// Returns the latency of the requests of each operation, those with the most time first.
     pub(super) fn latencies(&self) -> Vec<OperationLatency> {
         // The pods of a deployment are one service.
-        let mut by_name: BTreeMap<String, (u32, Outcomes)> = BTreeMap::new();
+        let mut by_name: BTreeMap<String, (u32, RegressionGateOutcomes)> = BTreeMap::new();
         for (id, outcomes) in &self.on_paths.begun {
             let entry = by_name.entry(self.workload_label(*id));
-            entry.or_insert_with(|| (*id, Outcomes::default())).1.merge(outcomes);
+            entry.or_insert_with(|| (*id, RegressionGateOutcomes::default())).1.merge(outcomes);
         }
 
         let mut all = Vec::from_iter(by_name);
@@ -53,9 +53,9 @@ impl PathTotals {
     /// Joins the outcomes of operations by what identifies them across pods and inputs.
     pub(super) fn by_identity<'a>(
         &self,
-        all: impl IntoIterator<Item = (&'a u32, &'a Outcomes)>,
-    ) -> BTreeMap<(String, String), Outcomes> {
-        let mut joined: BTreeMap<_, Outcomes> = BTreeMap::new();
+        all: impl IntoIterator<Item = (&'a u32, &'a RegressionGateOutcomes)>,
+    ) -> BTreeMap<(String, String), RegressionGateOutcomes> {
+        let mut joined: BTreeMap<_, RegressionGateOutcomes> = BTreeMap::new();
         for (id, outcomes) in all {
             joined.entry(self.identity(*id)).or_default().merge(outcomes);
         }
@@ -78,7 +78,9 @@ impl PathTotals {
 }
 
 /// Returns the counts and the latency of some requests, without a name.
-fn latency(Outcomes { durations, failed }: &Outcomes) -> OperationLatency {
+fn latency(
+    RegressionGateOutcomes { durations, failed }: &RegressionGateOutcomes,
+) -> OperationLatency {
     OperationLatency {
         requests: durations.count(),
         failed: *failed,

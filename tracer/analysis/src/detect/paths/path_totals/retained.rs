@@ -1,15 +1,16 @@
 //! Classifies the retained requests, once their thresholds are known.
 
+use std::collections::{BTreeMap, HashMap};
+use std::mem;
+
+use foldhash::fast::RandomState;
+use raftlens_model::TraceId;
+use raftlens_model::internal::sorting::Order as _;
+
 use super::{PathTotals, Unclassified};
-use crate::plugins::ServiceDetector as _;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
 use crate::tuning::TUNING;
-use foldhash::fast::RandomState;
-use raftlens_model::TraceId;
-use raftlens_model::sorting::Order as _;
-use std::collections::{BTreeMap, HashMap};
-use std::mem;
 
 impl PathTotals {
     /// Moves the retained requests out, and classifies them. Of those that were not in the sample, it

@@ -1,14 +1,14 @@
 //! Finds the election behind a request's error, and follows its recorded reason.
 
 use raftlens_model::WaitState;
-use raftlens_model::view::store_facts::{FactKind, FactReason};
+use raftlens_model::internal::view::store_facts::{FactKind, FactReason};
 
 use super::Walk;
-use super::faults::Fault;
-use crate::account::timeline::states::{PeerRole, State};
+use super::faults::WalkFault;
+use crate::attribution::timeline::states::{PeerRole, State};
 use crate::detect::raft::blame::Blame;
 use crate::requests::chain::ChainLink;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::stats::periods::{Period, length, overlap};
 
 /// Maximum number of elections in one walk: a higher term, the timeout behind it, the step-down behind
@@ -22,7 +22,11 @@ const START_NS: u64 = 10_000_000_000;
 
 impl<'a> Walk<'a> {
     /// Explains a request that failed for want of a leader, given the fault that it waited for.
-    pub(super) fn of_leader_error(&self, cause: CauseId, of_wait: Option<Fault>) -> Option<Fault> {
+    pub(super) fn of_leader_error(
+        &self,
+        cause: Cause,
+        of_wait: Option<WalkFault>,
+    ) -> Option<WalkFault> {
         // A cause precedes its effect, so a fault that began late in the election is not why it failed.
         let is_late = of_wait.as_ref().is_some_and(|fault| {
             let since_fault = fault.chain.fault.period.start..self.request.end_ns();
@@ -36,7 +40,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains such an error by the elections before it.
-    fn of_rejection(&self, cause: CauseId) -> Option<Fault> {
+    fn of_rejection(&self, cause: Cause) -> Option<WalkFault> {
         let (facts, at_ns) = (&self.request.facts, self.request.failed_ns());
         let own = facts
             .store
@@ -56,13 +60,13 @@ impl<'a> Walk<'a> {
         let store = election.store;
         // A new peer notices that it has no leader with its first message, which may be this request.
         let election = self.states.elections_around(store, self.region, at_ns)[0]?;
-        if cause == CauseId::NoLeader
+        if cause == Cause::NoLeader
             && election.leader.is_some()
             && election.period.end < self.request.start_ns
         {
             return None;
         }
-        if cause == CauseId::NewLeader
+        if cause == Cause::NewLeader
             && let Some(fault) = self.of_quorum(store, &(election.period.end..at_ns))
         {
             return Some(fault);
@@ -74,7 +78,7 @@ impl<'a> Walk<'a> {
 
     /// Explains a rejection by a store that knows another leader, given the last election of that store.
     /// The client expected it to lead, or was looking for the leader during an election.
-    fn of_redirect(&self, own: &State, at_ns: u64) -> Option<Fault> {
+    fn of_redirect(&self, own: &State, at_ns: u64) -> Option<WalkFault> {
         let elections = self.states.in_group(FactKind::Election, self.region, &(0..at_ns));
         let (of_store, of_others): (Vec<&State>, Vec<&State>) =
             elections.iter().partition(|election| election.store == own.store);
@@ -108,9 +112,9 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a request that spent most of its time in an election, if its waits show nothing more specific.
-    pub(super) fn of_time_without_leader(&self, symptom: &Blame) -> Option<Fault> {
+    pub(super) fn of_time_without_leader(&self, symptom: &Blame) -> Option<WalkFault> {
         if !symptom.cause.is_coarse()
-            && !matches!(symptom.cause, CauseId::StillWaits | CauseId::Deadline | CauseId::Refused)
+            && !matches!(symptom.cause, Cause::StillWaits | Cause::Deadline | Cause::Refused)
         {
             return None;
         }
@@ -118,7 +122,7 @@ impl<'a> Walk<'a> {
         // A request that was refused waited in its backoff, and not in the attempt that then succeeded.
         let request = self.request.start_ns..self.request.end_ns();
         let waited = match self.request.longest_interval(WaitState::Backoff) {
-            Some(backoff) if symptom.cause == CauseId::Refused => backoff,
+            Some(backoff) if symptom.cause == Cause::Refused => backoff,
             _ => request,
         };
 
@@ -129,7 +133,7 @@ impl<'a> Walk<'a> {
 
     /// Explains a follower's wait by the election in which its leader stepped down. A store that does not
     /// lead drops a ReadIndex request.
-    pub(super) fn of_deposed_leader(&self, leader: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn of_deposed_leader(&self, leader: i64, wait: &Period) -> Option<WalkFault> {
         let election = self.states.elections_around(leader, self.region, wait.start)[0]?;
         if election.peer != Some(leader) || !election.period.contains(&wait.start) {
             return None;
@@ -138,14 +142,14 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains an election whose lost leader shows no sign of life afterwards.
-    pub(super) fn of_vanished_leader(&self, election: &State) -> Option<Fault> {
+    pub(super) fn of_vanished_leader(&self, election: &State) -> Option<WalkFault> {
         let has_vanished =
             self.timelines.liveness.has_vanished(election.peer?, election.period.end);
         self.of_lost_leader(election).filter(|_| has_vanished)
     }
 
     /// Explains an election by its reason, or else says that it replaced the leader.
-    fn of_lost_leader(&self, election: &State) -> Option<Fault> {
+    fn of_lost_leader(&self, election: &State) -> Option<WalkFault> {
         if let Some(fault) = self.of_election(election) {
             return Some(fault);
         }
@@ -157,11 +161,11 @@ impl<'a> Walk<'a> {
             Some(leader) => leader != lost,
             None => !election.is_recorded,
         };
-        is_replaced.then(|| Fault::lost_leader(election, lost, has_vanished))
+        is_replaced.then(|| WalkFault::lost_leader(election, lost, has_vanished))
     }
 
     /// Explains why a store still had no leader at `at_ns`, although another one led and tried to reach it.
-    fn of_long_election(&self, election: &State, at_ns: u64) -> Option<Fault> {
+    fn of_long_election(&self, election: &State, at_ns: u64) -> Option<WalkFault> {
         let moment = at_ns..at_ns;
         let mut silences = self.silences(&moment).into_iter();
         let of_leader = silences.find(|silence| {
@@ -182,7 +186,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains why a peer lost its leader.
-    pub(super) fn of_election(&self, election: &State) -> Option<Fault> {
+    pub(super) fn of_election(&self, election: &State) -> Option<WalkFault> {
         let walk = Walk { elections_left: self.elections_left.checked_sub(1)?, ..*self };
         let (store, at_ns) = (election.store, election.noticed_ns);
         let moment = at_ns.saturating_sub(1)..at_ns;
@@ -222,19 +226,19 @@ impl<'a> Walk<'a> {
 
     /// Explains the election of a leader transfer. That ends the walk, unless its target was blocked: it
     /// then campaigns too late to win.
-    fn of_handover(&self, election: &State) -> Fault {
+    fn of_handover(&self, election: &State) -> WalkFault {
         let mut all =
             self.states.in_group(FactKind::Election, self.region, &election.period).into_iter();
         let target = all.rfind(|other| other.reason == FactReason::Transfer);
         let loser = target.filter(|target| target.leader != Some(target.store));
 
         let blocked = loser.and_then(|target| self.just_blocked(target.store, target.noticed_ns));
-        blocked.unwrap_or_else(|| Fault::transfer(election))
+        blocked.unwrap_or_else(|| WalkFault::transfer(election))
     }
 
     /// Returns what blocked a store until just before `at_ns`. A leader then handles the ticks that have
     /// queued up, and steps down before it has sent a heartbeat.
-    fn just_blocked(&self, store: i64, at_ns: u64) -> Option<Fault> {
+    fn just_blocked(&self, store: i64, at_ns: u64) -> Option<WalkFault> {
         let kinds = [FactKind::Persist, FactKind::Poll, FactKind::Stall].into_iter();
         let earlier = kinds.flat_map(|kind| self.states.on_store(kind, store, &(0..at_ns)));
 
@@ -245,7 +249,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns the leader transfer that a store took part in during a wait.
-    pub(super) fn of_transfer(&self, store: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn of_transfer(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let mut elections = self.states.in_group(FactKind::Election, self.region, wait).into_iter();
         elections
             .find(|it| it.store == store && it.reason == FactReason::Transfer)
@@ -265,9 +269,9 @@ impl<'a> Walk<'a> {
 
     /// Adds the election that was won between a fault and the end of the request, or else the time in
     /// which the request's store had no leader.
-    fn with_election(&self, fault: Fault) -> Fault {
+    fn with_election(&self, fault: WalkFault) -> WalkFault {
         // A transfer is the election itself.
-        if fault.blame.cause == CauseId::LeaderChange {
+        if fault.blame.cause == Cause::LeaderChange {
             return fault;
         }
 
@@ -285,7 +289,7 @@ impl<'a> Walk<'a> {
             return fault;
         };
         fault.then(ChainLink {
-            cause: CauseId::NoLeader,
+            cause: Cause::NoLeader,
             text: format!("no known leader on store {store}"),
             name: "no known leader",
             store,
@@ -294,7 +298,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Adds the election that replaced a store that was down, if the request waited for it.
-    pub(super) fn with_successor(&self, fault: Fault) -> Fault {
+    pub(super) fn with_successor(&self, fault: WalkFault) -> WalkFault {
         // The store may have been up until it failed the request, so an earlier election is no effect.
         let request = self.request.failed_ns()..self.request.end_ns();
         match self.winner(&request).filter(|winner| request.contains(&winner.period.end)) {
@@ -306,7 +310,7 @@ impl<'a> Walk<'a> {
 
 fn election_link(winner: &State) -> ChainLink {
     ChainLink {
-        cause: CauseId::LeaderChange,
+        cause: Cause::LeaderChange,
         text: "an election".to_owned(),
         name: "wins the election",
         store: winner.store,

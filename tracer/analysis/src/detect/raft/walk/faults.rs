@@ -3,20 +3,20 @@
 use std::collections::BTreeSet;
 
 use raftlens_model::WaitState;
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::store_facts::FactKind;
 
 use super::Walk;
-use crate::account::raft::attribution::Share;
-use crate::account::raft::route::LinkId;
-use crate::account::timeline::link_table::LateMessage;
-use crate::account::timeline::states::State;
-use crate::account::timeline::store::{Activity, ActivityKind};
+use crate::attribution::raft::attribution::Share;
+use crate::attribution::raft::route::LinkId;
+use crate::attribution::timeline::link_table::LateMessage;
+use crate::attribution::timeline::states::State;
+use crate::attribution::timeline::store::{Activity, ActivityKind};
 use crate::detect::raft::blame::Blame;
 use crate::detect::raft::threads::activity_cause;
-use crate::detect::raft::waits::Wait;
+use crate::detect::raft::waits::RaftWait;
 use crate::requests::chain::{Chain, ChainLink, LEADER_TRANSFER};
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::links::LinkSet;
 use crate::results::place::list_stores;
@@ -33,32 +33,32 @@ const NO_ROUND_TRIP: &str = "no round trip";
 const GONE_HELP: &str = "check why that process ended or was cut off: its log, the OOM killer, or a restart of its host";
 
 /// A fault, and its consequences so far.
-pub(super) struct Fault {
+pub(super) struct WalkFault {
     pub(super) blame: Blame,
     pub(super) chain: Chain,
 }
 
-impl Fault {
+impl WalkFault {
     pub(super) fn new(
         blame: Blame,
         name: &'static str,
         text: String,
         store: i64,
         period: &Period,
-    ) -> Fault {
+    ) -> WalkFault {
         let fault = ChainLink { cause: blame.cause, text, name, store, period: period.clone() };
-        Fault { blame, chain: Chain { fault, effects: Vec::new(), symptoms: Vec::new() } }
+        WalkFault { blame, chain: Chain { fault, effects: Vec::new(), symptoms: Vec::new() } }
     }
 
     /// A fault that one span of a store measured.
-    pub(super) fn measured(blame: Blame, name: &'static str, state: &State) -> Fault {
+    pub(super) fn measured(blame: Blame, name: &'static str, state: &State) -> WalkFault {
         let State { store, period, .. } = state;
         let text = format!("{name} of {} on store {store}", write_duration(length(period)));
-        Fault::new(blame.on(*store), name, text, *store, period)
+        WalkFault::new(blame.on(*store), name, text, *store, period)
     }
 
     /// An activity in the timeline of a store that records all of its work.
-    pub(super) fn activity(blame: Blame, activity: &Activity) -> Fault {
+    pub(super) fn activity(blame: Blame, activity: &Activity) -> WalkFault {
         let name = match activity.kind {
             ActivityKind::Persist => "fsync",
             ActivityKind::Apply => "apply",
@@ -75,38 +75,38 @@ impl Fault {
             ""
         };
         let text = format!("{name} of {length} on store {store}{mark}");
-        Fault::new(blame, name, text, store, &activity.period())
+        WalkFault::new(blame, name, text, store, &activity.period())
     }
 
     /// A leader that another one replaced, for a reason that no state shows.
-    pub(super) fn lost_leader(election: &State, lost: i64, has_vanished: bool) -> Fault {
+    pub(super) fn lost_leader(election: &State, lost: i64, has_vanished: bool) -> WalkFault {
         let gap = write_duration(length(&election.period));
         let successor =
             election.leader.map_or("another".to_owned(), |store| format!("store {store}"));
         let blame = if has_vanished {
-            Blame::new(CauseId::LeaderChange, format!("the leader, store {lost}, vanished"))
+            Blame::new(Cause::LeaderChange, format!("the leader, store {lost}, vanished"))
                 .citing(format!("{successor} was first seen to lead {gap} later"))
                 .at_most(Confidence::Likely)
                 .advising(GONE_HELP)
         } else {
             let sentence = format!("leader election: {successor} took over from store {lost}");
-            Blame::new(CauseId::LeaderChange, sentence).naming(election.leader)
+            Blame::new(Cause::LeaderChange, sentence).naming(election.leader)
         };
 
         let text = match election.is_recorded {
             true => format!("{gap} without a leader after store {lost}"),
             false => format!("no leader seen for {gap} after store {lost}"),
         };
-        Fault::new(blame.on(lost), "no leader", text, lost, &election.period)
+        WalkFault::new(blame.on(lost), "no leader", text, lost, &election.period)
     }
 
-    pub(super) fn snapshot(snapshot: &State, store: i64) -> Fault {
+    pub(super) fn snapshot(snapshot: &State, store: i64) -> WalkFault {
         let sentence = format!("store {store} waited for a snapshot");
-        let blame = Blame::new(CauseId::SnapshotInstall, sentence);
-        Fault::measured(blame, "snapshot wait", &State { store, ..snapshot.clone() })
+        let blame = Blame::new(Cause::SnapshotInstall, sentence);
+        WalkFault::measured(blame, "snapshot wait", &State { store, ..snapshot.clone() })
     }
 
-    pub(super) fn transfer(election: &State) -> Fault {
+    pub(super) fn transfer(election: &State) -> WalkFault {
         let from = election.peer.map(|store| format!(" from store {store}")).unwrap_or_default();
         let to = election.leader.map(|store| format!(" to store {store}")).unwrap_or_default();
         let text = match election.leader == election.peer {
@@ -114,21 +114,27 @@ impl Fault {
             false => format!("leader transfer{from}{to}"),
         };
 
-        let blame = Blame::new(CauseId::LeaderChange, &text).naming(election.leader).advising(
+        let blame = Blame::new(Cause::LeaderChange, &text).naming(election.leader).advising(
             "retry on the new leader; if transfers are frequent, check what requests them",
         );
-        Fault::new(blame, LEADER_TRANSFER, text, election.store, &election.period)
+        WalkFault::new(blame, LEADER_TRANSFER, text, election.store, &election.period)
     }
 
     /// A store that was silent, and of which the input has no span from that time.
-    pub(super) fn unreachable(store: i64, silence: &State) -> Fault {
+    pub(super) fn unreachable(store: i64, silence: &State) -> WalkFault {
         let sentence =
             format!("store {store} stopped responding (down, or cut off and not recorded)");
-        let blame = Blame::new(CauseId::StoreUnreachable, sentence)
+        let blame = Blame::new(Cause::StoreUnreachable, sentence)
             .on(store)
             .at_most(Confidence::Likely)
             .advising(GONE_HELP);
-        Fault::new(blame, "silent", format!("store {store} went silent"), store, &silence.period)
+        WalkFault::new(
+            blame,
+            "silent",
+            format!("store {store} went silent"),
+            store,
+            &silence.period,
+        )
     }
 
     /// Messages between running stores that did not arrive in time.
@@ -137,11 +143,11 @@ impl Fault {
         others: &[i64],
         links: BTreeSet<LinkId>,
         period: &Period,
-    ) -> Fault {
+    ) -> WalkFault {
         let between = format!("between store {store} and {}", list_stores(others));
         let text =
             format!("{} without a heartbeat round trip {between}", write_duration(length(period)));
-        Fault::new(
+        WalkFault::new(
             Blame::of_links("network loss or delay", links),
             NO_ROUND_TRIP,
             text,
@@ -151,54 +157,57 @@ impl Fault {
     }
 
     /// The same, for so long that a store lost its leader or its quorum.
-    pub(super) fn into_partition(mut self) -> Fault {
-        (self.blame.cause, self.chain.fault.cause) = (CauseId::Partition, CauseId::Partition);
+    pub(super) fn into_partition(mut self) -> WalkFault {
+        (self.blame.cause, self.chain.fault.cause) = (Cause::Partition, Cause::Partition);
         self.blame.sentence =
             LinkSet::new(&self.blame.places()).describe_partition(Some(self.chain.fault.store));
         self
     }
 
-    fn late_message((from, to): LinkId, LateMessage { transit, overdue }: &LateMessage) -> Fault {
+    fn late_message(
+        (from, to): LinkId,
+        LateMessage { transit, overdue }: &LateMessage,
+    ) -> WalkFault {
         let blame = Blame::of_late_message("network delay", (from, to), overdue);
         let text = format!(
             "{} in transit from store {from} to store {to}",
             write_duration(length(transit))
         );
-        Fault::new(blame, "message in transit", text, from, transit)
+        WalkFault::new(blame, "message in transit", text, from, transit)
     }
 
     /// An append that had not reached a follower when a later message of its leader did.
-    pub(super) fn late_append((leader, follower): LinkId, wait: &Period) -> Fault {
+    pub(super) fn late_append((leader, follower): LinkId, wait: &Period) -> WalkFault {
         let sentence = format!("append from store {leader} to store {follower} lost or late");
-        let blame = Blame::new(CauseId::QuorumNetwork, sentence).on_link((leader, follower));
+        let blame = Blame::new(Cause::QuorumNetwork, sentence).on_link((leader, follower));
         let text = format!("a committed entry missing in the log of store {follower}");
-        Fault::new(blame, "replication lag", text, follower, wait)
+        WalkFault::new(blame, "replication lag", text, follower, wait)
     }
 
     /// A slow heartbeat round between two stores, neither of which recorded a busy thread.
-    pub(super) fn slow_round_trip(round: &State, voter: i64) -> Fault {
+    pub(super) fn slow_round_trip(round: &State, voter: i64) -> WalkFault {
         let between = format!("between store {} and store {voter}", round.store);
         let blame = Blame::of_round_trip("network delay", (round.store, voter));
         let text = format!("heartbeat RTT of {} {between}", write_duration(length(&round.period)));
-        Fault::new(blame, "heartbeat round", text, round.store, &round.period)
+        WalkFault::new(blame, "heartbeat round", text, round.store, &round.period)
     }
 
     /// Whether it only says that messages were lost or late, for too short a time to be a partition.
     pub(super) fn is_loss_or_delay(&self) -> bool {
-        self.blame.cause == CauseId::QuorumNetwork && self.chain.fault.name == NO_ROUND_TRIP
+        self.blame.cause == Cause::QuorumNetwork && self.chain.fault.name == NO_ROUND_TRIP
     }
 
     /// Adds a consequence, unless the chain has one of its kind.
-    pub(super) fn then(mut self, effect: ChainLink) -> Fault {
+    pub(super) fn then(mut self, effect: ChainLink) -> WalkFault {
         if self.chain.links().all(|link| link.cause != effect.cause) {
             self.chain.effects.push(effect);
         }
         self
     }
 
-    pub(super) fn then_renewal(self, renewal: &State) -> Fault {
+    pub(super) fn then_renewal(self, renewal: &State) -> WalkFault {
         self.then(ChainLink {
-            cause: CauseId::LeaseExpired,
+            cause: Cause::LeaseExpired,
             text: "a late lease renewal".to_owned(),
             name: "lease renewal",
             store: renewal.store,
@@ -206,7 +215,7 @@ impl Fault {
         })
     }
 
-    pub(super) fn into_blame(self, symptoms: Vec<CauseId>) -> Blame {
+    pub(super) fn into_blame(self, symptoms: Vec<Cause>) -> Blame {
         Blame { chain: Some(Box::new(Chain { symptoms, ..self.chain })), ..self.blame }
     }
 }
@@ -228,12 +237,12 @@ impl Walk<'_> {
     }
 
     /// Returns what kept the Raft threads of a store from handling messages during a wait.
-    pub(super) fn blocked(&self, store: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn blocked(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         self.recorded_blocker(store, wait).or_else(|| self.blocking_activity(store, wait))
     }
 
     /// Looks for that among the fsyncs, applies and stalls of a store that records all of them.
-    fn blocking_activity(&self, store: i64, wait: &Period) -> Option<Fault> {
+    fn blocking_activity(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         // An fsync on another thread holds up writes, and reads only through what is not answered before it.
         let (timeline, facts) = (self.timelines.store(store)?, &self.request.facts);
         let needs_thread = facts.is_answered() && !facts.is_write();
@@ -244,12 +253,12 @@ impl Walk<'_> {
         }
 
         let share = Share { state: WaitState::Mailbox, from_ns: wait.start, to_ns: wait.end };
-        let blame = activity_cause(&Wait::new(self.request, self.context, &share), &activity);
+        let blame = activity_cause(&RaftWait::new(self.request, self.context, &share), &activity);
         Some(self.of_activity(blame, &activity))
     }
 
     /// Returns the link between two stores on which a message was late during a wait.
-    pub(super) fn slow_link(&self, one: i64, other: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn slow_link(&self, one: i64, other: i64, wait: &Period) -> Option<WalkFault> {
         let links = [(one, other), (other, one)].into_iter();
         let late = links
             .filter_map(|link| Some((link, self.timelines.link_table.late_message(link, wait)?)));
@@ -264,6 +273,6 @@ impl Walk<'_> {
 
         // A slow link delays every message alike, however little they overlap.
         (length(transit) > length(wait) / COVERED_DIVISOR)
-            .then(|| Fault::late_message(link, message))
+            .then(|| WalkFault::late_message(link, message))
     }
 }

@@ -3,20 +3,20 @@
 //! Elapsed time is not work, so the name of such a span is no cause. The times of its thread are. A
 //! store that records none keeps the claim of the name.
 
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::store_facts::{FactKind, ThreadTimes};
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::store_facts::{FactKind, ThreadTimes};
 
 use super::Walk;
-use super::faults::Fault;
+use super::faults::WalkFault;
 use super::process::beside_starvation;
-use crate::account::timeline::engine_work::EngineCall;
-use crate::account::timeline::states::State;
-use crate::account::timeline::store::{Activity, ActivityKind};
-use crate::account::timeline::thread_states::ThreadState;
+use crate::attribution::timeline::engine_work::EngineCall;
+use crate::attribution::timeline::states::State;
+use crate::attribution::timeline::store::{Activity, ActivityKind};
+use crate::attribution::timeline::thread_states::ThreadState;
 use crate::detect::raft::blame::Blame;
 use crate::requests::explanation::Subject;
 use crate::requests::holdup::Holdup;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::{Period, intersection, length, overlap};
 
@@ -26,7 +26,7 @@ const WRITE_DELAY: &str = "in a write stall";
 
 impl Walk<'_> {
     /// Returns what kept the Raft threads of a store that records only its slow work.
-    pub(super) fn recorded_blocker(&self, store: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn recorded_blocker(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let kinds = [FactKind::Stall, FactKind::Persist, FactKind::Poll];
         let [stall, persist, poll] = kinds.map(|kind| self.covering(kind, store, wait));
 
@@ -39,22 +39,22 @@ impl Walk<'_> {
     }
 
     /// Returns the backlog of a store's apply workers during a wait.
-    pub(super) fn slow_apply(&self, store: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn slow_apply(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let (state, _) = self.covering(FactKind::Apply, store, wait)?;
         Some(self.of_long_state(state, wait))
     }
 
     /// Explains an activity of a store that records all of its work. `blame` is the claim of its name.
-    pub(super) fn of_activity(&self, blame: Blame, activity: &Activity) -> Fault {
+    pub(super) fn of_activity(&self, blame: Blame, activity: &Activity) -> WalkFault {
         let Some(mut fault) = self.of_measured_gap(activity) else {
-            return Fault::activity(blame, activity);
+            return WalkFault::activity(blame, activity);
         };
         fault.blame.blocker = blame.blocker;
         fault
     }
 
     /// Returns the pause or the state of the Raft thread behind an activity, if that says more than its name.
-    fn of_measured_gap(&self, activity: &Activity) -> Option<Fault> {
+    fn of_measured_gap(&self, activity: &Activity) -> Option<WalkFault> {
         let (store, period) = (activity.store, activity.period());
         if let Some(fault) = self.paused(store, &period) {
             return Some(fault);
@@ -69,7 +69,7 @@ impl Walk<'_> {
         says_more.then(|| self.of_long_state(&stall, &period))
     }
 
-    fn of_long_state(&self, state: &State, wait: &Period) -> Fault {
+    fn of_long_state(&self, state: &State, wait: &Period) -> WalkFault {
         let shared = intersection(&state.period, wait);
         if let Some(fault) = self.paused(state.store, &shared) {
             return fault;
@@ -130,22 +130,22 @@ impl Walk<'_> {
         held_up.into_iter().max_by_key(overlap_ns)
     }
 
-    fn describe_long_state(&self, state: &State, thread: Option<ThreadState>) -> Fault {
+    fn describe_long_state(&self, state: &State, thread: Option<ThreadState>) -> WalkFault {
         let store = state.store;
         let held_up = |cause, holdup| {
-            Fault::measured(Blame::held_up(cause, holdup, &[store]), span_name(state), state)
+            WalkFault::measured(Blame::held_up(cause, holdup, &[store]), span_name(state), state)
         };
 
         // These reasons are the same in any state.
         match thread {
             Some(ThreadState::Runnable) => {
-                return held_up(CauseId::RuntimeStall, Holdup::CpuStarvation);
+                return held_up(Cause::RuntimeStall, Holdup::CpuStarvation);
             }
             Some(ThreadState::WriteStall) => {
-                return held_up(CauseId::WriteStall, Holdup::WriteStall);
+                return held_up(Cause::WriteStall, Holdup::WriteStall);
             }
             Some(ThreadState::InEngine) => {
-                let mut fault = held_up(CauseId::RuntimeStall, Holdup::BlockedInEngine);
+                let mut fault = held_up(Cause::RuntimeStall, Holdup::BlockedInEngine);
                 fault.blame = fault.blame.at_most(Confidence::Possible);
                 return fault;
             }
@@ -158,24 +158,26 @@ impl Walk<'_> {
         if state.kind == FactKind::Poll
             && let Some(call) = self.states.engine_calls_in(state)
         {
-            return Fault::slow_engine(call, state);
+            return WalkFault::slow_engine(call, state);
         }
 
         // A store may measure its thread, and not its engine. A persist that slept is then the fsync.
         let has_engine_times = state.times.is_some_and(|times| times.write_ns > 0);
         match (state.kind, thread) {
-            (_, Some(ThreadState::Running)) | (FactKind::Poll, None) => Fault::busy_thread(state),
-            (FactKind::Persist, Some(ThreadState::Asleep)) if has_engine_times => {
-                held_up(CauseId::RuntimeStall, Holdup::BlockedRaftThread)
+            (_, Some(ThreadState::Running)) | (FactKind::Poll, None) => {
+                WalkFault::busy_thread(state)
             }
-            (FactKind::Persist, _) => Fault::measured(Blame::slow_fsync(store), "fsync", state),
+            (FactKind::Persist, Some(ThreadState::Asleep)) if has_engine_times => {
+                held_up(Cause::RuntimeStall, Holdup::BlockedRaftThread)
+            }
+            (FactKind::Persist, _) => WalkFault::measured(Blame::slow_fsync(store), "fsync", state),
             (_, Some(ThreadState::Asleep)) => {
-                held_up(CauseId::RuntimeStall, Holdup::BlockedRaftThread)
+                held_up(Cause::RuntimeStall, Holdup::BlockedRaftThread)
             }
             _ => {
                 let sentence = format!("Raft thread on store {store} off-CPU");
-                Fault::measured(
-                    Blame::new(CauseId::RuntimeStall, sentence),
+                WalkFault::measured(
+                    Blame::new(Cause::RuntimeStall, sentence),
                     span_name(state),
                     state,
                 )
@@ -183,7 +185,7 @@ impl Walk<'_> {
         }
     }
 
-    fn describe_apply_backlog(&self, state: &State, thread: Option<ThreadState>) -> Fault {
+    fn describe_apply_backlog(&self, state: &State, thread: Option<ThreadState>) -> WalkFault {
         let lag = Blame::apply_lag(self.request, self.timelines);
         let blame = match thread {
             Some(ThreadState::Running) => {
@@ -193,45 +195,47 @@ impl Walk<'_> {
                 Blame::held_up(lag.cause, Holdup::BlockedApplyThread, &[state.store])
             }
             Some(ThreadState::Wal) => {
-                Blame::new(CauseId::DiskSync, format!("slow WAL write on store {}", state.store))
+                Blame::new(Cause::DiskSync, format!("slow WAL write on store {}", state.store))
             }
             _ => lag,
         };
-        Fault::measured(blame, span_name(state), state)
+        WalkFault::measured(blame, span_name(state), state)
     }
 }
 
-impl Fault {
+impl WalkFault {
     /// A Raft thread that worked without a break.
-    fn busy_thread(state: &State) -> Fault {
+    fn busy_thread(state: &State) -> WalkFault {
         let thread = format!("Raft thread on store {}", state.store);
         let blame = match (state.kind, state.region) {
             (FactKind::Poll, Some(region)) => {
-                Blame::new(CauseId::PollerBusy, format!("{thread} busy with region {region}"))
+                Blame::new(Cause::PollerBusy, format!("{thread} busy with region {region}"))
                     .about(Subject::Region(region))
             }
             (FactKind::Persist, _) => {
-                Blame::new(CauseId::PollerBusy, format!("{thread} busy writing its log"))
+                Blame::new(Cause::PollerBusy, format!("{thread} busy writing its log"))
                     .advising("write smaller values, or fewer at a time")
             }
-            _ => Blame::new(CauseId::PollerBusy, format!("{thread} busy")),
+            _ => Blame::new(Cause::PollerBusy, format!("{thread} busy")),
         };
-        Fault::measured(blame, span_name(state), state)
+        WalkFault::measured(blame, span_name(state), state)
     }
 
     /// A poll round that was long because of the reads that it served.
-    fn slow_engine(call: EngineCall, poll: &State) -> Fault {
+    fn slow_engine(call: EngineCall, poll: &State) -> WalkFault {
         let (cause, what, name) = match call {
             EngineCall::BlockReads | EngineCall::Scan => {
-                (CauseId::EngineBlocks, "block cache misses", "block reads in a poll round")
+                (Cause::EngineBlocks, "block cache misses", "block reads in a poll round")
             }
-            EngineCall::Snapshot => (
-                CauseId::EngineSnapshot,
-                "slow engine snapshot",
-                "engine snapshots in a poll round",
-            ),
+            EngineCall::Snapshot => {
+                (Cause::EngineSnapshot, "slow engine snapshot", "engine snapshots in a poll round")
+            }
         };
-        Fault::measured(Blame::new(cause, format!("{what} on store {}", poll.store)), name, poll)
+        WalkFault::measured(
+            Blame::new(cause, format!("{what} on store {}", poll.store)),
+            name,
+            poll,
+        )
     }
 }
 

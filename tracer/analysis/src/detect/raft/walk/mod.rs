@@ -24,19 +24,19 @@ mod silences;
 mod stops;
 
 use raftlens_model::WaitState;
-use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::internal::view::store_facts::FactKind;
 
-use self::faults::Fault;
+use self::faults::WalkFault;
 use super::blame::Blame;
 use super::links::is_refuted;
 use super::quorum::ending_ack;
 use super::verdict::ReadBaseline;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::errors::known_error;
-use crate::account::timeline::Timelines;
-use crate::account::timeline::states::{PeerRole, State, States};
-use crate::account::timeline::store::{LONG_NS, MIN_SLOW_NS};
-use crate::results::cause::CauseId;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::errors::known_error;
+use crate::attribution::timeline::Timelines;
+use crate::attribution::timeline::states::{PeerRole, State, States};
+use crate::attribution::timeline::store::{LONG_NS, MIN_SLOW_NS};
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::periods::{Period, length, overlap};
@@ -71,7 +71,7 @@ pub(super) fn walk_back(
     let of_wait = of_wait.filter(|fault| !is_settled || fault.blame.blocker == symptom.blocker);
 
     // A message of its own that did arrive shows the direction of a slow link, which a silence does not.
-    let is_measured = is_exact && symptom.cause == CauseId::QuorumNetwork;
+    let is_measured = is_exact && symptom.cause == Cause::QuorumNetwork;
     let of_wait = of_wait.filter(|fault| !is_measured || !fault.is_loss_or_delay());
 
     // A fault of the process is wider than any of those, and the span that was open is no symptom of it.
@@ -80,7 +80,7 @@ pub(super) fn walk_back(
     let of_wait = of_process.or(of_wait).or_else(|| walk.of_failed_store());
 
     let fault = match error {
-        Some(cause @ (CauseId::LeaderChange | CauseId::NoLeader | CauseId::NewLeader)) => {
+        Some(cause @ (Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader)) => {
             walk.of_leader_error(cause, of_wait)
         }
         Some(cause) => of_wait.or_else(|| walk.of_error(cause)),
@@ -91,7 +91,7 @@ pub(super) fn walk_back(
     };
 
     // A transfer takes one round trip, so it is too small to explain a leader that cannot commit.
-    if fault.blame.cause == CauseId::LeaderChange && symptom.cause == CauseId::NewLeader {
+    if fault.blame.cause == Cause::LeaderChange && symptom.cause == Cause::NewLeader {
         fault.blame = symptom.clone();
     }
 
@@ -106,7 +106,7 @@ pub(super) fn walk_back(
 
     // An error such as `leader_changed` also comes from a store that merely lost its leader.
     let mut symptoms = Vec::from_iter(own_symptom.into_iter().chain(error));
-    symptoms.retain(|cause| *cause != CauseId::LeaderChange);
+    symptoms.retain(|cause| *cause != Cause::LeaderChange);
     Some(fault.into_blame(symptoms))
 }
 
@@ -125,7 +125,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Follows the longest wait of the request in one state.
-    fn of_wait(&self, symptom: &Blame, state: WaitState) -> Option<Fault> {
+    fn of_wait(&self, symptom: &Blame, state: WaitState) -> Option<WalkFault> {
         use WaitState::*;
 
         // The symptom may be the activity that held up the wait.
@@ -144,24 +144,24 @@ impl<'a> Walk<'a> {
         // The trace itself may have measured on which store it waited.
         let is_on_thread = matches!(
             symptom.cause,
-            CauseId::DiskSync | CauseId::PollerBusy | CauseId::RuntimeStall | CauseId::QuorumVoter
+            Cause::DiskSync | Cause::PollerBusy | Cause::RuntimeStall | Cause::QuorumVoter
         );
         if let (true, Some(Place::Store(busy))) = (is_on_thread, &symptom.at_fault)
             && let Some(mut fault) = self.blocked(*busy, &wait)
         {
             match (symptom.cause, fault.blame.cause) {
                 // A busy voter has a label of its own, at any size.
-                (CauseId::QuorumVoter, CauseId::PollerBusy) => {
+                (Cause::QuorumVoter, Cause::PollerBusy) => {
                     fault.blame = Blame { also_at_fault: Vec::new(), ..symptom.clone() };
                 }
-                (CauseId::DiskSync, CauseId::DiskSync) => {
+                (Cause::DiskSync, Cause::DiskSync) => {
                     fault.blame.also_at_fault.clone_from(&symptom.also_at_fault);
                 }
                 _ => {}
             }
             return Some(fault);
         }
-        if symptom.cause == CauseId::DiskSync {
+        if symptom.cause == Cause::DiskSync {
             return None;
         }
 
@@ -180,7 +180,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a request without a response by the error that had stopped its store.
-    fn of_failed_store(&self) -> Option<Fault> {
+    fn of_failed_store(&self) -> Option<WalkFault> {
         let facts = &self.request.facts;
         if facts.is_answered() {
             return None;
@@ -189,25 +189,23 @@ impl<'a> Walk<'a> {
     }
 
     /// Follows the error of a request that did not wait for a fault itself.
-    fn of_error(&self, cause: CauseId) -> Option<Fault> {
+    fn of_error(&self, cause: Cause) -> Option<WalkFault> {
         let failed_ns = self.request.failed_ns();
         let moment = failed_ns.saturating_sub(1)..failed_ns;
         let store = self.request.facts.store?;
         match cause {
-            CauseId::MemberDown => Some(self.with_successor(self.down(store, failed_ns))),
-            CauseId::MailboxFull => self.blocked(store, &moment),
-            CauseId::Refused | CauseId::EpochChange => self.of_stale_store(store, failed_ns),
-            CauseId::SafeTsLag => self.of_safe_ts(store),
-            CauseId::SplitOrMerge => self.slow_apply(store, &moment),
-            CauseId::ApplyLagReplica | CauseId::SnapshotInstall => {
-                self.of_apply_wait(store, &moment)
-            }
+            Cause::MemberDown => Some(self.with_successor(self.down(store, failed_ns))),
+            Cause::MailboxFull => self.blocked(store, &moment),
+            Cause::Refused | Cause::EpochChange => self.of_stale_store(store, failed_ns),
+            Cause::SafeTsLag => self.of_safe_ts(store),
+            Cause::SplitOrMerge => self.slow_apply(store, &moment),
+            Cause::ApplyLagReplica | Cause::SnapshotInstall => self.of_apply_wait(store, &moment),
             _ => None,
         }
     }
 
     /// Explains why a store did not apply an entry: it could not, or it did not have it.
-    fn of_apply_wait(&self, store: i64, wait: &Period) -> Option<Fault> {
+    fn of_apply_wait(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let snapshots = self.states.in_group(FactKind::Snapshot, self.region, wait);
         let snapshot = snapshots.into_iter().find(|snapshot| {
             // A short snapshot ends many a long wait for lost appends.
@@ -216,13 +214,13 @@ impl<'a> Walk<'a> {
 
         self.slow_apply(store, wait)
             .or_else(|| self.blocked(store, wait))
-            .or_else(|| Some(Fault::snapshot(snapshot?, store)))
+            .or_else(|| Some(WalkFault::snapshot(snapshot?, store)))
             .or_else(|| self.of_way_to_leader(store, wait))
             .or_else(|| self.of_missing_entry(store, wait))
     }
 
     /// Explains a wait for the leader, or for its quorum.
-    fn of_round(&self, store: i64, wait: &Period, symptom: &Blame) -> Option<Fault> {
+    fn of_round(&self, store: i64, wait: &Period, symptom: &Blame) -> Option<WalkFault> {
         let leader = self.leader(store, wait);
         let recorded = self.timelines.quorum_of(self.request).map(|quorum| quorum.completed_by);
         let voter =
@@ -235,8 +233,8 @@ impl<'a> Walk<'a> {
             .or_else(|| self.of_transfer(store, wait));
         match (fault, symptom.cause) {
             (Some(fault), _) => Some(fault),
-            (None, CauseId::LeaseSuspect | CauseId::Deadline) => None,
-            (None, CauseId::LeaseExpired) => {
+            (None, Cause::LeaseSuspect | Cause::Deadline) => None,
+            (None, Cause::LeaseExpired) => {
                 self.of_missed_renewal(store).or_else(|| self.of_renewal(store, wait))
             }
             (None, _) => voter
@@ -254,13 +252,13 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains the wait of a follower by its leader, or by the link between them.
-    fn of_way_to_leader(&self, store: i64, wait: &Period) -> Option<Fault> {
+    fn of_way_to_leader(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let leader = self.leader(store, wait).filter(|leader| *leader != store)?;
         self.of_round_trip(store, leader, wait)
     }
 
     /// Explains why one store waited for the response of another.
-    fn of_round_trip(&self, store: i64, other: i64, wait: &Period) -> Option<Fault> {
+    fn of_round_trip(&self, store: i64, other: i64, wait: &Period) -> Option<WalkFault> {
         if let Some(fault) = self.blocked(other, wait) {
             return Some(fault);
         }
@@ -282,7 +280,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a follower that got the read index before the entry at that index.
-    fn of_missing_entry(&self, store: i64, wait: &Period) -> Option<Fault> {
+    fn of_missing_entry(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         if !self.states.lacked_entry(self.request.trace_id, &(self.request.start_ns..wait.end)) {
             return None;
         }
@@ -297,12 +295,12 @@ impl<'a> Walk<'a> {
         {
             return self.of_election(election);
         }
-        Some(Fault::late_append((self.leader(store, wait)?, store), wait))
+        Some(WalkFault::late_append((self.leader(store, wait)?, store), wait))
     }
 
     /// Explains a follower that lacks entries by the gap in its replication that has just ended. A leader
     /// finds such a gap with its next heartbeat, and a silence is longer than that interval.
-    fn of_catching_up(&self, store: i64, wait: &Period) -> Option<Fault> {
+    fn of_catching_up(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let leader = self.leader(store, wait)?;
         let silences = self.silences_between(store, leader, &(0..wait.end));
         let last = silences.into_iter().max_by_key(|silence| silence.period.end)?;
@@ -315,7 +313,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a read without a lease by the slow round that should have renewed that.
-    fn of_renewal(&self, store: i64, wait: &Period) -> Option<Fault> {
+    fn of_renewal(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let renewals = self.states.in_group(FactKind::LeaseRenewal, self.region, &(0..wait.end));
         let renewal = renewals.into_iter().find(|renewal| renewal.store == store)?;
 
@@ -328,7 +326,11 @@ impl<'a> Walk<'a> {
 
         let voter = renewal.peer?;
         let fault = self.of_round_trip(store, voter, round).or_else(|| self.blocked(store, round));
-        Some(fault.unwrap_or_else(|| Fault::slow_round_trip(renewal, voter)).then_renewal(renewal))
+        Some(
+            fault
+                .unwrap_or_else(|| WalkFault::slow_round_trip(renewal, voter))
+                .then_renewal(renewal),
+        )
     }
 }
 

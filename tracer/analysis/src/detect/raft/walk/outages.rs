@@ -4,20 +4,20 @@
 //! the span of a request only when it reads its socket again.
 
 use raftlens_model::TraceId;
-use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::internal::view::store_facts::FactKind;
 
 use super::Walk;
-use super::faults::Fault;
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::Facts;
-use crate::account::timeline::states::{PeerRole, State};
-use crate::account::timeline::store::OUTAGE_NS;
+use super::faults::WalkFault;
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::Facts;
+use crate::attribution::timeline::states::{PeerRole, State};
+use crate::attribution::timeline::store::OUTAGE_NS;
 use crate::detect::raft::blame::Blame;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::chain::ChainLink;
 use crate::requests::explanation::Subject;
 use crate::requests::holdup::Holdup;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::periods::{Period, intersection, length, overlap};
@@ -39,20 +39,20 @@ pub(crate) struct Outage {
 
 impl Walk<'_> {
     /// Explains a stall by the work that blocked the thread. Without any, it is the fault itself.
-    fn of_stall(&self, store: i64, period: &Period) -> Option<Fault> {
+    fn of_stall(&self, store: i64, period: &Period) -> Option<WalkFault> {
         let mut fault = self.blocked(store, period)?;
         let Blame { cause, subject, .. } = &fault.blame;
-        if cause.is_coarse() || *cause == CauseId::RuntimeStall && subject.is_none() {
+        if cause.is_coarse() || *cause == Cause::RuntimeStall && subject.is_none() {
             let sentence =
                 format!("store {store} stalled (blocked worker, GC pause or CPU starvation)");
-            fault.blame = Blame::new(CauseId::RuntimeStall, sentence);
-            fault.chain.fault.cause = CauseId::RuntimeStall;
+            fault.blame = Blame::new(Cause::RuntimeStall, sentence);
+            fault.chain.fault.cause = Cause::RuntimeStall;
         }
         Some(fault)
     }
 
     /// Returns the outage in which the request of this walk met a fault.
-    fn outage(&self, Fault { blame, chain }: Fault) -> Outage {
+    fn outage(&self, WalkFault { blame, chain }: WalkFault) -> Outage {
         let period =
             intersection(&chain.fault.period, &(self.request.start_ns..self.request.end_ns()));
         let holdup = blame.holdup();
@@ -91,7 +91,7 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
     let (states, liveness) = (&timelines.states, &timelines.liveness);
     let mut found = Vec::new();
     let mut add =
-        |store, region, period: &Period, walk_back: &dyn Fn(&Walk<'_>) -> Option<Fault>| {
+        |store, region, period: &Period, walk_back: &dyn Fn(&Walk<'_>) -> Option<WalkFault>| {
             if overlap(period, within) > 0 {
                 let request = stand_in(store, region, period);
                 let walk = Walk::new(&request, context);
@@ -134,7 +134,7 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
         {
             add(store, silence.region, &silence.period, &|walk| {
                 let fault = walk.of_silence(silence, &silence.period)?;
-                (fault.blame.cause.fault_kind() == CauseId::StoreUnreachable).then_some(fault)
+                (fault.blame.cause.fault_kind() == Cause::StoreUnreachable).then_some(fault)
             });
         }
     }
@@ -143,7 +143,7 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
         add(election.store, election.region, &election.period, &|walk| {
             // A leader behind a slow or cut link goes on running.
             walk.of_vanished_leader(election).filter(|fault| {
-                !matches!(fault.blame.cause, CauseId::QuorumNetwork | CauseId::Partition)
+                !matches!(fault.blame.cause, Cause::QuorumNetwork | Cause::Partition)
             })
         });
     }

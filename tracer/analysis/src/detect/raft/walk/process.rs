@@ -4,23 +4,23 @@
 //! also why the runtime ran no task.
 
 use raftlens_model::WaitState;
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::store_facts::FactKind;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::view::store_facts::FactKind;
 
 use super::Walk;
-use super::faults::Fault;
-use crate::account::timeline::engine_work::EngineCall;
-use crate::account::timeline::states::State;
+use super::faults::WalkFault;
+use crate::attribution::timeline::engine_work::EngineCall;
+use crate::attribution::timeline::states::State;
 use crate::detect::raft::blame::Blame;
 use crate::requests::holdup::Holdup;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::list_stores;
 use crate::stats::periods::{Period, length, overlap};
 
 impl<'a> Walk<'a> {
     /// Explains a request by its own process, given the wait `state` that has most of its time.
-    pub(super) fn of_own_process(&self, state: Option<WaitState>) -> Option<Fault> {
+    pub(super) fn of_own_process(&self, state: Option<WaitState>) -> Option<WalkFault> {
         let store = self.request.facts.store?;
         if let Some(fault) = self.paused(store, &(self.request.start_ns..self.request.end_ns())) {
             return Some(fault);
@@ -32,14 +32,14 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a lease that ran out while no tick could renew it.
-    pub(super) fn of_missed_renewal(&self, store: i64) -> Option<Fault> {
+    pub(super) fn of_missed_renewal(&self, store: i64) -> Option<WalkFault> {
         let expired_for_ns = self.request.facts.lease_remaining_ns.filter(|ns| *ns < 0)?;
         let start_ns = self.request.start_ns;
         self.halted(store, &(start_ns.saturating_add_signed(expired_for_ns)..start_ns))
     }
 
     /// Returns why the runtime of a store ran no task for most of a period.
-    pub(super) fn halted(&self, store: i64, period: &Period) -> Option<Fault> {
+    pub(super) fn halted(&self, store: i64, period: &Period) -> Option<WalkFault> {
         if let Some(fault) = self.paused(store, period) {
             return Some(fault);
         }
@@ -82,7 +82,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns the pause of a store's process, if pauses cover most of a period.
-    pub(super) fn paused(&self, store: i64, period: &Period) -> Option<Fault> {
+    pub(super) fn paused(&self, store: i64, period: &Period) -> Option<WalkFault> {
         if self.paused_ns(store, period) <= length(period) / 2 {
             return None;
         }
@@ -102,19 +102,19 @@ impl<'a> Walk<'a> {
     }
 
     /// Describes a `raft.pause`.
-    pub(super) fn pause(&self, pause: &State) -> Fault {
+    pub(super) fn pause(&self, pause: &State) -> WalkFault {
         let lasted = write_duration(length(&pause.period));
         if !pause.is_recorded {
-            let blame = Blame::held_up(CauseId::RuntimeStall, Holdup::SharedStall, &[]);
+            let blame = Blame::held_up(Cause::RuntimeStall, Holdup::SharedStall, &[]);
             let text = format!("stall of {lasted} on all stores");
             let blame = blame.at_most(Confidence::Likely);
-            return Fault::new(blame, "stall", text, pause.store, &pause.period);
+            return WalkFault::new(blame, "stall", text, pause.store, &pause.period);
         }
 
         let stores = self.stores_sharing(pause);
         let holdup =
             if pause.has_waited_for_cpu() { Holdup::CpuStarvation } else { Holdup::ProcessPause };
-        let mut blame = Blame::held_up(CauseId::RuntimeStall, holdup, &stores);
+        let mut blame = Blame::held_up(Cause::RuntimeStall, holdup, &stores);
 
         // The thread that woke late was a sample of one, or its system does not say whether it had a CPU.
         if pause.has_waited_for_cpu() || pause.times.is_none_or(|it| it.run_queue_ns.is_none()) {
@@ -122,31 +122,31 @@ impl<'a> Walk<'a> {
         }
 
         let text = format!("{} of {lasted} on {}", holdup.name(), list_stores(&stores));
-        Fault::new(blame, holdup.name(), text, pause.store, &pause.period)
+        WalkFault::new(blame, holdup.name(), text, pause.store, &pause.period)
     }
 
     /// Explains a blocked runtime by the engine reads on its workers. Without those, it is the fault itself.
-    fn of_blocked_runtime(&self, blocked: &State) -> Fault {
+    fn of_blocked_runtime(&self, blocked: &State) -> WalkFault {
         let lasted = write_duration(length(&blocked.period));
         let mut stores = self.stores_sharing(blocked);
 
         if let Some((store, call)) = self.states.caller_reads_in(&stores, &blocked.period) {
             let (cause, what) = match call {
-                EngineCall::BlockReads => (CauseId::EngineBlocks, "block cache misses"),
-                EngineCall::Scan | EngineCall::Snapshot => (CauseId::Engine, "large scan"),
+                EngineCall::BlockReads => (Cause::EngineBlocks, "block cache misses"),
+                EngineCall::Scan | EngineCall::Snapshot => (Cause::Engine, "large scan"),
             };
             let blame = Blame::new(cause, format!("{what} on store {store}")).on(store);
             let text = format!("engine reads on store {store} blocked the runtime for {lasted}");
-            return Fault::new(blame, "engine reads", text, store, &blocked.period);
+            return WalkFault::new(blame, "engine reads", text, store, &blocked.period);
         }
 
         // A runtime that all stores share is the application's, and no store is at fault.
         if stores.len() == self.timelines.stores().count() {
             stores.clear();
         }
-        let blame = Blame::held_up(CauseId::RuntimeStall, Holdup::BlockedRuntime, &stores);
+        let blame = Blame::held_up(Cause::RuntimeStall, Holdup::BlockedRuntime, &stores);
         let text = format!("{lasted} in which the runtime ran no task, while the process ran");
-        Fault::new(blame, "blocked runtime", text, blocked.store, &blocked.period)
+        WalkFault::new(blame, "blocked runtime", text, blocked.store, &blocked.period)
     }
 
     /// Returns the sorted stores that recorded a state at the same time as this one, with its own.

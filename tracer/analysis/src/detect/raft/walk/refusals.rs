@@ -3,14 +3,14 @@
 //! A store that has missed a split or a merge rejects correct requests: it lacks their region, or has an old epoch.
 
 use super::Walk;
-use super::faults::Fault;
-use crate::account::raft::errors::is_region_mismatch;
-use crate::account::timeline::states::PeerRole;
+use super::faults::WalkFault;
+use crate::attribution::raft::errors::is_region_mismatch;
+use crate::attribution::timeline::states::PeerRole;
 use crate::stats::periods::length;
 
 impl Walk<'_> {
     /// Explains such an error by what kept its store from getting or applying the log of any region.
-    pub(super) fn of_stale_store(&self, store: i64, at_ns: u64) -> Option<Fault> {
+    pub(super) fn of_stale_store(&self, store: i64, at_ns: u64) -> Option<WalkFault> {
         if !is_region_mismatch(self.request.facts.first_error()?) {
             return None;
         }

@@ -1,15 +1,15 @@
 //! Traces a refused stale read to what kept the safe-ts of its store from advancing.
 
 use super::Walk;
-use super::faults::Fault;
-use crate::account::raft::outer::SAFE_TS;
+use super::faults::WalkFault;
+use crate::attribution::raft::client_side::SAFE_TS;
 use crate::requests::chain::ChainLink;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 
 impl Walk<'_> {
     /// Follows the wait that the check of the read has recorded.
-    pub(super) fn of_safe_ts(&self, store: i64) -> Option<Fault> {
-        let lag = self.request.facts.outer_steps(SAFE_TS).next()?;
+    pub(super) fn of_safe_ts(&self, store: i64) -> Option<WalkFault> {
+        let lag = self.request.facts.client_side_steps(SAFE_TS).next()?;
         let wait = lag.from_ns..lag.from_ns.saturating_add(lag.ns);
 
         let fault = match &*lag.says {
@@ -26,7 +26,7 @@ impl Walk<'_> {
             _ => None,
         };
         Some(fault?.then(ChainLink {
-            cause: CauseId::SafeTsLag,
+            cause: Cause::SafeTsLag,
             text: format!("a lagging safe-ts on store {store}"),
             name: "safe-ts lag",
             store,

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::view::store_facts::{FactKind, FactReason};
+use raftlens_model::internal::view::store_facts::{FactKind, FactReason};
 
-use super::faults::Fault;
+use super::faults::WalkFault;
 use super::{Walk, holds_up};
-use crate::account::timeline::states::{PeerRole, State};
-use crate::account::timeline::store::LONG_NS;
-use crate::results::cause::CauseId;
+use crate::attribution::timeline::states::{PeerRole, State};
+use crate::attribution::timeline::store::LONG_NS;
+use crate::results::cause::Cause;
 use crate::stats::periods::{Period, hull, intersection, length, overlap};
 
 impl<'a> Walk<'a> {
@@ -37,7 +37,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains why a leader had no quorum during a wait, if so many voters were silent.
-    pub(super) fn of_quorum(&self, leader: i64, wait: &Period) -> Option<Fault> {
+    pub(super) fn of_quorum(&self, leader: i64, wait: &Period) -> Option<WalkFault> {
         let mut silences = self.silences(wait);
         silences
             .retain(|it| it.store == leader && it.role == PeerRole::Leader && !it.is_of_learner);
@@ -49,10 +49,10 @@ impl<'a> Walk<'a> {
         }
 
         // The voter that went silent last broke the quorum, unless voters with other faults had done so anyway.
-        let mut faults: Vec<Fault> =
+        let mut faults: Vec<WalkFault> =
             silences.iter().filter_map(|it| self.of_silence(it, wait)).collect();
         let last_kind = faults.first()?.blame.cause.fault_kind();
-        let is_other = |fault: &Fault| fault.blame.cause.fault_kind() != last_kind;
+        let is_other = |fault: &WalkFault| fault.blame.cause.fault_kind() != last_kind;
         if silences.len() == silent.len()
             && faults.iter().filter(|it| is_other(it)).count() >= minority
         {
@@ -70,7 +70,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a silence, as far as it precedes the end of a wait.
-    pub(super) fn of_silence(&self, silence: &State, wait: &Period) -> Option<Fault> {
+    pub(super) fn of_silence(&self, silence: &State, wait: &Period) -> Option<WalkFault> {
         let (store, silent) = (silence.store, silence.peer?);
         let so_far = intersection(&silence.period, &(0..wait.end.max(silence.noticed_ns)));
 
@@ -98,7 +98,7 @@ impl<'a> Walk<'a> {
             None => silence.overdue().start..u64::MAX,
         };
         let is_gone = unseen.start < unseen.end && !self.timelines.liveness.was_up(silent, &unseen);
-        is_gone.then(|| Fault::unreachable(silent, silence))
+        is_gone.then(|| WalkFault::unreachable(silent, silence))
     }
 
     /// Whether a silence went on for so long that the other store, if it ran, has recorded one too. A
@@ -131,7 +131,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns what the stores themselves recorded about a part of a silence.
-    fn of_silent_store(&self, silence: &State, period: &Period) -> Option<Fault> {
+    fn of_silent_store(&self, silence: &State, period: &Period) -> Option<WalkFault> {
         let silent = silence.peer?;
         let onset = silence.period.start..silence.noticed_ns;
         let blocked = self.blocked(silent, period).or_else(|| self.blocked(silent, &onset));
@@ -156,7 +156,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains the silence of a leader that had stepped down, and so sent no more heartbeats.
-    fn of_step_down(&self, silence: &State) -> Option<Fault> {
+    fn of_step_down(&self, silence: &State) -> Option<WalkFault> {
         if silence.role != PeerRole::Follower {
             return None;
         }
@@ -186,7 +186,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Describes all links that failed together with the one of a silence.
-    fn network_fault(&self, silence: &State, silent: i64) -> Fault {
+    fn network_fault(&self, silence: &State, silent: i64) -> WalkFault {
         let mut concurrent = self.silences(&silence.period);
         let without_elections = Walk { elections_left: 0, ..*self };
         concurrent.retain(|other| {
@@ -229,13 +229,18 @@ impl<'a> Walk<'a> {
                 && matches!(election.reason, FactReason::Timeout | FactReason::LostQuorum)
         });
         let links = self.timelines.link_table.cut(store, &others, &period);
-        let fault = Fault::lost_messages(store, &others, links, &period);
+        let fault = WalkFault::lost_messages(store, &others, links, &period);
         if has_timed_out { fault.into_partition() } else { fault }
     }
 
     /// Adds the other voters that were down when a store asked them for their votes.
-    pub(super) fn with_absent_voters(&self, mut fault: Fault, store: i64, at_ns: u64) -> Fault {
-        if !matches!(fault.blame.cause, CauseId::MemberDown | CauseId::StoreUnreachable) {
+    pub(super) fn with_absent_voters(
+        &self,
+        mut fault: WalkFault,
+        store: i64,
+        at_ns: u64,
+    ) -> WalkFault {
+        if !matches!(fault.blame.cause, Cause::MemberDown | Cause::StoreUnreachable) {
             return fault;
         }
 
@@ -251,7 +256,7 @@ impl<'a> Walk<'a> {
                 && silences.iter().all(|other| other.store != voter)
                 && !self.timelines.liveness.was_up(voter, &(silence.period.start..at_ns))
                 && self.blocked(voter, &silence.period).is_none()
-                && (fault.blame.cause == CauseId::StoreUnreachable
+                && (fault.blame.cause == Cause::StoreUnreachable
                     || self.timelines.liveness.down_around(voter, at_ns).is_some())
             {
                 fault.blame.share_with(&fault.blame.clone().on(voter));

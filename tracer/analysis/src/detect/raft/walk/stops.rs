@@ -1,35 +1,35 @@
 //! Explains a request or a silence by a store that was down, and by the reason that the store recorded.
 
-use raftlens_model::view::store_facts::{FactKind, FactReason};
+use raftlens_model::internal::view::store_facts::{FactKind, FactReason};
 
 use super::Walk;
-use super::faults::Fault;
-use crate::account::raft::errors::known_error;
-use crate::account::timeline::states::{State, StopError};
-use crate::account::timeline::store::LONG_NS;
+use super::faults::WalkFault;
+use crate::attribution::raft::errors::known_error;
+use crate::attribution::timeline::states::{State, StopError};
+use crate::attribution::timeline::store::LONG_NS;
 use crate::detect::raft::blame::Blame;
 use crate::requests::explanation::Subject;
-use crate::results::cause::CauseId;
+use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::Period;
 
 impl<'a> Walk<'a> {
     /// Returns the error that had stopped a store by `at_ns`.
-    pub(super) fn failed_store(&self, store: i64, at_ns: u64) -> Option<Fault> {
+    pub(super) fn failed_store(&self, store: i64, at_ns: u64) -> Option<WalkFault> {
         let (stop, period) = self.recorded_stop(store, at_ns)?;
-        Some(Fault::stop_error(store, stop.error.as_deref()?, &period))
+        Some(WalkFault::stop_error(store, stop.error.as_deref()?, &period))
     }
 
     /// Returns the outage of a store that is known to have been down at `at_ns`.
-    pub(super) fn down(&self, store: i64, at_ns: u64) -> Fault {
+    pub(super) fn down(&self, store: i64, at_ns: u64) -> WalkFault {
         if let Some(fault) = self.failed_store(store, at_ns) {
             return fault;
         }
 
-        let blame = Blame::new(CauseId::MemberDown, format!("store {store} was down")).on(store);
+        let blame = Blame::new(Cause::MemberDown, format!("store {store} was down")).on(store);
         if let Some((_, period)) = self.recorded_stop(store, at_ns) {
             let blame = blame.advising("check why the program shut that store down");
-            return Fault::new(
+            return WalkFault::new(
                 blame,
                 "down",
                 format!("store {store} was shut down"),
@@ -43,13 +43,13 @@ impl<'a> Walk<'a> {
         let mut starts = self.states.on_store(FactKind::Start, store, &period);
         if starts.next().is_some_and(|start| !start.is_recorded) {
             let text = format!("store {store} went down (inferred from its restart)");
-            return Fault::new(blame.at_most(Confidence::Likely), "down", text, store, &period);
+            return WalkFault::new(blame.at_most(Confidence::Likely), "down", text, store, &period);
         }
-        Fault::new(blame, "down", format!("store {store} went down"), store, &period)
+        WalkFault::new(blame, "down", format!("store {store} went down"), store, &period)
     }
 
     /// Returns the outage of a store that restarted within a period.
-    pub(super) fn restarted(&self, store: i64, period: &Period) -> Option<Fault> {
+    pub(super) fn restarted(&self, store: i64, period: &Period) -> Option<WalkFault> {
         let start = self.states.on_store(FactKind::Start, store, period).next()?;
         (start.reason == FactReason::Restart)
             .then(|| self.down(store, start.period.start.saturating_sub(1)))
@@ -66,8 +66,8 @@ impl<'a> Walk<'a> {
     }
 }
 
-impl Fault {
-    fn stop_error(store: i64, error: &StopError, period: &Period) -> Fault {
+impl WalkFault {
+    fn stop_error(store: i64, error: &StopError, period: &Period) -> WalkFault {
         let known = known_error(Some(&error.code), "");
         let reason = match known {
             Some(known) => known.sentence.to_owned(),
@@ -76,10 +76,10 @@ impl Fault {
 
         // Any other error says only that the store is down.
         let (cause, advice) = match known {
-            Some(known) if known.cause == CauseId::OutOfSpace => {
+            Some(known) if known.cause == Cause::OutOfSpace => {
                 (known.cause, "free space on that disk, then start the store again")
             }
-            _ => (CauseId::MemberDown, "fix what its error names, then start the store again"),
+            _ => (Cause::MemberDown, "fix what its error names, then start the store again"),
         };
 
         let sentence = format!("store {store} stopped: {reason}");
@@ -92,6 +92,6 @@ impl Fault {
             .on(store)
             .about(Subject::Error(error.code.clone()))
             .advising(advice);
-        Fault::new(blame, "down", text, store, period)
+        WalkFault::new(blame, "down", text, store, period)
     }
 }

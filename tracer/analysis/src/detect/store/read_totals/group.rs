@@ -1,15 +1,16 @@
 //! A group of slow reads: its counts, its verdicts and its slowest reads.
 
-use super::{JudgedRead, MAX_KINDS};
-use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::Facts;
-use crate::requests::explanation::Explanation;
-use crate::results::cause::CauseId;
-use crate::results::stores::TIDB;
-use raftlens_model::TraceId;
-use raftlens_model::sorting::Order as _;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
+
+use raftlens_model::TraceId;
+use raftlens_model::internal::sorting::Order as _;
+
+use super::{JudgedRead, MAX_KINDS};
+use crate::attribution::raft::attribution::Attribution;
+use crate::attribution::raft::facts::Facts;
+use crate::requests::explanation::Explanation;
+use crate::results::stores::TIDB;
 
 /// Maximum number of trace ids retained per group, for its slowest reads.
 const MAX_IDS: usize = 2_000;
@@ -23,8 +24,6 @@ pub struct Group {
     pub total_ns: u64,
     /// The slowest reads, in descending order.
     pub slowest: Vec<JudgedRead>,
-    /// The cause of each of those, for which the released [`Verdict`] has no field.
-    pub(crate) causes: Vec<CauseId>,
     /// The number of reads per verdict sentence.
     pub(super) sentences: BTreeMap<String, usize>,
     /// The number of reads per region and store.
@@ -89,10 +88,8 @@ impl Group {
         let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
         if at < keep {
             self.slowest
-                .insert(at, JudgedRead { read: read.clone(), verdict: explanation.to_verdict() });
+                .insert(at, JudgedRead { read: read.clone(), verdict: explanation.clone() });
             self.slowest.truncate(keep);
-            self.causes.insert(at, explanation.id.counted_as());
-            self.causes.truncate(keep);
         }
     }
 
@@ -113,14 +110,12 @@ impl Group {
             self.ids.pop();
         }
 
-        for (judged, cause) in other.slowest.into_iter().zip(other.causes) {
+        for judged in other.slowest {
             let ns = judged.read.duration_ns;
             let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
             self.slowest.insert(at, judged);
-            self.causes.insert(at, cause);
         }
         self.slowest.truncate(keep);
-        self.causes.truncate(keep);
     }
 
     /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.

@@ -4,9 +4,10 @@
 //!
 //! It accepts almost anything, so it is only used for inputs without a strict format.
 
-use super::interner::Interner;
-use raftlens_model::fault::{Fault, Parsed};
+use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value};
+
+use super::interner::Interner;
 
 /// Maximum nesting depth of objects and arrays.
 const MAX_DEPTH: usize = 128;
@@ -21,15 +22,15 @@ const RUST_WRAPPERS: [&str; 9] =
 const THREE_QUOTES: &[u8] = b"\"\"\"";
 
 /// A cursor of the lenient parser.
-pub(crate) struct LenientParser<'a, 'b> {
+pub struct LenientParser<'a, 'b> {
     bytes: &'a [u8],
-    pub(crate) at: usize,
+    pub at: usize,
     interner: &'b mut Interner,
     depth: usize,
 }
 
 impl<'a, 'b> LenientParser<'a, 'b> {
-    pub(crate) fn new(bytes: &'a [u8], at: usize, interner: &'b mut Interner) -> Self {
+    pub fn new(bytes: &'a [u8], at: usize, interner: &'b mut Interner) -> Self {
         LenientParser { bytes, at, interner, depth: 0 }
     }
 
@@ -50,7 +51,7 @@ impl<'a, 'b> LenientParser<'a, 'b> {
     }
 
     /// Parses the next value; returns `None` for a placeholder.
-    pub(crate) fn value(&mut self) -> Parsed<Option<Value>> {
+    pub fn value(&mut self) -> Parsed<Option<Value>> {
         match self.peek()? {
             b'{' => self.object().map(Some),
             b'[' => self.list(),

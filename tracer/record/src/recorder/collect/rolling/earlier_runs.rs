@@ -9,10 +9,9 @@
 //! The times of the kept runs do not show where the series began, because runs between them are gone. So a
 //! file has the number of kept runs that are older than the series.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
+use std::{fs, io};
 
 /// The number of earlier runs that are kept: the first two of a crash loop, and its latest.
 const EARLIER_RUNS: usize = 3;
@@ -21,7 +20,6 @@ const EARLIER_RUNS: usize = 3;
 const LOOP_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 /// The recordings of a process by their age: 0 is the latest run, and 1 the one before it.
-#[doc(hidden)]
 pub trait Runs {
     /// Returns the time of the last write of a run; `None` if there is no such run.
     fn last_write(&self, age: usize) -> Option<SystemTime>;

@@ -35,7 +35,6 @@ const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The place and the limits of a rolling recording.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct RollingOptions {
     /// The directory of the run. It is created with the first file.
     pub directory: PathBuf,
@@ -49,7 +48,6 @@ pub struct RollingOptions {
 
 /// The thread that writes the traces of one recorder. Dropping it writes the rest.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct RollingWriter {
     recorder: FlightRecorder,
     /// The [salt](fork::salt) of the process that has the thread.

@@ -4,10 +4,9 @@
 //! `raftlens.dropped_traces`. A deleted file passes its traces and its counts on to the next one. So
 //! the sum of that attribute over the directory is the number of traces that are not in it.
 
-use std::fs;
-use std::io;
+use std::{fs, io};
 
-use raftlens_formats::export::encode_otlp_protobuf;
+use raftlens_formats::internal::export::encode_otlp_protobuf;
 use raftlens_model::{Resource, SpanId, TraceSet};
 
 use super::RollingOptions;

@@ -17,8 +17,8 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
-use raftlens_model::fault::{Fault, FaultKind, Parsed};
-use raftlens_model::protobuf::{BYTES, VARINT, Wire};
+use raftlens_model::internal::fault::{Fault, FaultKind, Parsed};
+use raftlens_model::internal::protobuf::{BYTES, VARINT, Wire};
 
 use super::ScipError;
 
@@ -28,7 +28,7 @@ pub(super) type Position = (u32, u32);
 /// A SCIP index: a compiler front end's symbol information, as written by `rust-analyzer scip .`.
 #[derive(Clone, Debug, Default)]
 pub struct ScipIndex {
-    pub(super) documents: Vec<Document>,
+    pub(super) documents: Vec<IndexDocument>,
     /// The name of each referenced function, such as `total`, by symbol number.
     pub(super) names: Vec<String>,
     /// Directories that document paths may be relative to.
@@ -37,7 +37,7 @@ pub struct ScipIndex {
 
 /// One file.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Document {
+pub(super) struct IndexDocument {
     pub(super) path: String,
     pub(super) columns: ColumnEncoding,
     /// Function occurrences only.
@@ -113,7 +113,7 @@ impl ScipIndex {
         wire: &mut Wire<'a>,
         known: &mut HashMap<&'a str, usize>,
     ) -> Parsed<()> {
-        let mut document = Document::default();
+        let mut document = IndexDocument::default();
         wire.message(|wire, tag| {
             match (tag.field, tag.wire_type) {
                 (1, BYTES) => document.path = text(wire)?.to_owned(),

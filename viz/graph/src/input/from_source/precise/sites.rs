@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
-use super::index::{ColumnEncoding, Document, Occurrence, Position, ScipIndex};
+use super::index::{ColumnEncoding, IndexDocument, Occurrence, Position, ScipIndex};
 use super::symbols::{SymbolMap, short_name};
 use crate::input::from_source::{CallKind, SourceGraph};
 
@@ -63,7 +63,7 @@ pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, symbols: &SymbolMap<
 }
 
 /// Returns a document's functions with their text ranges, sorted by start.
-fn bodies(document: &Document, symbols: &SymbolMap<'_>) -> Vec<(Position, Position, usize)> {
+fn bodies(document: &IndexDocument, symbols: &SymbolMap<'_>) -> Vec<(Position, Position, usize)> {
     let defined = document.occurrences.iter().filter(|occurrence| occurrence.is_definition);
     let body = |occurrence: &Occurrence| {
         let (start, end) = occurrence.body?;

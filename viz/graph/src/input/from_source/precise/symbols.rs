@@ -3,13 +3,13 @@
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 
-use super::index::{Document, Occurrence, ScipIndex};
+use super::index::{IndexDocument, Occurrence, ScipIndex};
 use crate::input::from_source::SourceGraph;
 
 /// The correspondence between a source and an index.
 pub(super) struct SymbolMap<'a> {
     /// Documents of the index that are files of the source, by the name that the source gives them.
-    pub(super) documents: Vec<(&'a Document, String)>,
+    pub(super) documents: Vec<(&'a IndexDocument, String)>,
     /// Functions in these files, and those that the index defines.
     pub(super) functions: usize,
     pub(super) known: usize,
@@ -108,11 +108,11 @@ pub(super) fn short_name(name: &str) -> &str {
 }
 
 /// The documents of an index that are files of the source.
-fn documents<'a>(graph: &SourceGraph, index: &'a ScipIndex) -> Vec<(&'a Document, String)> {
+fn documents<'a>(graph: &SourceGraph, index: &'a ScipIndex) -> Vec<(&'a IndexDocument, String)> {
     let names: HashSet<&str> = graph.functions.iter().map(|function| &*function.file).collect();
     let real = |name: &str| std::fs::canonicalize(name).unwrap_or_else(|_| PathBuf::from(name));
     let files: HashMap<PathBuf, &str> = names.into_iter().map(|name| (real(name), name)).collect();
-    let found = |document: &Document| {
+    let found = |document: &IndexDocument| {
         let paths = index.roots.iter().map(|root| root.join(&document.path));
         paths
             .into_iter()

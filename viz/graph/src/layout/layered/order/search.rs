@@ -202,7 +202,7 @@ impl<'a> Search<'a> {
             sort_movable(&mut sorted[from..], |item| keys[*item as usize], self.reverses_ties);
             return;
         }
-        let mut units: Vec<Unit> = Vec::new();
+        let mut units: Vec<SearchUnit> = Vec::new();
         for item in items {
             let cluster = self.net.child_towards(parent, layers.items[*item as usize].cluster);
             let key = keys[*item as usize];
@@ -216,11 +216,19 @@ impl<'a> Search<'a> {
                     }
                 }
                 None if key.is_nan() => {
-                    units.push(Unit { cluster, key_sum: 0.0, key_count: 0.0, items: vec![*item] });
+                    units.push(SearchUnit {
+                        cluster,
+                        key_sum: 0.0,
+                        key_count: 0.0,
+                        items: vec![*item],
+                    });
                 }
-                None => {
-                    units.push(Unit { cluster, key_sum: key, key_count: 1.0, items: vec![*item] })
-                }
+                None => units.push(SearchUnit {
+                    cluster,
+                    key_sum: key,
+                    key_count: 1.0,
+                    items: vec![*item],
+                }),
             }
         }
         // Without keys the quotient is NaN, as intended.
@@ -236,7 +244,7 @@ impl<'a> Search<'a> {
 
     /// Sorts clusters into list order; clusters missing from the list are added at their current
     /// position.
-    fn enforce_cluster_order(&mut self, parent: Option<usize>, units: &mut [Unit]) {
+    fn enforce_cluster_order(&mut self, parent: Option<usize>, units: &mut [SearchUnit]) {
         let list = &mut self.siblings[parent.unwrap_or(self.net.clusters.len())];
         let slots: Vec<usize> =
             (0..units.len()).filter(|index| units[*index].cluster.is_some()).collect();
@@ -246,7 +254,8 @@ impl<'a> Search<'a> {
             .filter(|slot| units[*slot].cluster.is_some_and(|cluster| list.contains(&cluster)))
             .collect();
         // Permute the known clusters among their own slots.
-        let rank_of = |unit: &Unit| list.iter().position(|cluster| Some(*cluster) == unit.cluster);
+        let rank_of =
+            |unit: &SearchUnit| list.iter().position(|cluster| Some(*cluster) == unit.cluster);
         for round in 0..known.len() {
             for pair in 0..known.len() - 1 - round {
                 let (a, b) = (known[pair], known[pair + 1]);
@@ -271,7 +280,7 @@ impl<'a> Search<'a> {
 
 /// A unit that moves as a whole: an item, or a cluster's items in one rank.
 #[derive(Default)]
-struct Unit {
+struct SearchUnit {
     cluster: Option<usize>,
     /// Sum of the keys of its items, and how many have one.
     key_sum: f64,

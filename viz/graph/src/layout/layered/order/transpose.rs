@@ -24,7 +24,7 @@ pub(crate) struct Transposer<'a> {
 
 /// A run of neighbours in a rank that moves as one.
 #[derive(Clone, Copy)]
-struct Run {
+struct TransposeRun {
     from: usize,
     to: usize,
     cluster: Option<usize>,
@@ -93,12 +93,17 @@ impl<'a> Transposer<'a> {
     }
 
     /// The two runs that meet at `at`, unless both are clusters.
-    fn runs(&self, layers: &Layers, rank: usize, at: usize) -> Option<(Run, Run)> {
+    fn runs(
+        &self,
+        layers: &Layers,
+        rank: usize,
+        at: usize,
+    ) -> Option<(TransposeRun, TransposeRun)> {
         let items = &layers.ranks[rank];
         let cluster = |position: usize| layers.items[items[position] as usize].cluster;
         let (a, b) = (cluster(at - 1), cluster(at));
         if a == b {
-            let run = |from: usize| Run { from, to: from + 1, cluster: None };
+            let run = |from: usize| TransposeRun { from, to: from + 1, cluster: None };
             return Some((run(at - 1), run(at)));
         }
         let shared = self.net.common_ancestor(a, b);
@@ -108,21 +113,28 @@ impl<'a> Transposer<'a> {
             (Some(outer), None) => {
                 let is_in = |position: &usize| self.net.is_descendant(cluster(*position), outer);
                 let from = (0..at).rev().take_while(is_in).last()?;
-                let first = Run { from, to: at, cluster: a };
-                Some((first, Run { from: at, to: at + 1, cluster: None }))
+                let first = TransposeRun { from, to: at, cluster: a };
+                Some((first, TransposeRun { from: at, to: at + 1, cluster: None }))
             }
             (None, Some(outer)) => {
                 let is_in = |position: &usize| self.net.is_descendant(cluster(*position), outer);
                 let end = (at..items.len()).take_while(is_in).last()? + 1;
-                let first = Run { from: at - 1, to: at, cluster: None };
-                Some((first, Run { from: at, to: end, cluster: b }))
+                let first = TransposeRun { from: at - 1, to: at, cluster: None };
+                Some((first, TransposeRun { from: at, to: end, cluster: b }))
             }
             (Some(_), Some(_)) | (None, None) => None,
         }
     }
 
     /// Returns the gain from swapping `a` and `b`.
-    fn gain(&mut self, layers: &Layers, positions: &[u32], rank: usize, a: Run, b: Run) -> i64 {
+    fn gain(
+        &mut self,
+        layers: &Layers,
+        positions: &[u32],
+        rank: usize,
+        a: TransposeRun,
+        b: TransposeRun,
+    ) -> i64 {
         let mut gain = 0;
         for first in a.from..a.to {
             for second in b.from..b.to {

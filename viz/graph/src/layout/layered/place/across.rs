@@ -8,7 +8,7 @@
 use foldhash::HashMap;
 
 use crate::layout::layered::component::Component;
-use crate::layout::layered::layers::{EDGE_GAP, Item, Kind, Layers};
+use crate::layout::layered::layers::{EDGE_GAP, Kind, LayerItem, Layers};
 use crate::layout::layered::place::relax;
 use crate::layout::layered::simplex::{self, Arc};
 
@@ -41,7 +41,7 @@ pub(crate) fn place(
     offsets: &[[f64; 2]],
     node_gap: f64,
 ) -> Across {
-    let mut arcs = Constraints {
+    let mut arcs = CrossConstraints {
         arcs: Vec::new(),
         net: component,
         layers,
@@ -116,7 +116,7 @@ fn units(points: f64) -> i64 {
     (points * SCALE).ceil() as i64
 }
 
-struct Constraints<'a> {
+struct CrossConstraints<'a> {
     arcs: Vec<Arc>,
     net: &'a Component,
     layers: &'a Layers,
@@ -124,7 +124,7 @@ struct Constraints<'a> {
     edge_gaps: HashMap<[u32; 2], f64>,
 }
 
-impl Constraints<'_> {
+impl CrossConstraints<'_> {
     fn separate(&mut self, from: usize, to: usize, points: f64) {
         let (from, to) = (from as u32, to as u32);
         self.arcs.push(Arc { from, to, min_length: units(points), weight: 0 });
@@ -167,7 +167,7 @@ impl Constraints<'_> {
         let opened = self.open(id, shared);
         let (from, bound) = closed.unwrap_or((before as usize, first.after));
         let (to, other) = opened.unwrap_or((id as usize, item.before));
-        let passes = |item: &Item, border: Option<_>| border.is_none() && is_dummy(item);
+        let passes = |item: &LayerItem, border: Option<_>| border.is_none() && is_dummy(item);
         let gap =
             if passes(first, closed) || passes(item, opened) { PASS_GAP } else { CLUSTER_GAP };
         self.separate(from, to, bound + gap + other);
@@ -234,7 +234,7 @@ impl Constraints<'_> {
         rank.iter().find(is_entered).copied()
     }
 
-    fn gap(&self, a: &Item, b: &Item) -> f64 {
+    fn gap(&self, a: &LayerItem, b: &LayerItem) -> f64 {
         match (is_dummy(a), is_dummy(b)) {
             (true, true) => EDGE_GAP,
             (true, false) | (false, true) => PASS_GAP.min(self.node_gap),
@@ -257,6 +257,6 @@ impl Constraints<'_> {
 }
 
 /// Whether an item is only a dummy node or a placeholder.
-fn is_dummy(item: &Item) -> bool {
+fn is_dummy(item: &LayerItem) -> bool {
     matches!(item.kind, Kind::Dummy(_) | Kind::Placeholder)
 }

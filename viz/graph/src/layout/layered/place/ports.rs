@@ -3,10 +3,10 @@
 //! Step 7 of the layered layout. The edges on one side of a node, or on one row of a record, are
 //! distributed in the order of their opposite endpoints, so that they neither cross nor overlap.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::layout::layered::component::{Component, ComponentEdge};
-use crate::layout::layered::frame::Node;
+use crate::layout::layered::frame::FrameNode;
 use crate::layout::layered::layers::{Layers, Segment};
 use crate::layout::layered::order::crossings::sort_key;
 use crate::layout::layered::rank::Ranking;
@@ -64,7 +64,7 @@ fn port_at(
 
 /// Returns the centre of a node's attachment range, from its lower `across` bound, and the range's
 /// extent.
-pub(crate) fn attachment_range(node: &Node, port: Option<usize>) -> (f64, f64) {
+pub(crate) fn attachment_range(node: &FrameNode, port: Option<usize>) -> (f64, f64) {
     match (port, node.anchor) {
         (Some(port), _) => {
             let (from, end) = node.ports[port].across;

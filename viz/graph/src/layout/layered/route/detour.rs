@@ -8,14 +8,14 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::layout::geometry::{Placed, Point, Rect};
-use crate::layout::layered::frame::{Face, Node};
+use crate::layout::layered::frame::{Face, FrameNode};
 use crate::layout::layered::layers::LOOP_SPACE;
 use crate::layout::layered::place::ports::attachment_range;
 use crate::layout::layered::route::grid::{Grid, Obstacle};
-use crate::layout::layered::route::{Scene, inset};
+use crate::layout::layered::route::{RouteScene, inset};
 
 /// Clearance between a detour and obstacles, in points.
 const CLEARANCE: f64 = 5.0;
@@ -39,14 +39,14 @@ const MAX_SETTLED: usize = 3000;
 
 /// The detour router for one component.
 pub(crate) struct DetourRouter<'a> {
-    scene: &'a Scene<'a>,
+    scene: &'a RouteScene<'a>,
     nodes: Vec<Rect>,
     clusters: Vec<Rect>,
     grid: Grid,
 }
 
 impl<'a> DetourRouter<'a> {
-    pub(crate) fn new(scene: &'a Scene<'a>, placed: &Placed) -> Self {
+    pub(crate) fn new(scene: &'a RouteScene<'a>, placed: &Placed) -> Self {
         let mut router = DetourRouter {
             scene,
             nodes: placed.boxes.clone(),
@@ -128,7 +128,7 @@ impl<'a> DetourRouter<'a> {
     fn loop_between_ports(&self, node: usize, [from, to]: [Point; 2], before: usize) -> Vec<Point> {
         let component = self.scene.net;
         let own = component.ancestors(component.nodes[node].cluster).collect();
-        let search = Search { router: self, own };
+        let search = DetourSearch { router: self, own };
 
         let route = |nesting: usize| {
             let x = from.x + STUB + PORT_LOOP_GAP * nesting as f64;
@@ -173,7 +173,7 @@ impl<'a> DetourRouter<'a> {
         let ends = self.attachments(edge.to, edge.to_port, uses_requested_side);
         let mut own: Vec<usize> = component.ancestors(component.nodes[edge.from].cluster).collect();
         own.extend(component.ancestors(component.nodes[edge.to].cluster));
-        let search = Search { router: self, own };
+        let search = DetourSearch { router: self, own };
         if let Some([from, to]) = self.between_facing_sides(index)
             && search.has_clearance(&from, &to)
         {
@@ -212,14 +212,14 @@ impl<'a> DetourRouter<'a> {
 }
 
 /// Whether a port spans the node's full `along` extent, so edges can attach from either side.
-fn spans_node(node: &Node, port: usize) -> bool {
+fn spans_node(node: &FrameNode, port: usize) -> bool {
     let port = &node.ports[port];
     port.along.0 < 1.0 && port.along.1 > node.along - 1.0 && port.across.0 < 1.0
 }
 
 fn attachment(
     rect: &Rect,
-    node: &Node,
+    node: &FrameNode,
     port: Option<usize>,
     side: Face,
     stub: f64,
@@ -250,13 +250,13 @@ fn border_point(rect: &Rect, from: Point, to: Point) -> Point {
 }
 
 /// One A* search.
-struct Search<'a> {
+struct DetourSearch<'a> {
     router: &'a DetourRouter<'a>,
     /// Clusters around either endpoint, which the path may cross.
     own: Vec<usize>,
 }
 
-impl Search<'_> {
+impl DetourSearch<'_> {
     /// Returns the cheapest path from one of `starts` to one of `ends`.
     fn find(
         &self,

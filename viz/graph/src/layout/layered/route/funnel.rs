@@ -5,7 +5,7 @@
 //! from the last vertex, each portal narrows the funnel of visible directions; when the funnel
 //! closes, the path bends at the portal that closed it.
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::layout::geometry::Point;
 

@@ -9,7 +9,7 @@ pub(crate) mod funnel;
 pub(crate) mod grid;
 pub(crate) mod sides;
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use crate::layout::geometry::{Outline, Placed, PlacedEdge, Point, Rect, Splines};
 use crate::layout::layered::component::Component;
@@ -30,7 +30,7 @@ const TITLE_CLEARANCE: f64 = 4.0;
 const MAX_OBSTACLES: usize = 60;
 
 /// The input of edge routing.
-pub(crate) struct Scene<'a> {
+pub(crate) struct RouteScene<'a> {
     pub(crate) net: &'a Component,
     pub(crate) ranking: &'a Ranking,
     pub(crate) layers: &'a Layers,
@@ -40,8 +40,8 @@ pub(crate) struct Scene<'a> {
 }
 
 /// Positions the nodes and clusters of a component and routes its edges.
-pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
-    let Scene { net: component, layers, across, along, .. } = scene;
+pub(crate) fn route(scene: &RouteScene<'_>, splines: Splines) -> Placed {
+    let RouteScene { net: component, layers, across, along, .. } = scene;
     let rect = |(unrouted, right): (f64, f64), (top, bottom): (f64, f64)| Rect {
         x: unrouted,
         y: top,
@@ -131,7 +131,7 @@ pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
     placed
 }
 
-impl Scene<'_> {
+impl RouteScene<'_> {
     /// Whether the ordering takes an edge from one side of an unrelated cluster to the other, with
     /// the cluster in between.
     fn is_cut(
@@ -272,14 +272,18 @@ impl Scene<'_> {
                 continue;
             }
             if at < title.center().y {
-                after.push(Obstacle { from, to: end, bound: title.y - TITLE_CLEARANCE });
+                after.push(RouteObstacle { from, to: end, bound: title.y - TITLE_CLEARANCE });
             } else {
-                before.push(Obstacle { from, to: end, bound: title.bottom() + TITLE_CLEARANCE });
+                before.push(RouteObstacle {
+                    from,
+                    to: end,
+                    bound: title.bottom() + TITLE_CLEARANCE,
+                });
             }
         }
         let bounds = before.iter().chain(&after).flat_map(|obstacle| [obstacle.from, obstacle.to]);
         for along in bounds.filter(|along| *along > from && *along < end) {
-            let covers = |obstacle: &&Obstacle| obstacle.from <= along && along <= obstacle.to;
+            let covers = |obstacle: &&RouteObstacle| obstacle.from <= along && along <= obstacle.to;
             let low = before
                 .iter()
                 .filter(covers)
@@ -302,8 +306,8 @@ impl Scene<'_> {
         row: impl Iterator<Item = &'b u32>,
         is_own_cluster: &[bool],
         is_after: bool,
-    ) -> Vec<Obstacle> {
-        let mut found: Vec<Obstacle> = Vec::new();
+    ) -> Vec<RouteObstacle> {
+        let mut found: Vec<RouteObstacle> = Vec::new();
         let mut reserved = 0.0;
         let (mut covered, mut seen) = (None::<(f64, f64)>, 0);
         let limits = self.limits(rank);
@@ -333,7 +337,7 @@ impl Scene<'_> {
             let bound = if is_after { bound - space } else { bound + space };
             let is_hidden = covered.is_some_and(|(a, b)| a <= from && end <= b);
             if !is_hidden && from <= end {
-                found.push(Obstacle { from, to: end, bound });
+                found.push(RouteObstacle { from, to: end, bound });
                 covered = Some(covered.map_or((from, end), |(a, b)| (a.min(from), b.max(end))));
             }
             seen += 1;
@@ -342,7 +346,7 @@ impl Scene<'_> {
             }
             if seen == MAX_OBSTACLES {
                 // Anything further away is not examined, so treat it as blocked.
-                found.push(Obstacle { from: limits.0, to: limits.1, bound });
+                found.push(RouteObstacle { from: limits.0, to: limits.1, bound });
                 break;
             }
         }
@@ -440,7 +444,7 @@ pub(crate) struct RouteRequest<'a> {
 
 /// An obstacle: its `along` extent, and the last `across` coordinate that an edge may use.
 #[derive(Clone, Copy, Debug)]
-struct Obstacle {
+struct RouteObstacle {
     from: f64,
     to: f64,
     bound: f64,

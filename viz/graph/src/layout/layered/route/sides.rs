@@ -7,7 +7,7 @@
 use crate::layout::geometry::{Outline, Placed, Point};
 use crate::layout::layered::layers::{Kind, Layers};
 use crate::layout::layered::route::detour::bend_angle;
-use crate::layout::layered::route::{RouteRequest, Scene};
+use crate::layout::layered::route::{RouteRequest, RouteScene};
 
 /// Candidate attachment positions on a long side, as fractions of the node's `along` size from its
 /// end.
@@ -22,7 +22,7 @@ const MIN_SLOPE: f64 = 0.5;
 /// Returns the route `points`, or a straighter one attached to long sides of its nodes; `shortest_route`
 /// reroutes between new endpoints.
 pub(crate) fn straighten(
-    scene: &Scene<'_>,
+    scene: &RouteScene<'_>,
     placed: &Placed,
     request: &RouteRequest<'_>,
     points: Vec<Point>,
@@ -61,20 +61,20 @@ pub(crate) fn straighten(
 }
 
 /// Returns the item at one endpoint of an edge.
-fn item(scene: &Scene<'_>, request: &RouteRequest<'_>, is_tail: bool) -> u32 {
+fn item(scene: &RouteScene<'_>, request: &RouteRequest<'_>, is_tail: bool) -> u32 {
     let chain = &scene.layers.chains[request.index];
     if is_tail { chain[0] } else { chain[chain.len() - 1] }
 }
 
 /// Returns the candidate attachment points, if any, on the long side that an edge heads towards.
 fn candidates(
-    scene: &Scene<'_>,
+    scene: &RouteScene<'_>,
     placed: &Placed,
     request: &RouteRequest<'_>,
     is_tail: bool,
     route: &[Point],
 ) -> [Option<Point>; 2] {
-    let Scene { net: component, layers, .. } = scene;
+    let RouteScene { net: component, layers, .. } = scene;
     let index = item(scene, request, is_tail);
     let (rect, node) = (&placed.boxes[index as usize], &component.nodes[index as usize]);
     let last = route.len() - 1;
@@ -101,7 +101,7 @@ fn candidates(
 
 /// Whether an edge is the first or last on its side of a node.
 fn is_outermost(
-    scene: &Scene<'_>,
+    scene: &RouteScene<'_>,
     request: &RouteRequest<'_>,
     item: u32,
     is_tail: bool,
@@ -121,8 +121,8 @@ fn is_outermost(
 }
 
 /// Whether the long side of a node is clear of nearby nodes and passing edges.
-fn has_clearance(scene: &Scene<'_>, positions: &[u32], index: u32, is_after: bool) -> bool {
-    let Scene { layers, across, .. } = scene;
+fn has_clearance(scene: &RouteScene<'_>, positions: &[u32], index: u32, is_after: bool) -> bool {
+    let RouteScene { layers, across, .. } = scene;
     let (item, position) = (&layers.items[index as usize], positions[index as usize] as usize);
     let row = &layers.ranks[item.rank];
     let next = if is_after {

@@ -12,7 +12,7 @@ use crate::graph::describe;
 use crate::graph::flow_graph::{Cluster, EdgeId, EdgeKind, FlowGraph, NodeId};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{Line, wrap_pinned};
-use crate::layout::columns::{FRAME_PADDING, Grid, LABEL_INDENT, limit_columns, track_room};
+use crate::layout::columns::{ColumnGrid, FRAME_PADDING, LABEL_INDENT, limit_columns, track_room};
 use crate::layout::{Size, SizedCluster, SizedEdge, SizedGraph, SizedNode};
 use crate::output::svg::inner_width;
 use nodes::NodeWords;
@@ -28,7 +28,7 @@ const MIN_COLUMN: f64 = 96.0;
 const LABEL_PADDING: f64 = 6.0;
 
 /// All that a chart says, before it is broken into lines.
-struct Words<'a> {
+struct ColumnWords<'a> {
     nodes: Vec<NodeWords<'a>>,
     frames: Vec<FrameTitle>,
     labels: Vec<Vec<String>>,
@@ -37,7 +37,7 @@ struct Words<'a> {
 /// Returns the texts and the sizes of a chart.
 pub(super) fn measure(graph: &FlowGraph) -> Option<Scene> {
     let (clusters, node_clusters) = graph.clusters();
-    let words = Words::of(graph, &clusters);
+    let words = ColumnWords::of(graph, &clusters);
 
     let mut sized = SizedGraph { hints: hints::for_graph(graph), ..SizedGraph::default() };
     sized
@@ -57,7 +57,7 @@ pub(super) fn measure(graph: &FlowGraph) -> Option<Scene> {
 
 /// Whether a measured chart has more columns than its page is meant for. Its names are then cramped.
 pub(crate) fn has_too_many(graph: &FlowGraph, sized: &SizedGraph) -> bool {
-    Grid::of(sized).is_some_and(|grid| grid.len() > usual_count(graph).max(PAGE_COLUMNS))
+    ColumnGrid::of(sized).is_some_and(|grid| grid.len() > usual_count(graph).max(PAGE_COLUMNS))
 }
 
 fn usual_count(graph: &FlowGraph) -> usize {
@@ -67,9 +67,9 @@ fn usual_count(graph: &FlowGraph) -> usize {
 /// Decides on the columns, and stores that in the edges. Returns them with their greatest widths, in points.
 fn choose_columns(
     graph: &FlowGraph,
-    words: &Words<'_>,
+    words: &ColumnWords<'_>,
     sized: &mut SizedGraph,
-) -> Option<(Grid, Vec<f64>)> {
+) -> Option<(ColumnGrid, Vec<f64>)> {
     // A further edge may run around the tree.
     let page = inner_width(graph) - track_room(sized);
 
@@ -81,7 +81,7 @@ fn choose_columns(
     for level in levels {
         for max_columns in (1..=usual_count(graph)).rev() {
             limit_columns(sized, max_columns, &is_optional);
-            let grid = Grid::of(sized)?;
+            let grid = ColumnGrid::of(sized)?;
             let needs = words.needs(sized, &grid);
 
             let room = page - grid.gaps(0..=grid.len().checked_sub(1)?);
@@ -142,15 +142,15 @@ fn label(graph: &FlowGraph, id: EdgeId, has_siblings: bool) -> Vec<String> {
     label
 }
 
-impl<'a> Words<'a> {
-    fn of(graph: &'a FlowGraph, clusters: &[Cluster]) -> Words<'a> {
+impl<'a> ColumnWords<'a> {
+    fn of(graph: &'a FlowGraph, clusters: &[Cluster]) -> ColumnWords<'a> {
         let mut edge_counts = vec![0; graph.node_count()];
         graph.edges().for_each(|(_, from, ..)| edge_counts[from.index()] += 1);
         let label = |(id, from, ..): (EdgeId, NodeId, _, _)| {
             label(graph, id, edge_counts[from.index()] > 1)
         };
 
-        Words {
+        ColumnWords {
             nodes: graph.nodes().map(|(id, _)| NodeWords::of(graph, id)).collect(),
             frames: clusters.iter().map(|cluster| FrameTitle::of(graph, cluster)).collect(),
             labels: graph.edges().map(label).collect(),
@@ -158,7 +158,7 @@ impl<'a> Words<'a> {
     }
 
     /// Returns the widths that each column needs.
-    fn needs(&self, sized: &SizedGraph, grid: &Grid) -> Vec<Widths> {
+    fn needs(&self, sized: &SizedGraph, grid: &ColumnGrid) -> Vec<Widths> {
         let mut needs = vec![Widths::fixed(MIN_COLUMN); grid.len()];
         for (node, column) in self.nodes.iter().zip(&grid.columns) {
             needs[*column].add(node.widths);
@@ -178,7 +178,7 @@ impl<'a> Words<'a> {
     }
 
     /// Breaks all texts into lines for columns of at most `limits` points.
-    fn set(&self, mut sized: SizedGraph, grid: &Grid, limits: &[f64]) -> Scene {
+    fn set(&self, mut sized: SizedGraph, grid: &ColumnGrid, limits: &[f64]) -> Scene {
         let lines = self.nodes.iter().zip(&grid.columns).map(|(node, at)| node.wrap(limits[*at]));
         let lines = Vec::from_iter(lines);
 
@@ -237,7 +237,7 @@ impl<'a> Words<'a> {
 }
 
 /// Returns, by edge, the column of its label and the width there that the text cannot have, in points.
-fn label_places(sized: &SizedGraph, grid: &Grid) -> Vec<(usize, f64)> {
+fn label_places(sized: &SizedGraph, grid: &ColumnGrid) -> Vec<(usize, f64)> {
     let mut has_tree_edge = vec![false; sized.boxes.len()];
 
     let mut places = Vec::new();

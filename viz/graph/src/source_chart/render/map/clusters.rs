@@ -2,29 +2,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_source::naming;
-use raftlens_source::outline::NameId;
+use raftlens_source::internal::naming;
+use raftlens_source::internal::outline::NameId;
 
 use super::{Nodes, TEXT_WIDTH};
 use crate::graph::style::CLUSTER_SIZE;
-use crate::source_chart::program::{External, Node};
+use crate::source_chart::program::{External, ProgramNode};
 use crate::source_chart::render::Renderer;
-use crate::source_chart::unfold::Cluster;
+use crate::source_chart::unfold::UnfoldCluster;
 
 /// Most lines of the condition of a branch.
 const TITLE_LINES: usize = 4;
 
 impl Renderer<'_, '_> {
     /// Returns the type or the module that a node belongs to.
-    pub(super) fn owner(&self, node: &Node) -> Option<String> {
+    pub(super) fn owner(&self, node: &ProgramNode) -> Option<String> {
         let model = self.program.model;
         match node {
-            Node::Field(id) => Some(self.type_cluster(model.outlines.fields.get(id)?.owner)),
+            ProgramNode::Field(id) => Some(self.type_cluster(model.outlines.fields.get(id)?.owner)),
             // Two locks or lists have their type in common by chance.
-            Node::Boundary(External { owner, .. }) => {
+            ProgramNode::Boundary(External { owner, .. }) => {
                 owner.clone().filter(|owner| !naming::is_plain_std(owner))
             }
-            Node::Data(_) | Node::Returned(..) | Node::Gap(..) => None,
+            ProgramNode::Data(_) | ProgramNode::Returned(..) | ProgramNode::Gap(..) => None,
             _ => {
                 let function = node.function().or(node.body().map(|(function, _)| function))?;
                 let declared = &model.graph.functions[function];
@@ -66,7 +66,7 @@ impl Renderer<'_, '_> {
         self.place_unowned(nodes, &mut paths);
 
         // A node is in the first cluster that any of its calls is in.
-        let mut clusters: BTreeMap<&Cluster, Vec<usize>> = BTreeMap::new();
+        let mut clusters: BTreeMap<&UnfoldCluster, Vec<usize>> = BTreeMap::new();
         for (position, members) in nodes.all.iter().enumerate() {
             let own = members.calls.iter().filter_map(|call| self.tree.clusters.get(call)).min();
             own.into_iter().for_each(|cluster| clusters.entry(cluster).or_default().push(position));
@@ -89,7 +89,7 @@ impl Renderer<'_, '_> {
             }
 
             let own_type = match members.node {
-                Node::Data(id) => Some(vec![self.type_cluster(id)]),
+                ProgramNode::Data(id) => Some(vec![self.type_cluster(id)]),
                 _ => None,
             };
             let parents = members.calls.iter().filter_map(|call| self.tree.calls[*call].parent);
@@ -107,21 +107,21 @@ impl Renderer<'_, '_> {
     /// Returns the path of a group or a branch. It lies within an owner, if it is a part of that owner.
     fn authored_path(
         &mut self,
-        cluster: &Cluster,
+        cluster: &UnfoldCluster,
         members: &[usize],
         paths: &[Vec<String>],
     ) -> Vec<String> {
         let (mut path, title, name) = match cluster {
-            Cluster::Branch((function, _), condition) => {
-                let caller = Node::Function(*function);
+            UnfoldCluster::Branch((function, _), condition) => {
+                let caller = ProgramNode::Function(*function);
                 let name = format!("{condition} (in {})", self.program.name(&caller));
                 (Vec::from_iter(self.owner(&caller)), condition, name)
             }
             // A group with the name of an owner adds to that owner's cluster.
-            Cluster::Group(title) if paths.iter().any(|path| path.first() == Some(title)) => {
+            UnfoldCluster::Group(title) if paths.iter().any(|path| path.first() == Some(title)) => {
                 return vec![title.clone()];
             }
-            Cluster::Group(title) => {
+            UnfoldCluster::Group(title) => {
                 let first = &paths[members[0]];
                 let is_part = members.iter().all(|member| paths[*member] == *first)
                     && paths.iter().filter(|path| path.first() == first.first()).count()
@@ -138,7 +138,7 @@ impl Renderer<'_, '_> {
             .map(|line| line.text);
         let annotations = &mut self.graph.annotations;
         annotations.cluster_titles.insert(path.clone(), lines.collect::<Vec<_>>().join("\n"));
-        annotations.groups.extend(matches!(cluster, Cluster::Group(_)).then(|| path.clone()));
+        annotations.groups.extend(matches!(cluster, UnfoldCluster::Group(_)).then(|| path.clone()));
         path
     }
 }

@@ -2,14 +2,14 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_source::outline::NameId;
+use raftlens_source::internal::outline::NameId;
 
 use super::{Nodes, TEXT_WIDTH};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge};
 use crate::graph::style::TREE_TEXT_SIZE;
 use crate::graph::text::wrap_at_spaces;
 use crate::source_chart::fields::Transfer;
-use crate::source_chart::program::{Edge, Node, Relation};
+use crate::source_chart::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::source_chart::render::Renderer;
 use crate::source_chart::render::edges::relation_edge;
 use crate::source_chart::render::nodes::field_row;
@@ -27,7 +27,7 @@ pub(super) struct Link {
     pub(super) from: usize,
     pub(super) to: usize,
     /// None for a value.
-    pub(super) relation: Option<Relation>,
+    pub(super) relation: Option<ProgramRelation>,
     /// The field of a record at which it starts, and that at which it ends.
     from_field: Option<NameId>,
     field: Option<NameId>,
@@ -45,7 +45,7 @@ pub(super) struct Link {
 }
 
 impl Link {
-    fn new(from: usize, to: usize, relation: Option<Relation>) -> Link {
+    fn new(from: usize, to: usize, relation: Option<ProgramRelation>) -> Link {
         Link {
             from,
             to,
@@ -70,18 +70,18 @@ fn remove_uses_against_the_flow(links: &mut Vec<Link>) {
 
     links.retain(|link| {
         let is_other_use =
-            link.relation == Some(Relation::Use) && link.transfer == Transfer::Unknown;
+            link.relation == Some(ProgramRelation::Use) && link.transfer == Transfer::Unknown;
         !is_other_use || !against.contains(&(link.from, link.to, link.field))
     });
 }
 
 /// An author's edge replaces the guess that an unresolved call leads to the same node.
 fn remove_guesses_beside_stated(links: &mut Vec<Link>) {
-    let stated = links.iter().filter(|link| link.relation == Some(Relation::Stated));
+    let stated = links.iter().filter(|link| link.relation == Some(ProgramRelation::Stated));
     let stated: HashSet<_> = stated.map(|link| (link.from, link.to)).collect();
 
     links.retain(|link| {
-        link.relation != Some(Relation::Inferred) || !stated.contains(&(link.from, link.to))
+        link.relation != Some(ProgramRelation::Inferred) || !stated.contains(&(link.from, link.to))
     });
 }
 
@@ -132,8 +132,11 @@ impl Renderer<'_, '_> {
         }
 
         for edge in &self.tree.side_edges {
-            let link =
-                Link::new(nodes.of_call[edge.from], nodes.of_call[edge.to], Some(Relation::Stated));
+            let link = Link::new(
+                nodes.of_call[edge.from],
+                nodes.of_call[edge.to],
+                Some(ProgramRelation::Stated),
+            );
             links.push(Link { labels: vec![edge.label.clone()], ..link });
         }
 
@@ -148,11 +151,11 @@ impl Renderer<'_, '_> {
             link.labels.extend(beside.find_map(PassedValue::label));
 
             // Otherwise the edge would say that the step itself uses the field.
-            let is_stored = matches!(self.tree.calls[value.to].node, Node::Field(_));
+            let is_stored = matches!(self.tree.calls[value.to].node, ProgramNode::Field(_));
             link.labels.extend(is_stored.then(|| "result is stored".to_owned()));
             link.field = self.field_in_record(nodes, value.to).or(value.field).filter(|id| {
                 let owner = self.program.model.outlines.fields.get(id).map(|field| field.owner);
-                owner.map(Node::Data).as_ref() == Some(&nodes.all[link.to].node)
+                owner.map(ProgramNode::Data).as_ref() == Some(&nodes.all[link.to].node)
             });
             if link.from != link.to {
                 links.push(link);
@@ -169,10 +172,9 @@ impl Renderer<'_, '_> {
     /// Returns a link from each drawn variant that a `match` arm takes to the one that it returns.
     fn conversions(&self, nodes: &Nodes) -> Vec<Link> {
         let position = |id: &NameId| {
-            nodes
-                .all
-                .iter()
-                .position(|members| matches!(members.node, Node::Returned(_, own) if own == *id))
+            nodes.all.iter().position(
+                |members| matches!(members.node, ProgramNode::Returned(_, own) if own == *id),
+            )
         };
         let is_stated = |link: &Link| {
             let mut stated = self.tree.side_edges.iter();
@@ -183,7 +185,8 @@ impl Renderer<'_, '_> {
 
         let mut links = Vec::new();
         for (index, call) in self.tree.calls.iter().enumerate() {
-            let (Node::Returned((function, arm), _), to) = (&call.node, nodes.of_call[index])
+            let (ProgramNode::Returned((function, arm), _), to) =
+                (&call.node, nodes.of_call[index])
             else {
                 continue;
             };
@@ -205,7 +208,7 @@ impl Renderer<'_, '_> {
 
             // An author who hides an edge and states it too replaces it.
             links.retain(|link| {
-                link.relation == Some(Relation::Stated)
+                link.relation == Some(ProgramRelation::Stated)
                     || !(has(tails, link.from) && has(heads, link.to))
             });
             if links.len() == before {
@@ -222,7 +225,9 @@ impl Renderer<'_, '_> {
 
         // The default body of a trait's method is one of its implementations, and has the same node.
         let caller = &self.tree.calls[parent].node;
-        if matches!(caller, Node::Method(_)) && caller.displayed_as() == call.node.displayed_as() {
+        if matches!(caller, ProgramNode::Method(_))
+            && caller.displayed_as() == call.node.displayed_as()
+        {
             return Vec::new();
         }
 
@@ -285,7 +290,7 @@ impl Renderer<'_, '_> {
 
     /// Returns the links that leave a function in a map of callers, whose tree has only one of them.
     fn caller_links(&self, nodes: &Nodes, index: usize) -> Vec<Link> {
-        let link = |edge: &Edge| {
+        let link = |edge: &ProgramEdge| {
             let callee = self.tree.bodies.get(&edge.to.displayed_as())?;
             Some(Link::new(nodes.of_call[index], nodes.of_call[*callee], Some(edge.kind)))
         };
@@ -295,7 +300,7 @@ impl Renderer<'_, '_> {
     /// Returns the field that a call uses, if its node is the whole record.
     fn field_in_record(&self, nodes: &Nodes, call: usize) -> Option<NameId> {
         match (&self.tree.calls[call].node, &nodes.all[nodes.of_call[call]].node) {
-            (Node::Field(id), Node::Data(_)) => Some(*id),
+            (ProgramNode::Field(id), ProgramNode::Data(_)) => Some(*id),
             _ => None,
         }
     }
@@ -320,7 +325,7 @@ impl Renderer<'_, '_> {
         };
 
         let mut labels = std::mem::take(&mut edge.words);
-        if link.relation == Some(Relation::Use) && link.labels.len() > MAX_USES {
+        if link.relation == Some(ProgramRelation::Use) && link.labels.len() > MAX_USES {
             labels.push("uses".to_owned());
         } else {
             labels.extend_from_slice(&link.labels);
@@ -332,7 +337,7 @@ impl Renderer<'_, '_> {
         labels.extend(self.via_label(&link.via).filter(|_| names_via && has_room));
 
         // A stated edge is dotted instead.
-        if link.relation == Some(Relation::Stated) {
+        if link.relation == Some(ProgramRelation::Stated) {
             labels.retain(|label| label != "stated");
             labels
                 .iter_mut()

@@ -13,7 +13,7 @@ use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
 use crate::layout::EdgeHints;
 use crate::source_chart::labels;
-use crate::source_chart::program::{Node, Relation};
+use crate::source_chart::program::{ProgramNode, ProgramRelation};
 use links::Link;
 
 /// Width of a note and of a field, in points of the widest font. Five such nodes fit a column of 900 px.
@@ -25,7 +25,7 @@ const TYPE_LINES: usize = 2;
 
 /// The calls that one node of a map stands for, in the order of the tree.
 struct Members {
-    node: Node,
+    node: ProgramNode,
     calls: Vec<usize>,
 }
 
@@ -71,7 +71,7 @@ impl Renderer<'_, '_> {
             has_unnamed_via |= !link.via.is_empty() && names_via && !is_labelled;
             let id = self.graph.add_parallel_edge(ids[link.from], ids[link.to], edge);
 
-            if link.relation == Some(Relation::Stated) {
+            if link.relation == Some(ProgramRelation::Stated) {
                 self.graph.emphasis.inferred_edges.insert(id);
             }
             self.graph.annotations.numbered_calls.extend(link.number.map(|number| (id, number)));
@@ -102,15 +102,21 @@ impl Renderer<'_, '_> {
     }
 
     /// Returns the node of a map that stands for `node`.
-    fn map_key(&self, node: &Node) -> Node {
-        let is_drawn = |record: &Node| self.tree.calls.iter().any(|call| call.node == *record);
+    fn map_key(&self, node: &ProgramNode) -> ProgramNode {
+        let is_drawn =
+            |record: &ProgramNode| self.tree.calls.iter().any(|call| call.node == *record);
         match node {
-            Node::Returned(_, id) => Node::Returned((0, 0), *id),
+            ProgramNode::Returned(_, id) => ProgramNode::Returned((0, 0), *id),
             // A field is a row of its record, if that is drawn.
-            Node::Field(id) => {
-                let record =
-                    self.program.model.outlines.fields.get(id).map(|field| Node::Data(field.owner));
-                record.filter(is_drawn).unwrap_or(Node::Field(*id))
+            ProgramNode::Field(id) => {
+                let record = self
+                    .program
+                    .model
+                    .outlines
+                    .fields
+                    .get(id)
+                    .map(|field| ProgramNode::Data(field.owner));
+                record.filter(is_drawn).unwrap_or(ProgramNode::Field(*id))
             }
             _ => node.displayed_as(),
         }
@@ -138,7 +144,10 @@ impl Renderer<'_, '_> {
 
         // A row has the calls of its field, which describe no record.
         let is_row = |call: &usize| {
-            matches!((&tree.calls[*call].node, &members.node), (Node::Field(_), Node::Data(_)))
+            matches!(
+                (&tree.calls[*call].node, &members.node),
+                (ProgramNode::Field(_), ProgramNode::Data(_))
+            )
         };
         let own = || members.calls.iter().copied().filter(|call| !is_row(call));
         let is_described =
@@ -149,12 +158,12 @@ impl Renderer<'_, '_> {
         node.identity = self.unique_identity(&members.node);
         let mut lines = Vec::new();
         match members.node {
-            Node::Data(id) => {
+            ProgramNode::Data(id) => {
                 let rows: BTreeSet<usize> =
                     attached.iter().filter_map(|link| self.row_of(link, position)).collect();
                 node.kind = NodeKind::Struct { fields: self.fields(id, TEXT_WIDTH, &rows) };
             }
-            Node::Field(id) => {
+            ProgramNode::Field(id) => {
                 let declared = &graph.names[id];
                 (node.file, node.line) = (Some(declared.file.to_string()), Some(declared.line));
 
@@ -199,8 +208,11 @@ impl Renderer<'_, '_> {
     fn map_labels(&self, members: &Members, path: &[String]) -> Vec<String> {
         let (node, first) =
             (&members.node, self.describe(&self.tree.calls[members.calls[0]], TEXT_WIDTH));
-        let name =
-            if matches!(node, Node::Callback(_)) { first.title } else { self.program.label(node) };
+        let name = if matches!(node, ProgramNode::Callback(_)) {
+            first.title
+        } else {
+            self.program.label(node)
+        };
         let mut labels =
             labels::candidates(self.program, node, None, name, first.line.unwrap_or(0), None);
 

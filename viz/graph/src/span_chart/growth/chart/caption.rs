@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 
-use raftlens_model::text::truncated;
+use raftlens_model::internal::text::truncated;
 
-use super::{Builder, total_time};
+use super::{ChartBuilder, total_time};
 use crate::graph::emphasis::ReportSummary;
 use crate::graph::span_source::Placement;
 use crate::graph::units;
-use crate::span_chart::contexts::{Sample, Subject};
+use crate::span_chart::contexts::{ContextSample, Subject};
 use crate::span_chart::names;
-use crate::span_chart::steps::{Call, CallId};
+use crate::span_chart::steps::{CallId, StepCall};
 
 /// Maximum length of the names in a title, in characters. With its count, it then fits one line of a page.
 const MAX_NAMES: usize = 60;
@@ -19,7 +19,7 @@ const MAX_NAMES: usize = 60;
 const MAX_LEFT_OUT: usize = 3;
 const MAX_LEFT_OUT_LENGTH: usize = 28;
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Sets the title, the subtitle and the legend. The first of `roots` is the most important.
     pub(super) fn describe(&mut self, roots: &[CallId]) {
         // Only the caller knows what two runs are called.
@@ -124,7 +124,9 @@ impl Builder<'_> {
 
     /// Adds to a title how much of a running program was recorded, unless that is all.
     fn with_sample(&self, mut title: String) -> String {
-        let Some(Sample { requests, spans, unrecorded }) = self.tree.sample else { return title };
+        let Some(ContextSample { requests, spans, unrecorded }) = self.tree.sample else {
+            return title;
+        };
         let share = |recorded: u64, others: u64, noun: &str| {
             format!("{} of {}", units::count(recorded), counted(recorded + others, noun))
         };
@@ -217,7 +219,7 @@ impl Builder<'_> {
 
     /// Returns the time from the start of a single root span to the last end of a drawn step, in
     /// nanoseconds, if most of that is after the root. Only its own service has its clock.
-    fn extent_ns(&self, root: &Call<'_>) -> Option<u128> {
+    fn extent_ns(&self, root: &StepCall<'_>) -> Option<u128> {
         let service = &self.steps.operation(root.step).service;
         let own = self.nodes.keys().filter(|step| self.steps.operation(**step).service == *service);
         let end_ns = own.filter_map(|step| self.steps.steps[*step].figures.end_ns()).max()?;
@@ -276,7 +278,7 @@ impl Builder<'_> {
         })
     }
 
-    fn root_name(&self, first: &Call<'_>) -> String {
+    fn root_name(&self, first: &StepCall<'_>) -> String {
         let operation = self.steps.operation(first.step);
 
         // The title has no cluster around it that would name the type.

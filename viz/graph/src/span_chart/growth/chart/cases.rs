@@ -1,6 +1,6 @@
 //! Groups the callees of a node into cases: under a condition, in a branch, concurrent, or after the response.
 
-use super::Builder;
+use super::ChartBuilder;
 use super::condition_text::{condition_lines, condition_phrase};
 use crate::graph::cluster::FramedLabel;
 use crate::graph::flow_graph::NodeId;
@@ -46,7 +46,7 @@ impl Element {
 
 /// A callee that is not in its frames yet.
 #[derive(Clone)]
-struct Callee {
+struct CaseCallee {
     node: NodeId,
     /// Its call; `None` if no frame may hold it, as for shared code.
     call: Option<CallId>,
@@ -56,7 +56,7 @@ struct Callee {
 
 /// The frames around some callees.
 #[derive(Clone, Copy)]
-struct Scope {
+struct CaseScope {
     /// The number of calls of the caller, and of those that can reach the callees.
     all: u64,
     count: u64,
@@ -65,10 +65,10 @@ struct Scope {
     depth: usize,
 }
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Returns the callees of a node in their cases, and removes from them what those say.
     pub(super) fn cases(&mut self, nodes: &[NodeId]) -> Vec<Element> {
-        let callees = Vec::from_iter(nodes.iter().map(|node| Callee {
+        let callees = Vec::from_iter(nodes.iter().map(|node| CaseCallee {
             node: *node,
             call: self.only_calls.get(node).copied(),
             unsaid: self.conditions.get(node).map(|it| it.parts.clone()).unwrap_or_default(),
@@ -76,10 +76,10 @@ impl Builder<'_> {
 
         let caller = callees.iter().find_map(|callee| self.steps.calls[callee.call?].caller);
         let all = caller.map_or(0, |caller| self.steps.steps[caller].figures.calls);
-        self.elements(&callees, Scope { all, count: all, stated: None, depth: 0 })
+        self.elements(&callees, CaseScope { all, count: all, stated: None, depth: 0 })
     }
 
-    fn elements(&mut self, callees: &[Callee], scope: Scope) -> Vec<Element> {
+    fn elements(&mut self, callees: &[CaseCallee], scope: CaseScope) -> Vec<Element> {
         let runs = Vec::from_iter(callees.chunk_by(|a, b| a.unsaid.first() == b.unsaid.first()));
 
         let mut elements = Vec::new();
@@ -105,11 +105,11 @@ impl Builder<'_> {
         let elements = self.with_frames(elements, AFTER_RESPONSE, &|builder, calls| {
             calls.iter().all(|call| builder.is_after_response(*call))
         });
-        self.with_frames(elements, CONCURRENT, &Builder::are_all_concurrent)
+        self.with_frames(elements, CONCURRENT, &ChartBuilder::are_all_concurrent)
     }
 
     /// Frames callees whose conditions begin alike.
-    fn under_condition(&mut self, run: &[Callee], scope: Scope) -> Element {
+    fn under_condition(&mut self, run: &[CaseCallee], scope: CaseScope) -> Element {
         let mut shared = &run[0].unsaid[..];
         while !run.iter().all(|callee| callee.unsaid.starts_with(shared)) {
             shared = &shared[..shared.len() - 1];
@@ -128,7 +128,7 @@ impl Builder<'_> {
     }
 
     /// Frames the blocks of callees that exclude each other.
-    fn branches(&mut self, callees: &[Callee], scope: Scope) -> Vec<Element> {
+    fn branches(&mut self, callees: &[CaseCallee], scope: CaseScope) -> Vec<Element> {
         // The counts of a comparison are those of two runs.
         let calls = callees.iter().map(|callee| callee.call.filter(|_| !self.tree.is_comparison));
         let blocks = self.steps.blocks(&Vec::from_iter(calls), scope.count);
@@ -149,7 +149,7 @@ impl Builder<'_> {
                 // A block without an alternative gets no frame, but may have branches within it.
                 let count = self.steps.calls[head].distinct_callers;
                 if branches.len() == 1 {
-                    elements.extend(self.branches(members, Scope { count, ..scope }));
+                    elements.extend(self.branches(members, CaseScope { count, ..scope }));
                     continue;
                 }
 
@@ -166,8 +166,14 @@ impl Builder<'_> {
     }
 
     /// Returns the case of some callees, which `count` calls of their caller take.
-    fn case(&mut self, name: String, callees: &[Callee], count: Option<u64>, scope: Scope) -> Case {
-        let inner = Scope {
+    fn case(
+        &mut self,
+        name: String,
+        callees: &[CaseCallee],
+        count: Option<u64>,
+        scope: CaseScope,
+    ) -> Case {
+        let inner = CaseScope {
             count: count.unwrap_or(scope.count),
             stated: count.or(scope.stated),
             depth: scope.depth + 1,
@@ -185,7 +191,7 @@ impl Builder<'_> {
     }
 
     /// Returns a callee without a further frame. It keeps only the condition and the count that no frame has.
-    fn single(&mut self, callee: &Callee, scope: Scope) -> Element {
+    fn single(&mut self, callee: &CaseCallee, scope: CaseScope) -> Element {
         if let Some(call) = self.conditions.get(&callee.node) {
             let rest = Some(condition_phrase(&callee.unsaid)).filter(|text| !text.is_empty());
             let label =

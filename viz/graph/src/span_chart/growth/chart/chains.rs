@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::Builder;
+use super::ChartBuilder;
 use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::span_chart::steps::StepId;
 
@@ -16,7 +16,7 @@ pub(super) struct Chain {
     pub(super) is_repeated: bool,
 }
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Returns a step, and those below it that share its node.
     pub(super) fn chain(&mut self, first: StepId) -> Chain {
         let steps = self.middleware(first);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Builder;
+use super::ChartBuilder;
 use super::figures::presence;
 use super::words::ConditionalCall;
 use crate::change::diff::ChangeKind;
@@ -10,9 +10,9 @@ use crate::graph::flow_graph::{EdgeKind, FlowEdge, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::graph::units;
 use crate::span_chart::contexts::{Arrivals, ContextId};
-use crate::span_chart::steps::{Call, CallId, StepId};
+use crate::span_chart::steps::{CallId, StepCall, StepId};
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     pub(super) fn add_edge(&mut self, caller: StepId, id: CallId) {
         let call = &self.steps.calls[id];
         let (arrivals, operation) = (&call.arrivals, self.steps.operation(call.step));
@@ -51,7 +51,7 @@ impl Builder<'_> {
         self.edges.insert(id, edge);
 
         // Of a recursion, nothing says whether the calls along this edge have failed, or the inner ones.
-        if figures.recursive_calls == 0 || self.steps.is_as_released {
+        if figures.recursive_calls == 0 {
             self.graph.add_edge_failures(edge, call.figures.failures);
         }
         let mut tooltip = self.full_condition(id);
@@ -88,7 +88,7 @@ impl Builder<'_> {
     }
 
     /// Returns the label of an edge.
-    fn words(&self, caller: StepId, call: &Call<'_>) -> Vec<String> {
+    fn words(&self, caller: StepId, call: &StepCall<'_>) -> Vec<String> {
         let mut words = Vec::new();
 
         // Behind a folded hand-off, a step need not run during its caller. Everything does during the whole run.
@@ -202,7 +202,7 @@ impl Builder<'_> {
         loop {
             let step = &self.steps.steps[path[path.len() - 1]];
             let awaited = step.calls.iter().copied().filter(|call| {
-                let Call { arrivals, figures, .. } = &calls[*call];
+                let StepCall { arrivals, figures, .. } = &calls[*call];
                 figures.cancellations * 2 < figures.calls && !arrivals.are_most(arrivals.detached)
             });
             let Some(next) = awaited.rev().max_by_key(|call| calls[*call].time_ns) else { return };

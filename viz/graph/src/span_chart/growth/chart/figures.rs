@@ -3,7 +3,7 @@
 //! One run has totals: the time in which any span of the node is open. That cannot exceed the run, and
 //! needs no pairing of overlapping slices. For repeated requests, the median of a call says more.
 
-use super::{Builder, bounded_time, total_time};
+use super::{ChartBuilder, bounded_time, total_time};
 use crate::change::diff::{ChangeKind, FAMILY_WISE_ERROR_RATE, MIN_RELATIVE_CHANGE, classify};
 use crate::graph::flow_graph::NodeKind;
 use crate::graph::units;
@@ -13,7 +13,7 @@ use crate::span_chart::steps::{Step, StepId};
 /// A mean of N times the median is printed too. The slower half of the calls then has over 7/8 of the time.
 const SKEW_FACTOR: u128 = 4;
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Returns the figures that a step shows: those of one run, or of both if they differ.
     fn shown(&self, id: StepId) -> Vec<&Figures> {
         let Step { figures, before, .. } = &self.steps.steps[id];

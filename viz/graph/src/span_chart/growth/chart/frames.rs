@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::Builder;
+use super::ChartBuilder;
 use super::condition_text::{condition_lines, condition_title};
 use crate::graph::cluster::{Cluster, FramedLabel, Frames};
 use crate::graph::flow_graph::NodeId;
@@ -17,7 +17,7 @@ use crate::graph::flow_graph::NodeId;
 const MAX_CONDITION_DEPTH: usize = 2;
 
 /// Successive callees under one condition, with all below them.
-struct Condition {
+struct FrameCondition {
     title: String,
     nodes: Range<usize>,
     /// Whether its nodes have several owners, so that it can lie in no frame of one.
@@ -36,7 +36,7 @@ struct Region {
     is_continuation: bool,
 }
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Stores the frames in the graph, and removes the qualifiers that they make redundant.
     pub(super) fn add_frames(&mut self) {
         let Some(callers) = self.graph.context_callers() else { return };
@@ -67,7 +67,7 @@ impl Builder<'_> {
             }));
         self.remove_qualifiers(&callers, &is_in_owner);
 
-        for Condition { title, nodes, .. } in conditions {
+        for FrameCondition { title, nodes, .. } in conditions {
             let parent = frames.of_node[nodes.start];
             let mut path = parent.map_or(Vec::new(), |outer| frames.clusters[outer].path.clone());
             path.push(title);
@@ -94,7 +94,11 @@ impl Builder<'_> {
     }
 
     /// Finds the conditions that successive callees share, outer ones first, and shortens their labels.
-    fn shared_conditions(&self, callers: &[Option<usize>], frames: &mut Frames) -> Vec<Condition> {
+    fn shared_conditions(
+        &self,
+        callers: &[Option<usize>],
+        frames: &mut Frames,
+    ) -> Vec<FrameCondition> {
         // The index after the last node below each.
         let mut ends = Vec::from_iter(1..=callers.len());
         for (node, caller) in callers.iter().enumerate().rev() {
@@ -105,7 +109,7 @@ impl Builder<'_> {
         let mut unsaid: Vec<&[String]> = vec![&[]; callers.len()];
         self.conditions.iter().for_each(|(id, call)| unsaid[id.index()] = &call.parts);
 
-        let mut found: Vec<Condition> = Vec::new();
+        let mut found: Vec<FrameCondition> = Vec::new();
         for first in 0..callers.len() {
             while let Some(part) = unsaid[first].first() {
                 let around = Vec::from_iter(found.iter().filter(|it| it.nodes.contains(&first)));
@@ -132,7 +136,7 @@ impl Builder<'_> {
                 let is_mixed = nodes
                     .clone()
                     .any(|at| self.owner_of(at) != self.owner_of(first) || self.leaves_frame(at));
-                found.push(Condition { title: condition_title(shared), nodes, is_mixed });
+                found.push(FrameCondition { title: condition_title(shared), nodes, is_mixed });
             }
         }
 
@@ -158,7 +162,7 @@ impl Builder<'_> {
     }
 
     /// Divides the nodes into regions. A node joins that of its caller, or the last one entered from there.
-    fn regions(&self, callers: &[Option<usize>], conditions: &[Condition]) -> Vec<Region> {
+    fn regions(&self, callers: &[Option<usize>], conditions: &[FrameCondition]) -> Vec<Region> {
         let mut regions: Vec<Region> = Vec::new();
         let mut of_node: Vec<usize> = Vec::new();
         let mut last_entered: HashMap<Option<usize>, usize> = HashMap::new();

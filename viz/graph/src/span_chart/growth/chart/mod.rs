@@ -15,7 +15,7 @@ mod words;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use raftlens_model::sorting::Order as _;
+use raftlens_model::internal::sorting::Order as _;
 
 use super::Growth;
 use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId, NodeKind};
@@ -56,7 +56,7 @@ pub(in crate::span_chart) struct Form {
     pub(in crate::span_chart) columns: usize,
 }
 
-struct Builder<'a> {
+struct ChartBuilder<'a> {
     growth: &'a Growth<'a>,
     steps: &'a Steps<'a>,
     tree: &'a ContextTree,
@@ -100,7 +100,7 @@ impl Growth<'_> {
     /// Builds the chart of the first calls.
     pub(in crate::span_chart) fn chart(&self, form: Form) -> TreeChart {
         let calls = &self.steps.calls;
-        let mut builder = Builder::new(self, form);
+        let mut builder = ChartBuilder::new(self, form);
 
         let mut roots = self.roots.clone();
         roots.retain(|root| builder.is_drawn[*root]);
@@ -145,8 +145,8 @@ impl Growth<'_> {
     }
 }
 
-impl<'a> Builder<'a> {
-    fn new(growth: &'a Growth<'a>, form: Form) -> Builder<'a> {
+impl<'a> ChartBuilder<'a> {
+    fn new(growth: &'a Growth<'a>, form: Form) -> ChartBuilder<'a> {
         let (steps, tree) = (&growth.steps, growth.steps.tree);
 
         let mut is_drawn = vec![false; steps.calls.len()];
@@ -172,7 +172,7 @@ impl<'a> Builder<'a> {
         graph.annotations.is_context_tree = true;
         graph.annotations.has_columns = !growth.edits.is_indented;
 
-        let mut builder = Builder {
+        let mut builder = ChartBuilder {
             growth,
             steps,
             tree,

@@ -8,7 +8,7 @@
 use std::ops::Range;
 
 use super::cases::{CONCURRENT, Case, Element, FIRST_BRANCH};
-use super::{Builder, is_named};
+use super::{ChartBuilder, is_named};
 use crate::graph::cluster::Cluster;
 use crate::graph::flow_graph::NodeId;
 
@@ -24,13 +24,13 @@ struct Nesting {
     tails: Vec<Range<usize>>,
     /// By node: whether its caller does not wait for it.
     is_detached: Vec<bool>,
-    frames: Vec<Frame>,
+    frames: Vec<NestingFrame>,
     of_node: Vec<Option<usize>>,
     /// The steps by which an author has named a frame.
     used_names: Vec<String>,
 }
 
-struct Frame {
+struct NestingFrame {
     parent: Option<usize>,
     title: String,
     /// `None` for a case.
@@ -43,7 +43,7 @@ struct Frame {
 
 impl Nesting {
     /// Iterates over a frame and those around it.
-    fn around(&self, frame: Option<usize>) -> impl Iterator<Item = &Frame> {
+    fn around(&self, frame: Option<usize>) -> impl Iterator<Item = &NestingFrame> {
         let indices = std::iter::successors(frame, |frame| self.frames[*frame].parent);
         indices.map(|frame| &self.frames[frame])
     }
@@ -67,13 +67,13 @@ impl Nesting {
         nodes[0].index()..self.ends[nodes[nodes.len() - 1].index()]
     }
 
-    fn add(&mut self, frame: Frame) -> Option<usize> {
+    fn add(&mut self, frame: NestingFrame) -> Option<usize> {
         self.frames.push(frame);
         Some(self.frames.len() - 1)
     }
 }
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Stores the frames in the graph, and removes from the nodes what those say.
     pub(super) fn nest_frames(&mut self, callers: Vec<Option<usize>>) {
         let mut nesting = self.nesting(callers);
@@ -161,7 +161,7 @@ impl Builder<'_> {
                     Element::Case(case) => {
                         let title = self.case_title(case, &mut nesting.used_names);
                         let nodes = nesting.range(&case.elements);
-                        let inner = Frame {
+                        let inner = NestingFrame {
                             parent: frame,
                             title,
                             owner: None,
@@ -193,7 +193,7 @@ impl Builder<'_> {
         nesting: &Nesting,
         run: &[Element],
         outer: Option<usize>,
-    ) -> Option<Frame> {
+    ) -> Option<NestingFrame> {
         let (owner, _) = self.common_owner(&run[0])?;
         let is_group = self.is_group(owner);
         let is_open = nesting.around(outer).any(|frame| frame.owner.as_deref() == Some(owner));
@@ -231,7 +231,7 @@ impl Builder<'_> {
         }
 
         let title = owner.join(" / ");
-        Some(Frame {
+        Some(NestingFrame {
             parent: outer,
             title,
             owner: Some(owner.to_vec()),
@@ -301,7 +301,7 @@ impl Builder<'_> {
 
         let frames = &mut annotations.frames;
         frames.of_node = nesting.of_node;
-        for Frame { parent, title, owner, .. } in nesting.frames {
+        for NestingFrame { parent, title, owner, .. } in nesting.frames {
             let mut path = parent.map_or(Vec::new(), |outer| frames.clusters[outer].path.clone());
             path.push(title);
 

@@ -1,7 +1,12 @@
 //! Adds one call, or a collapsed group of calls, as a node with its notes and its tooltip.
 
+use std::cmp::Reverse;
+
+use raftlens_model::internal::client_names::http_method;
+use raftlens_model::internal::sorting::Order as _;
+
 use super::chains::Chain;
-use super::{Builder, bounded_time, is_named};
+use super::{ChartBuilder, bounded_time, is_named};
 use crate::graph::annotations::Mark;
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
@@ -11,14 +16,11 @@ use crate::graph::{describe, units};
 use crate::span_chart::contexts::Figures;
 use crate::span_chart::names;
 use crate::span_chart::steps::{CallId, StepId};
-use raftlens_model::client_names::http_method;
-use raftlens_model::sorting::Order as _;
-use std::cmp::Reverse;
 
 /// Maximum number of undrawn callees, or of equal siblings, that a tooltip names.
 const MAX_LISTED: usize = 10;
 
-impl<'a> Builder<'a> {
+impl<'a> ChartBuilder<'a> {
     /// Adds the node of a chain of steps, which has the figures of the first. The last `grouped` of their
     /// undrawn calls get a node of their own.
     pub(super) fn add_node(&mut self, call: CallId, chain: &Chain, grouped: usize) {
@@ -172,7 +174,6 @@ impl<'a> Builder<'a> {
         match figures.cancellations {
             0 => None,
             all if all == figures.calls => Some("cancelled".to_owned()),
-            _ if self.tree.has_released_words => Some(format!("{count} cancelled")),
             _ => Some(format!("at least {count} cancelled")),
         }
     }

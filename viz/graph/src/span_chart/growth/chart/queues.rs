@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Builder;
+use super::ChartBuilder;
 use crate::graph::flow_graph::NodeId;
 use crate::graph::span_source::{Queue, QueueEnd};
 use crate::graph::timings::ContextNode;
@@ -13,7 +13,7 @@ use crate::span_chart::steps::{CallId, StepId};
 /// A wait is one figure if its bounds differ by at most 1/N: about the error of its first digit.
 const WAIT_ERROR_DIVISOR: u64 = 4;
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Adds the queue before the step of a call, with the edge into it.
     pub(super) fn add_queue(&mut self, id: CallId) {
         let call = &self.steps.calls[id];

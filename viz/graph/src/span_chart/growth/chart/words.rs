@@ -2,7 +2,7 @@
 
 use super::condition_text::condition_lines;
 use super::queues::end_label;
-use super::{Builder, is_named};
+use super::{ChartBuilder, is_named};
 use crate::graph::describe::NOTE_WIDTH;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
 use crate::graph::span_source::{CallWords, Placement, State};
@@ -25,7 +25,7 @@ pub(super) struct ConditionalCall {
     pub(super) parts: Vec<String>,
 }
 
-impl Builder<'_> {
+impl ChartBuilder<'_> {
     /// Returns the lines of a doc comment. A column breaks it to its own width.
     fn note_lines(&self, text: &str) -> Vec<String> {
         if !self.growth.edits.is_indented {

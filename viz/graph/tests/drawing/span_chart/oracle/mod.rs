@@ -7,10 +7,11 @@ mod program;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use program::{MS, Program, Run, Tracer};
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
 use raftlens_graph::{DrawOptions, FlowGraph, Format, NodeId, Options, draw};
-use raftlens_model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
+
+use program::{MS, Program, Run, Tracer};
 
 /// Each kind of statement, which the programs must bring about.
 const KINDS: [&str; 9] = [

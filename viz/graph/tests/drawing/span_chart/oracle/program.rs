@@ -240,7 +240,7 @@ impl Program {
             json!({"ph": "X", "name": name, "pid": 1, "tid": 1, "ts": start_us, "dur": duration_us})
         };
         let file = json!(Vec::from_iter(exported.map(|at| slice(&self.runs[at])))).to_string();
-        raftlens_formats::format::read(file.as_bytes()).unwrap().traces
+        raftlens_formats::read(file.as_bytes()).unwrap().traces
     }
 
     fn span(&self, at: usize) -> Span {

@@ -1,0 +1,141 @@
+//! The outer half of a read: its waits in a read pool, the check of a stale read, and its client's sleeps.
+//!
+//! Each is a span, whose `wait.state` says what it waited for. They are among the
+//! itemized waits of [`Facts`], as the same steps of a logged statement are.
+
+use raftlens_model::WaitState;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{Key, SpanSet, SpanView};
+
+use super::attribution::{Attribution, Share};
+use super::facts::{Facts, ReadKind};
+use super::logged::LoggedWait;
+
+/// The names of the spans.
+pub(crate) const READ_POOL: &str = "raft.read_pool";
+pub(crate) const SAFE_TS: &str = "raft.safe_ts";
+pub(crate) const BACKOFF: &str = "raft.backoff";
+
+/// The `read.mode` of a read that the safe-ts of its peer has covered.
+pub(crate) const STALE_READ: &str = "stale_read";
+
+/// The `error.type` of a read that a full pool has refused, and of one above the safe-ts.
+pub(crate) const READ_POOL_FULL: &str = "read_pool_full";
+pub(crate) const SAFE_TS_LAGS: &str = "safe_ts_lags";
+
+impl Facts {
+    /// Iterates over the spans of the outer half with this name.
+    pub(crate) fn client_side_steps(
+        &self,
+        name: &'static str,
+    ) -> impl Iterator<Item = &LoggedWait> {
+        let waits = self.waits.iter().filter(|_| self.logged.is_none());
+        waits.flat_map(|waits| &waits.longest).filter(move |wait| &*wait.step == name)
+    }
+
+    /// Whether a traced read has any span of the outer half.
+    pub fn has_client_side_steps(&self) -> bool {
+        self.logged.is_none() && self.waits.is_some()
+    }
+
+    /// Whether a traced read has reached a read pool.
+    pub fn has_read_pool(&self) -> bool {
+        self.client_side_steps(READ_POOL).next().is_some()
+    }
+
+    /// Whether a traced read was checked against a safe-ts.
+    pub fn is_stale_read(&self) -> bool {
+        self.client_side_steps(SAFE_TS).next().is_some()
+    }
+
+    /// Whether that check has refused it.
+    pub fn is_above_safe_ts(&self) -> bool {
+        self.is_stale_read() && self.first_error() == Some(SAFE_TS_LAGS)
+    }
+
+    /// Returns the name of a wait state, if the outer half has one of its own for it.
+    pub(super) fn client_side_label(&self, state: WaitState) -> Option<&'static str> {
+        match state {
+            WaitState::Queue if self.has_read_pool() => Some("read pool"),
+            WaitState::Backoff if self.is_above_safe_ts() => Some("retry on the leader"),
+            _ => None,
+        }
+    }
+
+    fn add_client_side_step<'a>(&mut self, span: impl SpanView<'a>, state: WaitState) {
+        // The check of a stale read takes no time. Its period is that for which the safe-ts has waited.
+        let waited_ns = span.nanoseconds(Key::Apply).or(span.nanoseconds(Key::Quorum));
+        let step = LoggedWait {
+            step: span.name().clone(),
+            state,
+            from_ns: span.start_ns().saturating_sub(waited_ns.unwrap_or(0)),
+            ns: waited_ns.unwrap_or(span.duration_ns()),
+            store: Default::default(),
+            region: self.region,
+            line: 0,
+            says: span.text(Key::WaitState).cloned().unwrap_or_default(),
+        };
+        self.waits.get_or_insert_default().longest.push(step);
+    }
+}
+
+/// Adds the read pool waits and the safe-ts check of one attempt.
+pub(super) fn add_steps<'a>(read: &mut Attribution, spans: &[impl SpanView<'a>]) {
+    for span in spans {
+        if &**span.name() == READ_POOL {
+            read.facts.add_client_side_step(*span, WaitState::Queue);
+            move_to_queue(&mut read.shares, span.start_ns(), span.end_ns());
+            continue;
+        }
+
+        // Any peer serves a stale read, so it does not identify the leader.
+        read.facts.add_client_side_step(*span, WaitState::LocalReader);
+        read.facts.role = Some("peer".into());
+        if read.facts.asked == ReadKind::Leader {
+            read.facts.asked = ReadKind::Replica;
+        }
+    }
+}
+
+/// Gives a period to the state `Queue`, whichever states had it.
+fn move_to_queue(shares: &mut Vec<Share>, start_ns: u64, end_ns: u64) {
+    if start_ns >= end_ns {
+        return;
+    }
+
+    let split = |share: &Share| {
+        let [from_ns, to_ns] = [start_ns, end_ns].map(|ns| ns.max(share.from_ns).min(share.to_ns));
+        let queued = Share { state: WaitState::Queue, from_ns, to_ns };
+        [Share { to_ns: from_ns, ..*share }, queued, Share { from_ns: to_ns, ..*share }]
+    };
+    *shares = shares.iter().flat_map(split).filter(|part| part.from_ns < part.to_ns).collect();
+}
+
+/// Adds the sleeps below the `raft.retry` span with the index `retry`.
+pub(super) fn add_sleeps<S: SpanSet>(facts: &mut Facts, assembly: &Assembly<'_, S>, retry: usize) {
+    let children = assembly.children(retry).iter().filter_map(|at| assembly.traces().view(*at));
+    let mut sleeps = Vec::from_iter(children.filter(|span| &**span.name() == BACKOFF));
+    sleeps.sort_by_key(|span| span.start_ns());
+
+    for sleep in sleeps {
+        facts.add_client_side_step(sleep, WaitState::Backoff);
+    }
+}
+
+/// Returns the attempt after which the client first slept, unless that is the first. Those before it were
+/// only redirected.
+pub(super) fn attempt_before_sleep<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    retry: usize,
+) -> Option<usize> {
+    let children = || {
+        let indices = assembly.children(retry).iter();
+        indices.filter_map(|at| Some((*at, assembly.traces().view(*at)?)))
+    };
+
+    let sleeps = children().filter(|(_, span)| &**span.name() == BACKOFF);
+    let slept_ns = sleeps.map(|(_, span)| span.start_ns()).min()?;
+    let failed =
+        children().filter(|(_, span)| span.has(Key::ErrorType) && span.end_ns() <= slept_ns);
+    failed.max_by_key(|(_, span)| (span.end_ns(), span.span_id())).map(|(at, _)| at)
+}

@@ -1,0 +1,16 @@
+//! Divides the time of a traced Raft read or write among its wait states.
+
+pub mod attribution;
+pub(crate) mod client_side;
+pub mod engine;
+pub(crate) mod errors;
+pub mod facts;
+mod hop;
+pub mod logged;
+pub(crate) mod quorum;
+mod retries;
+pub(crate) mod route;
+pub(crate) mod sampling;
+pub(crate) mod shared_rounds;
+pub(crate) mod stages;
+mod statement;

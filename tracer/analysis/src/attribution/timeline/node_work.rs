@@ -1,0 +1,104 @@
+//! An index of the spans and log events that belong to no request, by node and time.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use foldhash::fast::RandomState;
+use raftlens_model::internal::sorting::Order as _;
+use raftlens_model::internal::view::{Key, SpanView};
+use raftlens_model::{Resource, TraceSet};
+
+use crate::prepare::roles::Role;
+use crate::results::evidence::NodeName;
+use crate::stats::median;
+use crate::stats::periods::{length, overlap};
+
+/// Maximum number of intervals of one kind and store that are compared with a read.
+const MAX_COMPARED: usize = 2_000;
+
+/// The intervals of one kind of work on one store, by end time.
+#[derive(Debug, Default)]
+struct Intervals {
+    all: Vec<Range<u64>>,
+    p50_ns: u64,
+}
+
+/// An index of what the nodes did outside of requests, built once for any number of diagrams.
+#[derive(Debug, Default)]
+pub struct NodeWork {
+    /// By role, store and, for a heartbeat RPC, the voter.
+    spans: HashMap<(Role, i64, Option<i64>), Intervals, RandomState>,
+    /// The events in logs, by node and line.
+    events: HashMap<(NodeName, i64), Range<u64>>,
+}
+
+impl NodeWork {
+    /// Indexes the fsyncs, applies, stalls, heartbeat RPCs and log events of `traces`.
+    pub fn new(traces: &TraceSet) -> NodeWork {
+        let mut work = NodeWork::default();
+        for span in &traces.spans {
+            work.add(span, &traces.resources);
+        }
+        work.finish();
+        work
+    }
+
+    pub(crate) fn add<'a>(&mut self, span: impl SpanView<'a>, resources: &[Resource]) {
+        let mut time_ns = span.start_ns()..span.end_ns().max(span.start_ns());
+        if span.has(Key::LogEvent) {
+            let node = NodeName::from_resource(resources.get(span.resource() as usize));
+            self.events.insert((node, span.number(Key::LogLine).unwrap_or(0)), time_ns);
+            return;
+        }
+
+        let Some(store) = span.number(Key::Store) else { return };
+        let Some(role) = Role::from_span(span) else { return };
+        let mut voter = None;
+        match role {
+            Role::Persist | Role::Apply => {}
+            Role::Heartbeat => voter = span.number(Key::MessageFrom),
+            Role::Stall => {
+                let lag_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
+                time_ns = span.start_ns().saturating_sub(lag_ns)..span.start_ns();
+            }
+            _ => return,
+        }
+        self.spans.entry((role, store, voter)).or_default().all.push(time_ns);
+    }
+
+    /// Makes the index searchable.
+    pub(crate) fn finish(&mut self) {
+        for intervals in self.spans.values_mut() {
+            intervals.all.order_by_key(|time_ns| (time_ns.end, time_ns.start));
+            intervals.p50_ns = median(intervals.all.iter().map(length).collect()).unwrap_or(0);
+        }
+    }
+
+    /// Returns the interval of the event in a line of a log.
+    pub fn event(&self, node: &NodeName, line: i64) -> Option<&Range<u64>> {
+        self.events.get(&(node.clone(), line))
+    }
+
+    /// Returns the median length of the spans of one role on a store, in nanoseconds.
+    pub(crate) fn p50_ns(&self, role: Role, store: i64) -> u64 {
+        self.spans.get(&(role, store, None)).map_or(0, |intervals| intervals.p50_ns)
+    }
+
+    pub(crate) fn during(
+        &self,
+        key: (Role, i64, Option<i64>),
+        time_ns: &Range<u64>,
+    ) -> Vec<Range<u64>> {
+        let all = self.spans.get(&key).map_or(&[][..], |intervals| &intervals.all);
+        let later = all[all.partition_point(|interval| interval.end <= time_ns.start)..].iter();
+        later.take(MAX_COMPARED).filter(|interval| interval.start < time_ns.end).cloned().collect()
+    }
+
+    /// Returns when a message that was ready at the start of `time_ns`, and arrived at its end, left
+    /// `store`: after an fsync that covers most of that time, or else at once.
+    pub(crate) fn persisted_by(&self, store: i64, time_ns: Range<u64>) -> u64 {
+        let fsyncs = self.during((Role::Persist, store, None), &time_ns).into_iter();
+        let mut blocking = fsyncs.filter(|fsync| overlap(fsync, &time_ns) > length(&time_ns) / 2);
+        blocking.find(|fsync| fsync.end <= time_ns.end).map_or(time_ns.start, |fsync| fsync.end)
+    }
+}

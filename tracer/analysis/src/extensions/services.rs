@@ -1,0 +1,151 @@
+//! The interface of the extension that explains the slow and failed requests of any service.
+
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::ops::{Deref, DerefMut, Range};
+
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::threads::Threads;
+use raftlens_model::{TraceId, TraceSet};
+
+use crate::attribution::path_breakdown::PathBreakdown;
+use crate::attribution::path_breakdown::rows::{TimeTable, rows};
+use crate::detect::paths::path_totals::PathTotals;
+use crate::detect::paths::workload::OperationName;
+use crate::prepare::attributes::{AttributeIds, Attributes};
+use crate::prepare::defects::Defect;
+use crate::prepare::wanted::{TraceIds, Wanted};
+use crate::prepare::window::linked_traces::LinkedTracePart;
+use crate::requests::reasons::Reasons;
+use crate::results::label::FindingLabel;
+use crate::results::one_request::{Comparison, TimeReason};
+
+/// The conditions of a search for causes.
+#[derive(Debug, Default)]
+pub struct Search {
+    /// Whether to skip the search for a change point.
+    pub is_stationary: bool,
+    /// Whether a period or a filter has left out requests.
+    pub is_restricted: bool,
+    /// Whether findings list their requests.
+    pub keeps_requests: bool,
+    /// The traces with a slow Raft read that has a specific verdict.
+    pub judged_reads: BTreeSet<TraceId>,
+    pub defects: Vec<Defect>,
+}
+
+/// The rows and the reasons of one request.
+pub struct Explained {
+    pub time: TimeTable,
+    /// The time for which work continued after the response, in nanoseconds.
+    pub outlasted_ns: u64,
+    pub reasons: Vec<TimeReason>,
+}
+
+/// The spans of a request, and the index of its root.
+pub type RequestAt<'a, 'b> = (&'a Assembly<'b>, usize);
+
+/// The rules for every request other than a Raft read or write.
+#[allow(unused_variables, reason = "the names of the parameters document the defaults")]
+pub trait ServiceExtension: Sync {
+    /// Returns its entries in the catalog of causes, as TOML.
+    fn catalog(&self) -> &'static str {
+        "groups = []"
+    }
+
+    /// Creates a detector with the user's threshold for "slow", if there is one.
+    fn start(&self, threshold_ns: Option<u64>, threads: &Threads) -> Box<dyn ServiceDetector> {
+        Box::new(())
+    }
+
+    /// Explains the slowest request, if there are too few to compare, or the steps of a profile.
+    fn explain_few(&self, paths: &mut PathTotals, whole: Option<&TraceSet>) {}
+
+    /// Explains one request up to its response.
+    fn explain(&self, assembly: &Assembly<'_>, root: usize) -> Explained {
+        let breakdown = PathBreakdown::new(assembly, root);
+        let rows = rows(assembly, &breakdown);
+        let time = TimeTable { path: breakdown.path, rows };
+        Explained { time, outlasted_ns: breakdown.outlasted_ns, reasons: Vec::new() }
+    }
+
+    /// Compares two requests.
+    fn compare(&self, before: RequestAt<'_, '_>, after: RequestAt<'_, '_>) -> Option<Comparison> {
+        None
+    }
+
+    /// Returns the usual advice for one of its labels.
+    fn usual_advice(&self, label: FindingLabel) -> Option<&'static str> {
+        None
+    }
+}
+
+/// The detector for one input. Times are in nanoseconds.
+#[allow(unused_variables, reason = "the names of the parameters document the defaults")]
+pub trait ServiceDetector: Any + Debug + Send + Sync {
+    /// Sets the thresholds that a backend computed, by the service and name of the root span.
+    fn set_counted_thresholds(&mut self, limits_ns: &[([String; 2], u64)]) {}
+
+    /// Explains only the requests that start in a period; earlier ones are the baseline.
+    fn set_period(&mut self, period_ns: Range<u64>) {}
+
+    /// Keeps every request instead of a sample.
+    fn keep_all(&mut self) {}
+
+    /// Sets the requests that the sample must have.
+    fn prefer(&mut self, wanted: Option<Wanted>) {}
+
+    /// Adds a request with its weight. `median_ns` gives the median latency so far.
+    fn add(
+        &mut self,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
+        request: (&PathBreakdown, f64),
+        attributes: Attributes<'_>,
+        median_ns: &dyn Fn() -> u64,
+    ) {
+    }
+
+    /// Ends the stream. `operations` are in the order of their IDs.
+    fn finish(&mut self, operations: &[OperationName], attributes: AttributeIds, median_ns: u64) {}
+
+    /// Makes another input the baseline.
+    fn set_baseline(&mut self, baseline: &dyn ServiceDetector) {}
+
+    /// Returns the findings, with the counts of slow and failed requests.
+    fn analyze(&self, search: &Search) -> Reasons {
+        Reasons::default()
+    }
+
+    /// Returns the traces of the sample.
+    fn sampled_traces(&self) -> TraceIds {
+        TraceIds::default()
+    }
+}
+
+impl ServiceExtension for () {}
+impl ServiceDetector for () {}
+
+/// The detector for services of this build.
+#[derive(Debug)]
+pub struct ServiceState(pub Box<dyn ServiceDetector>);
+
+impl Default for ServiceState {
+    fn default() -> ServiceState {
+        ServiceState(super::services().start(None, &Threads::default()))
+    }
+}
+
+impl Deref for ServiceState {
+    type Target = dyn ServiceDetector;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.0
+    }
+}
+
+impl DerefMut for ServiceState {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut *self.0
+    }
+}

@@ -1,0 +1,249 @@
+//! Connects the rules for logs, and through them those for metrics, to the analysis.
+
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use raftlens_analysis::internal::analysis::Analysis;
+use raftlens_analysis::internal::analysis::breakdown::NodeBreakdown;
+use raftlens_analysis::internal::analysis::rounds::{Round, Rounds};
+use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
+use raftlens_analysis::internal::attribution::raft::facts::Facts;
+use raftlens_analysis::internal::attribution::timeline::history::History;
+use raftlens_analysis::internal::attribution::timeline::node_work::NodeWork;
+use raftlens_analysis::internal::detect::store::judge::ReadJudge;
+use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::extensions::{
+    LogDetector, LogExtension, LogState, LoggedFindings, Registration, Slot,
+};
+use raftlens_analysis::internal::prepare::period::Moment;
+use raftlens_analysis::internal::prepare::window::linked_traces::LinkedTracePart;
+use raftlens_analysis::internal::requests::explanation::Explanation;
+use raftlens_analysis::internal::requests::request::Request;
+use raftlens_analysis::internal::results::cause::Cause;
+use raftlens_analysis::internal::results::finding::Finding;
+use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::internal::results::stores::HASHICORP;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_analysis::internal::show::sequence::Sequence;
+use raftlens_analysis::internal::show::text::Text;
+use raftlens_metrics::rules as metrics;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::{ArcStr, SpanId, TraceId, TraceSet, WaitState};
+
+use super::attribution::details::Details;
+use super::attribution::joined::is_etcd_span;
+use super::cluster::Logs;
+use super::rounds::LogRounds;
+use super::{attribution, merge, show, tables};
+use crate::readers::UNKNOWN_PROGRAM;
+use crate::rules::attribution::FactsExt as _;
+use crate::rules::show::section::TextExt as _;
+
+/// The rules for logs.
+struct Rules;
+
+inventory::submit!(Registration::Logs(&Rules));
+
+impl LogExtension for Rules {
+    fn detector(&self) -> Box<dyn LogDetector> {
+        Box::new(Logs::default())
+    }
+
+    fn collect_details(&self, details: &mut Slot, batch: &TraceSet) {
+        details.get::<Details>().collect(batch);
+    }
+
+    fn add_details(&self, rounds: &mut Rounds, details: &mut Slot) {
+        LogRounds::new(rounds).logged.details.append(details.get());
+    }
+
+    fn begin_round(
+        &self,
+        rounds: &mut Rounds,
+        parts: &[Assembly<'_, LinkedTracePart<'_>>],
+        round: &Round,
+    ) -> bool {
+        LogRounds::new(rounds).begin_logs(parts, round)
+    }
+
+    fn is_second_record(&self, part: &LinkedTracePart<'_>, root: usize) -> bool {
+        is_etcd_span(part, root)
+    }
+
+    fn add_events(&self, rounds: &mut Rounds, part: &LinkedTracePart<'_>, due: &[bool]) {
+        LogRounds::new(rounds).add_log_events(part, due);
+    }
+
+    fn add_request(&self, rounds: &mut Rounds, request: Attribution, span: SpanId) {
+        LogRounds::new(rounds).add_or_hold(request, span);
+    }
+
+    fn finish(&self, rounds: &mut Rounds) -> BTreeSet<TraceId> {
+        let mut rounds = LogRounds::new(rounds);
+        let joined = rounds.logged.joined.traces().collect();
+        rounds.judge_rest_of_logs();
+        joined
+    }
+
+    fn attribute(&self, assembly: &Assembly<'_>, root: usize) -> Option<Attribution> {
+        attribution::attribute(assembly, root)
+    }
+
+    fn attribute_part(
+        &self,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
+        root: usize,
+    ) -> Option<Attribution> {
+        attribution::attribute(assembly, root)
+    }
+
+    fn wait_label(&self, facts: &Facts, state: WaitState) -> Option<&'static str> {
+        facts.logged_wait_label(state)
+    }
+
+    fn wait_place(&self, facts: &Facts, state: WaitState) -> Option<ArcStr> {
+        facts.logged_place(state)
+    }
+
+    fn is_storage_call(&self, facts: &Facts, state: WaitState) -> bool {
+        facts.is_storage_call(state)
+    }
+
+    fn is_of_caller(&self, request: &Attribution) -> bool {
+        super::is_of_caller(request)
+    }
+
+    fn findings(&self, totals: &Totals) -> Option<LoggedFindings> {
+        merge::findings(totals)
+    }
+
+    fn write_section(&self, text: &Text<'_>, document: &mut Document, found: &[&Finding]) {
+        text.fitted_logs(document, found);
+    }
+
+    fn agreement_label(&self, analysis: &Analysis) -> String {
+        show::text::agreement_label(analysis.logs())
+    }
+
+    fn draw_request(
+        &self,
+        analysis: &Analysis,
+        assembly: &Assembly<'_>,
+        request: &Request,
+        work: &NodeWork,
+    ) -> Option<Sequence> {
+        show::sequence::draw(analysis, assembly, request, work)
+    }
+
+    fn draw_finding(
+        &self,
+        analysis: &Analysis,
+        finding: &Finding,
+        work: &NodeWork,
+    ) -> Option<Sequence> {
+        Some(show::sequence::draw_finding(analysis, finding, work))
+    }
+
+    fn next_step(&self, facts: &Facts, cause: Cause) -> Option<&'static str> {
+        let version = facts.version.as_deref().unwrap_or_default();
+        Some(tables::next_step_of(&facts.logged.as_ref()?.store, version, cause))
+    }
+
+    fn stores(&self) -> Vec<&'static str> {
+        tables::stores().filter(|store| *store != UNKNOWN_PROGRAM).collect()
+    }
+
+    fn store_of_product(&self, name: &str) -> Option<&'static str> {
+        ["vault", "consul", "nomad"].contains(&&*name.to_lowercase()).then_some(HASHICORP)
+    }
+
+    fn advice(&self, label: &str) -> Vec<(Option<&'static str>, &'static str)> {
+        let of_logs = tables::advice_by_store(label).map(|(store, text)| (Some(store), text));
+        of_logs.chain(metrics::advice(label)).collect()
+    }
+
+    fn advice_for(&self, store: &str, label: &str) -> Vec<&'static str> {
+        let of_metrics = metrics::advice(label).into_iter();
+        let of_metrics =
+            of_metrics.filter(|(own, _)| own.is_none_or(|own| own == store)).map(|(_, text)| text);
+        tables::advice_of(store, label).chain(of_metrics).collect()
+    }
+}
+
+impl LogDetector for Logs {
+    fn set_threshold(&mut self, threshold_ns: Option<u64>) {
+        self.threshold_ns = threshold_ns;
+    }
+
+    fn set_period(&mut self, period_ns: &Range<u64>) {
+        self.explain_only(period_ns);
+    }
+
+    fn set_moment(&mut self, at: Option<Moment>) {
+        self.at = at;
+    }
+
+    fn prepare(&mut self) {
+        self.settle();
+    }
+
+    fn judge(
+        &mut self,
+        request: &Attribution,
+        is_kept: &dyn Fn(Cause) -> bool,
+    ) -> Option<Explanation> {
+        self.judge_and_count(request, is_kept)
+    }
+
+    fn forget(&mut self, trace: TraceId) {
+        self.details.take(trace);
+    }
+
+    fn leader(&self, request: &Attribution) -> Option<ArcStr> {
+        self.leader_of(request).map(|node| node.name.clone())
+    }
+
+    fn add_history(&self, history: &mut History) {
+        self.add_to(history);
+    }
+
+    fn node_breakdown(&self) -> NodeBreakdown {
+        NodeBreakdown {
+            names: self.nodes().cloned().collect(),
+            occurrences: self.occurrences(),
+            measurements: self.measured_lines(),
+            clock_notes: self.clock_lines(),
+            read_branches: self.read_branches(),
+        }
+    }
+
+    fn slowest_diagnosis(&self, cause: Cause) -> Option<Diagnosis> {
+        self.diagnosis_of(cause).cloned()
+    }
+
+    fn input_warnings(&self) -> Vec<String> {
+        self.warnings()
+    }
+}
+
+/// The invariant of [`Logs::of`].
+const ONLY_DETECTOR: &str = "only this crate registers a detector for logs";
+
+impl Logs {
+    /// Returns the detector that a judge holds.
+    pub fn of(state: &LogState) -> &Logs {
+        (&*state.0 as &dyn Any).downcast_ref().expect(ONLY_DETECTOR)
+    }
+}
+
+/// Gives a judge its detector as [`Logs`].
+pub(super) trait JudgeExt {
+    fn logs(&mut self) -> &mut Logs;
+}
+
+impl JudgeExt for ReadJudge {
+    fn logs(&mut self) -> &mut Logs {
+        (&mut *self.totals.logs.0 as &mut dyn Any).downcast_mut().expect(ONLY_DETECTOR)
+    }
+}

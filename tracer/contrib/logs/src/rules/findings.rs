@@ -1,0 +1,65 @@
+//! Turns a cause in logs into a [`Finding`] of the report.
+
+use std::collections::BTreeMap;
+
+use raftlens_analysis::internal::results::cause_table::CauseRow;
+use raftlens_analysis::internal::results::finding::{Basis, Finding};
+use raftlens_analysis::internal::results::logs::{LogFinding, LogReport, RecordKind};
+use raftlens_analysis::internal::stats::significance::Counts;
+use raftlens_model::TraceId;
+use raftlens_model::sketch::Sketch;
+
+use crate::rules::diagnosis::DiagnosisExt as _;
+
+/// Converts one cause of a report. Its share is still missing.
+pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
+    let diagnosis = &found.diagnosis;
+    let mut finding =
+        Finding::from_cause(diagnosis.id, diagnosis.summary.clone(), diagnosis.confidence);
+
+    // Where it happened.
+    finding.at_fault = diagnosis.places();
+    finding.place = diagnosis.members.first().map(ToString::to_string);
+    finding.component.service = finding.place.clone().unwrap_or_default();
+    if diagnosis.members.len() > 1 {
+        finding.suspects = diagnosis.members.iter().map(ToString::to_string).collect();
+    }
+    finding.wait_state = diagnosis.longest_wait.map(|(state, _)| state);
+    finding.waits = found.waits.iter().map(|(state, node)| (*state, node.to_string())).collect();
+
+    // A log has no normal requests, so the whole time of its requests or events is excess time.
+    finding.excess_ns = found.time_ns;
+    let own = row(&found.durations, found.failed);
+    (finding.affected, finding.row) = (own.requests, Some(own));
+    finding.is_unexplained = diagnosis.is_not_shown();
+    let slow = total(report).requests;
+    finding.counts = Counts { slow_with: finding.affected, slow, others_with: 0, others: 0 };
+    finding.windows_ns = found.bursts.windows_ns();
+
+    // What shows it. An event has no trace.
+    finding.basis = match (finding.affected, found.count) {
+        (0, 0) => Basis::Metrics,
+        (0, _) => Basis::Events,
+        _ => Basis::LoggedRequests,
+    };
+    finding.evidence = diagnosis.lines();
+    finding.cited.clone_from(&diagnosis.evidence);
+    finding.help.clone_from(&diagnosis.help);
+    let example = found.example.as_ref().map(|example| example.trace_id);
+    finding.examples.extend(example.filter(|id| *id != TraceId::default()));
+    finding
+}
+
+/// Adds up all requests of a report.
+pub(crate) fn total(report: &LogReport) -> CauseRow {
+    row(&report.durations, report.failed_with_duration)
+}
+
+/// Adds up the records that are requests, of which a number have `failed`.
+fn row(durations: &BTreeMap<RecordKind, Sketch>, failed: u64) -> CauseRow {
+    let requests = durations.iter().filter(|(kind, _)| **kind != RecordKind::Event);
+    requests.fold(CauseRow::new(0, failed, 0), |sum, (_, times)| {
+        let time_ns = u64::try_from(times.sum_ns()).unwrap_or(u64::MAX);
+        sum.plus(&CauseRow::new(times.count(), 0, time_ns))
+    })
+}

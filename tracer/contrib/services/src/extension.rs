@@ -1,0 +1,175 @@
+//! Connects the diagnosis of services to the analysis.
+
+use std::any::Any;
+use std::mem;
+use std::ops::Range;
+
+use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
+use raftlens_analysis::internal::detect::paths::path_totals::PathTotals;
+use raftlens_analysis::internal::detect::paths::workload::OperationName;
+use raftlens_analysis::internal::extensions::{
+    Explained, Registration, RequestAt, Search, ServiceDetector, ServiceExtension,
+};
+use raftlens_analysis::internal::prepare::attributes::{AttributeIds, Attributes};
+use raftlens_analysis::internal::prepare::wanted::{TraceIds, Wanted};
+use raftlens_analysis::internal::prepare::window::linked_traces::LinkedTracePart;
+use raftlens_analysis::internal::requests::reasons::Reasons;
+use raftlens_analysis::internal::results::label::FindingLabel;
+use raftlens_analysis::internal::results::one_request::Comparison;
+use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_model::TraceSet;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::profile::has_only_threads;
+use raftlens_model::internal::threads::Threads;
+
+use super::analyzer::{Analyzer, Collector};
+use super::census::Census;
+use super::diff::compare_requests;
+use super::one_run::{explain_profile, remove_unpaired};
+use super::render::advice;
+use super::select::slow::Thresholds;
+use super::single::{self, findings_of_slowest};
+
+/// The diagnosis of one input: its collector until the stream ends, and then its analyzer.
+#[derive(Debug, Default)]
+pub(crate) struct Services {
+    collector: Collector,
+    thresholds: Thresholds,
+    analyzer: Analyzer,
+}
+
+/// The rules for services.
+struct Rules;
+
+inventory::submit!(Registration::Services(&Rules));
+
+impl ServiceExtension for Rules {
+    fn catalog(&self) -> &'static str {
+        include_str!("catalog.toml")
+    }
+
+    fn start(&self, threshold_ns: Option<u64>, threads: &Threads) -> Box<dyn ServiceDetector> {
+        Box::new(Services {
+            collector: Collector::new(threads),
+            thresholds: Thresholds { all_ns: threshold_ns, ..Thresholds::default() },
+            analyzer: Analyzer::default(),
+        })
+    }
+
+    fn explain_few(&self, paths: &mut PathTotals, whole: Option<&TraceSet>) {
+        let is_alone = !paths.search.is_stationary
+            && !paths.search.is_restricted
+            && paths.source_report.is_none();
+        let profile = whole.filter(|_| paths.is_profile && !paths.search.is_stationary);
+        profile.inspect(|whole| remove_unpaired(whole, paths.reasons_mut()));
+
+        if let Some(whole) = whole.filter(|_| is_alone && paths.reasons().findings.is_empty()) {
+            let report = paths.reasons_mut();
+            report.set_findings(findings_of_slowest(
+                whole,
+                report.sampled.unwrap_or(report.requests),
+                report.budget.time_ns,
+            ));
+        }
+
+        let has_steps =
+            paths.is_profile && paths.reasons().requests >= TUNING.min_median_requests as u64;
+        if let Some(whole) = whole.filter(|whole| is_alone && has_steps && has_only_threads(whole))
+        {
+            explain_profile(whole, paths.reasons_mut());
+        }
+        profile.inspect(|whole| remove_unpaired(whole, paths.reasons_mut()));
+    }
+
+    fn explain(&self, assembly: &Assembly<'_>, root: usize) -> Explained {
+        single::explain(assembly, root)
+    }
+
+    fn compare(&self, before: RequestAt<'_, '_>, after: RequestAt<'_, '_>) -> Option<Comparison> {
+        Some(compare_requests(before, after))
+    }
+
+    fn usual_advice(&self, label: FindingLabel) -> Option<&'static str> {
+        advice::for_label(label)
+    }
+}
+
+impl ServiceDetector for Services {
+    fn set_counted_thresholds(&mut self, limits_ns: &[([String; 2], u64)]) {
+        self.thresholds.counted_ns = limits_ns.iter().cloned().collect();
+    }
+
+    fn set_period(&mut self, period_ns: Range<u64>) {
+        self.collector.period_ns = Some(period_ns);
+    }
+
+    fn keep_all(&mut self) {
+        self.collector.keep_all();
+    }
+
+    fn prefer(&mut self, wanted: Option<Wanted>) {
+        self.collector.wanted = wanted;
+    }
+
+    fn add(
+        &mut self,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
+        request: (&PathBreakdown, f64),
+        attributes: Attributes<'_>,
+        median_ns: &dyn Fn() -> u64,
+    ) {
+        if self.collector.has_full_timeline() {
+            self.collector.end_timeline(median_ns());
+        }
+        self.collector.add(assembly, request, attributes);
+    }
+
+    fn finish(&mut self, operations: &[OperationName], attributes: AttributeIds, median_ns: u64) {
+        self.analyzer = mem::take(&mut self.collector).finish(operations, attributes, median_ns);
+        self.analyzer.thresholds = mem::take(&mut self.thresholds);
+    }
+
+    fn set_baseline(&mut self, baseline: &dyn ServiceDetector) {
+        if let Some(baseline) = (baseline as &dyn Any).downcast_ref::<Services>() {
+            self.analyzer.set_baseline(&baseline.analyzer);
+        }
+    }
+
+    fn analyze(&self, search: &Search) -> Reasons {
+        self.analyzer.analyze(search)
+    }
+
+    fn sampled_traces(&self) -> TraceIds {
+        self.analyzer.sampled_traces()
+    }
+}
+
+/// The methods that this crate adds to [`PathTotals`].
+pub trait PathTotalsExt: Sized {
+    /// Takes the findings and requests from a backend's larger `sample` of the same traffic, and the
+    /// counts from its `census` of all requests.
+    fn add_census(&mut self, sample: PathTotals, census: Census);
+}
+
+impl PathTotalsExt for PathTotals {
+    fn add_census(&mut self, mut sample: PathTotals, census: Census) {
+        let Reasons { mut findings, budget, slow, largest_unexplained, .. } =
+            mem::take(sample.reasons_mut());
+
+        // A row keeps its part of the slow requests, unless the backend counts its own.
+        for row in findings.iter_mut().flat_map(|finding| &mut finding.row) {
+            row.requests = row.requests.saturating_mul(census.slow) / slow.max(1);
+            row.shared_requests = row.shared_requests.saturating_mul(census.slow) / slow.max(1);
+        }
+
+        let reasons = self.reasons_mut();
+        (reasons.budget, reasons.largest_unexplained) = (budget, largest_unexplained);
+        (reasons.budget.slow_and_first, reasons.shared_unexplained) = (0, 0);
+
+        // A sample that favours slow and failed requests has no counts of all.
+        (reasons.failures, reasons.warnings, reasons.budget.delayed) = (Vec::new(), Vec::new(), 0);
+        census.apply(findings, reasons);
+
+        self.adopt_requests(sample);
+    }
+}

@@ -1,0 +1,120 @@
+//! Concurrency limits, and what only looks like one.
+
+use raftlens_analysis::{Finding, Pattern, ShareOf};
+use raftlens_model::SpanKind;
+
+use super::{DATABASE, Run};
+
+/// Returns the earliest time from `ready_us` at which a slot is free, and takes it for `work_us`.
+fn acquire(slots: &mut [u64], ready_us: u64, work_us: u64) -> u64 {
+    let slot = slots.iter_mut().min().unwrap();
+    let start_us = ready_us.max(*slot + 30);
+    *slot = start_us + work_us;
+    start_us
+}
+
+/// Requests `apart_us` apart, each of which hands 8 calls of about 40 ms to a pool of `workers`.
+fn fan_outs(workers: usize, apart_us: u64) -> Run {
+    let (mut run, mut slots) = (Run::new(), vec![0; workers]);
+    for number in 1..=60 {
+        let (trace, from_us) = (u128::from(number), number * apart_us + run.about(20_000));
+        let root =
+            run.span(trace, (0, "GET /tour", SpanKind::Server, None, (from_us, from_us)), &[]);
+        for _ in 0..8 {
+            let work_us = run.about(40_000);
+            let start_us = acquire(&mut slots, from_us + 500, work_us);
+            let times = (start_us, start_us + work_us);
+            let call = run.span(trace, (0, "GET /leg", SpanKind::Client, Some(root), times), &[]);
+            let end_ns = run.spans[call as usize - 1].end_ns;
+            let root = &mut run.spans[root as usize - 1];
+            root.end_ns = root.end_ns.max(end_ns);
+        }
+    }
+    run
+}
+
+fn limits(run: Run) -> Vec<Finding> {
+    let mut findings = run.findings();
+    findings.retain(|finding| finding.pattern == Some(Pattern::ConcurrencyLimit));
+    findings
+}
+
+#[test]
+fn a_worker_pool_is_found_and_is_no_n_plus_1() {
+    let found = fan_outs(2, 150_000).findings();
+    let [first] = &found[..] else { panic!("{:?}", found) };
+    assert!(first.headline.starts_with("calls of till GET /leg run 2 at a time"), "{first:?}");
+    assert!(first.evidence.iter().any(|line| line.contains("; held ")), "{first:?}");
+    assert!(first.help[0].contains("pool"), "{first:?}");
+    assert!(limits(fan_outs(100, 150_000)).is_empty());
+}
+
+#[test]
+fn a_smaller_pool_is_a_regression_although_no_call_is_slower() {
+    for (workers, label) in [(3, "concurrency limit"), (1, "lost parallelism")] {
+        let found = fan_outs(workers, 900_000).findings_against(fan_outs(100, 900_000));
+        assert!(found[0].is_current(), "{:?}", found);
+        assert_eq!(found[0].label, label, "{:?}", found);
+    }
+}
+
+#[test]
+fn two_calls_that_no_longer_overlap_are_lost_parallelism() {
+    let run = |is_parallel: bool| {
+        let mut run = Run::new();
+        for number in 1..=100 {
+            let (trace, from_us) = (u128::from(number), number * 500_000);
+            let [first_us, second_us] = [30_000, 30_000].map(|usual| run.about(usual));
+            let next_us = from_us + if is_parallel { 0 } else { first_us };
+            let to_us = (from_us + first_us).max(next_us + second_us);
+            let root = run.span(trace, (0, "GET /", SpanKind::Server, None, (from_us, to_us)), &[]);
+            for (name, times) in [
+                ("stock", (from_us, from_us + first_us)),
+                ("price", (next_us, next_us + second_us)),
+            ] {
+                run.span(trace, (0, name, SpanKind::Client, Some(root), times), &[]);
+            }
+        }
+        run
+    };
+    assert_eq!(run(false).findings_against(run(true))[0].label, "lost parallelism");
+}
+
+/// Six clients that each send their next request soon after a response.
+fn closed_loop(slots: usize) -> Run {
+    let (mut run, mut slots, mut clients) =
+        (Run::new(), vec![0; slots], [1_000, 2_000, 3_000, 4_000, 5_000, 6_000]);
+    for number in 1..=200 {
+        let client = clients.iter_mut().min().unwrap();
+        let (from_us, work_us) = (*client, 80_000 + run.about(20_000));
+        let to_us = acquire(&mut slots, from_us, work_us) + work_us;
+        let root = run.span(number, (1, "GET /", SpanKind::Server, None, (from_us, to_us)), &[]);
+        run.span(number, (1, "SELECT", SpanKind::Client, Some(root), (from_us, to_us)), &DATABASE);
+        *client = to_us + run.about(50_000);
+    }
+    run
+}
+
+#[test]
+fn a_mutex_inside_a_span_is_found_and_a_fixed_number_of_clients_is_none() {
+    let found = limits(closed_loop(1));
+    assert!(found[0].headline.starts_with("calls of store SELECT run one at a time"), "{found:?}");
+    assert_eq!((found[0].share_of, found[0].culprits.len()), (ShareOf::AllTime, 3));
+    assert!(limits(closed_loop(100)).is_empty());
+}
+
+#[test]
+fn a_connection_pool_is_shared_by_all_statements() {
+    let (mut run, mut slots, mut from_us) = (Run::new(), [0; 2], 0);
+    for number in 1..=400 {
+        from_us += if number % 8 == 0 { 160_000 } else { run.about(1_000) };
+        let work_us = run.about(30_000);
+        let start_us = acquire(&mut slots, from_us + 200, work_us);
+        let names = [("GET /a", "SELECT a"), ("GET /b", "SELECT b"), ("GET /c", "SELECT c")];
+        let to_us = start_us + work_us;
+        run.statement(number, names[number as usize % 3], [from_us, start_us, to_us, to_us + 100]);
+    }
+    let found = limits(run);
+    let expected = "calls from store to postgresql at 10.0.0.7:5432 run 2 at a time";
+    assert!(found[0].headline.starts_with(expected), "{found:?}");
+}
