@@ -20,7 +20,7 @@ use crate::clock::Instant;
 use crate::lease::state::{LeaseState, RenewedBy};
 
 #[derive(Debug)]
-struct SharedLease {
+struct Shared {
     /// Expiry time in nanoseconds. Zero means expired, since no clock reading is smaller.
     expires_at_ns: AtomicU64,
     /// Set while a requested renewal is in flight, so that only one reader requests it.
@@ -31,13 +31,13 @@ struct SharedLease {
 /// A reader's view of a leader lease.
 #[derive(Clone, Debug)]
 pub struct RemoteLease {
-    shared: Arc<SharedLease>,
+    shared: Arc<Shared>,
     term: u64,
 }
 
 impl RemoteLease {
     pub(crate) fn new(bound: Instant, term: u64, by: RenewedBy) -> Self {
-        let shared = SharedLease {
+        let shared = Shared {
             expires_at_ns: AtomicU64::new(bound.as_ns()),
             renewing: AtomicBool::new(false),
             renewed_by: AtomicU8::new(by as u8),

@@ -144,7 +144,7 @@ impl<S> ReplyTo<S> {
 /// closure would be boxed for every read. The response is large, so it is passed by reference.
 pub(crate) type DeliverRead<S> = fn(ReplyTo<S>, &mut ResponseSlot<S>);
 
-enum CallbackReceiver<S> {
+enum Receiver<S> {
     None,
     Read(ReplyTo<S>, DeliverRead<S>),
     Write(oneshot::Sender<WriteResponse>),
@@ -152,25 +152,25 @@ enum CallbackReceiver<S> {
 
 /// Receives the one response to a request.
 pub struct Callback<S> {
-    receiver: CallbackReceiver<S>,
+    receiver: Receiver<S>,
     region: RegionId,
 }
 
 impl<S> Callback<S> {
     /// A callback that discards the response, for requests such as lease renewals.
     pub fn none() -> Self {
-        Callback { receiver: CallbackReceiver::None, region: RegionId(0) }
+        Callback { receiver: Receiver::None, region: RegionId(0) }
     }
 
     /// Whether the response is discarded.
     pub(crate) fn is_none(&self) -> bool {
-        matches!(self.receiver, CallbackReceiver::None)
+        matches!(self.receiver, Receiver::None)
     }
 
     /// A read callback that calls `deliver`. The response stays in the caller's slot unless the
     /// read is redirected.
     pub(crate) fn local_read(region: RegionId, deliver: DeliverRead<S>) -> Self {
-        Callback { receiver: CallbackReceiver::Read(ReplyTo::Slot, deliver), region }
+        Callback { receiver: Receiver::Read(ReplyTo::Slot, deliver), region }
     }
 
     /// Creates a read callback and the channel that receives its response.
@@ -178,7 +178,7 @@ impl<S> Callback<S> {
         let (sender, receiver) = oneshot::channel();
         (
             Callback {
-                receiver: CallbackReceiver::Read(ReplyTo::Channel(sender), ReplyTo::take),
+                receiver: Receiver::Read(ReplyTo::Channel(sender), ReplyTo::take),
                 region,
             },
             receiver,
@@ -188,12 +188,12 @@ impl<S> Callback<S> {
     /// Creates a write callback and the channel that receives its response.
     pub fn write(region: RegionId) -> (Self, oneshot::Receiver<WriteResponse>) {
         let (sender, receiver) = oneshot::channel();
-        (Callback { receiver: CallbackReceiver::Write(sender), region }, receiver)
+        (Callback { receiver: Receiver::Write(sender), region }, receiver)
     }
 
     /// Switches to a channel so that another thread can respond, and puts the receiver in `slot`.
     pub(crate) fn switch_to_channel(&mut self, slot: &mut ResponseSlot<S>) {
-        if let CallbackReceiver::Read(reply_to @ ReplyTo::Slot, _) = &mut self.receiver {
+        if let Receiver::Read(reply_to @ ReplyTo::Slot, _) = &mut self.receiver {
             let (sender, receiver) = oneshot::channel();
             *reply_to = ReplyTo::Channel(sender);
             *slot = ResponseSlot::Pending(receiver);
@@ -203,24 +203,24 @@ impl<S> Callback<S> {
     /// Delivers a response or an error. That is in `slot`, and the caller may have stopped waiting.
     pub(crate) fn invoke_read(mut self, slot: &mut ResponseSlot<S>) {
         let _span = enter_function!("invoke_read", "Callback", "Callback::invoke_read");
-        match std::mem::replace(&mut self.receiver, CallbackReceiver::None) {
-            CallbackReceiver::Read(reply_to, deliver) => deliver(reply_to, slot),
-            CallbackReceiver::Write(sender) => {
+        match std::mem::replace(&mut self.receiver, Receiver::None) {
+            Receiver::Read(reply_to, deliver) => deliver(reply_to, slot),
+            Receiver::Write(sender) => {
                 if let ResponseSlot::Ready(response) = std::mem::replace(slot, ResponseSlot::Empty)
                 {
                     let result = response.result.map(|_| 0);
                     drop(sender.send(WriteResponse { result, trace: response.trace }));
                 }
             }
-            CallbackReceiver::None => {}
+            Receiver::None => {}
         }
     }
 
     /// Delivers a write response.
     pub fn invoke_write(mut self, response: WriteResponse) {
-        match std::mem::replace(&mut self.receiver, CallbackReceiver::None) {
-            CallbackReceiver::Write(sender) => drop(sender.send(response)),
-            CallbackReceiver::Read(reply_to, deliver) => {
+        match std::mem::replace(&mut self.receiver, Receiver::None) {
+            Receiver::Write(sender) => drop(sender.send(response)),
+            Receiver::Read(reply_to, deliver) => {
                 let result = response.result.map(|_| ReadValue::Nothing);
                 let response = ReadResponse {
                     result,
@@ -231,17 +231,17 @@ impl<S> Callback<S> {
                 };
                 deliver(reply_to, &mut ResponseSlot::Ready(response));
             }
-            CallbackReceiver::None => {}
+            Receiver::None => {}
         }
     }
 
     /// Fails the request, whether it is a read or a write.
     pub fn fail(self, error: Error, term: u64) {
         match self.receiver {
-            CallbackReceiver::Write(_) => {
+            Receiver::Write(_) => {
                 self.invoke_write(WriteResponse { result: Err(error), trace: None })
             }
-            CallbackReceiver::Read(..) | CallbackReceiver::None => {
+            Receiver::Read(..) | Receiver::None => {
                 self.invoke_read(&mut ReadResponse::error(error, term).into())
             }
         }
@@ -251,12 +251,12 @@ impl<S> Callback<S> {
     #[cold]
     fn fail_dropped(&mut self) {
         let error = Error::Stopped(self.region);
-        match std::mem::replace(&mut self.receiver, CallbackReceiver::None) {
-            CallbackReceiver::None => {}
-            CallbackReceiver::Read(reply_to, deliver) => {
+        match std::mem::replace(&mut self.receiver, Receiver::None) {
+            Receiver::None => {}
+            Receiver::Read(reply_to, deliver) => {
                 deliver(reply_to, &mut ReadResponse::error(error, 0).into())
             }
-            CallbackReceiver::Write(sender) => {
+            Receiver::Write(sender) => {
                 drop(sender.send(WriteResponse { result: Err(error), trace: None }));
             }
         }
@@ -275,9 +275,9 @@ impl<S> Drop for Callback<S> {
 impl<S> fmt::Debug for Callback<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.receiver {
-            CallbackReceiver::None => "Callback::None",
-            CallbackReceiver::Read(..) => "Callback::Read",
-            CallbackReceiver::Write(_) => "Callback::Write",
+            Receiver::None => "Callback::None",
+            Receiver::Read(..) => "Callback::Read",
+            Receiver::Write(_) => "Callback::Write",
         })
     }
 }

@@ -127,7 +127,7 @@ impl<E: Engine> Poller<E> {
         let waiting_since = polled.iter().filter_map(|it| it.mailbox.waiting_since()).min();
         let (mailbox_capacity, clock) = (ctx.config.mailbox_capacity, ctx.clock.clone());
         let mut store =
-            Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity, clock };
+            PollerRound { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity, clock };
         ctx.now = ctx.monotonic_raw_now();
         ctx.begin_round(waiting_since);
         create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;
@@ -152,7 +152,7 @@ impl<E: Engine> Poller<E> {
 }
 
 /// The regions of a round, and the queues and tables shared by a store's threads.
-struct Shared<'a, 'b, E: Engine> {
+struct PollerRound<'a, 'b, E: Engine> {
     /// Locked by this thread for the whole round.
     polled: &'a mut [PolledRegion<'b, E>],
     fsms: &'a Fsms<E>,
@@ -165,13 +165,13 @@ struct Shared<'a, 'b, E: Engine> {
     clock: ClockHandle,
 }
 
-impl<E: Engine> Polled<E> for Shared<'_, '_, E> {
+impl<E: Engine> Polled<E> for PollerRound<'_, '_, E> {
     fn each(&mut self, visit: &mut dyn FnMut(&mut PeerFsm<E>, &mut bool)) {
         self.polled.iter_mut().for_each(|region| visit(&mut region.fsm, &mut region.is_ready));
     }
 }
 
-impl<E: Engine> EffectSink<E> for Shared<'_, '_, E> {
+impl<E: Engine> EffectSink<E> for PollerRound<'_, '_, E> {
     fn send(&mut self, messages: Vec<RaftMessage>) {
         self.transport.send(messages);
     }

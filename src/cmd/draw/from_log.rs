@@ -29,7 +29,7 @@ pub(super) fn draw(
     let mut timings = as_functions(traces);
     timings.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
     let mut branches = Vec::new();
-    if traces.spans.iter().any(|span| span.has(Key::LogMetrics)) {
+    if traces.spans.iter().any(|span| span.attribute("log.metrics").is_some()) {
         let mut options = analysis::Options::default();
         options.redaction = redaction::selected();
         let analysis = Analysis::from_traces(traces.clone(), &options);

@@ -52,7 +52,7 @@ impl Index {
     pub(super) fn observe(&mut self, part: &LinkedTracePart<'_>, due: &[bool]) {
         let Some(work) = Arc::get_mut(&mut self.work) else { return };
         for (_, span) in part.views().enumerate().filter(|(at, _)| part.is_among(due, *at)) {
-            work.add(span, part.resources());
+            work.add(span);
             for pair in span.links().map(|link| [span.trace_id(), link.trace_id]) {
                 if pair[0] != pair[1] && self.links.last() != Some(&pair) {
                     self.links.push(pair);

@@ -12,6 +12,7 @@ use crate::analysis::rounds::{Round, Rounds};
 use crate::extensions::{self, Slot};
 use crate::prepare::defects::{Defects, workers};
 use crate::prepare::modules::Modules;
+use crate::prepare::node_records::NodeRecordFilter;
 use crate::prepare::stored::Stored;
 use crate::prepare::window::linked_traces::Parts;
 use crate::prepare::window::open_traces::OpenTraces;
@@ -27,6 +28,8 @@ pub(super) struct Intake {
     stored_verdicts: Verdicts,
     /// What an export of slow requests has stored about its source.
     pub(super) stored: Stored,
+    node_records: NodeRecordFilter,
+    /// What the extension for logs has decoded since the last round.
     log_details: Slot,
     modules: Modules,
     /// The defects that are repaired on arrival.
@@ -49,6 +52,7 @@ impl Intake {
             batches: VecDeque::new(),
             stored_verdicts: Verdicts::default(),
             stored: Stored::default(),
+            node_records: NodeRecordFilter::default(),
             log_details: Slot::default(),
             modules: Modules::default(),
             defects: Defects::default(),
@@ -69,10 +73,11 @@ impl Intake {
             self.stored.take(&mut batch, &mut self.stored_verdicts, &|trace| {
                 self.open.evicted.contains(trace)
             });
-            extensions::logs().collect_details(&mut self.log_details, &batch);
+            let encoded = self.node_records.take(&mut batch);
+            extensions::logs().decode(&mut self.log_details, &batch, &encoded);
             self.modules.qualify(&mut batch);
             workers::attach(&mut batch, self.is_whole_profile, &mut self.defects);
-            self.open.add(batch);
+            self.open.add(batch, encoded);
             self.is_due = self.open.is_full();
         }
         self.is_due
@@ -136,7 +141,9 @@ impl Intake {
             has_recording: self.stored.has_recording,
             has_export: !self.stored.exports.is_empty(),
             log_details: mem::take(&mut self.log_details),
+            duplicate_records: mem::take(&mut self.node_records.duplicates),
             whole: open.whole.take(),
+            encoded_records: mem::take(&mut open.encoded_records),
             threads: threads.clone(),
         }
     }

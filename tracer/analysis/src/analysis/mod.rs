@@ -42,6 +42,7 @@ use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
 use crate::{extensions, report};
+use crate::extensions::LogState;
 
 pub use raftlens_model::WaitState;
 
@@ -262,6 +263,11 @@ impl Analysis {
     /// Returns the details of logs and metrics, if the input has any.
     pub fn logs(&self) -> Option<&LogReport> {
         self.breakdown.logs.as_ref()
+    }
+
+    /// Returns the events and the metrics of the nodes.
+    pub fn log_state(&self) -> &LogState {
+        &self.totals.reads.logs
     }
 
     /// Returns the number of counted requests that were judged by the logs.

@@ -13,7 +13,7 @@ use raftlens_model::internal::stored_verdicts::Verdicts;
 use raftlens_model::internal::threads::Threads;
 use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::internal::view::{SpanSet, SpanView};
-use raftlens_model::{ArcStr, SpanKind, TraceId, TraceSet};
+use raftlens_model::{ArcStr, Span, SpanKind, TraceId, TraceSet};
 
 use crate::analysis::index::Index;
 use crate::analysis::options::{Options, Retain};
@@ -56,8 +56,12 @@ pub struct Round {
     pub(super) has_recording: bool,
     pub(super) has_export: bool,
     pub(crate) log_details: Slot,
+    /// The log events and time series that the input has had before.
+    pub(super) duplicate_records: Vec<TraceId>,
     /// The original spans, if this is the only round. They get the same skew correction.
     pub(super) whole: Option<TraceSet>,
+    /// Its log events and time series, which exports append to those spans.
+    pub(super) encoded_records: Vec<Span>,
     pub(super) threads: Threads,
 }
 
@@ -173,7 +177,12 @@ impl Rounds {
         self.keep_requests(round.whole.is_some());
 
         self.stored_verdicts.extend(round.stored_verdicts.drain());
-        extensions::logs().add_details(self, &mut round.log_details);
+        extensions::logs().add_decoded(self, &mut round.log_details);
+        self.sent_again += round.duplicate_records.len() as u64;
+        if round.has_recording && round.has_export {
+            self.recorded_too.extend(&round.duplicate_records);
+        }
+
         self.attributes.learn(mem::take(&mut round.attributes));
         self.is_done.resize(round.due.len(), false);
         let (mut removed, mut is_repaired) = (Vec::new(), false);
@@ -190,6 +199,7 @@ impl Rounds {
             whole
                 .spans
                 .retain(|_| at.next().is_some_and(|at: u32| removed.binary_search(&at).is_err()));
+            whole.spans.append(&mut round.encoded_records);
         }
         self.spare = mem::take(&mut round.records);
     }
@@ -322,9 +332,6 @@ impl Rounds {
         // Attributed reads are large, so only a few parts are ahead of the judge.
         let attribute = |assembly| attribute_due(assembly, due);
         for (assembly, reads) in threads.map_ahead(assemblies, PARTS_PER_THREAD, attribute) {
-            if has_logs {
-                extensions::logs().add_events(self, assembly.traces(), due);
-            }
             self.add_reads(assembly, reads, due);
         }
 

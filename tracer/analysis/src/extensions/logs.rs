@@ -7,7 +7,7 @@ use std::ops::{Deref, DerefMut, Range};
 
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanSet;
-use raftlens_model::{ArcStr, SpanId, TraceId, TraceSet, WaitState};
+use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, WaitState};
 
 use super::Slot;
 use crate::analysis::Analysis;
@@ -16,7 +16,6 @@ use crate::analysis::rounds::{Round, Rounds};
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::timeline::history::History;
-use crate::attribution::timeline::node_work::NodeWork;
 use crate::detect::totals::Totals;
 use crate::prepare::period::Moment;
 use crate::prepare::window::linked_traces::LinkedTracePart;
@@ -47,11 +46,11 @@ pub trait LogExtension: Sync {
         Box::new(())
     }
 
-    /// Takes the details of a batch, before its spans become compact records.
-    fn collect_details(&self, details: &mut Slot, batch: &TraceSet) {}
+    /// Decodes the log events and time series that were `encoded` in a batch, and the details of its requests.
+    fn decode(&self, decoded: &mut Slot, batch: &TraceSet, encoded: &[Span]) {}
 
-    /// Takes the details of a round.
-    fn add_details(&self, rounds: &mut Rounds, details: &mut Slot) {}
+    /// Takes what was decoded for a round.
+    fn add_decoded(&self, rounds: &mut Rounds, decoded: &mut Slot) {}
 
     /// Begins a round that has logs. Returns whether its spans may be second records of logged requests.
     fn begin_round(
@@ -68,8 +67,6 @@ pub trait LogExtension: Sync {
         false
     }
 
-    /// Adds the node events of a part that are due.
-    fn add_events(&self, rounds: &mut Rounds, part: &LinkedTracePart<'_>, due: &[bool]) {}
 
     /// Adds a logged request with its root span. It passes that to a judge, now or at the end.
     fn add_request(&self, rounds: &mut Rounds, request: Attribution, span: SpanId) {}
@@ -132,7 +129,6 @@ pub trait LogExtension: Sync {
         analysis: &Analysis,
         assembly: &Assembly<'_>,
         request: &Request,
-        work: &NodeWork,
     ) -> Option<Sequence> {
         None
     }
@@ -142,7 +138,6 @@ pub trait LogExtension: Sync {
         &self,
         analysis: &Analysis,
         finding: &Finding,
-        work: &NodeWork,
     ) -> Option<Sequence> {
         None
     }

@@ -17,6 +17,7 @@ pub(crate) mod filter;
 pub(crate) mod inputs;
 pub(crate) mod mapping;
 pub(crate) mod modules;
+pub(crate) mod node_records;
 pub mod names;
 pub mod period;
 pub(crate) mod processes;

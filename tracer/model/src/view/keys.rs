@@ -109,14 +109,6 @@ keys! {
     LogEvent = "log.event",
     /// The line number in the log; integer.
     LogLine = "log.line",
-    /// The peer that the log line refers to; string.
-    LogPeer = "log.peer",
-    /// The Raft term that the log line refers to; string.
-    LogTerm = "log.term",
-    /// The logged duration or delay; nanoseconds.
-    LogTook = "log.took_ns",
-    /// Metrics that a node logged; string.
-    LogMetrics = "log.metrics",
     /// The request's wait state during this span; string.
     WaitState = "wait.state",
     /// The log's own description of a wait; string.

@@ -1,4 +1,4 @@
-//! An index of the spans and log events that belong to no request, by node and time.
+//! An index of the spans that belong to no request, by node and time.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -6,10 +6,9 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{Key, SpanView};
-use raftlens_model::{Resource, TraceSet};
+use raftlens_model::TraceSet;
 
 use crate::prepare::roles::Role;
-use crate::results::evidence::NodeName;
 use crate::stats::median;
 use crate::stats::periods::{length, overlap};
 
@@ -28,29 +27,21 @@ struct Intervals {
 pub struct NodeWork {
     /// By role, store and, for a heartbeat RPC, the voter.
     spans: HashMap<(Role, i64, Option<i64>), Intervals, RandomState>,
-    /// The events in logs, by node and line.
-    events: HashMap<(NodeName, i64), Range<u64>>,
 }
 
 impl NodeWork {
-    /// Indexes the fsyncs, applies, stalls, heartbeat RPCs and log events of `traces`.
+    /// Indexes the fsyncs, applies, stalls and heartbeat RPCs of `traces`.
     pub fn new(traces: &TraceSet) -> NodeWork {
         let mut work = NodeWork::default();
         for span in &traces.spans {
-            work.add(span, &traces.resources);
+            work.add(span);
         }
         work.finish();
         work
     }
 
-    pub(crate) fn add<'a>(&mut self, span: impl SpanView<'a>, resources: &[Resource]) {
+    pub(crate) fn add<'a>(&mut self, span: impl SpanView<'a>) {
         let mut time_ns = span.start_ns()..span.end_ns().max(span.start_ns());
-        if span.has(Key::LogEvent) {
-            let node = NodeName::from_resource(resources.get(span.resource() as usize));
-            self.events.insert((node, span.number(Key::LogLine).unwrap_or(0)), time_ns);
-            return;
-        }
-
         let Some(store) = span.number(Key::Store) else { return };
         let Some(role) = Role::from_span(span) else { return };
         let mut voter = None;
@@ -74,10 +65,6 @@ impl NodeWork {
         }
     }
 
-    /// Returns the interval of the event in a line of a log.
-    pub fn event(&self, node: &NodeName, line: i64) -> Option<&Range<u64>> {
-        self.events.get(&(node.clone(), line))
-    }
 
     /// Returns the median length of the spans of one role on a store, in nanoseconds.
     pub(crate) fn p50_ns(&self, role: Role, store: i64) -> u64 {

@@ -35,7 +35,7 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Defec
             .roots()
             .filter_map(|at| Some(Root { part, at, span: assembly.traces().view(at)? }));
         roots.extend(all.filter(|root| {
-            ![Key::Store, Key::LogRequest, Key::LogEvent].into_iter().any(|key| root.span.has(key))
+            !root.span.has(Key::Store) && !root.span.has(Key::LogRequest)
         }));
     }
 

@@ -63,7 +63,11 @@ pub(crate) struct OpenTraces {
     pub(crate) attributes: AttributeNumbering,
     /// The original spans, while the entire input fits in the window.
     pub(crate) whole: Option<TraceSet>,
+    /// Its log events and time series, as an export encodes them.
+    pub(crate) encoded_records: Vec<Span>,
     whole_bytes: usize,
+    /// The size of the log events and time series that wait for the next round.
+    node_record_bytes: usize,
     /// The trace slots. A slot with zero bytes is free.
     traces: Vec<OpenTrace>,
     slots: HashMap<TraceId, u32, RandomState>,
@@ -98,7 +102,9 @@ impl OpenTraces {
             attributes: AttributeNumbering::default(),
 
             whole: Some(TraceSet::default()),
+            encoded_records: Vec::new(),
             whole_bytes: 0,
+            node_record_bytes: 0,
             traces: Vec::new(),
             slots: HashMap::default(),
             free_slots: Vec::new(),
@@ -120,16 +126,29 @@ impl OpenTraces {
     /// Whether the buffered data exceeds the window. Always false while the original spans are
     /// retained, since those are dropped before any trace is evicted.
     pub(crate) fn is_full(&self) -> bool {
-        self.whole.is_none() && self.bytes + self.resource_bytes > self.window_bytes
+        let bytes = self.bytes + self.resource_bytes + self.node_record_bytes;
+        self.whole.is_none() && bytes > self.window_bytes
     }
 
-    /// Adds a batch of spans with their resources.
-    pub(crate) fn add(&mut self, mut batch: TraceSet) {
+    /// Adds a batch of spans with their resources. `encoded` are the log events and time series that it had.
+    pub(crate) fn add(&mut self, mut batch: TraceSet, mut encoded: Vec<Span>) {
         let resources: Vec<u32> =
             batch.resources.iter().map(|resource| self.resource(resource)).collect();
-        for span in &mut batch.spans {
+        let renumber = |span: &mut Span| {
             span.resource = resources.get(span.resource as usize).copied().unwrap_or(u32::MAX);
+        };
+
+        for span in &mut batch.spans {
+            renumber(span);
             self.add_span(span);
+        }
+
+        let encoded_bytes: usize = encoded.iter().map(bytes_of).sum();
+        self.node_record_bytes += encoded_bytes / 5 * RECORD_FIFTHS;
+        if self.whole.is_some() {
+            encoded.iter_mut().for_each(renumber);
+            self.encoded_records.append(&mut encoded);
+            self.whole_bytes += encoded_bytes;
         }
         self.keep_whole(batch.spans);
     }
@@ -166,6 +185,7 @@ impl OpenTraces {
         }
         if self.whole_bytes + self.resource_bytes > self.whole_window_bytes {
             self.whole = None;
+            self.encoded_records = Vec::new();
         }
     }
 
@@ -210,6 +230,8 @@ impl OpenTraces {
 
     /// Decides which traces this round analyzes, and which it evicts.
     pub(crate) fn plan(&mut self, is_end: bool) {
+        self.node_record_bytes = 0;
+
         let end = |slot: u32| self.traces.get(slot as usize).map_or(0, |trace| trace.last_span);
         let distances = self.links_between_traces().map(|(from, to)| end(from).abs_diff(end(to)));
         self.max_distance = distances.fold(self.max_distance, u64::max);

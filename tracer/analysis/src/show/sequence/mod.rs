@@ -57,7 +57,7 @@ impl Sequence {
         let Some(chosen) = analysis.choose_trace(&traces) else {
             let finding =
                 analysis.report().first_finding().filter(|first| first.basis.is_logged())?;
-            return extensions::logs().draw_finding(analysis, finding, &work);
+            return extensions::logs().draw_finding(analysis, finding);
         };
 
         let mut sequence = Sequence::from_spans(analysis, &assembly, chosen.id, &work)?;
@@ -79,7 +79,7 @@ impl Sequence {
     ) -> Option<Sequence> {
         match analysis.main_request(assembly, trace)? {
             MainRequest::InStore(request) if request.is_logged() => {
-                extensions::logs().draw_request(analysis, assembly, request, work)
+                extensions::logs().draw_request(analysis, assembly, request)
             }
             MainRequest::InStore(request) => raft::draw(analysis, assembly, request, work),
             MainRequest::Root(root) => Some(request::draw(

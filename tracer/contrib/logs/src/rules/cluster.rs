@@ -5,35 +5,32 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
 use raftlens_analysis::internal::prepare::period::Moment;
-use raftlens_analysis::internal::results::evidence::{NodeName, resource_text};
+use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_analysis::internal::results::measured::MeasuredCluster;
 use raftlens_analysis::internal::results::stores::{ETCD, HASHICORP, KUBERNETES, LIBRARIES};
-use raftlens_metrics::readers::{PANEL, TargetSeries};
 use raftlens_metrics::rules::join::Scraped;
 use raftlens_metrics::rules::member::Cluster;
-use raftlens_metrics::rules::snapshots::Snapshots;
-use raftlens_metrics::rules::store_of_panel;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::view::{Key, SpanView};
+use raftlens_model::internal::view::SpanView;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, NodeEvent, Resource, find};
 
-use super::dumps::{By, Dump, Dumps, directory, dump_stem};
+use super::dumps::{By, Dump, Dumps, directory};
 use super::events::{Event, Window};
 use super::facts::requests::SlowRequests;
 use super::hashicorp::{self, Problem};
 use super::members::Members;
 use super::memo::Memo;
 use super::node_log::NodeLog;
+use super::node_records::{NodeIdentity, NodeRecord};
 use super::nodes::Nodes;
 use super::summary::Summary;
-use super::tables;
 use super::trial::SlowTimes;
 use super::verdict::only_heartbeat_sender;
 use crate::readers::details::YEAR_ASSUMED;
 use crate::readers::{EventKind, rank};
-use crate::rules::attribution::details::{Detail, Details};
+use crate::rules::attribution::details::Details;
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
 const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
@@ -91,60 +88,28 @@ impl Logs {
             && took_ns.zip(self.threshold_ns).is_none_or(|(ns, threshold_ns)| ns >= threshold_ns)
     }
 
-    /// Adds the span of a node event; others are ignored.
-    pub(crate) fn add<'a>(
-        &mut self,
-        span: impl SpanView<'a>,
-        resources: &[Resource],
-        detail: Option<&Detail>,
-    ) {
-        let Some(kind) = span.text(Key::LogEvent).and_then(|name| event_kind(name)) else { return };
-        let resource = resources.get(span.resource() as usize);
-        let (name, store) =
-            (NodeName::from_resource(resource), resource_text(resource, "service.name"));
-        let member = || resource_text(resource, "raft.member_id");
-        if let Some(series) = detail.and_then(|detail| TargetSeries::parse(detail.series.as_ref()?))
-        {
-            return self.scraped.push(Scraped { file: name.file, series });
+    pub(super) fn add(&mut self, record: NodeRecord) {
+        match record {
+            NodeRecord::Event(identity, kind, event) => self.add_event(identity, kind, event),
+            NodeRecord::Series(series) => self.scraped.push(*series),
+            NodeRecord::Dump(dump) => self.dumps.add(*dump),
         }
-        if kind == NodeEvent::Measured {
-            let snapshots = Snapshots::parse(span.text(Key::LogMetrics).map_or("", |text| text));
-            let store =
-                if *store == *PANEL { store_of_panel(snapshots.legends()).into() } else { store };
-            let stem = dump_stem(&name.name);
-            let name =
-                NodeName { name: if stem.is_empty() { name.name } else { stem.clone() }, ..name };
-            return self.dumps.add(Dump {
-                name,
-                store,
-                member: member(),
-                stem,
-                snapshots: Some(snapshots),
-                position: None,
-            });
-        }
-        let event = Event {
-            start_ns: span.start_ns(),
-            end_ns: span.end_ns(),
-            file: ArcStr::clone(&name.file),
-            line: span.number(Key::LogLine).unwrap_or(0),
-            took_ns: span.nanoseconds(Key::LogTook),
-            peer: span.text(Key::LogPeer).cloned(),
-            term: span.text(Key::LogTerm).cloned(),
-            region: span.number(Key::Region),
-            message: detail.and_then(|detail| detail.message.clone()),
-            tag: detail.and_then(|detail| detail.tag.clone()),
-            count: detail.and_then(|detail| detail.count).unwrap_or(1),
-        };
-        let node = self.nodes.entry(name.name.clone(), || {
-            NodeLog::new(name, store.clone(), member(), resource_text(resource, "service.version"))
-        });
+    }
+
+    fn add_event(&mut self, identity: NodeIdentity, kind: EventKind, event: Event) {
+        let node = self.nodes.entry(identity.name.name.clone(), || NodeLog::new(identity.clone()));
+        node.complete_identity(&identity);
+
         // Where the API server and its data store share a file, the store decides the rules.
-        if rank(&store) > rank(&node.store) {
-            node.store = store;
+        if rank(&identity.store) > rank(&node.store) {
+            node.store = identity.store;
         }
-        node.complete_identity(resource);
         node.add(kind, event);
+    }
+
+    /// Returns the interval of the event in a cited line.
+    pub(super) fn event_time(&self, cited: &Evidence) -> Option<Range<u64>> {
+        self.node(&cited.node)?.event_time(&cited.node.file, cited.line)
     }
 
     /// Notes the files whose timestamps have no year.
@@ -382,11 +347,6 @@ fn count_members<'a>(nodes: impl Iterator<Item = &'a NodeLog> + Clone) -> usize 
     ids.iter().filter(|id| !id.is_empty()).count().max(nodes.count())
 }
 
-/// Looks up an event by the value of `log.event`.
-fn event_kind(name: &str) -> Option<EventKind> {
-    let mut named = tables::events().iter().map(|(kind, _)| *kind).chain(EventKind::ANNOTATIONS);
-    NodeEvent::of(name).map(EventKind::from).or_else(|| named.find(|kind| kind.as_str() == name))
-}
 
 #[cfg(test)]
 mod tests {

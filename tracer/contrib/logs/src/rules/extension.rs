@@ -10,7 +10,6 @@ use raftlens_analysis::internal::analysis::rounds::{Round, Rounds};
 use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
 use raftlens_analysis::internal::attribution::raft::facts::Facts;
 use raftlens_analysis::internal::attribution::timeline::history::History;
-use raftlens_analysis::internal::attribution::timeline::node_work::NodeWork;
 use raftlens_analysis::internal::detect::store::judge::ReadJudge;
 use raftlens_analysis::internal::detect::totals::Totals;
 use raftlens_analysis::internal::extensions::{
@@ -29,13 +28,12 @@ use raftlens_analysis::internal::show::sequence::Sequence;
 use raftlens_analysis::internal::show::text::Text;
 use raftlens_metrics::rules as metrics;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::{ArcStr, SpanId, TraceId, TraceSet, WaitState};
+use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, WaitState};
 
-use super::attribution::details::Details;
 use super::attribution::joined::is_etcd_span;
 use super::cluster::Logs;
-use super::rounds::LogRounds;
-use super::{attribution, merge, show, tables};
+use super::rounds::{Decoded, LogRounds};
+use super::{attribution, merge, node_records, show, tables};
 use crate::readers::UNKNOWN_PROGRAM;
 use crate::rules::attribution::FactsExt as _;
 use crate::rules::show::section::TextExt as _;
@@ -50,12 +48,16 @@ impl LogExtension for Rules {
         Box::new(Logs::default())
     }
 
-    fn collect_details(&self, details: &mut Slot, batch: &TraceSet) {
-        details.get::<Details>().collect(batch);
+    fn decode(&self, decoded: &mut Slot, batch: &TraceSet, encoded: &[Span]) {
+        let decoded: &mut Decoded = decoded.get();
+        decoded.details.collect(batch);
+        if !encoded.is_empty() {
+            decoded.records.extend(node_records::decode(encoded, &batch.resources));
+        }
     }
 
-    fn add_details(&self, rounds: &mut Rounds, details: &mut Slot) {
-        LogRounds::new(rounds).logged.details.append(details.get());
+    fn add_decoded(&self, rounds: &mut Rounds, decoded: &mut Slot) {
+        LogRounds::new(rounds).add_decoded(decoded.get());
     }
 
     fn begin_round(
@@ -71,9 +73,6 @@ impl LogExtension for Rules {
         is_etcd_span(part, root)
     }
 
-    fn add_events(&self, rounds: &mut Rounds, part: &LinkedTracePart<'_>, due: &[bool]) {
-        LogRounds::new(rounds).add_log_events(part, due);
-    }
 
     fn add_request(&self, rounds: &mut Rounds, request: Attribution, span: SpanId) {
         LogRounds::new(rounds).add_or_hold(request, span);
@@ -131,18 +130,16 @@ impl LogExtension for Rules {
         analysis: &Analysis,
         assembly: &Assembly<'_>,
         request: &Request,
-        work: &NodeWork,
     ) -> Option<Sequence> {
-        show::sequence::draw(analysis, assembly, request, work)
+        show::sequence::draw(analysis, assembly, request)
     }
 
     fn draw_finding(
         &self,
         analysis: &Analysis,
         finding: &Finding,
-        work: &NodeWork,
     ) -> Option<Sequence> {
-        Some(show::sequence::draw_finding(analysis, finding, work))
+        Some(show::sequence::draw_finding(analysis, finding))
     }
 
     fn next_step(&self, facts: &Facts, cause: Cause) -> Option<&'static str> {

@@ -15,9 +15,10 @@
 //! | other stores and events | `event_findings.rs`, by the table `stores/events.toml` |
 //! | any of these with metrics | `measured.rs` asks [`metrics`](raftlens_metrics::rules), whose cause comes before those above |
 //!
-//! The advice is in `stores/`, one file per store. Before these rules, `rounds.rs` takes the records out of
-//! a stream, and `attribution/` divides their time. After them, `merge.rs` joins their findings with those in
-//! metrics, and `show/` has their text and diagrams. `plugin.rs` connects all of that to the analysis.
+//! The advice is in `stores/`, one file per store. Before these rules, `node_records.rs` decodes events and
+//! series, `rounds.rs` takes the requests out of a stream, and `attribution/` divides their time. After them,
+//! `merge.rs` joins their findings with those in metrics, and `show/` has their text and diagrams.
+//! `extension.rs` connects all of that to the analysis.
 
 pub(crate) mod attribution;
 pub mod cluster;
@@ -39,6 +40,7 @@ pub(crate) mod members;
 pub(crate) mod memo;
 pub mod merge;
 pub(crate) mod node_log;
+mod node_records;
 pub(crate) mod nodes;
 pub(crate) mod occurrences;
 mod partitions;

@@ -1,14 +1,16 @@
 //! The events of one node by kind, with queries by time on any node's clock.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use raftlens_analysis::internal::results::evidence::{Evidence, NodeName, resource_text};
+use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
 use raftlens_analysis::internal::results::logs::Diagnosis;
 use raftlens_analysis::internal::results::stores::{HASHICORP, LIBRARIES};
-use raftlens_model::{ArcStr, NodeEvent, Resource};
+use raftlens_model::{ArcStr, NodeEvent};
 
 use super::events::{Event, Events, Window};
 use super::memo::Memo;
+use super::node_records::NodeIdentity;
 use crate::readers::EventKind;
 use crate::rules::attribution::runs_etcd;
 
@@ -34,6 +36,7 @@ pub(crate) struct NodeLog {
     /// The number of events beyond [`KEPT_MAX`].
     dropped_events: usize,
     has_peers: bool,
+    times_by_line: Memo<BTreeMap<(ArcStr, i64), Window>>,
     /// The diagnosis of its events where no request was logged, which is the same for all of them.
     pub(super) event_diagnosis: Memo<Diagnosis>,
     /// The offset of its clock from that of the first node, in nanoseconds.
@@ -41,19 +44,32 @@ pub(crate) struct NodeLog {
 }
 
 impl NodeLog {
-    pub(super) fn new(name: NodeName, store: ArcStr, member: ArcStr, version: ArcStr) -> NodeLog {
+    pub(super) fn new(identity: NodeIdentity) -> NodeLog {
+        let NodeIdentity { name, store, member, version } = identity;
         NodeLog { name, store, member, version, ..NodeLog::default() }
     }
 
     /// Takes the member id and the version from a further file of the node; only some state them.
-    pub(super) fn complete_identity(&mut self, resource: Option<&Resource>) {
-        for (own, key) in
-            [(&mut self.member, "raft.member_id"), (&mut self.version, "service.version")]
-        {
-            if own.is_empty() {
-                *own = resource_text(resource, key);
-            }
+    pub(super) fn complete_identity(&mut self, identity: &NodeIdentity) {
+        if self.member.is_empty() {
+            self.member = identity.member.clone();
         }
+        if self.version.is_empty() {
+            self.version = identity.version.clone();
+        }
+    }
+
+    /// Returns the interval of the event in a line of one of its files.
+    pub(super) fn event_time(&self, file: &ArcStr, line: i64) -> Option<Range<u64>> {
+        let by_line = self.times_by_line.get(|| {
+            // The extent of the whole log has the number of a line too.
+            let logged = self.events.iter().filter(|(kind, _)| **kind != NodeEvent::Log);
+            let events = logged.flat_map(|(_, events)| events.all());
+            events.map(|event| ((event.file.clone(), event.line), event.window())).collect()
+        });
+
+        let window = by_line.get(&(file.clone(), line))?;
+        Some(window.from_ns..window.to_ns.max(window.from_ns))
     }
 
     pub(super) fn add(&mut self, kind: EventKind, mut event: Event) {
@@ -72,6 +88,7 @@ impl NodeLog {
     pub(super) fn settle(&mut self) {
         self.events.values_mut().for_each(Events::settle);
         self.event_diagnosis = Memo::default();
+        self.times_by_line = Memo::default();
         if LIBRARIES.contains(&&*self.store) {
             // Followers do not log who won, so a start ends after a fixed time.
             let starts = self.all(EventKind::STARTUP).iter();

@@ -16,7 +16,7 @@ use raftlens_analysis::internal::results::stores::ETCD;
 use raftlens_model::SpanId;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::stored_verdicts::Verdicts;
-use raftlens_model::internal::view::{Key, SpanSet, SpanView};
+use raftlens_model::internal::view::{SpanSet, SpanView};
 
 use crate::readers::STORE_REQUEST;
 use crate::rules::attribution::details::Details;
@@ -25,10 +25,18 @@ use crate::rules::attribution::joined::{self, Joined, JoinedRecord};
 use crate::rules::extension::JudgeExt as _;
 use crate::rules::incident_groups;
 use crate::rules::incidents::incidents;
+use crate::rules::node_records::NodeRecord;
 use crate::rules::tables::is_server_error;
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
+
+/// What was decoded from the batches of one round.
+#[derive(Default)]
+pub(super) struct Decoded {
+    pub(super) records: Vec<NodeRecord>,
+    pub(super) details: Details,
+}
 
 /// The records of logs that are not judged yet.
 #[derive(Default)]
@@ -126,13 +134,12 @@ impl<'a> LogRounds<'a> {
         }
     }
 
-    pub(super) fn add_log_events(&mut self, set: &LinkedTracePart<'_>, due: &[bool]) {
-        for at in (0..set.count()).filter(|at| set.is_among(due, *at)) {
-            if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
-                let detail = self.logged.details.take(span.trace_id());
-                self.reads.logs().add(span, set.resources(), detail.as_ref());
-                self.writes.logs().add(span, set.resources(), detail.as_ref());
-            }
+    /// Passes the records of nodes to both judges, and holds the details until their requests are due.
+    pub(super) fn add_decoded(&mut self, decoded: &mut Decoded) {
+        self.logged.details.append(&mut decoded.details);
+        for record in mem::take(&mut decoded.records) {
+            self.reads.logs().add(record.clone());
+            self.writes.logs().add(record);
         }
     }
 

@@ -3,15 +3,14 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_metrics::readers::SERIES;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::internal::view::SpanView;
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, Value};
 
 use super::joined::{HELD_MAX, is_server_span};
-use crate::readers::details::{AUDIT_ID, MESSAGE, TAG, WEBHOOK};
+use crate::readers::details::{AUDIT_ID, TAG, WEBHOOK};
 
-/// The details of one request or node event.
+/// The details of one request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Detail {
     /// The span name, such as `range`.
@@ -19,14 +18,9 @@ pub(crate) struct Detail {
     /// The request text or SQL.
     pub(crate) request: Option<ArcStr>,
     pub(crate) digest: Option<ArcStr>,
-    pub(crate) message: Option<ArcStr>,
     pub(crate) tag: Option<ArcStr>,
     pub(crate) webhook: Option<ArcStr>,
     pub(crate) audit_id: Option<ArcStr>,
-    /// The time series of a target, as JSON.
-    pub(crate) series: Option<ArcStr>,
-    /// The number of lines that an event stands for, if it is more than one.
-    pub(crate) count: Option<u64>,
 }
 
 impl Detail {
@@ -36,15 +30,9 @@ impl Detail {
             let (field, text) = match (&*attribute.key, &attribute.value) {
                 ("request", Value::Str(text)) => (&mut detail.request, text),
                 ("tidb.digest", Value::Str(text)) => (&mut detail.digest, text),
-                (MESSAGE, Value::Str(text)) => (&mut detail.message, text),
                 (AUDIT_ID, Value::Str(text)) => (&mut detail.audit_id, text),
-                (SERIES, Value::Str(text)) => (&mut detail.series, text),
                 (TAG, Value::Str(text)) => (&mut detail.tag, text),
                 (WEBHOOK, Value::Str(text)) => (&mut detail.webhook, text),
-                ("log.count", Value::Int(count)) => {
-                    detail.count = u64::try_from(*count).ok();
-                    continue;
-                }
                 _ => continue,
             };
             *field = Some(text.clone());
@@ -73,7 +61,7 @@ impl Details {
         }
         let is_record = |span: &&Span| {
             span.parent_span_id.is_none()
-                && span.attribute("log.request").or_else(|| span.attribute("log.event")).is_some()
+                && span.attribute("log.request").is_some()
         };
         let records = batch.spans.iter().filter(is_record);
         self.records.extend(records.map(|span| (span.trace_id, Detail::new(span))));

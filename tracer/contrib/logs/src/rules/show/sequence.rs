@@ -19,7 +19,7 @@ use raftlens_analysis::internal::show::sequence::raft::LABEL_DIVISOR;
 use raftlens_analysis::internal::show::sequence::wording::{
     NOT_SLOW, capitalized, strength, timed, trace, verdict_title,
 };
-use raftlens_analysis::internal::show::sequence::{MAX_LIFELINES, NodeWork};
+use raftlens_analysis::internal::show::sequence::MAX_LIFELINES;
 use raftlens_analysis::internal::stats::periods::{hull, length, overlap};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
@@ -28,6 +28,7 @@ use raftlens_model::internal::duration::write_duration;
 use super::logged_callers::{self, Caller};
 use crate::rules::attribution::waits::LoggedWaitExt as _;
 use crate::rules::attribution::{is_api_server, is_client};
+use crate::rules::cluster::Logs;
 
 /// Maximum number of cited lines drawn.
 const MAX_EVENTS: usize = 6;
@@ -36,7 +37,6 @@ pub(in crate::rules) fn draw(
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     request: &Request,
-    work: &NodeWork,
 ) -> Option<Sequence> {
     let through_store = || {
         let waits = request.waits_in(assembly)?;
@@ -49,9 +49,9 @@ pub(in crate::rules) fn draw(
                 ..waits.end_ns().max(inner.waits()?.end_ns()),
             is_inferred: true,
         };
-        draw_with_caller(analysis, assembly, (inner, Some(caller)), work)
+        draw_with_caller(analysis, assembly, (inner, Some(caller)))
     };
-    through_store().or_else(|| draw_with_caller(analysis, assembly, (request, None), work))
+    through_store().or_else(|| draw_with_caller(analysis, assembly, (request, None)))
 }
 
 /// Draws a request below its caller from another log, or else below those in its trace.
@@ -59,7 +59,6 @@ fn draw_with_caller(
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     (request, caller): (&Request, Option<Caller>),
-    work: &NodeWork,
 ) -> Option<Sequence> {
     let waits = &request.waits_in(assembly)?;
     let entry = waits.facts.logged.as_deref()?;
@@ -100,7 +99,7 @@ fn draw_with_caller(
             &mut sequence,
             &Drawn { waits, entry, home, leader, longest_wait, has_cause },
             explanation,
-            work,
+            Logs::of(analysis.log_state()),
         );
     }
     let response = match entry.bytes {
@@ -139,7 +138,7 @@ fn draw_cause(
     sequence: &mut Sequence,
     drawn: &Drawn<'_>,
     explanation: &Explanation,
-    work: &NodeWork,
+    logs: &Logs,
 ) {
     let Drawn { waits, entry, home, leader, .. } = *drawn;
     let at_fault = lifelines_of(sequence, &explanation.at_fault);
@@ -158,9 +157,9 @@ fn draw_cause(
         explanation.cited.iter().filter(|line| !is_own_line(line, waits, entry)).collect();
     // The API server's verdict also cites the line of a request in etcd, which is no event.
     if is_api_server(&entry.store) {
-        events.retain(|line| work.event(&line.node, line.line).is_some());
+        events.retain(|line| logs.event_time(line).is_some());
     }
-    draw_events(sequence, &events, if is_network { None } else { place }, work);
+    draw_events(sequence, &events, if is_network { None } else { place }, logs);
 
     if sequence.finding_intervals().next().is_none() {
         let details = metrics_of(sequence, place, &explanation.cited);
@@ -185,17 +184,17 @@ fn is_own_line(cited: &Evidence, request: &Attribution, entry: &Logged) -> bool 
 pub(in crate::rules) fn draw_finding(
     analysis: &Analysis,
     finding: &Finding,
-    work: &NodeWork,
 ) -> Sequence {
+    let logs = Logs::of(analysis.log_state());
     let lines: Vec<&Evidence> = finding.cited.iter().take(MAX_EVENTS).collect();
-    let times = lines.iter().filter(|line| line.has_line()).map(|line| time_of(line, work));
+    let times = lines.iter().filter(|line| line.has_line()).map(|line| time_of(line, logs));
     let time_ns =
         times.reduce(|all, one| all.start.min(one.start)..all.end.max(one.end)).unwrap_or_default();
 
     let mut sequence = Sequence { time_ns: time_ns.clone(), ..Sequence::default() };
     add_nodes(&mut sequence, &finding.cited, analysis);
     let place = lifelines_of(&mut sequence, &finding.at_fault).first().copied();
-    draw_events(&mut sequence, &lines, place, work);
+    draw_events(&mut sequence, &lines, place, logs);
 
     // Where no cited event is the cause itself, a node that is not at fault must not get the accent.
     let cause = finding.cause_id().unwrap_or(Cause::Unknown);
@@ -285,8 +284,8 @@ fn product<'a>(analysis: &'a Analysis, node: &str) -> Option<&'a str> {
     Some(&*member.product).filter(|product| !product.is_empty())
 }
 
-fn time_of(line: &Evidence, work: &NodeWork) -> Range<u64> {
-    work.event(&line.node, line.line).cloned().unwrap_or(line.time_ns..line.time_ns)
+fn time_of(line: &Evidence, logs: &Logs) -> Range<u64> {
+    logs.event_time(line).unwrap_or(line.time_ns..line.time_ns)
 }
 
 /// Returns the file name and the line. A diagram is shared, and a directory adds nothing to it.
@@ -396,7 +395,7 @@ fn draw_events(
     sequence: &mut Sequence,
     lines: &[&Evidence],
     place: Option<usize>,
-    work: &NodeWork,
+    logs: &Logs,
 ) {
     let window = sequence.time_ns.clone();
     let mut is_marked = false;
@@ -405,7 +404,7 @@ fn draw_events(
             node.name == *line.node.name
         };
         let Some(lifeline) = sequence.lifelines.iter().position(is_node) else { continue };
-        let time_ns = time_of(line, work);
+        let time_ns = time_of(line, logs);
         let when = if time_ns.end < window.start {
             format!(", {} earlier", write_duration(window.start - time_ns.end))
         } else if time_ns.start > window.end {
