@@ -1,11 +1,12 @@
 //! Newtypes for store, peer and region IDs, and the generator of read IDs.
 //!
-//! A read ID identifies a ReadIndex request in raft-rs. TiKV draws a random `Uuid::new_v4` for each
-//! read. Here it is an injected prefix plus a counter, which needs no system call and makes a
-//! simulation reproducible from its seed.
+//! A read ID identifies a ReadIndex request in raft-rs. As in TiKV, it is a random UUID. The generator has
+//! an injected seed, which needs no system call and makes a simulation reproducible.
 
 use std::fmt;
 
+use rand::rngs::SmallRng;
+use rand::{Rng as _, SeedableRng as _};
 use uuid::Uuid;
 
 macro_rules! id {
@@ -41,28 +42,19 @@ id!(
     RegionId
 );
 
-/// Generates read IDs, which are unique in a cluster if every generator has its own prefix.
+/// Generates read IDs, which are unique in a cluster if every generator has its own seed.
 #[derive(Debug)]
-pub struct ReadIdGen {
-    prefix: u64,
-    count: u64,
-}
+pub struct ReadIdGen(SmallRng);
 
 impl ReadIdGen {
-    /// Creates a generator. `prefix` must be unique in the cluster.
-    pub fn new(prefix: u64) -> Self {
-        ReadIdGen { prefix, count: 0 }
+    /// Creates a generator. `seed` must be unique in the cluster.
+    pub fn new(seed: u64) -> Self {
+        ReadIdGen(SmallRng::seed_from_u64(seed))
     }
 
-    /// The UUID that raft-rs returns with the read index. It is a counter, with the version and
-    /// variant bits of a v4 UUID so that tools display it as one.
+    /// A version 4 UUID, which raft-rs returns with the read index.
     pub fn new_v4(&mut self) -> Uuid {
-        self.count += 1;
-        let (high, low) = (self.prefix.to_be_bytes(), self.count.to_be_bytes());
-        let mut bytes = [0; 16];
-        bytes[..8].copy_from_slice(&high);
-        bytes[8..].copy_from_slice(&low);
-        uuid::Builder::from_random_bytes(bytes).into_uuid()
+        uuid::Builder::from_random_bytes(self.0.random()).into_uuid()
     }
 }
 
@@ -71,11 +63,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_differ_and_repeat_with_the_same_prefix() {
+    fn ids_are_random_and_repeat_with_the_same_seed() {
         let (mut first, mut second) = (ReadIdGen::new(7), ReadIdGen::new(7));
         let ids: Vec<_> = (0..1000).map(|_| first.new_v4()).collect();
         assert_eq!(ids, (0..1000).map(|_| second.new_v4()).collect::<Vec<_>>());
         assert_eq!(ids.iter().collect::<std::collections::BTreeSet<_>>().len(), 1000);
         assert_ne!(ReadIdGen::new(8).new_v4(), ids[0]);
+
+        // All bits vary, apart from the six of the version and the variant.
+        let varying = ids.iter().fold(0, |bits, id| bits | (id.as_u128() ^ ids[0].as_u128()));
+        assert_eq!((varying.count_ones(), ids[0].get_version_num()), (122, 4));
     }
 }

@@ -7,14 +7,14 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use encoding_rs::UTF_8;
-use raftlens_tracer::internal::model::sorting::Order as _;
+use raftlens_tracer::internal::format::input::text::TextDecoder;
 use raftlens_tracer::internal::model::text::with_line_feeds;
 use raftlens_tracer::internal::show::document::figures;
 use raftlens_viz::internal::{Chart, included_files};
 use raftlens_viz::{DotOptions, FlowGraph};
 
 use crate::args::usage::Usage;
+use crate::input::text_file;
 use crate::output::{file, note};
 
 /// Maximum warnings printed per DOT file: about one screen.
@@ -82,7 +82,7 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
     let path = Path::new(name);
     let bytes = std::fs::read(path).with_context(|| format!("cannot open {name}"))?;
     let options = DotOptions { file: Some(path.to_owned()), ..DotOptions::default() };
-    let bytes = without_utf16(bytes);
+    let bytes = text_file::decode(&bytes, path).0.into_bytes();
     protect(&bytes, &options);
 
     // Syntax errors include the file name; other errors do not.
@@ -93,14 +93,6 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
 fn protect(bytes: &[u8], options: &DotOptions) {
     file::protect(options.file.as_deref().unwrap_or(Path::new("-")));
     included_files(bytes, options).into_iter().for_each(file::protect);
-}
-
-/// Returns a file for the DOT reader, which takes UTF-8 or Latin-1, and says where an invalid byte is.
-fn without_utf16(bytes: Vec<u8>) -> Vec<u8> {
-    match UTF_8.decode(&bytes) {
-        (text, encoding, false) if encoding != UTF_8 => text.into_owned().into_bytes(),
-        _ => bytes,
-    }
 }
 
 /// Whether an input is DOT, by its extension or its first bytes. It consumes nothing, so a named
@@ -122,7 +114,7 @@ fn has_dot_extension(path: &Path) -> bool {
 
 /// Whether a text begins with `[strict] (graph | digraph) [ID] {`, after comments and directives.
 fn begins_as_dot(bytes: &[u8]) -> bool {
-    let text = with_line_feeds(UTF_8.decode(bytes).0.into_owned());
+    let text = with_line_feeds(TextDecoder::default().decode_all(bytes));
     let text = text.replace("\\\n", "").to_ascii_lowercase();
     let mut text = text.trim_start();
     let comments = [("/*", "*/"), ("//", "\n"), ("#", "\n")];
@@ -152,7 +144,7 @@ pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGrap
     }
     .with_context(|| format!("cannot open {input}"))?;
     let options = DotOptions { file, include: include.to_vec() };
-    let bytes = without_utf16(bytes);
+    let bytes = text_file::decode(&bytes, Path::new(input)).0.into_bytes();
     protect(&bytes, &options);
 
     let graph = FlowGraph::from_dot(&bytes, &options)?;
@@ -180,7 +172,7 @@ fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
     if paths.is_empty() {
         return Err(Usage(format!("{name}: no .dot or .gv file in this directory")).into());
     }
-    paths.order();
+    paths.sort();
     Ok(paths)
 }
 

@@ -128,7 +128,7 @@ fn load(path: &Path) -> Result<InputFormat> {
         bytes.len() as u64 <= MAX_MAPPING_BYTES,
         Usage(format!("{option}: larger than 1 MiB; expected a TOML mapping"))
     );
-    let text = String::from_utf8_lossy(&bytes);
+    let (text, _) = super::text_file::decode(&bytes, path);
     // Empty lines keep the line numbers of errors.
     let lines = text.lines().map(|line| if line.starts_with("raftlens: ") { "" } else { line });
     let toml = lines.collect::<Vec<_>>().join("\n");

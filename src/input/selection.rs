@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::selection::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
@@ -15,7 +14,7 @@ pub(crate) fn why_empty(selection: &Selection, traces: &TraceSet) -> String {
     let names: HashSet<&str> =
         traces.resources.iter().filter_map(|resource| resource.service_name()).collect();
     let mut names: Vec<&str> = names.into_iter().collect();
-    names.order();
+    names.sort();
     match selection.services.is_empty() {
         true if traces.spans.is_empty() => "the input has no requests".to_owned(),
         true => "no request was slow; --slow=TIME sets a lower threshold".to_owned(),

@@ -1,11 +1,16 @@
-//! Decodes a chart or a page, and encodes an edit of it as its author has saved it.
+//! Reads a text file other than a trace, and encodes an edit of it as its author has saved it.
 
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, mem};
+use encoding_rs::{UTF_16BE, UTF_16LE, mem};
+use raftlens_tracer::internal::format::Notice;
+use raftlens_tracer::internal::format::input::text::{TextDecoder, has_byte_order_mark};
 use raftlens_tracer::internal::model::text::with_line_feeds;
 use raftlens_viz::internal::declares_latin1;
 use thiserror::Error;
+
+use crate::output::note;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
@@ -40,23 +45,32 @@ pub(crate) enum EditError {
     BeyondLatin1(PathBuf),
 }
 
-/// Returns the text of a file. A byte order mark selects its encoding, and DOT may declare Latin-1. Anything else
-/// is UTF-8, with U+FFFD for invalid bytes.
-pub(crate) fn decode(bytes: &[u8]) -> (String, TextFormat) {
-    let (text, encoding, has_errors) = UTF_8.decode(bytes);
-    let has_byte_order_mark = Encoding::for_bom(bytes).is_some();
+/// Reads the text of a file, as [`decode`] does.
+pub(crate) fn read(path: &Path) -> io::Result<String> {
+    Ok(decode(&fs::read(path)?, path).0)
+}
+
+/// Returns the text of the file `path`, and warns if it has invalid bytes. DOT may declare Latin-1.
+pub(crate) fn decode(bytes: &[u8], path: &Path) -> (String, TextFormat) {
+    let mut decoder = TextDecoder::default();
+    let text = decoder.decode_all(bytes);
+    let (encoding, has_byte_order_mark) = (decoder.encoding(), has_byte_order_mark(bytes));
 
     let (text, charset) = if encoding == UTF_16LE {
         (text, Charset::Utf16Le)
     } else if encoding == UTF_16BE {
         (text, Charset::Utf16Be)
-    } else if has_errors && !has_byte_order_mark && declares_latin1(bytes) {
-        (mem::decode_latin1(bytes), Charset::Latin1)
+    } else if decoder.has_replaced && !has_byte_order_mark && declares_latin1(bytes) {
+        (mem::decode_latin1(bytes).into_owned(), Charset::Latin1)
     } else {
         (text, Charset::Utf8)
     };
 
-    let lines = with_line_feeds(text.to_string());
+    if decoder.has_replaced && charset != Charset::Latin1 {
+        note!("{}: {}", path.display(), Notice::NotUtf8 { member: None });
+    }
+
+    let lines = with_line_feeds(text.clone());
     let has_bare_returns = lines != text;
     let mut format = TextFormat { charset, has_byte_order_mark, has_bare_returns, is_lossy: false };
     format.is_lossy = format.to_bytes(&lines).is_none_or(|again| again != bytes);

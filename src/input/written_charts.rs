@@ -66,7 +66,7 @@ impl NamedFile {
 
     /// Reads `bytes` as the file `path`.
     pub(crate) fn parse(path: &Path, bytes: &[u8], include: &[PathBuf]) -> Result<NamedFile> {
-        let (text, format) = text_file::decode(bytes);
+        let (text, format) = text_file::decode(bytes, path);
         let options = DotOptions { file: Some(path.to_owned()), include: include.to_vec() };
         let file = ChartFile::read(&text, &options)?;
         Ok(NamedFile { path: path.to_owned(), file, text, format })

@@ -101,3 +101,26 @@ fn the_readme_shows_the_body_of_cluster_to_cause() {
     let (_, statements) = body.split_last().expect("a result");
     assert!(shown.windows(statements.len()).any(|lines| lines == statements));
 }
+
+#[test]
+fn own_opentelemetry_exports_a_fault_that_the_analysis_names() {
+    use raftlens_tracer::internal::receiver::{Receiver, Settings};
+
+    let out = tempfile::tempdir().expect("a folder");
+    let (path, runtime) = (out.path().join("sent.otlp.jsonl"), tokio::runtime::Runtime::new());
+    let settings = Settings::new("127.0.0.1:0,0".parse().expect("ports"), &path);
+    let runtime = runtime.expect("threads");
+    let receiver = runtime.block_on(Receiver::start(settings)).expect("a receiver");
+
+    let endpoint = format!("http://{}", receiver.grpc().expect("a port"));
+    let mut command = Command::new(example("own_opentelemetry"));
+    let status = command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint).status();
+    assert!(status.expect("it runs").success());
+    runtime.block_on(receiver.stop()).expect("a file");
+
+    let report = raftlens_tracer::analyze([&path], &Default::default()).expect("spans").to_string();
+    assert!(
+        report.contains("cause[quorum_network]") && report.contains("shop checkout"),
+        "{report}"
+    );
+}

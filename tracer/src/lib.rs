@@ -71,8 +71,8 @@ use raftlens_vendors as _;
 pub use raftlens_analysis as analysis;
 pub use raftlens_analysis::analyze;
 pub use raftlens_formats as format;
+pub use raftlens_formats::Threads;
 pub use raftlens_model as model;
-pub use raftlens_model::Threads;
 pub use raftlens_model::{conventions, redact};
 #[cfg(feature = "otlp")]
 pub use raftlens_record::Destination;

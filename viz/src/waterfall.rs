@@ -8,7 +8,6 @@ use std::ops::Range;
 
 use raftlens_graph::internal::{Point, Rect};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::document::figures::{count, percent};
 use raftlens_tracer::internal::show::waterfall::{Waterfall, WaterfallLane};
 
@@ -208,7 +207,7 @@ fn rects<'a>(
     height: f64,
 ) -> Vec<Rect> {
     let mut periods: Vec<_> = periods.filter(|period| period.start <= scale.time_ns.end).collect();
-    periods.order_by_key(|period| period.start);
+    periods.sort_by_key(|period| period.start);
 
     let mut rects: Vec<Rect> = Vec::new();
     for period in periods {
@@ -251,7 +250,7 @@ fn bars(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
 
 fn marks(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
     let mut styles: Vec<_> = lane.marks.iter().map(|mark| (mark.rank, mark.is_wait)).collect();
-    styles.order();
+    styles.sort();
     styles.dedup();
 
     for (rank, is_wait) in styles {

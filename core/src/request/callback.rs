@@ -177,10 +177,7 @@ impl<S> Callback<S> {
     pub fn read(region: RegionId) -> (Self, oneshot::Receiver<ReadResponse<S>>) {
         let (sender, receiver) = oneshot::channel();
         (
-            Callback {
-                receiver: Receiver::Read(ReplyTo::Channel(sender), ReplyTo::take),
-                region,
-            },
+            Callback { receiver: Receiver::Read(ReplyTo::Channel(sender), ReplyTo::take), region },
             receiver,
         )
     }

@@ -126,8 +126,17 @@ impl<E: Engine> Poller<E> {
         let Poller { ctx, fsms, router, wake, transport, apply, pd, disk_delay, .. } = self;
         let waiting_since = polled.iter().filter_map(|it| it.mailbox.waiting_since()).min();
         let (mailbox_capacity, clock) = (ctx.config.mailbox_capacity, ctx.clock.clone());
-        let mut store =
-            PollerRound { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity, clock };
+        let mut store = PollerRound {
+            polled,
+            fsms,
+            router,
+            wake,
+            transport,
+            apply,
+            pd,
+            mailbox_capacity,
+            clock,
+        };
         ctx.now = ctx.monotonic_raw_now();
         ctx.begin_round(waiting_since);
         create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;

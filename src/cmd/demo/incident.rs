@@ -10,7 +10,6 @@ use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::model::read_stages::StageRole::{
     self, ApplyReads, Inspect, Propose, Route,
 };
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
 use raftlens_viz::sequence::Sequence;
 use raftlens_viz::{CallFlow, CallFlowOptions};
@@ -47,7 +46,7 @@ impl<'a> Incident<'a> {
         }
 
         // The clearest example has the least time outside its longest wait.
-        reads.order_by_key(|(read, _)| Reverse(percent_in_longest_wait(read)));
+        reads.sort_by_key(|(read, _)| Reverse(percent_in_longest_wait(read)));
 
         let (assembly, work) = (Assembly::new(analysis.traces()?), analysis.node_work());
         for (read, finding) in reads {

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::format;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::internal::show::selection::{Selection, Slow, typical_traces};
 use raftlens_tracer::model::{TraceId, TraceSet};
@@ -106,6 +105,6 @@ pub(crate) fn write(
 fn slowest_reads(analysis: &Analysis) -> impl Iterator<Item = TraceId> {
     let mut reads: Vec<_> =
         analysis.requests().iter().filter(|request| request.waits().is_some()).collect();
-    reads.order_by_key(|read| Reverse(read.duration_ns));
+    reads.sort_by_key(|read| Reverse(read.duration_ns));
     reads.into_iter().take(SLOWEST_READS).map(|read| read.trace_id)
 }

@@ -14,7 +14,6 @@ use clap::{Args, ValueEnum};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::internal::analysis::figures::TwoRuns;
 use raftlens_tracer::internal::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::figures::{self, duration};
 use raftlens_tracer::internal::show::document::{Document, Table};
@@ -190,7 +189,7 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
         picture.write(&difference.graph, Heat::None, Some(previous))?;
     }
 
-    difference.changes.order_by_key(|change| Reverse(extra_ns(change)));
+    difference.changes.sort_by_key(|change| Reverse(extra_ns(change)));
     if args.json || args.format == DiffFormatArg::Json {
         output::pretty_json(&as_json(&difference, &compared));
     } else {

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use raftlens_tracer::analysis::{Analysis, Population, Request, WaitState};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::{Document, Table};
 use raftlens_tracer::internal::show::jaeger_export::wait_label;
@@ -49,7 +48,7 @@ impl<'a> TwoReads<'a> {
             both.map(|((state, before), (_, after))| Wait { state, ns: [before, after] }).collect();
         let longest = self.durations_ns().into_iter().max().unwrap_or(0) as f64;
         waits.retain(|wait| wait.ns[0].abs_diff(wait.ns[1]) as f64 > longest * MIN_SHARE);
-        waits.order_by_key(|wait| Reverse(wait.ns[0].abs_diff(wait.ns[1])));
+        waits.sort_by_key(|wait| Reverse(wait.ns[0].abs_diff(wait.ns[1])));
         waits
     }
 

@@ -8,8 +8,6 @@ use anyhow::Result;
 use raftlens_tracer::analysis::{self, Analysis};
 use raftlens_tracer::internal::analysis::figures::ReadBranch;
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::internal::show::document::figures;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::internal::Chart;
@@ -97,7 +95,7 @@ fn report_log_coverage(graph: &FlowGraph, timings: &TraceSet) {
             (times.get(name).copied().unwrap_or(0), &entry.identity)
         })
         .collect();
-    timings.order_by(|left, right| right.cmp(left));
+    timings.sort_by(|left, right| right.cmp(left));
     let timings: Vec<_> =
         timings.iter().map(|(ns, name)| format!("{name} {}", write_duration(*ns))).collect();
     let without_data = graph.node_count() - known.len();

@@ -31,6 +31,7 @@ use crate::cmd::Usage;
 use crate::input::chart_spans::{self, ChartSpans, Streamed};
 use crate::input::input_options::InputOptions;
 use crate::input::logs::join;
+use crate::input::text_file;
 use crate::input::{charts, large_input, read_all, selection, trace_id};
 use crate::output::input_names::{short_name, source_names, to_paste};
 use crate::output::picture::{HeatArg, PictureArgs};
@@ -424,7 +425,7 @@ fn write_chart(args: &DrawArgs, graph: &FlowGraph) -> Result<ExitCode> {
 fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     let name = path.display();
     file::protect(path);
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
+    let text = text_file::read(path).with_context(|| format!("cannot open {name}"))?;
     let previous = Previous::parse(&text).with_context(|| name.to_string())?;
     if !previous.is_empty() && previous.shared_node_count(graph) == 0 {
         note!("{name}: the previous layout has no node in common with this chart");

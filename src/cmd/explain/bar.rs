@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_tracer::internal::model::sorting::Order as _;
-
 /// The cells of a whole request, so that a row fits 100 columns.
 const WIDTH: usize = 20;
 
@@ -14,7 +12,7 @@ pub(super) fn bar(periods_ns: impl Iterator<Item = Range<u64>>, axis_ns: &Range<
     let length_ns = axis_ns.end.saturating_sub(axis_ns.start).max(1) as f64;
     let position = |ns: u64| ns.saturating_sub(axis_ns.start) as f64 / length_ns * WIDTH as f64;
     let mut periods_ns: Vec<Range<u64>> = periods_ns.collect();
-    periods_ns.order_by_key(|period| period.start);
+    periods_ns.sort_by_key(|period| period.start);
     let Some(first) = periods_ns.first() else { return String::new() };
 
     // Parallel spans cover their time once.
@@ -29,7 +27,7 @@ pub(super) fn bar(periods_ns: impl Iterator<Item = Range<u64>>, axis_ns: &Range<
 
     let start = (position(first.start) as usize).min(WIDTH - 1);
     let mut order: Vec<usize> = (0..WIDTH).collect();
-    order.order_by_key(|cell| Reverse(((covered[*cell] * 1e6) as u64, *cell == start)));
+    order.sort_by_key(|cell| Reverse(((covered[*cell] * 1e6) as u64, *cell == start)));
 
     let (mut cells, filled) = ([' '; WIDTH], covered.iter().sum::<f64>().round() as usize);
     cells[order[0]] = '▏';

@@ -23,7 +23,6 @@ use raftlens_tracer::internal::analysis::spans::{
 };
 use raftlens_tracer::internal::live::gather::Purpose;
 use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::document::Document;
 use raftlens_tracer::internal::show::text::caveats;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
@@ -303,7 +302,7 @@ impl<'a> Trace<'a> {
             analysis.main_request(assembly, id).with_context(|| format!("trace {id} not found"))?;
         let mut reads: Vec<&Request> =
             analysis.requests_in(id).iter().filter(|request| request.waits().is_some()).collect();
-        reads.order_by_key(|read| read.start_ns);
+        reads.sort_by_key(|read| read.start_ns);
 
         let roots = assembly.roots().filter(|root| {
             let span = &assembly.traces().spans[*root];

@@ -11,7 +11,6 @@ use raftlens_tracer::internal::analysis::spans::{
 };
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::figures::{count, short_id, time_range};
 use raftlens_tracer::internal::show::document::{Document, Table};
@@ -45,7 +44,7 @@ pub(super) fn render_all(
     let view = Assembly::new(&view);
 
     let mut reads = reads.to_vec();
-    reads.order_by_key(|read| Reverse((read.class, read.duration_ns)));
+    reads.sort_by_key(|read| Reverse((read.class, read.duration_ns)));
     if reads.len() <= MAX_SHOWN {
         return reads.iter().for_each(|read| render(document, analysis, assembly, &view, read));
     }

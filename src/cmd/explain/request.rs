@@ -9,7 +9,6 @@ use raftlens_tracer::internal::analysis::spans::{
     sum_of_rows,
 };
 use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::figures::{count, duration, short_id, time_range};
@@ -52,7 +51,7 @@ impl<'a> Requests<'a> {
             roots.into_iter().map(|root| analysis.reasons(assembly, root)).collect();
 
         // Of equally long requests, `Analysis::main_request` takes the last one too.
-        all.order_by_key(|request| {
+        all.sort_by_key(|request| {
             Reverse((request.time.path.duration_ns(), request.time.path.root))
         });
         Requests { analysis, assembly, all }
@@ -146,7 +145,7 @@ impl<'a> Requests<'a> {
         let roots = self.all.iter().map(|request| request.time.path.root);
         let all = roots.flat_map(|root| self.assembly.descendants(root));
         let mut spans: Vec<&Span> = all.map(|at| &self.assembly.traces().spans[at]).collect();
-        spans.order_by_key(|span| span.start_ns);
+        spans.sort_by_key(|span| span.start_ns);
 
         // Each gap lies between the span that has ended last so far and the next one.
         let (mut last, mut gaps) = (spans[0], Vec::new());
@@ -258,9 +257,9 @@ pub(super) fn render_path(document: &mut Document, assembly: &Assembly<'_>, path
         |at: usize| spans.get(at).map(|span| tree::label(assembly, span)).unwrap_or_default();
     let start_ns = path.steps.first().map_or(0, |step| step.from_ns);
     let mut shown: Vec<&Step> = path.steps.iter().collect();
-    shown.order_by_key(|step| Reverse(step.duration_ns()));
+    shown.sort_by_key(|step| Reverse(step.duration_ns()));
     shown.truncate(MAX_STEPS);
-    shown.order_by_key(|step| step.from_ns);
+    shown.sort_by_key(|step| step.from_ns);
     let mut table = Table::new([("start", Right), ("duration", Right), ("span", Left)]);
     for step in &shown {
         let what = match step.doing {

@@ -1,7 +1,6 @@
 //! The recorder's final summary of received and forwarded data, as text and JSON.
 
 use raftlens_backends::forward::{CauseCount, ForwardCounts, Signal, SignalCounts};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::receiver::{Counts, Reason};
 use serde_json::{Value, json};
 
@@ -50,7 +49,7 @@ pub(crate) fn lines(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<S
 fn top_causes(causes: &[CauseCount]) -> Vec<&CauseCount> {
     const LISTED_MAX: usize = 5;
     let mut causes: Vec<&CauseCount> = causes.iter().collect();
-    causes.order_by_key(|cause| std::cmp::Reverse(cause.requests));
+    causes.sort_by_key(|cause| std::cmp::Reverse(cause.requests));
     causes.truncate(LISTED_MAX);
     causes
 }

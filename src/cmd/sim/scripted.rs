@@ -21,6 +21,7 @@ use super::propagation::RecordedPropagator;
 use super::script_files::{self, ScriptRun};
 use super::{explain, labels, violation};
 use crate::args::usage::Usage;
+use crate::input::text_file;
 use crate::output::{file, note, progress};
 
 /// The whole of a run, in nanoseconds of simulated time.
@@ -47,7 +48,7 @@ pub(crate) fn run(
 ) -> Result<(Played, Vec<PathBuf>)> {
     let name = path.display();
     file::protect(path);
-    let text = read(path).with_context(|| format!("cannot read {name}"))?;
+    let text = text_file::read(path).with_context(|| format!("cannot read {name}"))?;
     let requests = count_requests(&text).map_err(|error| Usage(format!("{name}: {error}")))?;
     let script = Script { text, rules_off, is_large: requests > MAX_DETAILED_REQUESTS };
     if script.is_large {
@@ -83,20 +84,6 @@ pub(crate) fn run(
         written.extend(explain::write(directory, &watched, violation, &title)?);
     }
     Ok((played, written))
-}
-
-/// Reads a script in UTF-8, or in the UTF-16 that Windows PowerShell writes.
-fn read(path: &Path) -> Result<String> {
-    const ADVICE: &str = "save it as UTF-8";
-
-    let bytes = std::fs::read(path)?;
-    let unit = match bytes[..] {
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8(bytes).context(ADVICE),
-    };
-    let units = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(unit));
-    String::from_utf16(&units).context(ADVICE)
 }
 
 impl Script<'_> {

@@ -23,7 +23,6 @@ use raftlens_tracer::analysis::{
 };
 use raftlens_tracer::internal::analysis::figures::{self, WhatIf};
 use raftlens_tracer::internal::analysis::inputs::Wanted;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::document::{Document, terminal};
 use raftlens_tracer::internal::show::text::{Text, caveats};
 
@@ -326,7 +325,7 @@ fn found_causes(analysis: &Analysis) -> Vec<score::FoundCause> {
     let counted =
         groups.filter_map(|group| Some((group.slowest.first()?.cause.nearest(), group.count)));
     let mut causes: Vec<_> = counted.collect();
-    causes.order_by_key(|(cause, count)| (Reverse(*count), *cause));
+    causes.sort_by_key(|(cause, count)| (Reverse(*count), *cause));
 
     let mut found = Vec::new();
     for (cause, _) in causes {

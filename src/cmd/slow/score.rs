@@ -12,12 +12,12 @@ use std::path::{Component, Path};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::TraceSet;
 use serde_json::{Value, json};
 
 use crate::input::input_options::InputOptions;
 use crate::input::read;
+use crate::input::text_file;
 use crate::output::{self, say};
 
 /// Label of a clean run in the confusion matrix.
@@ -61,8 +61,8 @@ pub(crate) fn run(
     causes_of: impl Fn(&TraceSet) -> Vec<FoundCause>,
 ) -> Result<ExitCode> {
     let name = truth.display().to_string();
-    let text = std::fs::read(truth).with_context(|| format!("cannot open {name}"))?;
-    let content: Value = serde_json::from_slice(&text).with_context(|| name.clone())?;
+    let text = text_file::read(truth).with_context(|| format!("cannot open {name}"))?;
+    let content: Value = serde_json::from_str(&text).with_context(|| name.clone())?;
     let runs = parse(&content).with_context(|| name)?;
     let mut score = Score::default();
     for run in &runs {
@@ -102,7 +102,7 @@ fn parse_run(run: &Value) -> Result<ScoreRun<'_>> {
 impl Score {
     fn add(&mut self, run: &ScoreRun<'_>, found: &[FoundCause]) {
         let names = |causes: &mut Vec<&str>| {
-            causes.order();
+            causes.sort();
             causes.dedup();
             if causes.is_empty() { NO_CAUSE.to_owned() } else { causes.join("+") }
         };

@@ -101,7 +101,7 @@ impl Page {
         let bytes = fs::read(path).with_context(|| format!("cannot open {}", path.display()))?;
         file::protect(path);
 
-        let (text, format) = text_file::decode(&bytes);
+        let (text, format) = text_file::decode(&bytes, path);
         Ok(Page { format, ..Page::new(path, text) })
     }
 

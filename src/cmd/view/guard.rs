@@ -3,8 +3,10 @@
 
 use std::net::SocketAddr;
 
-use hyper::header::HOST;
-use hyper::{HeaderMap, StatusCode, Uri};
+use axum::extract::Query;
+use axum::http::header::HOST;
+use axum::http::{HeaderMap, StatusCode, Uri};
+use serde::Deserialize;
 use uuid::Uuid;
 
 /// The access policy of a server.
@@ -13,6 +15,11 @@ pub(super) struct Guard {
     address: SocketAddr,
     /// `None` on loopback.
     token: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+struct Credentials {
+    token: String,
 }
 
 impl Guard {
@@ -43,7 +50,7 @@ impl Guard {
                 )),
             };
         };
-        let given = query(uri, "token").unwrap_or_default();
+        let Query(Credentials { token: given }) = Query::try_from_uri(uri).unwrap_or_default();
         let is_same = given.len() == token.len()
             // Constant-time comparison, to avoid a timing side channel.
             && given.bytes().zip(token.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b)) == 0;
@@ -67,17 +74,6 @@ fn is_loopback(host: &str) -> bool {
             .trim_matches(['[', ']'])
             .parse::<std::net::IpAddr>()
             .is_ok_and(|ip| ip.is_loopback())
-}
-
-/// The decoded value of a query parameter.
-pub(super) fn query(uri: &Uri, key: &str) -> Option<String> {
-    let message = uri.query()?.split('&');
-    let value = message.filter_map(|word| word.split_once('=')).find(|(name, _)| *name == key)?.1;
-    Some(
-        percent_encoding::percent_decode_str(&value.replace('+', " "))
-            .decode_utf8_lossy()
-            .into_owned(),
-    )
 }
 
 #[cfg(test)]
@@ -115,13 +111,5 @@ mod tests {
                 "{uri}"
             );
         }
-    }
-
-    #[test]
-    fn query_parameters_are_decoded() {
-        let uri: Uri = "/api/chart?open=GET+%2Fcart%C3%A9&x=%zz".parse().unwrap();
-        assert_eq!(query(&uri, "open").unwrap(), "GET /carté");
-        assert_eq!(query(&uri, "x").unwrap(), "%zz");
-        assert_eq!(query(&uri, "y"), None);
     }
 }

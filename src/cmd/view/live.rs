@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::SpanMapping;
 use raftlens_tracer::format;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::receiver::{Listen, Receiver, Settings};
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::page::Live;
@@ -87,7 +86,7 @@ fn complete_files(dir: &Path) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = entries
         .filter(|path| path.extension().is_some_and(|extension| extension == "jsonl"))
         .collect();
-    files.order();
+    files.sort();
     files
 }
 

@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::{Resource, Span, TraceId, TraceSet};
 
 use super::settled_traces::{Admission, SettledTraces, Updated};
@@ -86,7 +85,7 @@ impl OpenTraces {
         if self.spans > MAX_SPANS {
             let mut oldest: Vec<(Instant, TraceId)> =
                 self.open.iter().map(|(id, entry)| (entry.touched, *id)).collect();
-            oldest.order();
+            oldest.sort();
             for (_, id) in oldest {
                 if self.spans <= MAX_SPANS / 2 {
                     break;

@@ -1,41 +1,55 @@
-//! HTTP server for the page and its data API.
+//! The routes of the page and of its data API.
 
-use std::convert::Infallible;
-use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
-use http_body_util::Full;
-use hyper::body::{Bytes, Incoming};
-use hyper::header::{
-    CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderName,
-    HeaderValue, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
+use axum::Router;
+use axum::body::Bytes;
+use axum::extract::{Query, Request, State};
+use axum::http::StatusCode;
+use axum::http::header::{
+    CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY,
+    X_CONTENT_TYPE_OPTIONS,
 };
-use hyper::service::service_fn;
-use hyper::{Method, Request, Response, StatusCode};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use axum::middleware::{self, Next};
+use axum::response::{Html, IntoResponse as _, Response};
+use axum::routing::{MethodRouter, get};
+use raftlens_tracer::internal::receiver::Connections;
 use raftlens_viz::page::{METRICS_SHELL, Page, SHELL};
+use serde::Deserialize;
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 
-use super::guard::{Guard, query};
+use super::guard::Guard;
 use super::metrics::MetricsSource;
 use super::serve::Shared;
 use crate::output::{MAX_PAGE_BYTES, redaction};
 
-/// Connection limit; further connections wait.
-const MAX_CONNECTIONS: usize = 64;
-const JSON: &str = "application/json";
-const HTML: &str = "text/html; charset=utf-8";
-
-type HttpResponse = Response<Full<Bytes>>;
-
 struct Server {
     page: Shared,
     metrics: Option<MetricsSource>,
-    guard: Guard,
     /// Response cache, keyed by path and page version.
     cache: Mutex<Vec<(&'static str, u64, Bytes)>>,
+}
+
+/// The query parameters of all routes.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Parameters {
+    /// The version of the page that the browser has.
+    version: String,
+    values: String,
+    open: String,
+    finding: String,
+    id: String,
+    /// The period of the metrics, in milliseconds since the Unix epoch.
+    since: String,
+    until: String,
+}
+
+/// One request.
+struct Call<'a> {
+    server: &'a Server,
+    page: &'a Page,
+    query: Parameters,
 }
 
 /// Serves the page until cancelled.
@@ -45,142 +59,117 @@ pub(super) async fn serve(
     metrics: Option<MetricsSource>,
     guard: Guard,
 ) {
-    let server = Arc::new(Server { page, metrics, guard, cache: Mutex::default() });
-    let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-    loop {
-        let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
-        let Ok((stream, _)) = listener.accept().await else {
-            // A transient error, such as too many open files.
-            tokio::time::sleep(Duration::from_millis(50)).await;
-            continue;
-        };
-        let server = Arc::clone(&server);
-        tokio::spawn(async move {
-            let response = service_fn(|request| answer(Arc::clone(&server), request));
-            let mut http = hyper::server::conn::http1::Builder::new();
-            http.timer(TokioTimer::new()).header_read_timeout(Duration::from_secs(30));
-            // Ignore clients that disconnect mid-request.
-            let _ = http.serve_connection(TokioIo::new(stream), response).await;
-            drop(permit);
+    let shell = if metrics.is_some() { METRICS_SHELL } else { SHELL };
+    let router = Router::new()
+        .route("/", get(Html(shell)))
+        .route("/api/metrics", route(|call| call.metrics()))
+        .route(
+            "/api/overview",
+            route(|call| call.if_changed(|| call.cached("overview", Page::overview))),
+        )
+        .route("/api/all", route(|call| call.if_changed(|| call.all())))
+        .route("/api/work", route(|call| call.cached("work", Page::work)))
+        .route("/api/values", route(|call| call.cached("values", Page::values)))
+        .route("/api/chart", route(|call| json_if_found(call.page.chart(&call.query.open))))
+        .route("/api/incident", route(|call| call.incident()))
+        .route("/api/timeline", route(|call| json_if_found(call.page.timeline(&call.query.id))))
+        .route("/report.html", route(|call| call.file()))
+        .layer(middleware::from_fn_with_state(Arc::new(guard), protect))
+        .with_state(Arc::new(Server { page, metrics, cache: Mutex::default() }));
+
+    let (connections, _stop) = Connections::new();
+    connections.serve(listener, router).await;
+}
+
+/// Makes a route of a function. Serializing a large page is slow, and must not block other requests.
+fn route(respond: fn(&Call<'_>) -> Response) -> MethodRouter<Arc<Server>> {
+    get(move |State(server): State<Arc<Server>>, Query(query)| async move {
+        let response = tokio::task::spawn_blocking(move || {
+            let page = server.page.read().unwrap_or_else(PoisonError::into_inner);
+            respond(&Call { server: &server, page: &page, query })
         });
-    }
+        response.await.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())
+    })
 }
 
-async fn answer(
-    server: Arc<Server>,
-    request: Request<Incoming>,
-) -> Result<HttpResponse, Infallible> {
-    let respond = move || server.respond(&request);
-    // Serializing a large page is slow and must not block other requests.
-    let response = tokio::task::spawn_blocking(respond).await;
-    Ok(response
-        .unwrap_or_else(|_| plain(StatusCode::INTERNAL_SERVER_ERROR, "internal server error")))
-}
+async fn protect(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
+    let response = match guard.check(request.uri(), request.headers()) {
+        Ok(()) => next.run(request).await,
+        Err(denial) => denial.into_response(),
+    };
 
-impl Server {
-    fn respond(&self, request: &Request<Incoming>) -> HttpResponse {
-        if let Err((status, message)) = self.guard.check(request.uri(), request.headers()) {
-            return plain(status, &message);
-        }
-        if request.method() != Method::GET {
-            return plain(StatusCode::METHOD_NOT_ALLOWED, "only GET is supported");
-        }
-        let page = self.page.read().unwrap_or_else(PoisonError::into_inner);
-        let param = |key: &str| query(request.uri(), key).unwrap_or_default();
-        match request.uri().path() {
-            "/" => body(HTML, if self.metrics.is_some() { METRICS_SHELL } else { SHELL }),
-            "/api/metrics" => {
-                let period_ms = param("since").parse().ok().zip(param("until").parse().ok());
-                self.metrics(period_ms.map(|(since, until)| since..until))
-            }
-            "/api/overview" | "/api/all" if param("version") == page.version().to_string() => {
-                plain(StatusCode::NO_CONTENT, "")
-            }
-            "/api/overview" => self.cached("overview", &page, Page::overview),
-            "/api/work" => self.cached("work", &page, Page::work),
-            "/api/values" => self.cached("values", &page, Page::values),
-            // One response, so that all rows belong to the same version.
-            "/api/all" => {
-                let values = if param("values").is_empty() { "null".into() } else { page.values() };
-                let (overview, work) = (page.overview(), page.work());
-                let all =
-                    format!("{{\"overview\":{overview},\"work\":{work},\"values\":{values}}}");
-                body(JSON, all)
-            }
-            "/api/chart" => json_or_not_found(page.chart(&param("open"))),
-            "/api/incident" => {
-                json_or_not_found(page.incident(param("finding").parse().unwrap_or(0)))
-            }
-            "/api/timeline" => json_or_not_found(page.timeline(&param("id"))),
-            "/report.html" => match page.file(MAX_PAGE_BYTES) {
-                Err(error) => plain(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
-                Ok(file) => {
-                    let mut response = body(HTML, file);
-                    let name = HeaderValue::from_static("attachment; filename=\"report.html\"");
-                    response.headers_mut().insert(CONTENT_DISPOSITION, name);
-                    response
-                }
-            },
-            _ => plain(StatusCode::NOT_FOUND, "not found"),
-        }
-    }
-
-    fn metrics(&self, period_ms: Option<Range<u64>>) -> HttpResponse {
-        match self.metrics.as_ref().map(|source| source.json(period_ms)) {
-            Some(Ok(json)) => body(JSON, json),
-            Some(Err(error)) => {
-                plain(StatusCode::BAD_GATEWAY, &redaction::selected().text(&format!("{error:#}")))
-            }
-            None => plain(StatusCode::NOT_FOUND, "not found"),
-        }
-    }
-
-    /// Serializes a response once per page version.
-    fn cached(
-        &self,
-        name: &'static str,
-        page: &Page,
-        write: impl Fn(&Page) -> String,
-    ) -> HttpResponse {
-        let mut written = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = written.iter().find(|entry| (entry.0, entry.1) == (name, page.version()));
-        if let Some((.., known)) = known {
-            return body(JSON, known.clone());
-        }
-        written.retain(|entry| entry.0 != name);
-        let bytes = Bytes::from(write(page));
-        written.push((name, page.version(), bytes.clone()));
-        body(JSON, bytes)
-    }
-}
-
-fn json_or_not_found(json: Option<String>) -> HttpResponse {
-    match json {
-        Some(json) => body(JSON, json),
-        None => plain(StatusCode::NOT_FOUND, "not found"),
-    }
-}
-
-fn plain(status: StatusCode, message: &str) -> HttpResponse {
-    let mut response = body("text/plain; charset=utf-8", message.to_owned());
-    *response.status_mut() = status;
-    response
-}
-
-fn body(kind: &'static str, content: impl Into<Bytes>) -> HttpResponse {
-    let mut response = Response::new(Full::new(content.into()));
     // The page carries its own CSP; this header also forbids framing.
-    let headers: [(HeaderName, &str); 5] = [
-        (CONTENT_TYPE, kind),
+    let headers = [
         (CONTENT_SECURITY_POLICY, "frame-ancestors 'none'"),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (REFERRER_POLICY, "no-referrer"),
         (CACHE_CONTROL, "no-store"),
     ];
-    for (name, value) in headers {
-        if let Ok(value) = HeaderValue::from_str(value) {
-            response.headers_mut().insert(name, value);
+    (headers, response).into_response()
+}
+
+impl Call<'_> {
+    fn if_changed(&self, respond: impl FnOnce() -> Response) -> Response {
+        if self.query.version == self.page.version().to_string() {
+            return StatusCode::NO_CONTENT.into_response();
+        }
+        respond()
+    }
+
+    /// One response, so that all rows belong to the same version.
+    fn all(&self) -> Response {
+        let values = if self.query.values.is_empty() { "null".into() } else { self.page.values() };
+        let (overview, work) = (self.page.overview(), self.page.work());
+        json(format!("{{\"overview\":{overview},\"work\":{work},\"values\":{values}}}").into())
+    }
+
+    fn incident(&self) -> Response {
+        json_if_found(self.page.incident(self.query.finding.parse().unwrap_or(0)))
+    }
+
+    fn file(&self) -> Response {
+        let name = [(CONTENT_DISPOSITION, "attachment; filename=\"report.html\"")];
+        match self.page.file(MAX_PAGE_BYTES) {
+            Ok(file) => (name, Html(file)).into_response(),
+            Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
         }
     }
-    response
+
+    fn metrics(&self) -> Response {
+        let Some(source) = &self.server.metrics else { return json_if_found(None) };
+        let period_ms = self.query.since.parse().ok().zip(self.query.until.parse().ok());
+
+        match source.json(period_ms.map(|(since, until)| since..until)) {
+            Ok(content) => json(content.into()),
+            Err(error) => {
+                let message = redaction::selected().text(&format!("{error:#}")).to_string();
+                (StatusCode::BAD_GATEWAY, message).into_response()
+            }
+        }
+    }
+
+    /// Serializes a response once per page version.
+    fn cached(&self, name: &'static str, write: fn(&Page) -> String) -> Response {
+        let version = self.page.version();
+        let mut written = self.server.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((.., known)) = written.iter().find(|it| (it.0, it.1) == (name, version)) {
+            return json(known.clone());
+        }
+
+        let bytes = Bytes::from(write(self.page));
+        written.retain(|entry| entry.0 != name);
+        written.push((name, version, bytes.clone()));
+        json(bytes)
+    }
+}
+
+fn json(content: Bytes) -> Response {
+    ([(CONTENT_TYPE, "application/json")], content).into_response()
+}
+
+fn json_if_found(content: Option<String>) -> Response {
+    match content {
+        Some(content) => json(content.into()),
+        None => (StatusCode::NOT_FOUND, "not found").into_response(),
+    }
 }

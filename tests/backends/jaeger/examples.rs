@@ -2,6 +2,10 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
+
+use raftlens_tracer::internal::live::JaegerQuery;
+use raftlens_tracer::model::Span;
 
 use super::server::Jaeger;
 use super::succeed;
@@ -61,6 +65,34 @@ fn the_raft_rs_example_gives_the_answers_of_its_files() {
         succeed(cluster.arg(fault).arg(directory.path()));
         assert_same_answers(directory.path(), service);
     }
+}
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn the_exporter_of_a_user_shows_the_stages_in_that_users_trace() {
+    let jaeger = Jaeger::start();
+    let mut program = example("RAFTLENS_OWN_OPENTELEMETRY");
+    succeed(program.env("OTEL_EXPORTER_OTLP_ENDPOINT", jaeger.otlp_grpc()));
+
+    // Jaeger stores its spans in batches.
+    let search = "service=shop&operation=checkout&limit=200";
+    let is_request = |span: &&Span| &*span.name == "checkout";
+    let spans = (0..100).find_map(|_| {
+        std::thread::sleep(Duration::from_millis(100));
+        let spans =
+            jaeger.query(search).parse::<JaegerQuery>().ok()?.fetch().ok()?.report.traces.spans;
+        (spans.iter().filter(is_request).count() == 100).then_some(spans)
+    });
+    let spans = spans.expect("100 requests");
+    for request in spans.iter().filter(is_request) {
+        for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
+            let is_stage = |span: &Span| span.trace_id == request.trace_id && &*span.name == stage;
+            assert!(spans.iter().any(is_stage), "{stage} is not in {}", request.trace_id);
+        }
+    }
+
+    let report = json(&["slow", &jaeger.query(search)]);
+    assert_eq!(report["findings"][0]["cause"], "quorum_network", "{report:#}");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::memory::address::SpanRef;
 use super::memory::block::{Block, CELL_WORDS, Cells, HEAD_ROOT, HEAD_STATE, State};
 use super::memory::claim::{Claim, ClaimError};
 use super::memory::copy::{BlockCopy, TraceCopy, copy, copy_open};
-use super::memory::entry::{Kind, Tag};
+use super::memory::entry::{EntryKind, Tag};
 use super::memory::pool::{Pool, TraceEndHandler};
 use super::memory::thread::Thread;
 use super::rules::parked::Parked;
@@ -62,7 +62,7 @@ impl TraceEndHandler for EndChecker<'_> {
             while cell < used.min(super::memory::block::CELLS) {
                 let tag = Tag(block.get(cell * CELL_WORDS));
                 assert_eq!(tag.generation(), generation, "an unwritten cell");
-                if tag.kind() == Some(Kind::Span) {
+                if tag.kind() == Some(EntryKind::Span) {
                     assert_eq!(block.get(cell * CELL_WORDS + 1), VALUE, "a tag before its entry");
                     self.entries.fetch_add(1, Ordering::Relaxed);
                 }
@@ -90,7 +90,7 @@ fn write(pool: &Pool, block: u32, cell: usize) {
 fn write_value(pool: &Pool, block: u32, cell: usize, value: u64) {
     let block = pool.block(block);
     block.set(cell * CELL_WORDS + 1, value);
-    let tag = Tag::new(block.state().generation(), Kind::Span, 1, 0);
+    let tag = Tag::new(block.state().generation(), EntryKind::Span, 1, 0);
     block.word(cell * CELL_WORDS).store(tag.0, Ordering::Release);
 }
 
@@ -122,7 +122,7 @@ fn child_in_place(pool: &Pool, within: SpanRef, thread: &Thread, ends: &EndCheck
         thread.lease.leased_cells(pool, within).expect("a lease has cells, and is of this trace");
     leased.words_after(1)[0].store(VALUE, Ordering::Relaxed);
     let at = thread.lease.take(&leased, 1);
-    let tag = Tag::new(at.generation(), Kind::Span, 1, 0);
+    let tag = Tag::new(at.generation(), EntryKind::Span, 1, 0);
     leased.block.cell(at.cell())[0].store(tag.0, Ordering::Release);
     thread.lease.give_back();
     true
@@ -206,7 +206,7 @@ fn late_writer_without_recheck() {
             let cells = block.claim_more(1, 1);
             if cells != Cells::NONE {
                 block.set(cells.first * CELL_WORDS + 1, 7);
-                let tag = Tag::new(root.generation(), Kind::Span, 1, 0);
+                let tag = Tag::new(root.generation(), EntryKind::Span, 1, 0);
                 block.word(cells.first * CELL_WORDS).store(tag.0, Ordering::Release);
             }
         }

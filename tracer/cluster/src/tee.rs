@@ -2,6 +2,9 @@
 //!
 //! Each of the two keeps its own filter, span IDs and stack of entered spans. The recording has only this
 //! cluster. The program is offered all events of the stores, and the spans that are recorded.
+//!
+//! The recorder's own tee must own its logger, to forward its downcasts. The program's subscriber is installed
+//! already, and only its own `Span` handles can give it the links between the stages.
 
 use std::cell::RefCell;
 use std::collections::HashMap;

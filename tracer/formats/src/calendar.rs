@@ -1,10 +1,22 @@
-//! The calendar behind the lenient timestamp parsers, which only split a date into its numbers.
+//! The calls of jiff that the parsers of dates and of log timestamps share.
 
 use jiff::Timestamp;
-use jiff::civil::Date;
+use jiff::civil::{Date, Time};
+use jiff::fmt::strtime::BrokenDownTime;
 use jiff::tz::Offset;
 
 const DAY_S: i64 = 86_400;
+
+/// Parses the start of `text` with the first `strptime` pattern that fits, and returns the length too.
+pub(crate) fn parse_prefix(patterns: &[&str], text: &[u8]) -> Option<(BrokenDownTime, usize)> {
+    patterns.iter().find_map(|pattern| BrokenDownTime::parse_prefix(pattern, text).ok())
+}
+
+/// Returns the nanoseconds since midnight.
+pub(crate) fn time_of_day_ns(parsed: &BrokenDownTime) -> Option<u64> {
+    let since_midnight = parsed.to_time().ok()?.duration_since(Time::midnight());
+    since_midnight.as_nanos().try_into().ok()
+}
 
 /// Returns the days from 1970-01-01 to a Gregorian date, or `None` if a number is out of range.
 ///

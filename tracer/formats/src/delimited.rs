@@ -38,14 +38,6 @@ fn split(text: &[u8], separator: u8) -> (Vec<String>, Option<usize>) {
         return (cells, line_end);
     }
 
-    // A quote means something only at the start of a cell. The parser also removes a byte order mark.
-    let plain = || line.split(|byte| *byte == separator);
-    if !line.starts_with("\u{feff}".as_bytes()) && plain().all(|cell| !cell.starts_with(b"\"")) {
-        return (
-            plain().map(|cell| String::from_utf8_lossy(cell).into_owned()).collect(),
-            line_end,
-        );
-    }
     PARSERS.with_borrow_mut(|parsers| {
         let build = || ReaderBuilder::new().delimiter(separator).build();
         let parser = parsers.entry(separator).or_insert_with(build);

@@ -19,3 +19,11 @@ pub mod extensions {
 pub mod format {
     pub use crate::format::*;
 }
+#[cfg(feature = "full")]
+pub mod parents {
+    pub use crate::parents::*;
+}
+#[cfg(feature = "full")]
+pub mod threads {
+    pub use crate::threads::*;
+}

@@ -26,9 +26,17 @@ mod extensions;
 mod format;
 #[doc(hidden)]
 pub mod internal;
+#[cfg(feature = "full")]
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod parents;
+#[cfg(feature = "full")]
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+mod threads;
 
 #[cfg(feature = "full")]
 pub use format::{
     Format, FormatError, InputFormat, ReadOptions, ReadReport, SpanStream, Warning, WriteFileError,
     read, read_partial, stream, write, write_file,
 };
+#[cfg(feature = "full")]
+pub use threads::Threads;

@@ -1,4 +1,6 @@
 //! A macro for an enum whose variants have names, so that a new variant is one row.
+//!
+//! The flight recorder depends on this crate, and its limit of 20 crates has no room for strum.
 
 /// Defines an enum with a row of texts per variant, the array `ALL` of its variants, and a method per
 /// column. The number after a method is the index of its column.

@@ -41,19 +41,6 @@ impl Fault {
         Box::new(Fault { at, kind: FaultKind::Invalid(reason.into()) })
     }
 
-    /// Mentions invalid UTF-8 before the fault, if there is any, as a possible cause.
-    pub fn name_encoding(&mut self, bytes: &[u8]) {
-        /// Maximum length of a UTF-8 character, in bytes.
-        const BEHIND: usize = 4;
-        let seen = &bytes[..bytes.len().min(self.at + BEHIND)];
-        let is_other = str::from_utf8(seen).is_err_and(|error| error.error_len().is_some());
-        if let (true, FaultKind::Syntax(reason) | FaultKind::Invalid(reason)) =
-            (is_other, &mut self.kind)
-        {
-            *reason = format!("{reason}; the text is not UTF-8, so save the file as UTF-8").into();
-        }
-    }
-
     /// Mentions the input kind if the format does not identify it: a table has the format of the
     /// spans in it.
     pub fn name_kind(&mut self, kind: &str, format: impl ToString) {

@@ -24,6 +24,9 @@ pub mod fingerprint {
 pub mod histogram {
     pub use crate::histogram::*;
 }
+pub mod mutex {
+    pub use crate::mutex::*;
+}
 pub mod open_spans {
     pub use crate::open_spans::*;
 }
@@ -33,17 +36,11 @@ pub mod operation {
 pub mod operation_names {
     pub use crate::operation_names::*;
 }
-pub mod parents {
-    pub use crate::parents::*;
-}
 pub mod pod_names {
     pub use crate::pod_names::*;
 }
 pub mod profile {
     pub use crate::profile::*;
-}
-pub mod protobuf {
-    pub use crate::protobuf::*;
 }
 pub mod read_stages {
     pub use crate::read_stages::*;
@@ -60,9 +57,6 @@ pub mod routes {
 pub mod shared_ids {
     pub use crate::shared_ids::*;
 }
-pub mod sorting {
-    pub use crate::sorting::*;
-}
 pub mod static_interner {
     pub use crate::static_interner::*;
 }
@@ -74,12 +68,6 @@ pub mod stream_roots {
 }
 pub mod text {
     pub use crate::text::*;
-}
-pub mod threads {
-    pub use crate::threads::*;
-}
-pub mod union_find {
-    pub use crate::union_find::*;
 }
 pub mod view {
     pub use crate::view::*;

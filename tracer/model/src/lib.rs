@@ -36,16 +36,13 @@ mod fault;
 #[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod fingerprint;
 mod histogram;
+mod mutex;
 mod node_event;
 mod open_spans;
 mod operation;
 mod operation_names;
-#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
-mod parents;
 mod pod_names;
 mod profile;
-#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
-mod protobuf;
 pub mod read_stages;
 #[cfg(feature = "redact")]
 pub mod redact;
@@ -56,7 +53,6 @@ mod routes;
 mod shared_ids;
 pub mod sketch;
 mod slices;
-mod sorting;
 mod spans;
 mod static_interner;
 mod store_step;
@@ -64,14 +60,9 @@ mod store_step;
 mod stored_verdicts;
 mod stream_roots;
 mod text;
-#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
-mod threads;
-#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
-mod union_find;
 mod view;
 mod wait_state;
 
 pub use node_event::NodeEvent;
 pub use spans::*;
-pub use threads::Threads;
 pub use wait_state::WaitState;

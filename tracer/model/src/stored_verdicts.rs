@@ -12,7 +12,6 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 
 use super::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value, find};
-use crate::sorting::Order as _;
 
 /// Attribute of a displayed read: the label of its cause. [`DETAIL`] holds the description.
 pub const CAUSE: &str = "cause";
@@ -104,7 +103,7 @@ fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), StoredVerdict)> {
             Some((attribute.key.strip_prefix(EVIDENCE)?, attribute.value.as_str()?))
         })
         .collect();
-    evidence.order();
+    evidence.sort();
     let verdict = StoredVerdict {
         cause: text(LABEL).or(text(CAUSE)).unwrap_or_default().to_owned(),
         at_fault: text(AT_FAULT).map(str::to_owned),

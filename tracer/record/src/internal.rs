@@ -32,3 +32,4 @@ pub use crate::recorder::frontend::listener::{SpanListener, Timestamp};
 pub use crate::recorder::frontend::tee::current_span;
 #[cfg(feature = "recorder")]
 pub use crate::recorder::source::{DumpTime, SpanSource, encode_otlp_protobuf};
+pub use raftlens_formats::internal::export::rotating_files;

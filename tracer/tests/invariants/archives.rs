@@ -162,7 +162,7 @@ fn a_member_that_cannot_be_read_is_named() {
     let other = Member { name: "b.json".into(), content: content(1, 1), ..Member::default() };
     for (member, expected) in [
         (Member { flags: 1, ..other.clone() }, "encrypted"),
-        (Member { method: 14, ..other.clone() }, "method 14"),
+        (Member { method: 14, ..other.clone() }, "not supported: 14; extract it"),
         (Member { content: b"Dear all".to_vec(), ..other.clone() }, "no known format"),
         (Member { content: zip(std::slice::from_ref(&intact)), ..other.clone() }, "nested"),
         (

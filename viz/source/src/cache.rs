@@ -16,8 +16,6 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::disk::{Disk, Observation, fingerprint};
 use super::read::{Source, is_large, read, read_from};
 use super::{Features, SourceError};
@@ -108,7 +106,7 @@ impl Cache {
         let files = fs::read_dir(&self.directory).into_iter().flatten().flatten();
         let mut entries: Vec<PathBuf> = files.map(|file| file.path()).collect();
         entries.retain(|path| path.extension().is_some_and(|extension| extension == EXTENSION));
-        entries.order_by_key(|path| Reverse(path.metadata().and_then(|file| file.modified()).ok()));
+        entries.sort_by_key(|path| Reverse(path.metadata().and_then(|file| file.modified()).ok()));
 
         for path in entries.iter().skip(MAX_ENTRIES) {
             // Another process may have removed it.

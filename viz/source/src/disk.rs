@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::{fs, io};
 
-use raftlens_model::internal::sorting::Order as _;
-use raftlens_model::internal::threads::lock;
+use raftlens_model::internal::mutex::lock;
 use serde::{Deserialize, Serialize};
 
 /// The type of a file.
@@ -120,7 +119,7 @@ fn list(dir: &Path) -> io::Result<Vec<(OsString, Kind)>> {
         }
     }
 
-    entries.order_by(|one, other| one.0.cmp(&other.0));
+    entries.sort_by(|one, other| one.0.cmp(&other.0));
     Ok(entries)
 }
 

@@ -1,8 +1,6 @@
 //! The order in which the steps of an outline run, which differs from their order in the source
 //! where a closure is involved.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::outline::{BlockKind, Outline, StepKind};
 
 /// A closure, and the call that it is passed to.
@@ -79,7 +77,7 @@ impl Outline {
         };
         let mut keys: Vec<(Vec<usize>, usize)> =
             (0..self.steps.len()).map(|step| (key(step), step)).collect();
-        keys.order();
+        keys.sort();
 
         let mut ranks = vec![0; keys.len()];
         for (rank, (_, step)) in keys.iter().enumerate() {

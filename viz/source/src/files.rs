@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use proc_macro2::{TokenStream, TokenTree};
-use raftlens_model::internal::sorting::Order as _;
 use syn::{Item, ItemMod};
 
 use super::disk::{Disk, Kind};
@@ -89,7 +88,7 @@ impl Files {
             if roots.is_empty() {
                 return Err(SourceError::NoSource { path: path.clone() });
             }
-            roots.order();
+            roots.sort();
             for root in roots {
                 if known_roots.insert(disk.real_path(&root)) {
                     all.read_crate(disk, &root);

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::thread::{self, Scope, ScopedJoinHandle};
 
-use raftlens_model::internal::sorting::Order as _;
 use serde::{Deserialize, Serialize};
 
 use super::bodies::{self, Share};
@@ -300,7 +299,7 @@ fn renumber(
 ) -> Source {
     let public = std::mem::take(&mut tables.public_functions);
     let mut order: Vec<usize> = (0..public.len()).collect();
-    order.order_by(|a, b| {
+    order.sort_by(|a, b| {
         let key = |index: usize| (&public[index].file, public[index].line);
         key(*a).cmp(&key(*b))
     });
@@ -352,7 +351,7 @@ pub(super) mod tests {
     /// Returns what does not depend on the order of a source's lists.
     pub(crate) fn contents(source: &Source) -> Vec<String> {
         let mut calls: Vec<String> = source.calls.iter().map(|call| format!("{call:?}")).collect();
-        calls.order();
+        calls.sort();
 
         let Source { functions, names, skipped, outlines, .. } = source;
         let rest = format!(

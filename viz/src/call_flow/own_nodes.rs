@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, HashSet};
 use foldhash::HashMap;
 use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::TraceId;
 
@@ -52,7 +51,7 @@ pub(super) fn own_nodes<N: Copy + Ord>(
     let shows_loss = lost_ns > u128::from(finding.excess_ns) / MIN_SHARE_DIVISOR;
     let is_by_loss = shows_loss && has_operation && failures.is_empty();
     let harm_ns = |time: &NodeTime| if is_by_loss { time.lost_ns } else { time.total_ns };
-    nodes.order_by_key(|(_, time)| Reverse(harm_ns(time)));
+    nodes.sort_by_key(|(_, time)| Reverse(harm_ns(time)));
 
     // A failure counts however fast it is.
     if let Some((_, worst)) = nodes.first().filter(|_| failures.is_empty()) {

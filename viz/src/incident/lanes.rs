@@ -7,7 +7,6 @@ use std::ops::Range;
 
 use raftlens_graph::internal::{Line, Point, Rect, units};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::incident::{Incident, Lane, Mark, MarkKind};
 
 use super::{COLUMN_ENDS, NAME, SMALL, TABLE_WIDTH, curves, draw_cells};
@@ -359,7 +358,7 @@ fn texts<'a>(incident: &Incident, lane: &'a Lane, scale: &Scale) -> Texts<'a> {
     }
 
     let mut marks: Vec<&Mark> = lane.marks.iter().filter(|mark| !mark.label.is_empty()).collect();
-    marks.order_by_key(|mark| Reverse((mark.is_cause, mark.kind)));
+    marks.sort_by_key(|mark| Reverse((mark.is_cause, mark.kind)));
     let mut labels: Vec<Vec<(&Mark, Range<f64>)>> = vec![Vec::new(); MAX_LABEL_ROWS];
     for mark in marks {
         let width = SMALL.width(&mark.label).min(right - scale.left);

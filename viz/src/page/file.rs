@@ -10,7 +10,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use serde::Serialize;
 use thiserror::Error;
 
@@ -198,7 +197,7 @@ fn by_priority<'a>(page: &Content, requests: &[&'a Request]) -> Vec<&'a Request>
     }
     let mut causes: Vec<Vec<&Request>> = by_cause.into_values().collect();
     for cause in &mut causes {
-        cause.order_by_key(|request| request.duration_ns);
+        cause.sort_by_key(|request| request.duration_ns);
     }
     let mut slow = Vec::new();
     while causes.iter().any(|cause| !cause.is_empty()) {
@@ -213,7 +212,7 @@ fn by_priority<'a>(page: &Content, requests: &[&'a Request]) -> Vec<&'a Request>
     order.extend(spread);
 
     // The page opens with an example.
-    order.order_by_key(|request| {
+    order.sort_by_key(|request| {
         page.findings.iter().all(|finding| finding.examples.first() != Some(&request.trace_id))
     });
     order
@@ -223,7 +222,7 @@ fn by_priority<'a>(page: &Content, requests: &[&'a Request]) -> Vec<&'a Request>
 /// between.
 fn interleave<T: Copy>(all: Vec<T>) -> Vec<T> {
     let mut order: Vec<usize> = (0..all.len()).collect();
-    order.order_by_key(|index| (std::cmp::Reverse(index.trailing_zeros().min(6)), *index));
+    order.sort_by_key(|index| (std::cmp::Reverse(index.trailing_zeros().min(6)), *index));
     order.into_iter().filter_map(|index| all.get(index).copied()).collect()
 }
 

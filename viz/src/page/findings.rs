@@ -3,7 +3,6 @@
 use foldhash::HashMap;
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
 use raftlens_tracer::internal::analysis::figures::{Breakdown, Reason, RequestLimit};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::incident::summary;
 use raftlens_tracer::model::TraceId;
 
@@ -92,7 +91,7 @@ pub(super) fn to_page_findings<'a>(
     let convert = |finding: &'a Finding| {
         let affected = finding.requests.iter().filter_map(|id| row_of.get(id).copied());
         let mut affected: Vec<u32> = affected.collect();
-        affected.order();
+        affected.sort();
         affected.dedup();
         let example = finding.examples.iter().find_map(|id| row_of.get(id).copied());
         let is_stall = finding.pattern == Some(Pattern::Standstill);

@@ -6,7 +6,6 @@
 use std::cmp::Reverse;
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::model::{Resource, Span, SpanId, SpanKind, Value};
 
@@ -37,7 +36,7 @@ pub(super) fn lanes(page: &Content, request: &Request) -> Vec<Lane> {
     if concurrent.is_empty() {
         return Vec::new();
     }
-    concurrent.order_by_key(|other| Reverse(overlap_ns(other)));
+    concurrent.sort_by_key(|other| Reverse(overlap_ns(other)));
     concurrent.truncate(MAX_CONCURRENT);
     let mut lanes: Vec<Lane> = Vec::new();
     for shown in [request].into_iter().chain(concurrent) {
@@ -84,9 +83,9 @@ fn entry_spans<'a>(batch: &'a Batch, request: &Request) -> Vec<&'a Span> {
         })
     };
     let mut spans: Vec<&Span> = batch.spans_of(request.trace_id).filter(is_entry).collect();
-    spans.order_by_key(|span| Reverse(span.duration_ns()));
+    spans.sort_by_key(|span| Reverse(span.duration_ns()));
     spans.truncate(MAX_SPANS);
-    spans.order_by_key(|span| span.start_ns);
+    spans.sort_by_key(|span| span.start_ns);
     spans
 }
 

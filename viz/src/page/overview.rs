@@ -2,7 +2,6 @@
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::analysis::Place;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::model::{TraceId, Value};
 
 use super::content::Content;
@@ -134,7 +133,7 @@ impl<'a> Rows<'a> {
                 known.values.push((row, value));
             }
         }
-        keys.order_by_key(|key| std::cmp::Reverse(key.rows));
+        keys.sort_by_key(|key| std::cmp::Reverse(key.rows));
         keys.iter().filter_map(|key| key.column(self.requests.len())).take(MAX_COLUMNS).collect()
     }
 

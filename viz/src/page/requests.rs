@@ -7,7 +7,6 @@ use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;
 use raftlens_tracer::internal::analysis::spans::{assemble, request_path};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::internal::show::sequence::NodeWork;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
@@ -229,7 +228,7 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
             stacks,
         });
     }
-    rows.order_by_key(|row| (row.start_ns, row.trace_id));
+    rows.sort_by_key(|row| (row.start_ns, row.trace_id));
     rows
 }
 

@@ -2,7 +2,6 @@
 
 use foldhash::{HashMap, HashMapExt as _, HashSet, HashSetExt as _};
 use raftlens_tracer::analysis::Place;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, Status, TraceSet, Value};
 
@@ -69,7 +68,7 @@ pub(super) fn values(page: &Content, rows: &Rows<'_>) -> Values {
 
 /// Keeps only the keys that take few bytes, and counts the omitted ones.
 pub(super) fn shrink_to(mut values: Values, max_bytes: usize) -> Values {
-    values.keys.order_by_key(bytes);
+    values.keys.sort_by_key(bytes);
     let (mut sum, before) = (0, values.keys.len());
     values.keys.retain(|key| {
         sum += bytes(key);

@@ -5,7 +5,6 @@ use foldhash::{HashMap, HashSet, HashSetExt as _};
 use raftlens_tracer::analysis::WaitState;
 use raftlens_tracer::internal::analysis::spans::request_path;
 use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::internal::show::jaeger_export::wait_label;
 use raftlens_tracer::model::{Span, SpanEvent, Status, TraceSet};
@@ -118,7 +117,7 @@ fn keep_longest(
     }
     let spans = &assembly.traces().spans;
     let mut by_time = order.clone();
-    by_time.order_by_key(|index| std::cmp::Reverse(spans.get(*index).map_or(0, Span::duration_ns)));
+    by_time.sort_by_key(|index| std::cmp::Reverse(spans.get(*index).map_or(0, Span::duration_ns)));
     let mut kept: HashSet<usize> = order.first().copied().into_iter().collect();
     for span in by_time {
         let mut next = Some(span);

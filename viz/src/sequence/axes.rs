@@ -5,7 +5,6 @@
 //! proportion to its time, or further if an arrow or a label needs the room. That is the longest
 //! path through a graph of minimum distances, and bisection finds the scale that fills the height.
 
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::sequence::{
     Activation, ActivationKind, Emphasis, Message, MessageKind, Sequence,
 };
@@ -108,7 +107,7 @@ impl<'a> TimeAxis<'a> {
         let times = bars.chain([&sequence.time_ns]).flat_map(|time| [time.start, time.end]);
         let ends = sequence.messages.iter().enumerate().flat_map(|(at, message)| ends(at, message));
         let mut moments: Vec<Moment> = times.map(|ns| (ns, 0)).chain(ends).collect();
-        moments.order();
+        moments.sort();
         moments.dedup();
         let mut axis = TimeAxis { sequence, moments, ys: Vec::new() };
         let distances = axis.distances(columns, stretch);
@@ -190,7 +189,7 @@ impl<'a> TimeAxis<'a> {
                 distances.push((end, start, label + if is_finding { 14.0 } else { 4.0 }));
             }
         }
-        distances.order_by_key(|(later, earlier, _)| (*later, *earlier));
+        distances.sort_by_key(|(later, earlier, _)| (*later, *earlier));
         distances
     }
 

@@ -7,7 +7,6 @@ use std::ops::Range;
 
 use raftlens_graph::internal::printable;
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::sequence::{Emphasis, Label, MessageKind, Sequence};
 
 const INFERRED: &str = "(inferred)";
@@ -111,7 +110,7 @@ fn statements(sequence: &Sequence) -> Vec<Statement> {
         );
     }
 
-    all.order_by_key(|statement| (statement.at_ns, statement.rank));
+    all.sort_by_key(|statement| (statement.at_ns, statement.rank));
     all
 }
 

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use raftlens_graph::internal::{Line, Point, Rect};
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::sequence::{
     Activation, ActivationKind, Emphasis, MessageKind, Sequence,
 };
@@ -173,7 +172,7 @@ impl Scene {
         let bars = sequence.activations.iter().enumerate().map(|(at, it)| (it.emphasis, false, at));
         let mut order: Vec<(Emphasis, bool, usize)> = arrows.chain(bars).collect();
         // An arrow has fewer good positions than a bar.
-        order.order_by_key(|(emphasis, is_arrow, at)| {
+        order.sort_by_key(|(emphasis, is_arrow, at)| {
             (*emphasis != Emphasis::Finding, !is_arrow, Reverse(*emphasis), *at)
         });
         for (_, is_arrow, at) in order {
@@ -296,7 +295,7 @@ fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
         .chain(arrows)
         .filter(|element| length(element.1) > sequence.duration_ns() / 8)
         .collect();
-    long.order_by_key(|(emphasis, time_ns, _)| Reverse((*emphasis, length(time_ns))));
+    long.sort_by_key(|(emphasis, time_ns, _)| Reverse((*emphasis, length(time_ns))));
     let window = &sequence.time_ns;
     let ends = long
         .into_iter()
@@ -310,7 +309,7 @@ fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
             marks.push((ns, y));
         }
     }
-    marks.order_by_key(|(ns, _)| *ns);
+    marks.sort_by_key(|(ns, _)| *ns);
     marks
 }
 

@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use raftlens_graph::internal::{Point, Rect};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::sequence::{Emphasis, Label, MessageKind, Sequence};
 
 use super::svg::paint_of;
@@ -102,7 +101,7 @@ fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<StripRow> {
     }
 
     let mut bars = bars(sequence);
-    bars.order_by_key(|(_, bar)| (Reverse(bar.is_cause), bar.time_ns.start));
+    bars.sort_by_key(|(_, bar)| (Reverse(bar.is_cause), bar.time_ns.start));
     for (name, bar) in bars {
         let is_apart = |other: &Bar| {
             other.time_ns.end <= bar.time_ns.start || bar.time_ns.end <= other.time_ns.start

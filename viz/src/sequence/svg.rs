@@ -2,7 +2,6 @@
 
 use raftlens_graph::internal::{Line, Point, Rect};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::sorting::Order as _;
 use raftlens_tracer::internal::show::sequence::{
     Activation, ActivationKind, Emphasis, Label, Message, MessageKind, Sequence,
 };
@@ -173,7 +172,7 @@ impl Svg {
             self.rect(&label.rect, 0.0, GROUND);
         }
         let mut bars: Vec<_> = sequence.activations.iter().zip(&scene.bars).collect();
-        bars.order_by_key(|(bar, _)| (bar.emphasis == Emphasis::Finding, bar.kind));
+        bars.sort_by_key(|(bar, _)| (bar.emphasis == Emphasis::Finding, bar.kind));
         for (bar, (rect, label)) in bars {
             self.open_element("activation", bar.emphasis, bar.is_inferred, &bar.label);
             let paint = paint_of(bar);
@@ -190,9 +189,8 @@ impl Svg {
             self.close_element(label.as_ref(), bar.emphasis);
         }
         let mut arrows: Vec<_> = sequence.messages.iter().zip(&scene.arrows).collect();
-        arrows.order_by_key(|(message, _)| {
-            (message.kind != MessageKind::RoundTrip, message.emphasis)
-        });
+        arrows
+            .sort_by_key(|(message, _)| (message.kind != MessageKind::RoundTrip, message.emphasis));
         for (message, (ends, label)) in arrows {
             self.open_element("message", message.emphasis, message.is_inferred, &message.label);
             match message.kind {

@@ -8,7 +8,6 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{TraceId, TraceSet};
 
 use crate::analysis::index::{Index, TraceSummary};
@@ -90,7 +89,7 @@ impl Analysis {
                 requests.iter().filter_map(summary).max_by_key(|one| one.total_ns)
             })
             .collect();
-        all.order_by_key(|trace| (std::cmp::Reverse(trace.total_ns), trace.id));
+        all.sort_by_key(|trace| (std::cmp::Reverse(trace.total_ns), trace.id));
         all
     }
 
@@ -143,7 +142,7 @@ impl Analysis {
     pub fn slow_sample(&self) -> TraceIds {
         let mut slow: Vec<&Request> =
             self.requests.iter().filter(|request| request.class >= Class::Slow).collect();
-        slow.order_by_key(|request| rank(request.trace_id));
+        slow.sort_by_key(|request| rank(request.trace_id));
 
         let mut counts = BTreeMap::new();
         let mut in_turn = Vec::new();
@@ -153,7 +152,7 @@ impl Analysis {
             *turn += 1;
             in_turn.push((*turn, request.trace_id));
         }
-        in_turn.order();
+        in_turn.sort();
 
         let all = self.indexed_traces();
         let count = (all.len() as f64 * sample_rate(&self.totals, &self.options)) as usize;
@@ -184,7 +183,7 @@ impl Analysis {
         if self.options.filter.is_empty() && self.options.period().is_none() {
             let others = self.unretained_requests(&Assembly::new(&excerpt));
             self.requests.extend(others.into_values());
-            self.requests.order_by_key(Request::key);
+            self.requests.sort_by_key(Request::key);
         }
         self.totals.whole = Some(excerpt);
         Ok(())

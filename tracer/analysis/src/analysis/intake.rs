@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::mem;
 
+use raftlens_formats::internal::threads::{Background, Threads};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::profile::is_profile;
 use raftlens_model::internal::stored_verdicts::Verdicts;
-use raftlens_model::internal::threads::{Background, Threads};
 
 use crate::analysis::rounds::{Round, Rounds};
 use crate::extensions::{self, Slot};

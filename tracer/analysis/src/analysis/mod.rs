@@ -29,7 +29,6 @@ use std::mem;
 
 use raftlens_formats::{Format, Warning};
 use raftlens_model::internal::repair::Repairs;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use crate::analysis::breakdown::Breakdown;
@@ -37,12 +36,12 @@ use crate::analysis::index::Index;
 use crate::analysis::pipeline::Pipeline;
 use crate::attribution::timeline::history::History;
 use crate::detect::totals::Totals;
+use crate::extensions::LogState;
 use crate::prepare::inputs::InputNote;
 use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
 use crate::{extensions, report};
-use crate::extensions::LogState;
 
 pub use raftlens_model::WaitState;
 
@@ -157,7 +156,7 @@ impl Analysis {
                 None => totals.paths.take_requests(None),
             };
             requests.extend(in_stores);
-            requests.order_by_key(Request::key);
+            requests.sort_by_key(Request::key);
             report::link_requests(&mut report, &mut requests);
 
             // The median of an export is that of its slow requests.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use raftlens_formats::InputFormat;
-use raftlens_model::internal::threads::Threads;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::redact::Redaction;
 
 use crate::analysis::Analysis;

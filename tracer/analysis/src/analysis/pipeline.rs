@@ -34,8 +34,8 @@
 use std::mem;
 use std::ops::Range;
 
+use raftlens_formats::internal::threads::{Background, Threads};
 use raftlens_model::TraceSet;
-use raftlens_model::internal::threads::{Background, Threads};
 
 use crate::analysis::index::Index;
 use crate::analysis::intake::Intake;
@@ -131,7 +131,7 @@ impl Pipeline {
         self.waiting.push(batch);
         let spans: usize = self.waiting.iter().map(|batch| batch.spans.len()).sum();
         let is_large = spans >= WAITING_SPANS || self.waiting.len() >= WAITING_BATCHES;
-        if is_large || !(self.intake.is_busy() || self.threads.has_idle()) {
+        if is_large || !self.threads.is_parallel() {
             self.explain_full_windows();
             let ingest = |intake: &mut Intake, batches: &mut Vec<TraceSet>| {
                 intake.batches.extend(batches.drain(..));

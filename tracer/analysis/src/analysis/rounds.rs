@@ -6,11 +6,12 @@
 
 use std::collections::BTreeSet;
 use std::mem;
+use std::sync::OnceLock;
 
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::stored_verdicts::Verdicts;
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, Span, SpanKind, TraceId, TraceSet};
@@ -338,7 +339,7 @@ impl Rounds {
         // The report on reads covers the work of stores, so that work is walked only for stacks.
         let has_reads = self.has_store_requests || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
-        let processes = self.has_store_requests.then(|| Processes::new(assemblies));
+        let processes = OnceLock::new();
         let walk = |assembly| (assembly, walk_due(assembly, due, skips_stores));
         threads.map_into(assemblies, walk, |(assembly, mut requests)| {
             let is_store_request = |request: &mut WalkedRequest| {
@@ -350,7 +351,10 @@ impl Rounds {
             for walked in requests.extract_if(.., is_store_request) {
                 self.paths.add_stacks(assembly, &walked.breakdown.path);
             }
-            self.add_requests(assembly, requests, processes.as_ref(), round);
+
+            let stores = (self.has_store_requests && !requests.is_empty())
+                .then(|| processes.get_or_init(|| Processes::new(assemblies)));
+            self.add_requests(assembly, requests, stores, round);
             true
         });
     }

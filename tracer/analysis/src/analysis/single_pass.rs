@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use raftlens_model::TraceSet;
-use raftlens_model::internal::threads::lock;
+use raftlens_model::internal::mutex::lock;
 
 use crate::analysis::Options;
 use crate::analysis::replay::LATE_DIVISOR;
@@ -48,23 +48,21 @@ pub fn read_in_chunks(
     let order = Order { max_trace_spans: max_distance.saturating_mul(2), ..Order::default() };
     let consumer = Mutex::new(Consumer { consume, order, receiver: Some(receiver), end: None });
 
-    let (mut sender, mut parsed) = (Some(sender), Ok(PassEnd::Complete));
-    let mut parse = || {
+    let parse = || {
         // The consumer ends when this sender is dropped.
-        if let Some(sender) = sender.take() {
-            parsed = send_chunks(&mut inputs, max_distance, &sender, &consumer);
-        }
+        let sender = sender;
+        send_chunks(&mut inputs, max_distance, &sender, &consumer)
     };
-    let mut add_up = || {
+    let add_up = || {
         let mut consumer = lock(&consumer);
         let Some(receiver) = consumer.receiver.take() else { return };
         while consumer.end.is_none()
-            && let Ok(chunk) = options.threads.while_blocked(|| receiver.recv())
+            && let Ok(chunk) = receiver.recv()
         {
             consumer.add(chunk);
         }
     };
-    options.threads.side_by_side(&mut [&mut parse, &mut add_up]);
+    let (parsed, ()) = options.threads.both(parse, add_up);
 
     if let Some(end) = lock(&consumer).end {
         return Ok(end);

@@ -2,8 +2,6 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::analysis::breakdown::{
     Breakdown, CauseSearch, InputBreakdown, OwnLimit, RecordCounts, RequestBreakdown, SlowGroup,
     SlowRequest, StoreBreakdown, StoreThreshold,
@@ -133,7 +131,7 @@ fn requests(paths: &PathTotals, is_baseline: bool) -> RequestBreakdown {
 fn store_background_ns(paths: &PathTotals) -> Vec<(String, u64)> {
     let all = paths.background.longest_ns.iter().filter(|_| !paths.background.has_requests);
     let mut longest_ns: Vec<_> = all.map(|(name, ns)| (name.to_string(), *ns)).collect();
-    longest_ns.order_by_key(|(_, ns)| Reverse(*ns));
+    longest_ns.sort_by_key(|(_, ns)| Reverse(*ns));
     longest_ns
 }
 

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
 use serde::Serialize;
 
 use crate::analysis::Analysis;
@@ -120,7 +119,7 @@ fn pairs(runs: [Vec<(String, u64)>; 2]) -> Vec<Pair> {
 
     let mut pairs: Vec<Pair> =
         by_name.into_iter().map(|(name, values)| Pair { name, values }).collect();
-    pairs.order_by_key(|Pair { values: [before, after], .. }| {
+    pairs.sort_by_key(|Pair { values: [before, after], .. }| {
         Reverse((before.abs_diff(*after), *after))
     });
     pairs

@@ -35,7 +35,6 @@ use foldhash::fast::RandomState;
 use raftlens_model::SpanKind;
 use raftlens_model::internal::assemble::{Assembly, HandOver};
 use raftlens_model::internal::profile::INFERRED;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 
 use super::awaited::{Awaited, Candidates};
@@ -117,7 +116,7 @@ impl CriticalPath {
             *sums.entry(step.span).or_default() += step.duration_ns();
         }
         let mut sums: Vec<_> = sums.into_iter().collect();
-        sums.order_by_key(|(span, sum)| (std::cmp::Reverse(*sum), *span));
+        sums.sort_by_key(|(span, sum)| (std::cmp::Reverse(*sum), *span));
         sums
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{SpanView as _, logged_problem};
 use raftlens_model::{ArcStr, Span};
 
@@ -41,7 +40,7 @@ pub fn problems(assembly: &Assembly<'_>, root: usize) -> Vec<(Problem, usize)> {
 
     let mut nodes: Vec<(usize, usize)> =
         breakdown.spans.iter().map(|node| node.span).enumerate().collect();
-    nodes.order_by_key(|(_, at)| (Some(*at) != origin, spans[*at].end_ns));
+    nodes.sort_by_key(|(_, at)| (Some(*at) != origin, spans[*at].end_ns));
 
     let (mut counted, mut places) = (Vec::new(), HashMap::new());
     for (place, at) in nodes {
@@ -60,7 +59,7 @@ pub fn problems(assembly: &Assembly<'_>, root: usize) -> Vec<(Problem, usize)> {
     }
 
     // The sort is stable, so each kind stays in order of time.
-    counted.order_by_key(|(problem, _)| problem.kind);
+    counted.sort_by_key(|(problem, _)| problem.kind);
     counted
 }
 

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanSet;
 
 use crate::attribution::critical_path::CriticalPath;
@@ -111,7 +110,7 @@ impl Stacks {
                 line.push(';');
             }
             let mut next = callees.remove(&index).unwrap_or_default();
-            next.order_by_key(|callee| describe(*callee));
+            next.sort_by_key(|callee| describe(*callee));
             pending.extend(next.into_iter().rev().map(|callee| (callee, line.len())));
         }
     }

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{SpanId, TraceId};
 
 use crate::prepare::wanted::{TraceIds, Wanted};
@@ -24,7 +23,7 @@ pub(crate) fn rank(trace: TraceId) -> u64 {
 pub(crate) fn thin(requests: &mut Vec<Request>, wanted: Wanted, mut needed: TraceIds) {
     let mut longest: Vec<_> =
         requests.iter().map(|request| (request.duration_ns, request.trace_id)).collect();
-    longest.order_by_key(|entry| Reverse(*entry));
+    longest.sort_by_key(|entry| Reverse(*entry));
     needed.extend(longest.iter().take(LONGEST).map(|(_, trace)| trace));
 
     let is_slow = |request: &Request| request.class >= Class::Slow;

@@ -41,6 +41,11 @@ pub struct LoggedFindings {
 /// The rules for the spans that were read from logs and metrics. Its methods are in the order of the stages.
 #[allow(unused_variables, reason = "the names of the parameters document the defaults")]
 pub trait LogExtension: Sync {
+    /// Returns its entries in the catalog of causes, as TOML files.
+    fn catalogs(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Creates the detector for one judge.
     fn detector(&self) -> Box<dyn LogDetector> {
         Box::new(())
@@ -66,7 +71,6 @@ pub trait LogExtension: Sync {
     fn is_second_record(&self, part: &LinkedTracePart<'_>, root: usize) -> bool {
         false
     }
-
 
     /// Adds a logged request with its root span. It passes that to a judge, now or at the end.
     fn add_request(&self, rounds: &mut Rounds, request: Attribution, span: SpanId) {}
@@ -134,11 +138,7 @@ pub trait LogExtension: Sync {
     }
 
     /// Draws a finding that has no request.
-    fn draw_finding(
-        &self,
-        analysis: &Analysis,
-        finding: &Finding,
-    ) -> Option<Sequence> {
+    fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<Sequence> {
         None
     }
 

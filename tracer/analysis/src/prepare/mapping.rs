@@ -13,7 +13,7 @@ use crate::prepare::roles::{NEUTRAL_NAMES, neutral_role};
 /// attribute names alike:
 ///
 /// ```
-/// # mod raftlens_tracer { pub use raftlens_analysis as analysis; }
+/// # mod raftlens_tracer { pub mod analysis { pub use raftlens_analysis::*; } }
 /// use raftlens_tracer::analysis::SpanMapping;
 ///
 /// let mapping: SpanMapping = "raft.read=get,raft.apply_wait=wait_applied,raft.store_id=node".parse()?;

@@ -9,7 +9,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 
 use crate::detect::paths::path_totals::PathTotals;
 use crate::prepare::stored::{Export, Stored, StoredReport, migrate_places};
@@ -148,6 +147,6 @@ fn recounted(findings: Vec<Finding>, all: &Reasons) -> Vec<Finding> {
         finding.counts.others = all.requests.saturating_sub(finding.counts.slow);
         propose_counted_row(finding);
     }
-    merged.order_by_key(|finding| Reverse((finding.is_counted(), finding.excess_ns)));
+    merged.sort_by_key(|finding| Reverse((finding.is_counted(), finding.excess_ns)));
     merged
 }

@@ -14,7 +14,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -44,7 +43,7 @@ struct Weight {
 pub(super) fn rank(proposals: [Vec<Finding>; 3]) -> Vec<Finding> {
     let mut weighted = Vec::new();
     for mut findings in proposals {
-        findings.order_by_key(|finding| !finding.is_current());
+        findings.sort_by_key(|finding| !finding.is_current());
 
         let mut weights: Vec<Weight> = findings.iter().map(weight).collect();
         for at in (1..weights.len()).rev() {
@@ -55,7 +54,7 @@ pub(super) fn rank(proposals: [Vec<Finding>; 3]) -> Vec<Finding> {
 
     raise_above_callers(&mut weighted);
     join_same_time(&mut weighted);
-    weighted.order_by_key(|(weight, _)| Reverse(*weight));
+    weighted.sort_by_key(|(weight, _)| Reverse(*weight));
     weighted.into_iter().map(|(_, finding)| finding).collect()
 }
 

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{TraceId, WaitState};
 use serde::{Deserialize, Serialize};
@@ -174,7 +173,7 @@ impl Budget {
             row.time_ns as f64 / time_ns.max(1) as f64
                 + row.excess_ns as f64 / excess_ns.max(1) as f64
         };
-        rows.order_by(|a, b| weight(b).total_cmp(&weight(a)).then_with(|| a.name.cmp(&b.name)));
+        rows.sort_by(|a, b| weight(b).total_cmp(&weight(a)).then_with(|| a.name.cmp(&b.name)));
         rows.truncate(MAX_ROWS);
         Budget { time_ns, excess_ns, rows, ..Budget::default() }
     }
@@ -196,9 +195,7 @@ impl Budget {
     pub fn top(&self, count: usize) -> Vec<BudgetRow> {
         let mut rows: Vec<BudgetRow> = self.rows.iter().take(count).cloned().collect();
         let has_finding = rows.iter().any(|row| !row.findings.is_empty());
-        rows.order_by_key(|row| {
-            Reverse((if has_finding { row.excess_ns } else { 0 }, row.time_ns))
-        });
+        rows.sort_by_key(|row| Reverse((if has_finding { row.excess_ns } else { 0 }, row.time_ns)));
         let other = BudgetRow {
             name: "other".to_owned(),
             time_ns: self.time_ns.saturating_sub(sum(&rows, |row| row.time_ns)),

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 
 pub use raftlens_model::internal::duration::write_duration as duration;
 
@@ -51,7 +50,7 @@ pub fn apportion(weights: &[u64], total: u64) -> Vec<u64> {
     let missing = total - parts.iter().sum::<u64>();
 
     let mut by_remainder: Vec<usize> = (0..weights.len()).collect();
-    by_remainder.order_by_key(|at| Reverse(scaled(*at) % sum));
+    by_remainder.sort_by_key(|at| Reverse(scaled(*at) % sum));
     by_remainder.into_iter().take(missing as usize).for_each(|at| parts[at] += 1);
     parts
 }

@@ -2,8 +2,6 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::results::budget::{Budget, BudgetRow};
 use crate::results::figures::percents;
 
@@ -39,7 +37,7 @@ pub fn parts(
     most: usize,
 ) -> Vec<Part> {
     rows.retain(|row| ns(row) > total_ns / 200);
-    rows.order_by_key(|row| Reverse(ns(row)));
+    rows.sort_by_key(|row| Reverse(ns(row)));
     let rest_ns =
         |shown: usize| rows.iter().take(shown).map(ns).fold(total_ns, u64::saturating_sub);
 

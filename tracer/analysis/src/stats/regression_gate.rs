@@ -6,7 +6,6 @@
 use std::fmt;
 
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
 
 /// Minimum number of requests of a kind in each input.
@@ -162,7 +161,7 @@ impl WorseThan {
             Ok((_, before_ns, now_ns)) => (false, now_ns as f64 / before_ns.max(1) as f64),
             Err([_, now]) => (true, now),
         };
-        self.worse.order_by(|a, b| {
+        self.worse.sort_by(|a, b| {
             severity(b).partial_cmp(&severity(a)).unwrap_or(std::cmp::Ordering::Equal)
         });
         self

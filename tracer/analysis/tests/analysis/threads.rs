@@ -6,7 +6,7 @@ use raftlens_analysis::Options;
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_formats::Format;
 use raftlens_formats::internal::format;
-use raftlens_model::internal::threads::Threads;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_test_support::realistic_spans;
 
 #[test]

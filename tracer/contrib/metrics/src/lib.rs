@@ -8,3 +8,6 @@
 pub mod prometheus;
 pub mod readers;
 pub mod rules;
+
+/// Its entries in the catalog of causes, as TOML.
+pub const CATALOG: &str = include_str!("catalog.toml");

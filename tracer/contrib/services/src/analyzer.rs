@@ -11,8 +11,8 @@ use raftlens_analysis::internal::prepare::attributes::{AttributeIds, Attributes}
 use raftlens_analysis::internal::prepare::wanted::{TraceIds, Wanted};
 use raftlens_analysis::internal::requests::reasons::Reasons;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
 use super::compare::candidate::{Candidate, Context};
@@ -29,7 +29,7 @@ use super::extract::series::AllSeries;
 use super::select::attributes::Splitter;
 use super::select::slow::{Slow, Thresholds};
 use super::steps::StepTimes;
-use super::{budget, compare, detect, keys, losses, render, stated};
+use super::{budget, compare, detect, keys, render, stated};
 use crate::extract::census::{Durations, ExtractedCensus};
 
 /// Collects the requests of a stream in bounded memory.
@@ -147,7 +147,7 @@ impl Collector {
                 detect::label(row, &[&stalls, &self.locks, &self.limits, &first_calls]);
             }
         }
-        let data = Dataset::new(operations, attributes, rows);
+        let data = Dataset::new(operations, attributes, rows, detect::relabel_siblings);
         let durations = self.census.finish(operations);
         Analyzer {
             data,
@@ -175,7 +175,8 @@ pub(crate) struct Analyzer {
 impl Analyzer {
     /// Makes another input the baseline.
     pub(crate) fn set_baseline(&mut self, baseline: &Analyzer) {
-        self.data = std::mem::take(&mut self.data).with_baseline(&baseline.data);
+        self.data =
+            std::mem::take(&mut self.data).with_baseline(&baseline.data, detect::relabel_siblings);
     }
 
     /// Returns the traces of the sample.
@@ -215,7 +216,7 @@ impl Analyzer {
         let mut drafts = render::drafts(&cx, &candidates, &slow, search.keeps_requests);
 
         let times = StepTimes::new(data, &slow);
-        let losses = losses::assign(&cx, &slow, &times, &mut drafts);
+        let losses = render::losses::assign(&cx, &slow, &times, &mut drafts);
         let mut budget = budget::budget(data, &times, &losses.by_step);
         budget.set_excess(losses.lost_ns);
         budget.slow_and_failed = losses.slow_and_failed;

@@ -18,7 +18,6 @@ use raftlens_analysis::internal::results::one_request::{
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView;
 use raftlens_model::{Attribute, TraceSet, Value};
 
@@ -191,7 +190,7 @@ impl<'a> Match<'a> {
             if outside.is_empty() {
                 return true;
             }
-            outside.order();
+            outside.sort();
             matched.extend(&outside);
             let path = self.alone(of, *at, caller.own_ns, path);
             let mut pair = [caller.called.clone(), caller.called.clone()];
@@ -239,11 +238,11 @@ pub(crate) fn compare_requests(
         matched.both([0, 0], &[]);
     }
     let mut parts = matched.parts;
-    parts.order_by(|a, b| b.0.share.total_cmp(&a.0.share));
+    parts.sort_by(|a, b| b.0.share.total_cmp(&a.0.share));
     let (reason, evidence) = reason(duration_ns, &parts, after);
     let attributes = attributes([before, after]);
     let mut parts: Vec<ComparedPart> = parts.into_iter().map(|(part, _)| part).collect();
-    parts.order_by_key(|part| Reverse(part.own_ns[0].abs_diff(part.own_ns[1])));
+    parts.sort_by_key(|part| Reverse(part.own_ns[0].abs_diff(part.own_ns[1])));
     Comparison { duration_ns, reason, evidence, parts, attributes }
 }
 

@@ -17,10 +17,10 @@ use raftlens_analysis::internal::requests::reasons::Reasons;
 use raftlens_analysis::internal::results::label::FindingLabel;
 use raftlens_analysis::internal::results::one_request::Comparison;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::profile::has_only_threads;
-use raftlens_model::internal::threads::Threads;
 
 use super::analyzer::{Analyzer, Collector};
 use super::census::Census;

@@ -27,7 +27,6 @@ pub(crate) mod diff;
 pub mod extension;
 pub(crate) mod extract;
 pub mod keys;
-mod losses;
 pub(crate) mod one_run;
 pub(crate) mod render;
 pub mod select;

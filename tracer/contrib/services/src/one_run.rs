@@ -21,7 +21,6 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::is_name_of;
 use raftlens_model::internal::profile::TASK;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, TraceSet, Value};
 
@@ -93,7 +92,7 @@ fn largest_operation(assembly: &Assembly<'_>, reasons: &Reasons) -> Option<Findi
             == (&row.component.service, &row.component.operation)
     };
     let mut calls: Vec<&Span> = (0..spans.len()).filter(is_call).map(|at| &spans[at]).collect();
-    calls.order_by_key(|span| Reverse(span.duration_ns()));
+    calls.sort_by_key(|span| Reverse(span.duration_ns()));
     calls.get(1)?;
 
     let share = row.time_ns as f64 / reasons.budget.time_ns.max(1) as f64;

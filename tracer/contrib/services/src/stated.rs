@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::results::tables::{FailedCalls, LoggedWarning};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::extract::dataset::Dataset;
 use super::extract::row::Row;
@@ -66,7 +65,7 @@ pub(super) fn failed_calls(data: &Dataset) -> Vec<FailedCalls> {
         let usual_rate = row.baseline_failed as f64 / row.baseline_calls.max(1) as f64;
         row.failed as f64 - usual_rate * row.calls as f64
     };
-    all.order_by(|a, b| {
+    all.sort_by(|a, b| {
         let by_name = (&a.operation, &a.message).cmp(&(&b.operation, &b.message));
         added(b).total_cmp(&added(a)).then(by_name)
     });
@@ -95,7 +94,7 @@ pub(super) fn warnings(data: &Dataset, is_slow: &[bool]) -> Vec<LoggedWarning> {
         others: others.round() as u64,
     };
     let mut all = Vec::from_iter(requests.into_iter().map(describe).filter(|it| it.slow > 0));
-    all.order_by(|a, b| (b.slow, a.others, &a.message).cmp(&(a.slow, b.others, &b.message)));
+    all.sort_by(|a, b| (b.slow, a.others, &a.message).cmp(&(a.slow, b.others, &b.message)));
     all.truncate(MAX_LISTED);
     all
 }

@@ -1,7 +1,8 @@
 //! Reads spans from YAML test fixtures: collector inputs and outputs, and recorded requests with
 //! spans in their bodies.
 //!
-//! Each document is converted to JSON and passed to the reader for its kind.
+//! Each document is converted to JSON and passed to the reader for its kind. That uses the events of
+//! saphyr, and not serde-saphyr: detection has only a prefix, and `convert --partial` keeps what precedes an error.
 
 use raftlens_formats::internal::format::builder::Builder;
 use raftlens_formats::internal::format::detect::known_kind;

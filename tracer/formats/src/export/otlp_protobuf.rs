@@ -3,10 +3,18 @@
 
 use std::io::{self, Write};
 
-use raftlens_model::internal::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet, Value};
 
 use super::grouping::{batches, groups, resource_attributes};
+
+/// The wire type of integers and booleans.
+pub(crate) const VARINT: u32 = 0;
+/// The wire type of values of eight bytes.
+pub(crate) const FIXED64: u32 = 1;
+/// The wire type of strings, nested messages and packed numbers.
+pub(crate) const BYTES: u32 = 2;
+/// The wire type of values of four bytes.
+pub(crate) const FIXED32: u32 = 5;
 
 /// Writes all spans as one request, one resource at a time.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {

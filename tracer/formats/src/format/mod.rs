@@ -58,7 +58,7 @@
 //! # Unsupported formats
 //!
 //! These are recognized and rejected with advice: Jaeger's protobuf and Thrift, Zipkin's protobuf,
-//! Perfetto's protobuf, profiles, and archives other than ZIP.
+//! Perfetto's protobuf, profiles, and archives other than tar and ZIP.
 
 pub mod builder;
 mod chrome;
@@ -93,7 +93,7 @@ mod zipkin;
 
 use std::io::BufRead;
 
-use raftlens_model::internal::threads::Threads;
+use crate::threads::Threads;
 
 pub use crate::export::{WriteFileError, write_atomically};
 pub use builder::report::{ReadReport, Warning, anomalies, remove_duplicates};

@@ -34,8 +34,11 @@ pub enum Notice {
     WithoutStart(usize),
     /// Spans with parent ids but no trace id; treated as one trace.
     WithoutTrace(usize),
-    /// Spans or lines with characters that are not valid UTF-8; those characters are lost.
-    NotUtf8(usize),
+    /// Bytes that are invalid in the encoding of the text; replaced by U+FFFD.
+    NotUtf8 {
+        /// The file that has them, if it is in an archive.
+        member: Option<String>,
+    },
     /// Spans with a duration but no timestamp. They are laid out sequentially, or start with their
     /// parent if they would not fit into it that way.
     StartsInTurn(usize),
@@ -175,10 +178,10 @@ impl fmt::Display for Notice {
                  unit with --mapping or name the field duration_us or duration_ms",
                 spans(count)
             ),
-            Notice::NotUtf8(count) => write!(
+            Notice::NotUtf8 { member } => write!(
                 f,
-                "{count} entries with bytes that are not UTF-8, shown as \u{fffd}; save the file \
-                 as UTF-8"
+                "{} has bytes that are not UTF-8, shown as \u{fffd}; save it as UTF-8",
+                member.as_deref().unwrap_or("the file")
             ),
             Notice::WithoutStart(count) => write!(
                 f,

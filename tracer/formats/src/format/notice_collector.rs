@@ -81,7 +81,6 @@ pub struct Notices {
     pub without_times: usize,
     pub(crate) without_start: usize,
     pub without_trace: usize,
-    pub(crate) not_utf8: usize,
     pub(crate) sequential: usize,
     pub(crate) ambiguous_parents: usize,
     /// Close events in a JSON log of `tracing` without the key `spans`, and without the key `span`.
@@ -112,11 +111,6 @@ pub struct Notices {
 }
 
 impl Notices {
-    /// Counts `text` if it is not valid UTF-8; it is read regardless.
-    pub fn check_utf8(&mut self, text: &[u8]) {
-        self.not_utf8 += usize::from(std::str::from_utf8(text).is_err());
-    }
-
     /// Records that a field's meaning was guessed.
     pub fn guessed_field(&mut self, field: &str, meaning: Meaning) {
         self.count(field, meaning, true);
@@ -257,7 +251,6 @@ impl Notices {
             (self.without_times, Notice::WithoutTimes),
             (self.without_start, Notice::WithoutStart),
             (self.without_trace, Notice::WithoutTrace),
-            (self.not_utf8, Notice::NotUtf8),
             (self.sequential, Notice::StartsInTurn),
             (self.ambiguous_parents, Notice::AmbiguousParents),
             (self.without_span_list, Notice::WithoutSpanList),

@@ -35,7 +35,6 @@ impl<T: LineReader> Reader for T {
             let end = memchr::memchr2(b'\n', b'\r', rest).filter(|end| !rest[*end..].eq(b"\r"));
             let Some(end) = end else { return (at, Err(Fault::cut(chunk.bytes.len()))) };
             let next = end + if rest[end..].starts_with(b"\r\n") { 2 } else { 1 };
-            builder.notices.check_utf8(&rest[..end]);
             self.line(&plain(&rest[..end]), builder);
             at += next;
         }

@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
+use crate::threads::Threads;
 use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::{TraceSet, Value};
 
 use super::builder::Builder;

@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use raftlens_formats::internal::format::{Detail, Fate, losses};
+use raftlens_formats::internal::parents::Parents;
 use raftlens_formats::{Format, read};
-use raftlens_model::internal::parents::Parents;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use raftlens_test_support::Sweep;
 use raftlens_test_support::edge_case_traces::{Maker, written};

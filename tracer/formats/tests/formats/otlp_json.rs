@@ -123,8 +123,9 @@ fn a_truncated_array_yields_its_complete_spans() {
     let text = format!("[{}]", request(5));
     for cut in 60..text.len() {
         let report = read_partial(&text.as_bytes()[..cut]);
+        let decoded_bytes = String::from_utf8_lossy(&text.as_bytes()[..cut]).len();
         assert!(
-            matches!(report.error, Some(FormatError::Cut { position, .. }) if position.byte == cut),
+            matches!(report.error, Some(FormatError::Cut { position, .. }) if position.byte == decoded_bytes),
             "cut at {cut}: {:?}",
             report.error
         );

@@ -67,7 +67,9 @@ fn check_truncated_files(sweep: Sweep) {
                 match &report.error {
                     None => assert!(is_line_end, "seed {seed}, {format}, cut at {cut}"),
                     Some(FormatError::Cut { position, whole_spans, .. }) => {
-                        assert_eq!(position.byte, cut, "seed {seed}, {format}");
+                        // A character that is cut becomes U+FFFD.
+                        let decoded = String::from_utf8_lossy(&written.as_bytes()[..cut]);
+                        assert_eq!(position.byte, decoded.len(), "seed {seed}, {format}");
                         assert_eq!(*whole_spans, report.traces.spans.len());
                     }
                     // Too short for format detection.

@@ -389,7 +389,8 @@ fn damage_never_panics_in_a_stream_long_test() {
 #[test]
 fn only_a_position_in_decoded_content_says_so() {
     let text = r#"{"resourceSpans":[{"scopeSpans":[{"scope":{"name":"订单服务"#;
-    let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> =
+        format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
 
     for (input, is_decoded) in [(text.as_bytes(), false), (&utf16[..], true)] {
         let error = read_partial(input).error.unwrap();

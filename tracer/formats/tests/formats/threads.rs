@@ -4,8 +4,8 @@ use std::io::BufReader;
 use std::num::NonZeroUsize;
 
 use raftlens_formats::internal::format;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_formats::{Format, FormatError, ReadOptions};
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::{Resource, Span, TraceSet};
 use raftlens_test_support::realistic_spans;
 
@@ -13,17 +13,21 @@ fn threads(count: usize) -> Threads {
     Threads::new(NonZeroUsize::new(count).unwrap())
 }
 
-/// The same spans as OTLP JSON lines and as Jaeger JSON.
-fn files(requests: usize) -> [String; 2] {
+/// The same spans as OTLP JSON lines, as Jaeger JSON, and as Jaeger JSON with a document on each line.
+fn files(requests: usize) -> [String; 3] {
     let mut maker = realistic_spans::Maker::new(1);
     let (mut lines, mut jaeger, mut all) = (Vec::new(), Vec::new(), TraceSet::default());
+    let mut documents = Vec::new();
     for _ in 0..requests {
         let request = maker.request(100);
         format::write(&request, &mut lines, Format::OtlpJsonLines).unwrap();
+        let mut document = Vec::new();
+        format::write(&request, &mut document, Format::JaegerJson).unwrap();
+        documents.extend(document.into_iter().filter(|byte| *byte != b'\n').chain([b'\n']));
         all.append(request);
     }
     format::write(&all, &mut jaeger, Format::JaegerJson).unwrap();
-    [lines, jaeger].map(|bytes| String::from_utf8(bytes).unwrap())
+    [lines, jaeger, documents].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
 /// The file, and variants with an anomaly far from its start.

@@ -33,7 +33,7 @@ use std::borrow::Cow;
 use std::sync::Mutex;
 
 use super::{ArcStr, Attribute, Span, Status, TraceSet, Value};
-use crate::threads::lock;
+use crate::mutex::lock;
 use commands::Program;
 use names::Secret;
 

@@ -10,7 +10,6 @@ use raftlens_formats::internal::format::{enclosed, read_shown_as};
 use raftlens_formats::{Format, ReadReport};
 use raftlens_http::header::HeaderMap;
 use raftlens_http::{Body, Error, Response, StatusCode, Url};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, Status, TraceId, TraceSet, Value as Attribute};
 use serde_json::Value;
 
@@ -389,7 +388,7 @@ impl Session<'_> {
                     let names = json.get(member).and_then(Value::as_array);
                     let names = names.into_iter().flatten().filter_map(Value::as_str);
                     let mut names: Vec<String> = names.map(str::to_owned).collect();
-                    names.order();
+                    names.sort();
                     return Ok(names);
                 }
                 _ => absent = Some((url, text)),

@@ -3,9 +3,9 @@
 use std::io::Read as _;
 use std::time::Duration;
 
+use axum::body::{Body, Bytes};
 use flate2::read::MultiGzDecoder;
 use http_body_util::BodyExt as _;
-use hyper::body::{Bytes, Incoming};
 use tokio::time::timeout;
 
 use super::budget::Reservation;
@@ -22,7 +22,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads a body. `declared` is its declared length, if any.
 pub(super) async fn read_body(
-    body: &mut Incoming,
+    body: &mut Body,
     declared: Option<usize>,
     max_bytes: usize,
     reservation: &mut Reservation,
@@ -34,11 +34,11 @@ pub(super) async fn read_body(
 
 /// Discards the rest of a body. A client that is still sending would otherwise see a connection
 /// reset instead of the error.
-pub(super) async fn drain(body: Incoming) {
+pub(super) async fn drain(body: Body) {
     let _ = timeout(DRAIN_TIMEOUT, discard(body)).await;
 }
 
-async fn discard(mut body: Incoming) {
+async fn discard(mut body: Body) {
     let mut left = MAX_DRAINED_BYTES;
     while let Some(Ok(frame)) = body.frame().await {
         let length = frame.data_ref().map_or(0, Bytes::len);
@@ -50,14 +50,13 @@ async fn discard(mut body: Incoming) {
 }
 
 fn too_large(max_bytes: usize) -> Refusal {
-    let message = format!(
-        "request too large: at max_bytes {max_bytes} bytes uncompressed; send smaller batches"
-    );
+    let message =
+        format!("request too large: at most {max_bytes} bytes uncompressed; send smaller batches");
     Refusal::new(Reason::TooLarge, message)
 }
 
 async fn read_all(
-    body: &mut Incoming,
+    body: &mut Body,
     declared: Option<usize>,
     max_bytes: usize,
     reservation: &mut Reservation,

@@ -8,9 +8,11 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftlens_formats::internal::export::rotating_files::{RotatingFiles, is_taken};
+
 use super::ReceiverError;
 use super::existing_file::{self, Content};
-use super::retention::{Retention, Rotated};
+use super::retention::Retention;
 
 /// Output path and rotation policy.
 #[derive(Clone, Debug)]
@@ -54,7 +56,7 @@ impl Plan {
         let mut manifest = OsString::from(".");
         manifest.push(self.path.file_name()?);
         manifest.push(".rotated");
-        Some(Retention::load(self.path.with_file_name(manifest), max_files))
+        Some(Retention { manifest: self.path.with_file_name(manifest), max_files })
     }
 
     fn directory(&self) -> &Path {
@@ -89,7 +91,7 @@ pub(super) struct Files {
     plan: Plan,
     /// `None` if creating the new file failed after a rotation.
     part: Option<FilePart>,
-    next_number: u64,
+    rotated: RotatingFiles,
     retention: Option<Retention>,
     pub(super) completed: Vec<PathBuf>,
     /// Size of the earlier recorder's file in bytes, if it is being appended to.
@@ -112,10 +114,16 @@ impl Files {
             return Err(fault(io::Error::new(io::ErrorKind::InvalidInput, "it names no file")));
         }
         let numbers = plan.existing_numbers().map_err(fault)?;
-        let next_number = numbers.last().map_or(1, |last| last.checked_add(1).unwrap_or(1));
-        let (retention, completed) = (plan.retention(), Vec::new());
+        let (retention, names) = (plan.retention(), plan.clone());
+        let mut rotated = RotatingFiles::new(move |number| names.numbered(number));
+        rotated.next_number = numbers.last().map_or(1, |last| last.checked_add(1).unwrap_or(1));
+        rotated.segments = retention.as_ref().map(Retention::load).unwrap_or_default();
+        // Numbers restart once a user has removed the files.
+        rotated.segments.retain(|segment| numbers.contains(&segment.number));
+
+        let completed = Vec::new();
         let mut files =
-            Files { plan, part: None, next_number, retention, completed, continued_bytes: None };
+            Files { plan, part: None, rotated, retention, completed, continued_bytes: None };
         if !files.plan.rotates() && is_taken(&files.plan.path) {
             files.reopen()?;
             return Ok(files);
@@ -286,33 +294,23 @@ impl Files {
         }
         part.file.sync_all()?;
 
-        // A rename would replace a file that has appeared since the start.
-        while is_taken(&self.plan.numbered(self.next_number)) {
-            self.next_number += 1;
-        }
-        let number = self.next_number;
-        let to = match self.plan.rotates() {
-            true => self.plan.numbered(number),
-            false => self.plan.path.clone(),
+        let to = if self.plan.rotates() {
+            self.rotated.add(&from, 0)?
+        } else {
+            fs::rename(from, &self.plan.path)?;
+            self.plan.path.clone()
         };
-        fs::rename(from, &to)?;
         self.part = None;
-        self.next_number += 1;
         self.completed.push(to);
         // Fsync the directory so that the rename survives a power failure; not all systems support
         // it.
         let _ = File::open(self.plan.directory()).and_then(|directory| directory.sync_all());
 
-        let Some(retention) = &mut self.retention else { return Ok(()) };
-        let result = retention.add(Rotated { number, bytes }, |number| self.plan.numbered(number));
+        let Some(retention) = &self.retention else { return Ok(()) };
+        let result = retention.apply(&mut self.rotated);
         self.completed.retain(|path| path.exists());
         result
     }
-}
-
-/// Whether a name is in use, even by a link to nothing.
-fn is_taken(path: &Path) -> bool {
-    fs::symlink_metadata(path).is_ok()
 }
 
 /// The file that an append went to.

@@ -14,9 +14,9 @@
 //! ```
 //!
 //! ```text
-//! gRPC  -> grpc.rs  \                              (one thread)
-//!                    > body.rs, budget.rs -> queue -> writer.rs -> files.rs
-//! HTTP  -> http.rs  /            <- acknowledged or refused <-
+//!                             / grpc.rs \                          (one thread)
+//! connections.rs -> routes.rs            > body.rs, budget.rs -> queue -> writer.rs -> files.rs
+//!                             \ http.rs /       <- acknowledged or refused <-
 //! ```
 //!
 //! # Guarantees
@@ -37,6 +37,7 @@
 
 mod body;
 mod budget;
+mod connections;
 mod counts;
 mod error;
 mod existing_file;
@@ -48,11 +49,13 @@ mod listen;
 mod metrics;
 pub(crate) mod refusal;
 mod retention;
+mod routes;
 mod server;
 mod signal;
 pub mod sink;
 mod writer;
 
+pub use connections::Connections;
 pub use counts::Counts;
 pub use error::ReceiverError;
 pub use listen::{Listen, ListenError};

@@ -1,4 +1,4 @@
-//! Deletes the oldest rotated files, and only those that a recorder wrote.
+//! Remembers which rotated files a recorder wrote, so that the next one deletes no others.
 //!
 //! Neither its name nor its content shows who wrote a file: `out-202603.otlp.jsonl` may be a user's export.
 //! So a hidden manifest lists the files that may be deleted, each as a line with its number and its size.
@@ -6,63 +6,42 @@
 use std::collections::VecDeque;
 use std::fs;
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use raftlens_formats::internal::export::rotating_files::{RotatingFiles, Segment};
 use raftlens_formats::internal::format::write_atomically;
-
-/// A rotated file that a recorder wrote.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Rotated {
-    pub(super) number: u64,
-    pub(super) bytes: u64,
-}
-
-impl Rotated {
-    fn parse(line: &str) -> Option<Rotated> {
-        let (number, bytes) = line.split_once(' ')?;
-        Some(Rotated { number: number.parse().ok()?, bytes: bytes.parse().ok()? })
-    }
-
-    /// Whether nobody has removed, edited or replaced it, as far as its size shows.
-    fn is_unchanged_at(self, path: &Path) -> bool {
-        fs::symlink_metadata(path).is_ok_and(|file| file.is_file() && file.len() == self.bytes)
-    }
-}
 
 /// The limit on the number of rotated files.
 #[derive(Debug)]
 pub(super) struct Retention {
-    manifest: PathBuf,
-    max_files: usize,
-    /// Oldest first.
-    files: VecDeque<Rotated>,
+    pub(super) manifest: PathBuf,
+    pub(super) max_files: usize,
 }
 
 impl Retention {
-    /// Continues the manifest of an earlier recorder, if there is one.
-    pub(super) fn load(manifest: PathBuf, max_files: usize) -> Retention {
-        let text = fs::read_to_string(&manifest).unwrap_or_default();
-        let files = text.lines().filter_map(Rotated::parse).collect();
-        Retention { manifest, max_files, files }
+    /// Returns the files in the manifest of an earlier recorder, if there is one.
+    pub(super) fn load(&self) -> VecDeque<Segment> {
+        let segment = |line: &str| {
+            let (number, bytes) = line.split_once(' ')?;
+            Some(Segment { number: number.parse().ok()?, bytes: bytes.parse().ok()?, traces: 0 })
+        };
+        fs::read_to_string(&self.manifest).unwrap_or_default().lines().filter_map(segment).collect()
     }
 
-    /// Adds a file, and deletes those beyond the limit. `path_of` gives the path for a number.
-    pub(super) fn add(&mut self, new: Rotated, path_of: impl Fn(u64) -> PathBuf) -> io::Result<()> {
-        // Numbers restart once a user has removed all files.
-        self.files.retain(|file| file.number != new.number);
-        self.files.retain(|file| file.is_unchanged_at(&path_of(file.number)));
-        self.files.push_back(new);
+    /// Deletes the files beyond the limit, and lists the others.
+    pub(super) fn apply(&self, series: &mut RotatingFiles) -> io::Result<()> {
+        // A file that somebody has removed, edited or replaced is no longer ours, as far as its size shows.
+        let mut segments = std::mem::take(&mut series.segments);
+        segments.retain(|segment| {
+            let file = fs::symlink_metadata(series.path(segment.number));
+            file.is_ok_and(|file| file.is_file() && file.len() == segment.bytes)
+        });
+        series.segments = segments;
 
         // Deleting comes first, because a full disk has no room for the manifest.
-        while self.files.len() > self.max_files
-            && let Some(oldest) = self.files.front()
-        {
-            fs::remove_file(path_of(oldest.number))?;
-            self.files.pop_front();
-        }
-
+        series.trim(self.max_files, u64::MAX, &mut 0)?;
         write_atomically(&self.manifest, |output| {
-            for Rotated { number, bytes } in &self.files {
+            for Segment { number, bytes, .. } in &series.segments {
                 writeln!(output, "{number} {bytes}")?;
             }
             Ok(())

@@ -1,53 +1,32 @@
 //! The receiver's server. On graceful shutdown it stops accepting, finishes in-flight requests and
 //! finalizes the last file.
 
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use hyper::body::Incoming;
-use hyper::header::CONTENT_TYPE;
-use hyper::service::service_fn;
-use hyper::{Request, Response};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
-use tonic::body::Body;
+use tokio::time::timeout;
 
 use super::budget::Budget;
+use super::connections::Connections;
 use super::counts::{Counts, Refusals};
 use super::files::{Files, Plan};
 use super::hosts::HostFilter;
 use super::metrics::Health;
+use super::routes::router;
 use super::sink::{ForwardSink, Monitor};
 use super::writer::{Queue, Writer};
-use super::{Listen, ReceiverError, grpc, http};
+use super::{Listen, ReceiverError};
 
 /// Retry delay sent with retryable errors.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// Idle timeout of a connection, before its first request or between requests.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time allowed for in-flight requests on shutdown.
 const GRACE: Duration = Duration::from_secs(5);
-/// Time allowed to flush responses on shutdown. A graceful gRPC close needs the peer's cooperation,
-/// which an idle peer does not give.
-const FLUSH_TIMEOUT: Duration = Duration::from_millis(100);
-/// Connection limit; further connections wait.
-const MAX_CONNECTIONS: usize = 256;
-/// First byte of a TLS handshake; HTTP requests start with a letter.
-const TLS_HANDSHAKE: [u8; 1] = [0x16];
-/// Read buffer size per connection, in bytes.
-const READ_BUFFER_BYTES: usize = 64 << 10;
-/// Maximum concurrent streams per gRPC connection.
-const MAX_STREAMS: u32 = 32;
 
 /// Receiver configuration.
 #[derive(Clone, Debug)]
@@ -123,8 +102,7 @@ pub(super) struct HandlerState {
     /// Whether requests are forwarded, including those of other signals.
     pub(super) forwards: bool,
     pub(super) health: Health,
-    tls_attempts: Arc<AtomicU64>,
-    hosts: Arc<HostFilter>,
+    pub(super) hosts: Arc<HostFilter>,
 }
 
 /// A running receiver. Dropping it stops it without waiting for the last file to be finalized.
@@ -136,7 +114,7 @@ pub struct Receiver {
     refusals: Arc<Refusals>,
     writer: Writer,
     continued_bytes: Option<u64>,
-    tls_attempts: Arc<AtomicU64>,
+    connections: Connections,
     hosts: Arc<HostFilter>,
     /// Signals shutdown when changed or dropped.
     stop: watch::Sender<bool>,
@@ -184,11 +162,9 @@ impl Receiver {
             .map_err(|source| ReceiverError::Output { path: settings.output.clone(), source })?;
         let refusals = Arc::new(Refusals::default());
         let most_waiting = settings.most_waiting_bytes.max(4 * settings.most_request_bytes);
-        let tls_attempts = Arc::new(AtomicU64::new(0));
         let hosts = Arc::new(HostFilter::default());
         let intake = Arc::new(HandlerState {
             hosts: Arc::clone(&hosts),
-            tls_attempts: Arc::clone(&tls_attempts),
             budget: Budget::new(most_waiting, settings.patience),
             queue,
             refusals: Arc::clone(&refusals),
@@ -196,17 +172,15 @@ impl Receiver {
             forwards,
             health: Health::new(&writer, &refusals, &hosts, monitor),
         });
-        let (stop, stopped) = watch::channel(false);
+        let (connections, stop) = Connections::new();
         let address = |listener: &Option<TcpListener>| {
             listener.as_ref().and_then(|listener| listener.local_addr().ok())
         };
         let (grpc_address, http_address) = (address(&grpc), address(&http));
         let mut listeners = JoinSet::new();
-        let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
         for listener in [grpc, http].into_iter().flatten() {
-            let serve =
-                accept(listener, Arc::clone(&intake), Arc::clone(&connections), stopped.clone());
-            listeners.spawn(serve);
+            let is_loopback = listener.local_addr().is_ok_and(|address| address.ip().is_loopback());
+            listeners.spawn(connections.clone().serve(listener, router(&intake, is_loopback)));
         }
         Ok(Receiver {
             grpc: grpc_address,
@@ -215,7 +189,7 @@ impl Receiver {
             refusals,
             writer,
             continued_bytes,
-            tls_attempts,
+            connections,
             hosts,
             stop,
             listeners,
@@ -245,7 +219,7 @@ impl Receiver {
     /// Number of connections that attempted a TLS handshake, which is unsupported. Exporters use
     /// TLS when their endpoint has the scheme https, or no scheme.
     pub fn tls_attempts(&self) -> u64 {
-        self.tls_attempts.load(Ordering::Relaxed)
+        self.connections.tls_attempts()
     }
 
     /// Lets browsers address a loopback listener by this host name. Otherwise a request from a
@@ -308,129 +282,4 @@ async fn bind(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Receiv
         }
         Err(source) => Err(ReceiverError::Listen { address, source }),
     }
-}
-
-/// Accepts connections until shutdown, then waits for the open ones.
-async fn accept(
-    listener: TcpListener,
-    intake: Arc<HandlerState>,
-    connections: Arc<Semaphore>,
-    mut stopped: watch::Receiver<bool>,
-) {
-    let mut served = JoinSet::new();
-    let is_loopback = listener.local_addr().is_ok_and(|address| address.ip().is_loopback());
-    loop {
-        while served.try_join_next().is_some() {}
-        let accepted = async {
-            let permit = Arc::clone(&connections).acquire_owned().await;
-            (permit, listener.accept().await)
-        };
-        tokio::select! {
-            _ = stopped.changed() => break,
-            (permit, accepted) = accepted => match accepted {
-                Ok((stream, _)) => {
-                    let (intake, stopped) = (Arc::clone(&intake), stopped.clone());
-                    served.spawn(async move {
-                        serve(stream, intake, is_loopback, stopped).await;
-                        drop(permit);
-                    });
-                }
-                // Out of file descriptors, or the connection was already closed.
-                Err(_) => sleep(Duration::from_millis(20)).await,
-            },
-        }
-    }
-    drop(listener);
-    while served.join_next().await.is_some() {}
-}
-
-async fn serve(
-    stream: TcpStream,
-    intake: Arc<HandlerState>,
-    is_loopback: bool,
-    mut stopped: watch::Receiver<bool>,
-) {
-    // Responses are small and latency-sensitive.
-    let _ = stream.set_nodelay(true);
-    let mut first = [0];
-    let peeked = timeout(IDLE_TIMEOUT, stream.peek(&mut first));
-    tokio::select! {
-        peeked = peeked => {
-            if matches!(peeked, Ok(Ok(1))) && first == TLS_HANDSHAKE {
-                // A TLS client could not read a plaintext error.
-                intake.tls_attempts.fetch_add(1, Ordering::Relaxed);
-                return;
-            }
-        }
-        _ = stopped.changed() => return,
-    }
-    let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder
-        .http1()
-        .timer(TokioTimer::new())
-        .header_read_timeout(IDLE_TIMEOUT)
-        .max_buf_size(READ_BUFFER_BYTES);
-    builder
-        .http2()
-        .timer(TokioTimer::new())
-        .max_concurrent_streams(MAX_STREAMS)
-        .keep_alive_interval(IDLE_TIMEOUT);
-    let (active, mut requests) = watch::channel(0_usize);
-    let service = service_fn(|request| {
-        let active = Active::begin(&active);
-        let handled = handle(Arc::clone(&intake), is_loopback, request);
-        async move {
-            let response = handled.await;
-            drop(active);
-            response
-        }
-    });
-    let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
-    // An error means that the peer disconnected or does not speak HTTP; there is nobody to notify.
-    tokio::select! {
-        _ = connection.as_mut() => {}
-        _ = stopped.changed() => {
-            connection.as_mut().graceful_shutdown();
-            let silence = async {
-                let _ = requests.wait_for(|count| *count == 0).await;
-                sleep(FLUSH_TIMEOUT).await;
-            };
-            tokio::select! {
-                _ = connection => {}
-                () = silence => {}
-            }
-        }
-    }
-}
-
-/// Guard that counts an in-flight request until it completes or its peer disconnects.
-struct Active(watch::Sender<usize>);
-
-impl Active {
-    fn begin(count: &watch::Sender<usize>) -> Self {
-        count.send_modify(|count| *count += 1);
-        Active(count.clone())
-    }
-}
-
-impl Drop for Active {
-    fn drop(&mut self) {
-        self.0.send_modify(|count| *count -= 1);
-    }
-}
-
-/// Dispatches a request by protocol, on either port.
-async fn handle(
-    intake: Arc<HandlerState>,
-    is_loopback: bool,
-    request: Request<Incoming>,
-) -> Result<Response<Body>, Infallible> {
-    if is_loopback && !intake.hosts.admits(&request) {
-        return Ok(http::forbidden(request.into_body()).await);
-    }
-    let kind = request.headers().get(CONTENT_TYPE);
-    if !kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
-        return Ok(http::handle(intake, request).await);
-    }
-    Ok(grpc::handle(intake, request).await)
 }

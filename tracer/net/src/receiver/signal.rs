@@ -33,11 +33,4 @@ impl Signal {
             Signal::Profiles => otlp::Signal::PROFILES,
         }
     }
-
-    /// The signal for an HTTP or gRPC path.
-    pub(crate) fn from_path(path: &str) -> Option<Signal> {
-        Signal::ALL
-            .into_iter()
-            .find(|signal| signal.otlp().http_path == path || signal.otlp().grpc_path == path)
-    }
 }

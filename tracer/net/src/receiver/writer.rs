@@ -35,6 +35,16 @@ pub(super) enum Payload {
     Other(Signal, Encoding, Bytes),
 }
 
+impl Payload {
+    pub(super) fn new(signal: Signal, encoding: Encoding, body: Bytes) -> Payload {
+        match (signal, encoding) {
+            (Signal::Traces, Encoding::Protobuf) => Payload::Protobuf(body),
+            (Signal::Traces, Encoding::Json) => Payload::Json(body),
+            _ => Payload::Other(signal, encoding, body),
+        }
+    }
+}
+
 /// Result of an accepted request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Accepted {

@@ -7,15 +7,12 @@
 //! store-7.previous.*         the same of the previous run
 //! store-7.previous-2.* ...   the same of two runs before that, as [`Runs`] chooses them
 //! ```
-//!
-//! Each file is written under a hidden name and renamed, so a reader never sees a part of one, whenever the process
-//! dies. None is synced: the page cache outlives a process, and an fsync would delay those of the host.
 
-use std::fs::{self, File};
-use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
+use std::{fs, io};
 
+use raftlens_record::internal::rotating_files::{RotatingFiles, ignore_missing, write_partial};
 use raftlens_record::internal::{Runs, encode_otlp_protobuf};
 use raftlens_record::model::TraceSet;
 
@@ -27,15 +24,17 @@ pub(super) struct Files {
     directory: PathBuf,
     /// The ID of the store, as its host knows it.
     store: u64,
-    /// The number of files with what has ended since the dump.
-    pub(super) segments: usize,
+    /// The files with what has ended since the dump.
+    ended: RotatingFiles,
 }
 
 impl Files {
     /// Moves the files of the previous run aside, which may show why this one had to start.
     pub(super) fn start(directory: &Path, store: i64) -> io::Result<Files> {
-        let files =
-            Files { directory: directory.to_owned(), store: store.cast_unsigned(), segments: 0 };
+        let (store, own) = (store.cast_unsigned(), directory.to_owned());
+        let ended = RotatingFiles::new(move |number| path(&own, store, &segment_part(number)));
+
+        let files = Files { directory: directory.to_owned(), store, ended };
         files.rotate(&directory.join(format!(".store-{}.older", files.store)))?;
         Ok(files)
     }
@@ -45,10 +44,9 @@ impl Files {
         let partial = self.write_partial(dump)?;
 
         // They go first, because a span must never be in two files.
-        for part in parts(self.segments) {
-            ignore_missing(fs::remove_file(self.path(&part)))?;
-        }
-        self.segments = 0;
+        self.ended.trim(0, 0, &mut 0)?;
+        self.ended.next_number = 1;
+        ignore_missing(fs::remove_file(self.path(OPEN_PART)))?;
         fs::rename(partial, self.path(""))
     }
 
@@ -59,13 +57,16 @@ impl Files {
 
     /// Adds a file with what has ended.
     pub(super) fn add_segment(&mut self, ended: &TraceSet) -> io::Result<()> {
-        fs::rename(self.write_partial(ended)?, self.path(&segment_part(self.segments + 1)))?;
-        self.segments += 1;
-        Ok(())
+        self.ended.add(&self.write_partial(ended)?, 0).map(drop)
+    }
+
+    /// Returns the number of files with what has ended since the dump.
+    pub(super) fn segments(&self) -> usize {
+        self.ended.segments.len()
     }
 
     fn path(&self, part: &str) -> PathBuf {
-        self.directory.join(format!("store-{}{part}.otlp.pb", self.store))
+        path(&self.directory, self.store, part)
     }
 
     /// Returns the paths that the files of a run can have. The dump is the last.
@@ -75,21 +76,16 @@ impl Files {
             1 => ".previous".to_owned(),
             _ => format!(".previous-{age}"),
         };
-        parts(MAX_SEGMENTS)
-            .chain([String::new()])
+        (1..=MAX_SEGMENTS as u64)
+            .map(segment_part)
+            .chain([OPEN_PART.to_owned(), String::new()])
             .map(move |part| self.path(&format!("{run}{part}")))
     }
 
     /// Writes a hidden file, and returns its path.
     fn write_partial(&self, traces: &TraceSet) -> io::Result<PathBuf> {
         let path = self.directory.join(format!(".store-{}.partial", self.store));
-        let mut file = BufWriter::new(File::create(&path)?);
-
-        if let Err(error) = encode_otlp_protobuf(traces, &mut file).and_then(|()| file.flush()) {
-            // On a full disk, the host needs that space.
-            let _ = fs::remove_file(&path);
-            return Err(error);
-        }
+        write_partial(&path, |file| encode_otlp_protobuf(traces, file))?;
         Ok(path)
     }
 }
@@ -113,22 +109,13 @@ impl Runs for Files {
     }
 }
 
-/// Accepts an operation on a name that has no file.
-fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
-    match result {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        result => result,
-    }
-}
-
 /// The part of the name of the file with what has not ended.
 const OPEN_PART: &str = ".open";
 
-fn segment_part(number: usize) -> String {
-    format!(".{number:03}")
+fn path(directory: &Path, store: u64, part: &str) -> PathBuf {
+    directory.join(format!("store-{store}{part}.otlp.pb"))
 }
 
-/// Iterates over the parts of the names of the files beside a dump.
-fn parts(segments: usize) -> impl Iterator<Item = String> {
-    (1..=segments).map(segment_part).chain([OPEN_PART.to_owned()])
+fn segment_part(number: u64) -> String {
+    format!(".{number:03}")
 }

@@ -80,7 +80,7 @@ impl Rolling {
     /// Writes what has changed since the last call.
     pub(super) fn write_new(&mut self, recording: &Recording) -> io::Result<()> {
         let has_room = |written: &Written| {
-            self.files.segments < MAX_SEGMENTS && written.new_records < MAX_NEW_RECORDS
+            self.files.segments() < MAX_SEGMENTS && written.new_records < MAX_NEW_RECORDS
         };
         let Some(mut written) = self.written.take().filter(has_room) else {
             return self.write_all(recording);

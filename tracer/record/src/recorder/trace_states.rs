@@ -2,7 +2,7 @@
 
 use std::sync::{Mutex, OnceLock};
 
-use raftlens_model::internal::threads::lock;
+use raftlens_model::internal::mutex::lock;
 use tracing::Span;
 
 use crate::context::SAMPLED;

@@ -4,8 +4,6 @@
 //! middle. This module orders the children of each level (the root and each cluster) starting from
 //! the entry point, and `graphviz` passes them to `dot` in that order.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::geometry::SizedGraph;
 
 /// A node or cluster, as a child of some level.
@@ -34,7 +32,7 @@ pub(crate) fn reading_order(graph: &SizedGraph) -> ReadingOrder {
     }
     let first_seen = first_discovered(graph, &discovered);
     for (level, edges) in levels.iter_mut().zip(&level_edges) {
-        level.order_by_key(|child| first_seen.get(*child));
+        level.sort_by_key(|child| first_seen.get(*child));
         *level = topological(level, edges);
     }
     ReadingOrder { levels }

@@ -1,7 +1,5 @@
 //! Numbers the calls of a node where the layout could not keep them in time order.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind};
 use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
@@ -38,7 +36,7 @@ pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> O
     };
     let mut is_numbered = false;
     for calls in calls.iter_mut().filter(|calls| calls.len() <= MAX_CALLS) {
-        calls.order();
+        calls.sort();
         if calls
             .windows(2)
             .any(|pair| pair[0].0 < pair[1].0 && across(pair[0].2) > across(pair[1].2))

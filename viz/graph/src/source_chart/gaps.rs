@@ -5,7 +5,6 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::naming;
 use raftlens_source::internal::outline::{BlockKind, Boundary, NameId, Step, StepKind};
 use raftlens_source::internal::std_names::is_std;
@@ -141,7 +140,7 @@ pub(super) fn nearest(program: &Program<'_>, roots: &[usize], target: &Pattern<'
             found.extend(rest.map(describe));
         }
     }
-    found.order();
+    found.sort();
     found.dedup();
 
     // A call into a file that could not be read looks like one into another crate.

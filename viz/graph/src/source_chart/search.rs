@@ -1,4 +1,6 @@
 //! Shortest paths over calls and hand-offs, by Dijkstra's algorithm.
+//!
+//! petgraph's returns no paths, and needs the whole graph. Here the edges of a node are resolved when it is reached.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap};

@@ -4,8 +4,6 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::SourceModel;
 use super::condition_labels::find_piece;
 use super::hand_offs::Site;
@@ -214,7 +212,7 @@ pub(super) fn ordinals(
 
     let mut calls: Vec<(&ProgramNode, Option<usize>)> =
         edges.iter().map(|edge| (&edge.to, edge.step.map(|step| ranks[step]))).collect();
-    calls.order();
+    calls.sort();
 
     let ordinal = |edge: &ProgramEdge| {
         let first = calls.partition_point(|(node, _)| *node < &edge.to);

@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::cfg::ConditionId;
 use raftlens_source::internal::outline::StepKind;
 
@@ -99,7 +98,7 @@ fn rows(program: &Program<'_>, node: &ProgramNode, calls_from_root: usize) -> Ve
     edges.retain(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)));
     if let Some((function, _)) = node.body() {
         let ranks = program.ranks(function);
-        edges.order_by_key(|edge| edge.step.map(|step| ranks[step]));
+        edges.sort_by_key(|edge| edge.step.map(|step| ranks[step]));
     }
 
     let (mut rows, mut minor, mut fields) = (Vec::new(), Vec::new(), Vec::new());

@@ -30,7 +30,8 @@ impl FlowGraph {
     /// its nodes.
     ///
     /// ```
-    /// # use {raftlens_formats as raftlens_tracer, raftlens_graph as raftlens_viz};
+    /// # mod raftlens_tracer { pub use raftlens_formats as format; }
+    /// # use raftlens_graph as raftlens_viz;
     /// use raftlens_viz::{FlowGraph, draw};
     ///
     /// let log = "checkout:pay: close time.busy=9ms time.idle=0ns\n\
@@ -58,7 +59,8 @@ impl FlowGraph {
     ///
     /// ```no_run
     /// # #[cfg(feature = "source")] {
-    /// # use {raftlens_formats as raftlens_tracer, raftlens_graph as raftlens_viz};
+    /// # mod raftlens_tracer { pub use raftlens_formats as format; }
+    /// # use raftlens_graph as raftlens_viz;
     /// use raftlens_viz::FlowGraph;
     /// use raftlens_viz::from_source::SourceModel;
     ///

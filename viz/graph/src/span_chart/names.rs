@@ -6,7 +6,6 @@ use std::collections::{HashMap, HashSet};
 #[cfg(feature = "source")]
 use raftlens_model::internal::pod_names::workload;
 use raftlens_model::internal::read_stages::StageRole;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, Value};
 
 use super::contexts::{ContextId, ContextTree, Operation};
@@ -334,7 +333,7 @@ pub(super) fn titles(operations: &[&Operation]) -> Vec<String> {
 
     // In sorted order, the name that is most like another is next to it.
     let mut sorted: Vec<&str> = full.iter().map(String::as_str).collect();
-    sorted.order();
+    sorted.sort();
     sorted.dedup();
 
     let mut ends: HashMap<String, usize> = HashMap::new();

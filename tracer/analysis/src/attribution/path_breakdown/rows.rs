@@ -7,7 +7,6 @@ use foldhash::fast::RandomState;
 use raftlens_model::SpanKind;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::targets::Target;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
@@ -51,7 +50,7 @@ pub fn sum_of_rows<'a>(tables: impl Iterator<Item = &'a TimeTable>) -> Vec<TimeR
 
     let mut rows: Vec<TimeRow> = sums.into_values().collect();
     rows.iter_mut().for_each(|row| row.share = row.ns as f64 / total_ns as f64);
-    rows.order_by_key(|row| Reverse(row.ns));
+    rows.sort_by_key(|row| Reverse(row.ns));
     rows
 }
 
@@ -94,11 +93,11 @@ pub fn rows<S: SpanSet>(assembly: &Assembly<'_, S>, breakdown: &PathBreakdown) -
     for row in &mut rows {
         row.share = row.ns as f64 / breakdown.duration_ns as f64;
         row.is_inferred = breakdown.place(row.span).is_some_and(|at| is_inferred[at]);
-        row.spans.order();
+        row.spans.sort();
         row.spans.dedup();
         row.calls = row.spans.len() as u64;
     }
-    rows.order_by(|one, other| {
+    rows.sort_by(|one, other| {
         let key = |row: &TimeRow| (Reverse(row.ns), row.part);
         key(one).cmp(&key(other)).then_with(|| one.name().cmp(&other.name()))
     });

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use raftlens_model::WaitState;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::store_facts::FactKind;
 
 use super::states::State;
@@ -175,7 +174,7 @@ impl Timelines {
     /// Returns the terms of all Raft groups.
     pub(super) fn terms(&self) -> Vec<Term> {
         let mut elections: Vec<&State> = self.states.all(FactKind::Election).collect();
-        elections.order_by_key(|election| election.period.end);
+        elections.sort_by_key(|election| election.period.end);
 
         let mut groups: BTreeMap<Option<i64>, Vec<Term>> = BTreeMap::new();
         for election in elections.into_iter().filter(|election| election.is_recorded) {

@@ -4,9 +4,8 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
-use raftlens_model::internal::sorting::Order as _;
-use raftlens_model::internal::view::{Key, SpanView};
 use raftlens_model::TraceSet;
+use raftlens_model::internal::view::{Key, SpanView};
 
 use crate::prepare::roles::Role;
 use crate::stats::median;
@@ -60,11 +59,10 @@ impl NodeWork {
     /// Makes the index searchable.
     pub(crate) fn finish(&mut self) {
         for intervals in self.spans.values_mut() {
-            intervals.all.order_by_key(|time_ns| (time_ns.end, time_ns.start));
+            intervals.all.sort_by_key(|time_ns| (time_ns.end, time_ns.start));
             intervals.p50_ns = median(intervals.all.iter().map(length).collect()).unwrap_or(0);
         }
     }
-
 
     /// Returns the median length of the spans of one role on a store, in nanoseconds.
     pub(crate) fn p50_ns(&self, role: Role, store: i64) -> u64 {

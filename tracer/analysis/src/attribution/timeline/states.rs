@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::store_facts::{FactKind, FactReason, ThreadTimes};
 use raftlens_model::internal::view::{Key, SpanView};
 use raftlens_model::{ArcStr, TraceId};
@@ -246,7 +245,7 @@ impl States {
         // A state takes the memory of 24 timestamps.
         let limit = (MAX_ENTRIES / 24 / self.series.len().max(1)).max(4);
         for states in self.series.values_mut() {
-            states.order_by_key(|state| (state.period.start, state.period.end, state.reason));
+            states.sort_by_key(|state| (state.period.start, state.period.end, state.reason));
             states.dedup_by(|later, earlier| earlier.absorb(later));
             states.drain(..states.len().saturating_sub(limit));
         }
@@ -396,7 +395,7 @@ impl States {
         for (_, states) in self.series.range(first..=last).take(MAX_COMPARED) {
             found.extend(touching(states, period));
         }
-        found.order_by_key(|state| std::cmp::Reverse(state.period.start));
+        found.sort_by_key(|state| std::cmp::Reverse(state.period.start));
         found
     }
 

@@ -11,10 +11,9 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::routes::{RequestCount, shared_routes};
-use raftlens_model::internal::sorting::Order as _;
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::redact::Redaction;
 use raftlens_model::sketch::Sketch;
@@ -400,7 +399,7 @@ impl PathTotals {
         let mut renamed: Vec<(&str, usize)> =
             self.ids.names.values().map(|name| (&**name.as_str(), name.names())).collect();
         renamed.retain(|(_, names)| *names > 1);
-        renamed.order_by_key(|(name, names)| (std::cmp::Reverse(*names), *name));
+        renamed.sort_by_key(|(name, names)| (std::cmp::Reverse(*names), *name));
         renamed
     }
 
@@ -430,7 +429,7 @@ impl PathTotals {
     pub fn operations(&self) -> Vec<&Operation> {
         let distinct = (0..).zip(&self.operations).filter(|(id, _)| !self.merged.contains_key(id));
         let mut found: Vec<&Operation> = distinct.map(|(_, operation)| operation).collect();
-        found.order_by(|a, b| {
+        found.sort_by(|a, b| {
             let by_time = b.on_path.sum_ns().cmp(&a.on_path.sum_ns());
             by_time.then_with(|| (&a.name, &a.service).cmp(&(&b.name, &b.service)))
         });

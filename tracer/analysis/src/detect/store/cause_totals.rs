@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use crate::attribution::raft::attribution::Attribution;
@@ -281,7 +280,7 @@ impl CauseTotals {
     /// Returns the totals of each place, by descending excess time.
     pub(crate) fn places(&self) -> Vec<&PlaceTotals> {
         let mut all: Vec<_> = self.places.values().collect();
-        all.order_by_key(|totals| Reverse((totals.excess_ns, totals.count)));
+        all.sort_by_key(|totals| Reverse((totals.excess_ns, totals.count)));
         all
     }
 
@@ -299,7 +298,7 @@ impl CauseTotals {
                 || **ns >= least_ns
                 || is_slow && **ns >= least_ns / MIN_WAIT_FRACTION
         });
-        blamed.order_by_key(|(place, ns)| Reverse((Some(*place) == main, **ns)));
+        blamed.sort_by_key(|(place, ns)| Reverse((Some(*place) == main, **ns)));
         blamed.into_iter().map(|(place, _)| place.clone()).collect()
     }
 
@@ -349,7 +348,7 @@ impl CauseTotals {
     /// Returns the wait states and places in which the cause costs time, the longest first.
     pub(crate) fn main_waits(&self) -> Vec<(WaitState, String)> {
         let mut all: Vec<_> = self.waits.iter().collect();
-        all.order_by_key(|(_, ns)| Reverse(**ns));
+        all.sort_by_key(|(_, ns)| Reverse(**ns));
         let least_ns = all.first().map_or(0, |(_, ns)| **ns / MIN_WAIT_FRACTION);
         all.retain(|(_, ns)| **ns >= least_ns);
         all.into_iter().map(|((state, place), _)| (*state, place.to_string())).collect()

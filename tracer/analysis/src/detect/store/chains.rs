@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::attribution::raft::attribution::Attribution;
 use crate::requests::chain::Chain;
 use crate::results::cause::Cause;
@@ -98,7 +96,7 @@ impl Chains {
             return known.join(harm);
         }
         if self.faults.len() == MAX_FAULTS {
-            self.faults.order_by_key(Harm::rank);
+            self.faults.sort_by_key(Harm::rank);
             self.faults.drain(..MAX_FAULTS / 2);
         }
         self.faults.push(harm.clone());

@@ -10,7 +10,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::attribution::raft::attribution::Attribution;
@@ -202,6 +201,6 @@ pub fn contrast_sums(slow: &Sums, normal: &Sums) -> Vec<Difference> {
         });
     }
     found.retain(|difference| difference.share > 0.0);
-    found.order_by(|a, b| b.share.total_cmp(&a.share).then_with(|| a.what.cmp(&b.what)));
+    found.sort_by(|a, b| b.share.total_cmp(&a.share).then_with(|| a.what.cmp(&b.what)));
     found
 }

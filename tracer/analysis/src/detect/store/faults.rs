@@ -12,7 +12,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use raftlens_model::WaitState;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::cause_totals::{CauseKey, CauseTotals};
 use super::episodes::{CONCURRENT_NS, Episode};
@@ -229,7 +228,7 @@ fn split_tiny(episodes: Vec<CountedFault<'_>>) -> (Vec<CountedFault<'_>>, Vec<Co
 /// Adds up the episodes that were counted under one key.
 fn group(mut episodes: Vec<CountedFault<'_>>) -> Vec<FaultGroup<'_>> {
     let key = |it: &CountedFault<'_>| (it.population.are_writes, it.cause, it.main_place.clone());
-    episodes.order_by_key(key);
+    episodes.sort_by_key(key);
     episodes.chunk_by(|one, other| key(one) == key(other)).map(FaultGroup::new).collect()
 }
 
@@ -241,14 +240,14 @@ fn connect(groups: Vec<FaultGroup<'_>>) -> Vec<Vec<FaultGroup<'_>>> {
             |fault: &mut Vec<FaultGroup<'_>>| fault.iter().any(|it| it.is_same_fault(&group));
         let mut fault: Vec<_> = faults.extract_if(.., is_same).flatten().collect();
         fault.push(group);
-        fault.order_by_key(|group| Reverse(group.totals.count));
+        fault.sort_by_key(|group| Reverse(group.totals.count));
         faults.push(fault);
     }
 
     let excess_ns = |fault: &Vec<FaultGroup<'_>>| {
         fault.iter().map(|group| group.totals.excess_ns).fold(0, u64::saturating_add)
     };
-    faults.order_by_key(|fault| Reverse(excess_ns(fault)));
+    faults.sort_by_key(|fault| Reverse(excess_ns(fault)));
     faults
 }
 

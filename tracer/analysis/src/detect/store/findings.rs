@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::faults::{FaultGroup, Faults, faults};
 use super::{headline, outages, placement};
@@ -65,7 +64,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
 
     // A verdict that only says that spans are missing explains less than any other. Many stores
     // trace their reads in full and their writes as one span.
-    findings.order_by_key(|finding| {
+    findings.sort_by_key(|finding| {
         let coarse = finding.cause_id().filter(|cause| cause.is_coarse());
         let of_writes = coarse.and_then(|cause| writes.causes.get(&CauseKey::traced(cause)));
         let harm_ns =
@@ -215,7 +214,7 @@ fn finding(
 
     // The first part provides the example, which should show a caller if the finding names any,
     // and a read that met the consequences of the fault.
-    parts.order_by_key(|part| {
+    parts.sort_by_key(|part| {
         let has_story = !part.all.are_writes && part.totals.chains.has_effects();
         (part.totals.callers.is_empty(), !has_story, Reverse(part.totals.excess_ns))
     });
@@ -332,7 +331,7 @@ fn chain_labels(cause: Cause, parts: &[Affected<'_>]) -> Vec<String> {
 /// Returns the root operations around the requests of a cause, the most frequent first.
 fn callers(totals: &CauseTotals) -> Vec<String> {
     let mut callers: Vec<_> = totals.callers.iter().collect();
-    callers.order_by_key(|(_, requests)| Reverse(**requests));
+    callers.sort_by_key(|(_, requests)| Reverse(**requests));
     callers.into_iter().map(|(caller, _)| caller.to_string()).collect()
 }
 

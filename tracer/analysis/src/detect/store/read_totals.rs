@@ -7,7 +7,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, TraceId, WaitState};
@@ -493,7 +492,7 @@ impl ReadTotals {
     /// Slow and failed reads in groups, by descending total latency.
     pub fn groups(&self) -> Vec<(&str, &Group)> {
         let mut groups: Vec<_> = self.groups.iter().map(|(name, group)| (&**name, group)).collect();
-        groups.order_by_key(|(_, group)| Reverse(group.total_ns));
+        groups.sort_by_key(|(_, group)| Reverse(group.total_ns));
         groups
     }
 
@@ -541,7 +540,7 @@ impl ReadTotals {
             times: times.clone(),
         };
         let mut states: Vec<_> = all.map(total).filter(|total| total.times.count() > 0).collect();
-        states.order_by_key(|total| Reverse(total.times.sum_ns()));
+        states.sort_by_key(|total| Reverse(total.times.sum_ns()));
         states
     }
 

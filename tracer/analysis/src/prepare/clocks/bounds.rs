@@ -9,8 +9,6 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 /// Sentinel for "unbounded", small enough that sums do not overflow.
 const NONE: i64 = i64::MAX / 4;
 /// Tolerance in nanoseconds: each timestamp may have been truncated to microseconds.
@@ -49,7 +47,7 @@ impl Bounds {
     pub(crate) fn pairs(&self) -> Vec<(usize, usize)> {
         let ordered = self.most.keys().map(|(from, to)| (*from.min(to), *from.max(to)));
         let mut pairs: Vec<_> = ordered.collect();
-        pairs.order();
+        pairs.sort();
         pairs.dedup();
         pairs
     }

@@ -30,7 +30,6 @@ use std::collections::{BTreeSet, HashMap};
 
 use foldhash::fast::RandomState;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{Resource, SpanKind, TraceId, TraceSet, find};
 
@@ -231,7 +230,7 @@ impl Clocks {
                 std::mem::swap(against, node);
             }
         }
-        pairs.order_by_key(|(against, node)| (store(*against), *against, store(*node), *node));
+        pairs.sort_by_key(|(against, node)| (store(*against), *against, store(*node), *node));
         pairs
     }
 

@@ -34,9 +34,8 @@ pub(crate) mod workers;
 
 use std::collections::BTreeMap;
 
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::internal::view::SpanSet;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 use serde::{Serialize, Serializer};
@@ -158,7 +157,7 @@ impl Defects {
     /// Returns the defects, the most frequent first.
     pub(crate) fn into_list(self) -> Vec<Defect> {
         let mut all: Vec<Defect> = self.0.into_values().collect();
-        all.order_by_key(|defect| std::cmp::Reverse(defect.count));
+        all.sort_by_key(|defect| std::cmp::Reverse(defect.count));
         all
     }
 }

@@ -34,9 +34,9 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Defec
         let all = assembly
             .roots()
             .filter_map(|at| Some(Root { part, at, span: assembly.traces().view(at)? }));
-        roots.extend(all.filter(|root| {
-            !root.span.has(Key::Store) && !root.span.has(Key::LogRequest)
-        }));
+        roots.extend(
+            all.filter(|root| !root.span.has(Key::Store) && !root.span.has(Key::LogRequest)),
+        );
     }
 
     let mut remove = |root: &Root<S::View<'_>>, kind: DefectKind, example: TraceId, what: &str| {

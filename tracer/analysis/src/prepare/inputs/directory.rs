@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use raftlens_formats::internal::format;
 use raftlens_formats::{InputFormat, ReadOptions};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::open_error;
 use crate::prepare::inputs::InputError;
@@ -54,7 +53,7 @@ impl Directory {
             return Err(InputError::NoFiles { input, files: total });
         }
 
-        files.order_by(|one, other| one.as_os_str().cmp(other.as_os_str()));
+        files.sort_by(|one, other| one.as_os_str().cmp(other.as_os_str()));
         let skipped = total - files.len();
         let note = (skipped > 0).then(|| match skipped {
             1 => format!("{input}: skipped 1 file that is not a trace or log"),

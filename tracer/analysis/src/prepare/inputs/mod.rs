@@ -9,10 +9,10 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use raftlens_formats::internal::format;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_formats::{FormatError, InputFormat, ReadOptions, SpanStream, Warning};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::repair::untraced_callers;
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::redact::Redaction;
 
 use crate::prepare::mapping::SpanMapping;

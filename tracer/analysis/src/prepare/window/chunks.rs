@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::mem;
 
 use foldhash::fast::RandomState;
+use petgraph::unionfind::UnionFind;
 use raftlens_model::internal::fingerprint::Fingerprinter;
-use raftlens_model::internal::union_find::UnionFind;
 use raftlens_model::{Resource, Span, TraceId, TraceSet};
 
 /// The least number of spans that are added between two chunks; about 2 MB, which fit the CPU cache.
@@ -112,19 +112,20 @@ impl Chunks {
             traces.push(*numbers.entry(span.trace_id).or_insert(next));
         }
 
-        let mut linked = UnionFind::new(numbers.len());
+        let mut linked = UnionFind::<u32>::new(numbers.len());
         if self.spans.len() < MAX_LINKED_SPANS {
             for ((_, span), trace) in self.spans.iter().zip(&traces) {
                 for other in span.links.iter().filter_map(|link| numbers.get(&link.trace_id)) {
-                    linked.join(*trace, *other);
+                    linked.union(*trace, *other);
                 }
             }
         }
 
         let mut is_open = vec![false; numbers.len()];
         for ((position, _), trace) in self.spans.iter().zip(&traces) {
-            is_open[linked.find(*trace) as usize] |= self.position - position <= self.max_distance;
+            is_open[linked.find_mut(*trace) as usize] |=
+                self.position - position <= self.max_distance;
         }
-        traces.into_iter().map(|trace| is_open[linked.find(trace) as usize]).collect()
+        traces.into_iter().map(|trace| is_open[linked.find_mut(trace) as usize]).collect()
     }
 }

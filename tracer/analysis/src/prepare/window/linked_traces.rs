@@ -5,8 +5,8 @@
 //! random access for parents and links, so cache misses would dominate. Linked traces are placed in
 //! the same part (by union-find), so the results are the same as for the whole window.
 
+use petgraph::unionfind::UnionFind;
 use raftlens_model::Resource;
-use raftlens_model::internal::union_find::UnionFind;
 use raftlens_model::internal::view::{LinkView, SpanSet, SpanView};
 
 use crate::prepare::filter::Filter;
@@ -30,17 +30,17 @@ pub(crate) struct Parts {
 impl Parts {
     /// Partitions the traces that are due, and all traces transitively linked with them.
     pub(crate) fn new(open: &OpenTraces) -> Parts {
-        let mut sets = UnionFind::new(open.slots());
+        let mut sets = UnionFind::<u32>::new(open.slots());
         for (trace, linked) in open.links_between_traces() {
-            sets.join(trace, linked);
+            sets.union(trace, linked);
         }
         let mut is_due = vec![false; open.slots()];
         for trace in open.due_traces() {
-            is_due[sets.find(trace) as usize] = true;
+            is_due[sets.find_mut(trace) as usize] = true;
         }
         // Order the sets by their first span, and count their spans.
         let set_of: Vec<u32> =
-            open.records.traces().iter().map(|trace| sets.find(*trace)).collect();
+            open.records.traces().iter().map(|trace| sets.find_mut(*trace)).collect();
         let mut sizes = vec![0; open.slots()];
         let mut order = Vec::new();
         for set in set_of.iter().copied().filter(|set| is_due[*set as usize]) {

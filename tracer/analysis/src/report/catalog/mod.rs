@@ -1,12 +1,11 @@
 //! The catalog of causes: one entry for each label that a report can print.
 //!
-//! The TOML files here, and that of services, say what a label means, what its evidence is, and how to confirm a fix. The
+//! The TOML files here, and those of the contrib crates, say what a label means, what its evidence is, and how to confirm a fix. The
 //! advice is not repeated there: it is read from the tables of the detectors, so an entry and a report
 //! always agree. Only a label that reports print without advice has its own.
 
 use std::sync::OnceLock;
 
-use raftlens_model::internal::sorting::Order as _;
 use serde::Deserialize;
 
 use crate::extensions;
@@ -15,8 +14,9 @@ use crate::results::cause::Cause;
 use crate::results::finding::Pattern;
 use crate::results::label::FindingLabel;
 
-fn files() -> [&'static str; 3] {
-    [include_str!("stores.toml"), extensions::services().catalog(), include_str!("defects.toml")]
+fn files() -> Vec<&'static str> {
+    let others = [extensions::services().catalog(), include_str!("defects.toml")];
+    [&[include_str!("stores.toml")], extensions::logs().catalogs(), &others].concat()
 }
 
 #[derive(Default, Deserialize)]
@@ -31,7 +31,7 @@ struct File {
 pub struct CatalogGroup {
     /// The subject, as a heading.
     pub title: String,
-    /// The entries, the most common first.
+    /// The entries, those for traces first.
     pub entries: Vec<Entry>,
 }
 
@@ -68,7 +68,15 @@ pub fn groups() -> &'static [CatalogGroup] {
     GROUPS.get_or_init(|| {
         let files =
             files().into_iter().map(|text| toml::from_str::<File>(text).unwrap_or_default());
-        files.flat_map(|file| file.groups).collect()
+
+        let mut groups: Vec<CatalogGroup> = Vec::new();
+        for group in files.flat_map(|file| file.groups) {
+            match groups.iter_mut().find(|known| known.title == group.title) {
+                Some(known) => known.entries.extend(group.entries),
+                None => groups.push(group),
+            }
+        }
+        groups
     })
 }
 
@@ -106,7 +114,7 @@ pub fn search(text: &str) -> Vec<&'static Entry> {
     };
 
     let mut found: Vec<(usize, &'static Entry)> = entries().filter_map(rank).collect();
-    found.order_by_key(|(rank, _)| *rank);
+    found.sort_by_key(|(rank, _)| *rank);
     found.into_iter().map(|(_, entry)| entry).collect()
 }
 
@@ -160,7 +168,7 @@ impl Entry {
         }
 
         // The sort is stable, so the steps of one store keep their order.
-        steps.order_by_key(|step| step.store.map(str::to_lowercase));
+        steps.sort_by_key(|step| step.store.map(str::to_lowercase));
         steps
     }
 }

@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::rows::{ChangeRow, change_rows};
 use crate::analysis::{Analysis, Confidence, Finding, Place};
 use crate::results::figures::{count, date, dated_time_range, time_of_day, time_range};
@@ -56,7 +54,7 @@ impl<'a> IncidentList<'a> {
 
         let mut lists: Vec<IncidentList<'a>> =
             clusters.iter().map(|cluster| IncidentList::new(cluster, findings)).collect();
-        lists.order_by_key(|list| {
+        lists.sort_by_key(|list| {
             list.incidents.first().and_then(|first| first.finding).unwrap_or(usize::MAX)
         });
         lists
@@ -69,7 +67,7 @@ impl<'a> IncidentList<'a> {
             .filter_map(|incident| Listed::new(incident, findings))
             .collect();
         if let Some((_, others)) = incidents.split_first_mut() {
-            others.order_by_key(|other| Reverse((other.is_ongoing, other.period_ns.start)));
+            others.sort_by_key(|other| Reverse((other.is_ongoing, other.period_ns.start)));
         }
         IncidentList {
             cluster,

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
 
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
@@ -87,7 +86,7 @@ fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
         let mut remaining = peaks.clone();
         let findings = analysis.report().findings.iter();
         let mut with_cause = Vec::from_iter(findings.filter(|it| Some(judged(it)) == *cause));
-        with_cause.order_by_key(|found| !is_own(found));
+        with_cause.sort_by_key(|found| !is_own(found));
 
         for found in with_cause {
             let series = if is_own(found) { &mut own } else { &mut other };
@@ -256,7 +255,7 @@ impl MemberDrawing<'_> {
     fn lanes(&self) -> Vec<Lane> {
         let mut lanes: Vec<Lane> =
             self.places().into_iter().map(|place| self.lane(place)).collect();
-        lanes.order_by_key(|lane| !matches!(lane.place, Some(Place::Link(_))));
+        lanes.sort_by_key(|lane| !matches!(lane.place, Some(Place::Link(_))));
 
         if self.finding.is_some() && self.faulty.is_empty() {
             let (name, role) = ("cluster".to_owned(), "member unknown".to_owned());

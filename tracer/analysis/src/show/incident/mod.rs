@@ -15,7 +15,6 @@ mod subtitle;
 mod zoom;
 
 use raftlens_model::TraceSet;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;
@@ -109,7 +108,7 @@ impl Incident {
 
     fn limit_lanes(&mut self) {
         if self.lanes.len() > VISIBLE_LANES {
-            self.lanes.order_by_key(|lane| !lane.is_at_fault());
+            self.lanes.sort_by_key(|lane| !lane.is_at_fault());
         }
 
         let (mut faulty, mut others) = (0, 0);

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
 
 use crate::analysis::Place;
@@ -110,7 +109,7 @@ impl Requests {
             failed.merge(&peaks);
             errors.push((error, peaks.lengths.count()));
         }
-        errors.order_by_key(|(error, count)| (error.is_empty(), Reverse(*count)));
+        errors.sort_by_key(|(error, count)| (error.is_empty(), Reverse(*count)));
 
         let mut dots = Vec::new();
         for (peaks, has_failed) in [(&requests.succeeded, false), (&failed, true)] {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, Status, TraceId, TraceSet};
 
@@ -280,7 +279,7 @@ impl OperationDrawing<'_> {
                 ranked.push((of_service, ranked.len(), operation));
             }
         }
-        ranked.order();
+        ranked.sort();
         ranked.into_iter().take(limit).map(|(.., operation)| operation).collect()
     }
 
@@ -353,7 +352,7 @@ impl OperationDrawing<'_> {
         }
 
         let mut operations: Vec<_> = counts.into_iter().collect();
-        operations.order_by_key(|(_, count)| Reverse(*count));
+        operations.sort_by_key(|(_, count)| Reverse(*count));
         operations.into_iter().take(MAX_OPERATIONS).map(|(operation, _)| operation).collect()
     }
 

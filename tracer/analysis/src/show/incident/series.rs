@@ -1,7 +1,5 @@
 //! The lanes of a cluster whose metrics have time: each has the signal that decided the cause.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::list::IncidentList;
 use super::model::{Incident, Lane, Mark, MarkKind, Overview, OverviewPlot};
 use crate::analysis::{Analysis, Change, Finding, Place};
@@ -51,7 +49,7 @@ pub(super) fn overview(analysis: &Analysis, index: usize) -> Option<Overview> {
 
     let mut incidents: Vec<_> =
         list.incidents.iter().map(|listed| (listed.period_ns.clone(), listed.label)).collect();
-    incidents.order_by_key(|(period_ns, label)| {
+    incidents.sort_by_key(|(period_ns, label)| {
         (Some(period_ns), *label) != (own.period_ns.as_ref(), own.id.as_str())
     });
     let plot = OverviewPlot::Series(list.plot()?.clone());

@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_model::conventions::OWNER;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::Key;
 use raftlens_model::internal::view::store_facts::StoreFact;
 use raftlens_model::{Span, SpanEvent, TraceId, TraceSet};
@@ -37,7 +36,7 @@ pub(super) fn hide(view: &mut TraceSet) -> usize {
     };
     let requests = view.spans.iter().enumerate().filter(|(_, span)| is_request(span));
     let mut requests: Vec<(u64, usize)> = requests.map(|(at, span)| (span.start_ns, at)).collect();
-    requests.order();
+    requests.sort();
     let Some((_, first)) = requests.first().copied() else { return 0 };
 
     let mut moved: Vec<(usize, SpanEvent)> = Vec::new();

@@ -42,7 +42,6 @@ use foldhash::fast::RandomState;
 use raftlens_formats::internal::format;
 use raftlens_formats::{Format, WriteFileError};
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Span, SpanId, Status, TraceId, TraceSet};
 
@@ -179,7 +178,7 @@ fn draw(
     let mut in_store: Vec<(usize, &Request)> = in_store
         .filter_map(|(at, span)| Some((at, analysis.store_request(span).or(unretained.get(&at))?)))
         .collect();
-    in_store.order_by_key(|(at, _)| is_write(&corrected.spans[*at]));
+    in_store.sort_by_key(|(at, _)| is_write(&corrected.spans[*at]));
 
     let roots: Vec<usize> = in_store.iter().map(|(at, _)| *at).collect();
     let owners = Owners::new(&assembly, &roots);

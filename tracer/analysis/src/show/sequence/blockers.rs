@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
@@ -226,7 +225,7 @@ fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
         waits.extend(facts.hop_stays.last().zip(applied_ns));
     }
     waits.extend(on_disk.as_ref().zip(applied_ns));
-    waits.order_by_key(|(wait, _)| std::cmp::Reverse(wait.wait_ns));
+    waits.sort_by_key(|(wait, _)| std::cmp::Reverse(wait.wait_ns));
     let mut drawn: Vec<Range<u64>> = Vec::new();
     for (wait, end_ns) in waits.into_iter().filter(|(wait, _)| wait.store == Some(store)) {
         let (activity, ns) = wait.largest();

@@ -6,7 +6,6 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, SpanKind};
 
@@ -101,7 +100,7 @@ impl<'a> Calls<'a> {
             return HashSet::new();
         }
         let mut siblings = siblings.to_vec();
-        siblings.order_by_key(|at| self.span(*at).start_ns);
+        siblings.sort_by_key(|at| self.span(*at).start_ns);
 
         let (mut found, mut latest) = (HashSet::new(), None);
         for at in siblings {

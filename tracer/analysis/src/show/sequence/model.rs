@@ -2,8 +2,6 @@
 
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::wording::timed;
 use crate::stats::periods::{length, overlap};
 
@@ -247,7 +245,7 @@ impl Sequence {
     /// Returns the time of the request that the cause covers, in nanoseconds.
     pub fn finding_ns(&self) -> u64 {
         let mut intervals: Vec<&Range<u64>> = self.finding_intervals().collect();
-        intervals.order_by_key(|interval| interval.start);
+        intervals.sort_by_key(|interval| interval.start);
         let (mut now, mut sum) = (self.time_ns.start, 0);
         for interval in intervals {
             sum += overlap(interval, &(now..self.time_ns.end));

@@ -11,7 +11,6 @@ use std::ops::Range;
 use raftlens_model::SpanKind;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 
 use super::MAX_LIFELINES;
@@ -237,7 +236,7 @@ impl Drawing<'_> {
     /// long pause starts a new group.
     fn group(&self, mut siblings: Vec<usize>, on_chain: &HashSet<usize>) -> Vec<Vec<usize>> {
         let (calls, focus) = (&self.calls, &self.focus);
-        siblings.order_by_key(|call| (calls.outer_ns(*call).start, *call));
+        siblings.sort_by_key(|call| (calls.outer_ns(*call).start, *call));
         let is_repeated = focus.calls.len() >= MIN_LOOP;
         let mut groups: Vec<Vec<usize>> = Vec::new();
         let mut open: HashMap<(&str, String), (usize, u64)> = HashMap::new();
@@ -272,7 +271,7 @@ impl Drawing<'_> {
         let has_client = groups.len() == 1 || self.focus.calls.contains(&0);
         let client = has_client.then(|| self.sequence.lifeline("client"));
         let mut order: Vec<usize> = (0..groups.len()).collect();
-        order.order_by_key(|at| (*at > 0, self.calls.outer_ns(groups[*at].calls[0]).start, *at));
+        order.sort_by_key(|at| (*at > 0, self.calls.outer_ns(groups[*at].calls[0]).start, *at));
         let mut lifelines = vec![0; groups.len()];
         // Databases go last, so that the calls between services cross no lifeline.
         let is_backend = |at: &&usize| self.calls.all[groups[**at].calls[0]].is_backend;

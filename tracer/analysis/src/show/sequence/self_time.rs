@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 
 use super::model::{ActivationKind, Emphasis, Label};
@@ -45,7 +44,7 @@ impl Drawing<'_> {
             self.focus.self_times.contains(&step.span)
                 && gap.as_ref().is_none_or(|(_, gap_ns)| gap_ns.contains(&step.from_ns))
         };
-        steps.order_by_key(|step| (Reverse(step.duration_ns()), step.from_ns));
+        steps.sort_by_key(|step| (Reverse(step.duration_ns()), step.from_ns));
         // A row is the sum of all its steps. Any other cause is in the long steps of its span only.
         let causes = || steps.iter().filter(|step| is_cause(step));
         let longest = causes().next().filter(|_| !self.focus.is_row);

@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 use foldhash::fast::RandomState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, SpanKind};
 
@@ -86,7 +85,7 @@ impl<'a> Nodes<'a> {
 
     /// Returns a node for each operation among `spans`.
     fn group(&self, mut spans: Vec<usize>) -> Vec<SpanTreeNode<'a>> {
-        spans.order_by_key(|at| (self.span(*at).start_ns, *at));
+        spans.sort_by_key(|at| (self.span(*at).start_ns, *at));
         let mut nodes: Vec<SpanTreeNode<'a>> = Vec::new();
         let mut known: HashMap<(&str, String), usize, RandomState> = HashMap::default();
 
@@ -175,7 +174,7 @@ impl<'a> Nodes<'a> {
             node.critical_ns += child.critical_ns;
         }
 
-        children.order_by_key(|child| (self.span(child.spans[0]).start_ns, child.spans[0]));
+        children.sort_by_key(|child| (self.span(child.spans[0]).start_ns, child.spans[0]));
         let first = self.all.len();
         self.all.append(&mut children);
         self.all[at].children = (first..self.all.len()).collect();

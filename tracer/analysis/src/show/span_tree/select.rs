@@ -7,8 +7,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::TreeOptions;
 use super::nodes::SpanTreeNode;
 
@@ -61,7 +59,7 @@ impl SpanTreeSelection {
     ) -> usize {
         let mut rows = self.is_shown.iter().filter(|is_shown| **is_shown).count();
         let mut chains = self.chains(nodes, essential);
-        chains.order_by_key(|chain| Reverse(chain.len()));
+        chains.sort_by_key(|chain| Reverse(chain.len()));
 
         // The skipped part of a chain still takes one row.
         for chain in chains {
@@ -124,7 +122,7 @@ fn essential(nodes: &[SpanTreeNode<'_>], duration_ns: u64) -> Vec<usize> {
     let own_ns = |at: usize| nodes[at].critical_ns + nodes[at].paused_ns;
     let mut large: Vec<usize> =
         (1..nodes.len()).filter(|at| own_ns(*at) > duration_ns / ESSENTIAL_DIVISOR).collect();
-    large.order_by_key(|at| Reverse(own_ns(*at)));
+    large.sort_by_key(|at| Reverse(own_ns(*at)));
     large.truncate(MAX_ESSENTIAL);
 
     large.push(0);

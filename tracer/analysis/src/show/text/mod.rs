@@ -17,8 +17,6 @@ mod traced;
 
 use std::fmt;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::analysis::Analysis;
 use crate::analysis::breakdown::StoreBreakdown;
 use crate::analysis::options::Options;
@@ -62,7 +60,7 @@ impl Text<'_> {
         let report = self.analysis.report();
         // Without findings, they come in this order.
         let mut sections = [Section::Store, Section::Requests, Section::Logs];
-        sections.order_by_key(|section| {
+        sections.sort_by_key(|section| {
             report.findings.iter().take_while(|finding| Section::of(finding) != *section).count()
         });
 

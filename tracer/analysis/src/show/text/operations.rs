@@ -2,8 +2,6 @@
 
 use std::cmp::Reverse;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::table_size::{TableSize, compared};
 use crate::results::budget::{Budget, OperationLatency};
 use crate::results::figures::{count, duration};
@@ -85,13 +83,13 @@ fn most_notable(budget: &Budget, limit: usize) -> Vec<&OperationLatency> {
     };
 
     let mut rows = Vec::from_iter(&budget.operations);
-    rows.order_by(|a, b| weight(b).total_cmp(&weight(a)));
+    rows.sort_by(|a, b| weight(b).total_cmp(&weight(a)));
 
     // The row for the others would take the line of a single one.
     if rows.len() > limit.saturating_add(1) {
         rows.truncate(limit);
     }
-    rows.order_by_key(|row| Reverse(row.time_ns));
+    rows.sort_by_key(|row| Reverse(row.time_ns));
     rows
 }
 

@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::table_size::{TableSize, compared};
 use crate::results::budget::{Budget, BudgetRow};
 use crate::results::figures::{duration, percents, whole_percent};
@@ -63,7 +61,7 @@ fn largest(budget: &Budget, limit: usize) -> Vec<&BudgetRow> {
     let ranked = |total_ns: u64, ns: Measure| {
         let mut indices = Vec::from_iter(0..budget.rows.len());
         indices.retain(|at| ns(&budget.rows[*at]) > total_ns / VISIBLE_DIVISOR);
-        indices.order_by_key(|at| Reverse(ns(&budget.rows[*at])));
+        indices.sort_by_key(|at| Reverse(ns(&budget.rows[*at])));
         indices
     };
     let by_lost_time = ranked(budget.excess_ns, |row| row.excess_ns);
@@ -79,7 +77,7 @@ fn largest(budget: &Budget, limit: usize) -> Vec<&BudgetRow> {
     }
 
     let mut steps = Vec::from_iter(chosen.into_iter().map(|at| &budget.rows[at]));
-    steps.order_by_key(|step| Reverse((step.excess_ns, step.time_ns)));
+    steps.sort_by_key(|step| Reverse((step.excess_ns, step.time_ns)));
     steps
 }
 

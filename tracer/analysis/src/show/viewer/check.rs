@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use raftlens_model::internal::parents::{Places, by_trace, places, truncate_to_us};
+use raftlens_formats::internal::parents::{Places, by_trace, places, truncate_to_us};
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 /// The reason why a viewer cannot display a span correctly.

@@ -1,7 +1,7 @@
 //! Removes links that a viewer would mistake for parents, for transports that cannot hide links.
 
 use raftlens_formats::internal::format::enclosed::{SCOPE, enclose};
-use raftlens_model::internal::parents::Parents;
+use raftlens_formats::internal::parents::Parents;
 use raftlens_model::{Span, TraceSet};
 
 /// Returns a copy of `traces` in which viewers find a root span.

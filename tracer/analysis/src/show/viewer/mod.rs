@@ -19,4 +19,4 @@ pub use check::{DisplayError, Fault, check};
 pub use links::hide_ambiguous_links;
 pub use links::with_links;
 pub use raftlens_formats::internal::format::enclosed;
-pub use raftlens_model::internal::parents::Parents;
+pub use raftlens_formats::internal::parents::Parents;

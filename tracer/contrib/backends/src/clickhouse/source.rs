@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
 use raftlens_formats::internal::format::builder::Builder;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{SpanId, TraceId, TraceSet};
 use serde::Deserialize;
 
@@ -336,7 +335,7 @@ impl<'a> Source<'a> {
     pub(crate) fn traces_of(&self, requests: &[RequestRow]) -> Result<TraceSet, ClickHouseError> {
         let ids: HashSet<&str> = requests.iter().map(|request| &*request.trace_id).collect();
         let mut ids: Vec<String> = ids.into_iter().map(str::to_owned).collect();
-        ids.order();
+        ids.sort();
         let mut periods = self.times_of(&ids)?;
         for request in requests {
             let start_ns = u64::try_from(request.start_ns).unwrap_or(0);
@@ -428,7 +427,7 @@ impl<'a> Source<'a> {
                 &SqlQuery::new("spans per trace", sql, ""),
             )?);
         }
-        sizes.order_by(|a, b| a.0.total_cmp(&b.0));
+        sizes.sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut room = self.query.max_spans;
         sizes.retain(|(.., spans)| {
             room.checked_sub(*spans as usize).map(|left| room = left).is_some()
@@ -461,7 +460,7 @@ impl<'a> Source<'a> {
 fn trace_conditions(ids: &[String], periods: &BTreeMap<String, Range<u64>>) -> Vec<String> {
     // Traces close in time are stored close together.
     let mut ids: Vec<&String> = ids.iter().collect();
-    ids.order_by_key(|id| periods.get(*id).map(|period| period.start));
+    ids.sort_by_key(|id| periods.get(*id).map(|period| period.start));
     let condition = |ids: &[&String]| {
         let is_listed = format!("TraceId IN ({})", sql::texts(ids));
         match ids.iter().map(|id| periods.get(*id).cloned()).collect::<Option<Vec<_>>>() {
@@ -474,6 +473,6 @@ fn trace_conditions(ids: &[String], periods: &BTreeMap<String, Range<u64>>) -> V
 
 /// Sorts spans by start time, as programs write them; the table is sorted by service.
 fn in_order(mut traces: TraceSet) -> TraceSet {
-    traces.spans.order_by_key(|span| (span.start_ns, span.span_id));
+    traces.spans.sort_by_key(|span| (span.start_ns, span.span_id));
     traces
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_net::internal::live::time::rfc3339;
 
 /// Quotes a string literal.
@@ -63,10 +62,10 @@ const SECOND_NS: u64 = 1_000_000_000;
 /// Covers the ranges with fewer ranges by merging across the smallest gaps.
 fn joined(periods: &[Range<u64>]) -> Vec<Range<u64>> {
     let mut periods = periods.to_vec();
-    periods.order_by_key(|period| period.start);
+    periods.sort_by_key(|period| period.start);
     let mut gaps: Vec<u64> =
         periods.windows(2).map(|two| two[1].start.saturating_sub(two[0].end)).collect();
-    gaps.order_by(|a, b| b.cmp(a));
+    gaps.sort_by(|a, b| b.cmp(a));
     let least = gaps.get(PERIODS_MAX - 1).copied().unwrap_or(0);
     let mut joined: Vec<Range<u64>> = Vec::new();
     for next in periods {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
 use serde::Deserialize;
 
 use super::ClickHouseError;
@@ -177,7 +176,7 @@ fn operations(rows: Vec<Row>) -> Vec<Operation> {
     for ((service, name), operation) in by_name {
         operations.push(Operation { service, name, ..operation });
     }
-    operations.order_by_key(|operation| std::cmp::Reverse(operation.durations.count()));
+    operations.sort_by_key(|operation| std::cmp::Reverse(operation.durations.count()));
     operations
 }
 

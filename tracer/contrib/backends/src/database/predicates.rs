@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, HashSet};
 use raftlens_analysis::internal::analysis;
 use raftlens_analysis::{Component, Finding, ReasonKind, Test};
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 use raftlens_services::keys::{is_of_time, is_symptom};
 
@@ -198,7 +197,7 @@ impl Sample<'_> {
             return Some(Predicate::OnRoot(condition));
         }
         let mut operations: Vec<_> = operations.into_iter().collect();
-        operations.order_by_key(|(_, traces)| std::cmp::Reverse(traces.len()));
+        operations.sort_by_key(|(_, traces)| std::cmp::Reverse(traces.len()));
         // One operation suffices if it covers every matching trace.
         let most = operations.first().map_or(0, |(_, traces)| traces.len());
         let enough = if most == all.len() { 1 } else { OPERATIONS_MAX };
@@ -219,7 +218,7 @@ impl Sample<'_> {
         let found = self.traces.spans.iter().filter(|span| self.is_in(component, span));
         let mut found: Vec<(&str, &str)> =
             found.map(|span| (self.service(span), &*span.name)).collect();
-        found.order();
+        found.sort();
         found.dedup();
         // This many names means that they contain IDs and the sample has only some of them.
         let is_complete = !found.is_empty() && found.len() <= OPERATIONS_MAX;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use raftlens_analysis::internal::analysis::figures::RequestLimit;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_services::select::counted::{CountedOperation, STEP_LIMITS, limits_of_counted};
 
 use crate::clickhouse::durations::least_step_ns;
@@ -60,7 +59,7 @@ pub(super) fn thresholds(
     };
     let mut thresholds: Vec<SlowThreshold> =
         operations.iter().zip(found).filter_map(limit).collect();
-    thresholds.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
+    thresholds.sort_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
     thresholds
 }
 
@@ -119,7 +118,7 @@ pub(super) fn recount(
                 thresholds[at].slow.saturating_add(count).min(thresholds[at].requests);
         }
     }
-    thresholds.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
+    thresholds.sort_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
 }
 
 impl SlowThreshold {

@@ -12,7 +12,6 @@ use raftlens_analysis::internal::results::stores::{ETCD, HASHICORP, KUBERNETES, 
 use raftlens_metrics::rules::join::Scraped;
 use raftlens_metrics::rules::member::Cluster;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::view::SpanView;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, NodeEvent, Resource, find};
 
@@ -346,7 +345,6 @@ fn count_members<'a>(nodes: impl Iterator<Item = &'a NodeLog> + Clone) -> usize 
         named.map(|id| &**id).chain(nodes.clone().map(NodeLog::member)).collect();
     ids.iter().filter(|id| !id.is_empty()).count().max(nodes.count())
 }
-
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,6 @@ use raftlens_analysis::internal::results::logs::{Diagnosis, LogFinding};
 use raftlens_analysis::internal::results::stores::{KUBERNETES, PD};
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
@@ -165,7 +164,7 @@ impl<'a> Occurred<'a> {
         let longest = *events.iter().max_by_key(|event| (event.took_ns, event.count))?;
         let mut peers: Vec<&str> =
             events.iter().filter_map(|event| event.peer.as_deref()).collect();
-        peers.order();
+        peers.sort();
         peers.dedup();
         peers.truncate(CITED_MAX);
         let count = events.iter().map(|event| event.count).fold(0, u64::saturating_add);

@@ -7,7 +7,6 @@
 
 use raftlens_analysis::internal::stats::periods::{Period, length, overlap};
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::memo::Memo;
 use super::trial::Harm;
@@ -152,7 +151,7 @@ impl Events {
     pub(super) fn settle(&mut self) {
         self.harm = Memo::new();
         if std::mem::take(&mut self.is_unsorted) {
-            self.list.order_by_key(order);
+            self.list.sort_by_key(order);
             self.drop_indexes();
         }
     }
@@ -245,7 +244,7 @@ impl Events {
     fn by_end(&self) -> &[(usize, usize)] {
         self.by_end.get(|| {
             let mut indices: Vec<usize> = (0..self.list.len()).collect();
-            indices.order_by_key(|index| self.list[*index].end_ns);
+            indices.sort_by_key(|index| self.list[*index].end_ns);
             let mut highest = (0, 0);
             let with_highest = |index: usize| {
                 let term = self.list[index].term_number();
@@ -261,7 +260,7 @@ impl Events {
     fn by_term(&self) -> &[(u64, usize)] {
         self.by_term.get(|| {
             let mut terms: Vec<_> = self.list.iter().map(Event::term_number).zip(0..).collect();
-            terms.order();
+            terms.sort();
             terms
         })
     }

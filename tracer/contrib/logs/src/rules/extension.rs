@@ -44,6 +44,10 @@ struct Rules;
 inventory::submit!(Registration::Logs(&Rules));
 
 impl LogExtension for Rules {
+    fn catalogs(&self) -> &'static [&'static str] {
+        &[include_str!("../catalog.toml"), raftlens_metrics::CATALOG]
+    }
+
     fn detector(&self) -> Box<dyn LogDetector> {
         Box::new(Logs::default())
     }
@@ -72,7 +76,6 @@ impl LogExtension for Rules {
     fn is_second_record(&self, part: &LinkedTracePart<'_>, root: usize) -> bool {
         is_etcd_span(part, root)
     }
-
 
     fn add_request(&self, rounds: &mut Rounds, request: Attribution, span: SpanId) {
         LogRounds::new(rounds).add_or_hold(request, span);
@@ -134,11 +137,7 @@ impl LogExtension for Rules {
         show::sequence::draw(analysis, assembly, request)
     }
 
-    fn draw_finding(
-        &self,
-        analysis: &Analysis,
-        finding: &Finding,
-    ) -> Option<Sequence> {
+    fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<Sequence> {
         Some(show::sequence::draw_finding(analysis, finding))
     }
 

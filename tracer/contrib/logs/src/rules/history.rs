@@ -6,7 +6,6 @@ use raftlens_analysis::internal::attribution::timeline::history::{History, Place
 use raftlens_analysis::internal::results::place::Place;
 use raftlens_analysis::internal::stats::periods::Period;
 use raftlens_model::NodeEvent;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::Window;
@@ -51,7 +50,7 @@ impl Logs {
                 }));
             }
         }
-        elections.order_by_key(|(at_ns, ..)| *at_ns);
+        elections.sort_by_key(|(at_ns, ..)| *at_ns);
 
         let (mut leaders, mut terms) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         for (at_ns, term, leader) in elections {

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::node_log::NodeLog;
 use crate::readers::EventKind;
@@ -83,7 +82,7 @@ impl Members {
             return;
         }
 
-        roots.order_by_key(|name| (!self.nodes.contains(name), NameKind::of(name), name.clone()));
+        roots.sort_by_key(|name| (!self.nodes.contains(name), NameKind::of(name), name.clone()));
         let [parent, child] = roots;
         self.parents.insert(child, parent);
     }

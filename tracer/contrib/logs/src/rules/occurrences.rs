@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use raftlens_analysis::internal::results::logs::Occurrence;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::tables::{self, next_step_of};
@@ -36,7 +35,7 @@ impl Logs {
                 });
             }
         }
-        found.order_by_key(|occurrence| Reverse((occurrence.longest_ns, occurrence.count)));
+        found.sort_by_key(|occurrence| Reverse((occurrence.longest_ns, occurrence.count)));
         found
     }
 }

@@ -13,7 +13,6 @@ use raftlens_analysis::internal::results::logs::{
 };
 use raftlens_analysis::internal::results::stores::HASHICORP;
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
 
 use super::cluster::Logs;
@@ -160,7 +159,7 @@ impl LogReportExt for LogReport {
             finding.bursts.merge(&totals.bursts);
             finding.waits.extend(totals.waits.iter().cloned());
             finding.digests.extend(totals.digests.values().cloned());
-            finding.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
+            finding.digests.sort_by_key(|digest| Reverse(digest.durations.sum_ns()));
             totals
                 .digests
                 .iter()
@@ -168,7 +167,7 @@ impl LogReportExt for LogReport {
         }
 
         self.digests.extend(digests.into_values().filter_map(merge_digests));
-        self.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
+        self.digests.sort_by_key(|digest| Reverse(digest.durations.sum_ns()));
         findings.into_values().map(LogFinding::with_other_nodes).collect()
     }
 
@@ -179,7 +178,7 @@ impl LogReportExt for LogReport {
             let finding = LogFinding::new(diagnosis, 1, problem.time_ns);
             of_incidents.push(finding.during([problem.window]));
         }
-        of_incidents.order_by_key(|finding| Reverse(finding.weight_ns()));
+        of_incidents.sort_by_key(|finding| Reverse(finding.weight_ns()));
         for finding in of_incidents {
             self.add_finding(finding);
         }
@@ -200,7 +199,7 @@ impl LogReportExt for LogReport {
         for at in (first_of_table + 1..ranked.len()).rev() {
             ranked[at - 1].0 = ranked[at - 1].0.max(ranked[at].0);
         }
-        ranked.order_by_key(|(weight_ns, _)| Reverse(*weight_ns));
+        ranked.sort_by_key(|(weight_ns, _)| Reverse(*weight_ns));
         self.findings.extend(ranked.into_iter().map(|(_, finding)| finding));
     }
 
@@ -396,7 +395,7 @@ fn hull(one: (u64, u64), two: (u64, u64)) -> (u64, u64) {
 
 /// Merges the totals of one digest under several causes.
 fn merge_digests(mut parts: Vec<&DigestTotals>) -> Option<DigestTotals> {
-    parts.order_by_key(|part| part.durations.sum_ns());
+    parts.sort_by_key(|part| part.durations.sum_ns());
     let mut merged = parts.pop()?.clone();
     for part in parts {
         merged.durations.merge(&part.durations);
@@ -431,6 +430,6 @@ fn warnings(logs: &Logs) -> Vec<WarningGroup> {
         }
     }
     let mut groups: Vec<WarningGroup> = groups.into_values().collect();
-    groups.order_by_key(|group| Reverse((group.is_error, group.count)));
+    groups.sort_by_key(|group| Reverse((group.is_error, group.count)));
     groups
 }

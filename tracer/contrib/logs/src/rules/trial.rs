@@ -16,7 +16,6 @@ use raftlens_analysis::internal::attribution::raft::logged::Logged;
 use raftlens_analysis::internal::detect::causality::{self, Roles};
 use raftlens_analysis::internal::results::causality::{Outcome, Outcomes, Rejected};
 use raftlens_analysis::internal::stats::periods::{self, Period, touching, widened};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, NodeEvent};
 
 use super::cluster::Logs;
@@ -136,7 +135,7 @@ impl Harm {
         // Requests outside of the selected period were not read, so an event there only seems harmless.
         let selected = node.all(kind).iter().filter(|event| logs.is_selected(event.window(), None));
         let mut events: Vec<&Event> = selected.collect();
-        events.order_by_key(|event| Reverse(event.took_ns));
+        events.sort_by_key(|event| Reverse(event.took_ns));
 
         let add = |total: &mut AtLeast, event: &Event| {
             let harmful = logs.slow_times.harmful_lines(node, event);

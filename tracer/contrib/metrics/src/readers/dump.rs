@@ -6,7 +6,6 @@ use std::fmt::Write as _;
 use raftlens_formats::internal::format::node_spans::{
     EVENT, INSTANCE, KUBERNETES, id_of, resource, text,
 };
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{NodeEvent, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::labels::Target;
@@ -140,7 +139,7 @@ impl<'a> Totals<'a> {
     fn into_span(mut self, salt: &str, traces: &mut TraceSet) -> Span {
         let mut values = String::new();
         for ((key, by), buckets) in &mut self.histograms {
-            buckets.order_by_key(|(bound, _)| order_of(bound));
+            buckets.sort_by_key(|(bound, _)| order_of(bound));
             let _ = write!(values, "{key}/{by}");
             for (bound, count) in buckets {
                 let _ = write!(values, " {bound}:{count}");

@@ -6,8 +6,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::labels::Labels;
 use super::samples::RawSeries;
 
@@ -37,7 +35,7 @@ pub(super) fn deduplicate(all: &mut [RawSeries]) {
     }
 
     for mut indices in copies.into_values() {
-        indices.order_by_key(|index| Reverse(all[*index].points.len()));
+        indices.sort_by_key(|index| Reverse(all[*index].points.len()));
         let Some((&kept, others)) = indices.split_first() else { continue };
         for &other in others {
             let spare = std::mem::take(&mut all[other].points);
@@ -60,7 +58,7 @@ fn fill_gaps(points: &mut Vec<(u64, f64)>, spare: &[(u64, f64)]) {
     let added: Vec<(u64, f64)> = spare.iter().filter(is_in_gap).copied().collect();
 
     points.extend(added);
-    points.order_by_key(|(ms, _)| *ms);
+    points.sort_by_key(|(ms, _)| *ms);
 }
 
 #[cfg(test)]

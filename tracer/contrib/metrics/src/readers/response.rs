@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use raftlens_model::internal::sorting::Order as _;
 use serde::Deserialize;
 
 use super::labels::{Labels, identifying_labels};
@@ -182,7 +181,7 @@ impl Samples {
         let bounds = buckets.flat_map(|(_, lower, upper, _)| [lower.get(), upper.get()]);
         let mut bounds: Vec<f64> =
             bounds.filter(|bound| bound.is_finite() && *bound > 0.0).collect();
-        bounds.order_by_key(|bound| bound.to_bits());
+        bounds.sort_by_key(|bound| bound.to_bits());
         bounds.dedup();
 
         for bound in bounds.iter().step_by(bounds.len().div_ceil(NATIVE_BUCKETS_MAX).max(1)) {

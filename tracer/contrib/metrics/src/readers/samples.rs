@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_model::TraceSet;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::dump::{self, Totals};
 use super::labels::{Labels, Target};
@@ -195,7 +194,7 @@ impl Samples {
         &mut self,
         range_ns: Option<Range<u64>>,
     ) -> impl Iterator<Item = TargetSeries> {
-        self.series.iter_mut().for_each(|series| series.points.order_by_key(|(ms, _)| *ms));
+        self.series.iter_mut().for_each(|series| series.points.sort_by_key(|(ms, _)| *ms));
         replicas::deduplicate(&mut self.series);
 
         let mut by_target: BTreeMap<(&Target, &str), Vec<&RawSeries>> = BTreeMap::new();

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use raftlens_analysis::internal::detect::causality;
 use raftlens_analysis::internal::results::causality::Outcome;
 use raftlens_analysis::internal::results::read_budget::{ReadBudget, ReadStage, StageTime};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::compare::Comparison;
 use super::curve::{Sum, total};
@@ -44,7 +43,7 @@ pub(super) fn budgets(comparison: &Comparison<'_>) -> Vec<ReadBudget> {
 
     let stores = Stores::affected(comparison, kinds);
     let mut all: Vec<ReadBudget> = kinds.iter().filter_map(|kind| stores.budget(kind)).collect();
-    all.order_by(|one, other| other.excess_s().total_cmp(&one.excess_s()));
+    all.sort_by(|one, other| other.excess_s().total_cmp(&one.excess_s()));
     all
 }
 

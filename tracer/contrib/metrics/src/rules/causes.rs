@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use raftlens_analysis::internal::results::place::Place;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::compare::{Compared, Comparison};
 use super::member::Member;
@@ -48,7 +47,7 @@ pub(super) fn candidate<'a>(
     };
     let mut changes: Vec<Compared<'a>> = comparison.changes_of(&rule.signal).copied().collect();
     changes.retain(|change| !is_excluded(change) && applies(rule, change, comparison));
-    changes.order_by(|one, other| other.size().total_cmp(&one.size()));
+    changes.sort_by(|one, other| other.size().total_cmp(&one.size()));
 
     let least = changes.first()?.size() * SHARE_OF_LARGEST;
     changes.retain(|change| change.size() >= least);
@@ -111,7 +110,7 @@ fn blame(rule: &Rule, changes: &[Compared<'_>], comparison: &Comparison<'_>) -> 
             let mut nodes: Vec<Place> =
                 busiest.map(|change| node(&change.curve.member.name.name)).collect();
 
-            nodes.order();
+            nodes.sort();
             match &nodes[..] {
                 [from, to] => vec![Place::link(from.clone(), to.clone())],
                 _ => nodes,
@@ -146,6 +145,6 @@ fn common_ends(links: &BTreeSet<Place>) -> Vec<Place> {
         open.retain(|link| !link.ends().contains(end));
         ends.push(end.clone());
     }
-    ends.order();
+    ends.sort();
     ends
 }

@@ -8,7 +8,6 @@
 use std::slice;
 
 use raftlens_analysis::internal::stats::periods::{Period, length};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::curve::{Curve, Curves};
 use super::episodes::{Episode, GAP_NS};
@@ -24,7 +23,7 @@ fn margin_ns(episode: &Episode) -> u64 {
 
 /// Joins episodes of symptoms and runs of states. `end_ns` is the time of the last sample.
 pub(super) fn join(mut all: Vec<Episode>, end_ns: u64) -> Vec<Episode> {
-    all.order_by_key(|episode| episode.period_ns.start);
+    all.sort_by_key(|episode| episode.period_ns.start);
 
     // Only an episode that has not ended can take a later one.
     let (mut ended, mut open): (Vec<Episode>, Vec<Episode>) = (Vec::new(), Vec::new());

@@ -8,7 +8,6 @@ use std::ops::Range;
 use std::slice;
 
 use raftlens_analysis::internal::stats::periods::{Period, length, overlap};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::histogram::Histogram;
 use super::member::{Cluster, Member};
@@ -136,7 +135,7 @@ impl Curve<'_> {
 
         // One normal interval at an edge would multiply the mean of a value that has fallen.
         let mut values: Vec<f64> = values.collect();
-        values.order_by(f64::total_cmp);
+        values.sort_by(f64::total_cmp);
         values.get(values.len().saturating_sub(1) / 2).copied()
     }
 

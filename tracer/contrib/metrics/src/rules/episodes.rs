@@ -8,7 +8,6 @@
 //! lasting state are left to `conditions.rs`.
 
 use raftlens_analysis::internal::stats::periods::{self, Period, hull, length, overlap};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::conditions;
 use super::curve::{Curve, Curves, Interval, median_length};
@@ -96,7 +95,7 @@ impl Episode {
     /// small only beside it.
     fn trim(&mut self) -> Vec<Episode> {
         let mut bursts = self.parts.clone();
-        bursts.order_by_key(|burst| burst.period_ns.start);
+        bursts.sort_by_key(|burst| burst.period_ns.start);
         bursts.dedup_by(|next, last| {
             let is_joined = next.period_ns.start <= last.period_ns.end;
             if is_joined {
@@ -167,7 +166,7 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
     // A problem that never ends must not swallow an incident in its middle.
     let mut passing: Vec<Episode> =
         all.extract_if(.., |run| run.has_state && !run.is_standing).collect();
-    all.order_by_key(|run| (run.is_standing, run.period_ns.start));
+    all.sort_by_key(|run| (run.is_standing, run.period_ns.start));
     all.dedup_by(|next, last| {
         let is_close = next.period_ns.start <= last.period_ns.end.saturating_add(GAP_NS);
         let is_same = is_close && next.is_standing == last.is_standing;
@@ -184,7 +183,7 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
     let passing = all.iter_mut().filter(|episode| !episode.is_standing);
     let neighbors: Vec<Episode> = passing.flat_map(Episode::trim).collect();
     all.extend(neighbors);
-    all.order_by_key(|episode| (episode.is_standing, episode.period_ns.start));
+    all.sort_by_key(|episode| (episode.is_standing, episode.period_ns.start));
     all
 }
 
@@ -202,7 +201,7 @@ pub(super) fn baseline(curve: &Curve<'_>) -> Option<f64> {
 }
 
 pub(super) fn lower_quartile(mut values: Vec<f64>) -> Option<f64> {
-    values.order_by(f64::total_cmp);
+    values.sort_by(f64::total_cmp);
     values.get(values.len().saturating_sub(1) / 4).copied()
 }
 

@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use raftlens_analysis::internal::results::finding::{Basis, Finding, ReasonKind};
 use raftlens_analysis::internal::results::measured::{MeasuredCluster, MeasuredIncident};
-use raftlens_model::internal::sorting::Order as _;
 
 /// Returns the findings, the most urgent first. Each tells its most urgent incident.
 pub fn findings(clusters: &[MeasuredCluster]) -> Vec<Finding> {
     let mut incidents: Vec<&Arc<MeasuredIncident>> =
         clusters.iter().flat_map(|cluster| &cluster.incidents).collect();
-    incidents.order_by_key(|incident| Reverse((!incident.is_guideline, incident.urgency())));
+    incidents.sort_by_key(|incident| Reverse((!incident.is_guideline, incident.urgency())));
 
     let mut findings: Vec<Finding> = Vec::new();
     for incident in incidents {
@@ -25,7 +24,7 @@ pub fn findings(clusters: &[MeasuredCluster]) -> Vec<Finding> {
 
         finding.excess_ns = finding.excess_ns.saturating_add(incident.excess_ns);
         finding.windows_ns.extend(incident.period_ns.clone());
-        finding.windows_ns.order_by_key(|window_ns| window_ns.start);
+        finding.windows_ns.sort_by_key(|window_ns| window_ns.start);
     }
     findings
 }

@@ -15,7 +15,6 @@ use raftlens_analysis::internal::stats::periods::{
     Period, hull, intersection, length, overlap, widened,
 };
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::causes::Candidate;
 use super::compare::{Compared, Comparison};
@@ -300,7 +299,7 @@ fn add_evidence(
     };
     let mut changes: Vec<&Compared<'_>> = comparison.changed().collect();
     changes.retain(|change| is_cause(change) || !change.curve.signal.is_auxiliary);
-    changes.order_by_key(|change| (!is_cause(change), !is_own(change)));
+    changes.sort_by_key(|change| (!is_cause(change), !is_own(change)));
     incident.changes =
         changes.iter().map(|change| to_change(comparison, change, is_cause(change))).collect();
     if let Some(plot) = &mut incident.plot {
@@ -352,7 +351,7 @@ fn suspects(comparison: &Comparison<'_>, candidate: &Candidate<'_>) -> Vec<ArcSt
     let peer = link.map(|change| change.curve.label_in(comparison.curves.cluster));
 
     let mut members: Vec<&str> = candidate.members().into_iter().collect();
-    members.order_by_key(|name| Some(*name) != peer);
+    members.sort_by_key(|name| Some(*name) != peer);
     members.into_iter().map(ArcStr::from).collect()
 }
 

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_analysis::internal::results::stores::{ETCD, PD};
 use raftlens_analysis::internal::stats::periods::{Period, hull, intersection};
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::member::{Cluster, Member, PEER_KEYS};
 use super::{blind, membership, restarts, signals};
@@ -42,7 +41,7 @@ pub fn clusters(
     logged_name: &dyn Fn(&str) -> Option<ArcStr>,
 ) -> Vec<Cluster> {
     let mut scraped: Vec<&Scraped> = scraped.iter().collect();
-    scraped.order_by_key(|Scraped { series, .. }| (series.times_ms.first(), &series.target));
+    scraped.sort_by_key(|Scraped { series, .. }| (series.times_ms.first(), &series.target));
 
     let mut members = members(&scraped);
     let of_kind = |kind: &str| -> Vec<&TargetSeries> {
@@ -323,7 +322,7 @@ fn split(members: Vec<Joined<'_>>) -> Vec<Cluster> {
     let has_several = groups.len() > 1;
     let mut clusters: Vec<Cluster> =
         groups.into_iter().filter_map(|(_, members)| to_cluster(members)).collect();
-    clusters.order_by_key(|cluster| cluster.members.first().map(|member| member.name.clone()));
+    clusters.sort_by_key(|cluster| cluster.members.first().map(|member| member.name.clone()));
     if has_several {
         name_clusters(&mut clusters);
     }
@@ -368,7 +367,7 @@ impl Peers {
 }
 
 fn to_cluster(mut members: Vec<Joined<'_>>) -> Option<Cluster> {
-    members.order_by_key(|joined| joined.member.name.clone());
+    members.sort_by_key(|joined| joined.member.name.clone());
 
     // Peers know a member by its id, and probes by its host.
     let names = members.iter().flat_map(|Joined { member, hosts, .. }| {

@@ -41,13 +41,12 @@ mod restarts;
 mod signals;
 pub mod snapshots;
 mod summary;
+#[cfg(feature = "live")]
 pub(crate) mod suspects;
 mod trial;
 
 use std::cmp::Reverse;
 use std::sync::Arc;
-
-use raftlens_model::internal::sorting::Order as _;
 
 use compare::Comparison;
 use curve::Curves;
@@ -121,7 +120,7 @@ fn judge_cluster(cluster: &Cluster, selected_ns: &Period, waits_ns: &[Period]) -
     let mut selected: Vec<&Episode> = all.iter().collect();
     selected.retain(|episode| overlap(&episode.period_ns, &period_ns) > 0);
     let last_ns = selected.iter().map(|episode| episode.period_ns.end).max();
-    selected.order_by_key(|episode| {
+    selected.sort_by_key(|episode| {
         Reverse((Some(episode.period_ns.end) == last_ns, episode.weight_ns()))
     });
     let left_out = selected.split_off(selected.len().min(EPISODES_MAX)).len();
@@ -151,7 +150,7 @@ fn judge_cluster(cluster: &Cluster, selected_ns: &Period, waits_ns: &[Period]) -
         incidents = by_guidelines(curves, &period_ns, &mut notes);
     }
     put_conditions_behind(&mut incidents);
-    incidents.order_by_key(|incident| Reverse(incident.urgency()));
+    incidents.sort_by_key(|incident| Reverse(incident.urgency()));
 
     let mut found = summary::summarize(curves, &period_ns, incidents);
     found.notes.append(&mut notes);
@@ -228,7 +227,7 @@ pub fn select(cluster: &mut MeasuredCluster, at_ns: u64) {
     {
         Arc::make_mut(incident).is_selected = true;
     }
-    cluster.incidents.order_by_key(|incident| Reverse(incident.urgency()));
+    cluster.incidents.sort_by_key(|incident| Reverse(incident.urgency()));
 }
 
 /// Gives the same number to the incidents of one cluster, cause and place.

@@ -7,7 +7,6 @@ use std::{ptr, slice};
 use raftlens_analysis::internal::results::changes::Unit;
 use raftlens_analysis::internal::results::measured::{MemberCurve, MemberEvents, Plot, SignalPlot};
 use raftlens_analysis::internal::stats::periods::{Period, hull, intersection, length, widened};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::compare::{Compared, Comparison};
 use super::curve::{Curve, Curves, Interval};
@@ -86,7 +85,7 @@ pub(super) fn of_changes(
     let plot = |change: &Compared<'_>| {
         let mut same: Vec<&Compared<'_>> = comparison.of(&change.curve.signal.id).collect();
         same.retain(|other| key(other.curve) == key(change.curve));
-        same.order_by(|one, other| other.size().total_cmp(&one.size()));
+        same.sort_by(|one, other| other.size().total_cmp(&one.size()));
 
         let mut members = BTreeSet::new();
         same.retain(|other| {

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 
 use raftlens_analysis::internal::results::logs::ReadBranch;
 use raftlens_analysis::internal::stats::periods::{Period, overlap};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::member::{Cluster, Member};
 
@@ -68,6 +67,6 @@ fn rejections<'a>(member: &'a Member, period_ns: &Period) -> Vec<(&'a str, u64)>
 
     let mut counts: Vec<_> =
         counts.filter(|(reason, count)| *count > 0 && *reason != "cache_miss").collect();
-    counts.order_by_key(|(_, count)| Reverse(*count));
+    counts.sort_by_key(|(_, count)| Reverse(*count));
     counts
 }

@@ -1,7 +1,5 @@
 //! Reads restarts from the start time of a process, and tells a rolling restart from crashes.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::member::{Cluster, Member};
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -67,7 +65,7 @@ pub(super) fn in_turn(cluster: &Cluster) -> Vec<(usize, Restart)> {
     for (index, member) in cluster.members.iter().enumerate() {
         all.extend(of_member(member).into_iter().map(|restart| (index, restart)));
     }
-    all.order_by_key(|(_, restart)| restart.started_ns);
+    all.sort_by_key(|(_, restart)| restart.started_ns);
 
     let mut chains: Vec<Vec<(usize, Restart)>> = Vec::new();
     for (index, restart) in all {

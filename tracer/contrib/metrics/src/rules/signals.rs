@@ -8,7 +8,6 @@ use raftlens_analysis::internal::results::cause::Cause;
 use raftlens_analysis::internal::results::changes::Unit;
 use raftlens_analysis::internal::results::read_budget::ReadStage;
 use raftlens_analysis::internal::results::stores::{ETCD, PD};
-use raftlens_model::internal::sorting::Order as _;
 use serde::Deserialize;
 
 const TABLES: [&str; 5] = [
@@ -300,8 +299,8 @@ fn tables() -> &'static [SignalTable] {
             table.causes.extend(common.causes.iter().cloned());
 
             // The sort is stable, so within a tier a store's own rules come first.
-            table.signals.order_by_key(|signal| signal.tier);
-            table.causes.order_by_key(|rule| rule.tier);
+            table.signals.sort_by_key(|signal| signal.tier);
+            table.causes.sort_by_key(|rule| rule.tier);
             table
         };
         TABLES.iter().map(|text| with_common(toml::from_str(text).unwrap_or_default())).collect()

@@ -6,8 +6,6 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::member::{DUMP_TIMES_NS, Member, SeriesKey};
 use super::restarts::DRIFT_S;
 use crate::readers::{PANEL_DURATION, PANEL_NUMBER, known_metrics};
@@ -51,7 +49,7 @@ impl Snapshots {
         let mut all: Vec<Snapshot> = self.earlier.take().into_iter().collect();
         all.extend([std::mem::take(&mut self.later), other.later]);
 
-        all.order_by(by_time);
+        all.sort_by(by_time);
         self.later = all.pop().unwrap_or_default();
         self.earlier = all.into_iter().next();
     }

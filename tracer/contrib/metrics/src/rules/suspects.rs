@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::stats::periods::{Period, length, overlap};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::curve::{Curve, Interval};
 use super::join::{self, Scraped};
@@ -35,7 +34,7 @@ pub(crate) fn suspect_periods(targets: impl Iterator<Item = TargetSeries>) -> Ve
         }
     }
 
-    suspects.order_by(|(one, _), (other, _)| other.total_cmp(one));
+    suspects.sort_by(|(one, _), (other, _)| other.total_cmp(one));
     suspects.into_iter().take(SUSPECTS_MAX).map(|(_, period_ns)| period_ns).collect()
 }
 

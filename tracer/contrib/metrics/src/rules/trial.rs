@@ -7,7 +7,6 @@ use raftlens_analysis::internal::detect::causality::{self, Roles};
 use raftlens_analysis::internal::results::causality::{CauseTest, Outcome, Outcomes};
 use raftlens_analysis::internal::results::changes::Unit;
 use raftlens_analysis::internal::stats::periods::{self, Period, intersection, length, widened};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::budget;
 use super::causes::{self, Candidate};
@@ -87,7 +86,7 @@ pub(super) fn acting(changes: &[Compared<'_>], comparison: &Comparison<'_>) -> V
         all.extend(active.map(|interval| dated(change, interval)));
     }
 
-    all.order_by_key(|period_ns| period_ns.start);
+    all.sort_by_key(|period_ns| period_ns.start);
     all.dedup_by(|next, last| {
         let is_close = next.start <= last.end.saturating_add(GAP_NS);
         if is_close {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use raftlens_analysis::internal::prepare::attributes::NONE;
 use raftlens_analysis::internal::results::finding::ComponentPart;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Rate, compare};
@@ -52,7 +51,7 @@ pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
         }
     }
     let mut optional: Vec<_> = optional.into_iter().filter(|entry| entry.1.1 >= least_ns).collect();
-    optional.order_by(|a, b| b.1.1.total_cmp(&a.1.1));
+    optional.sort_by(|a, b| b.1.1.total_cmp(&a.1.1));
     let examined = optional.into_iter().take(EXAMINED_MAX);
     examined.filter_map(|(operation, (rows, ns))| candidate(cx, operation, rows, ns)).collect()
 }

@@ -11,7 +11,6 @@ use foldhash::fast::RandomState;
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, Window};
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};
@@ -38,7 +37,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
         _ => 0,
     };
     let by_impact = |a: &Candidate, b: &Candidate| cx.impact_ns(b).total_cmp(&cx.impact_ns(a));
-    all.order_by(|a, b| stage(a).cmp(&stage(b)).then_with(|| by_impact(a, b)));
+    all.sort_by(|a, b| stage(a).cmp(&stage(b)).then_with(|| by_impact(a, b)));
     let mut merged: Vec<Candidate> = Vec::new();
     // Only candidates of one class merge: an old N+1 must not absorb a new slow host.
     let class = |candidate: &Candidate| (!candidate.is_new, candidate.is_chronic);
@@ -99,7 +98,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
         _ => false,
     };
     let rank = |candidate: &Candidate| (class(candidate), only_describes(candidate));
-    merged.order_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| by_impact(a, b)));
+    merged.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| by_impact(a, b)));
     put_specific_first(cx, &mut merged);
     merged.truncate(FINDINGS_MAX);
     merged

@@ -31,8 +31,7 @@ pub(super) mod within;
 
 use raftlens_analysis::internal::results::finding::Window;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
-use raftlens_model::internal::threads::Threads;
+use raftlens_formats::internal::threads::Threads;
 
 use super::extract::series::{Observation, Series};
 use super::select::change_point::find_window;
@@ -53,7 +52,7 @@ pub(super) fn candidates(
 ) -> Vec<Candidate> {
     let largest = |all: &'_ [Series], size: &dyn Fn(&Series) -> f64| {
         let mut sizes: Vec<(usize, f64)> = all.iter().map(size).enumerate().collect();
-        sizes.order_by(|a, b| b.1.total_cmp(&a.1));
+        sizes.sort_by(|a, b| b.1.total_cmp(&a.1));
         sizes.into_iter().take_while(|entry| entry.1 > 0.0).take(SEARCHED_MAX).map(|entry| entry.0)
     };
     let failed =
@@ -148,7 +147,7 @@ fn windows(
             Some((size, window))
         });
         let mut found: Vec<(f64, Window)> = found.into_iter().flatten().collect();
-        found.order_by(|a, b| b.0.total_cmp(&a.0));
+        found.sort_by(|a, b| b.0.total_cmp(&a.0));
         found.into_iter().map(|(_, window)| window)
     };
     let (components, requests) = times.split_at(times.len().saturating_sub(1));

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::results::tables::NewError;
-use raftlens_model::internal::sorting::Order as _;
 
 use crate::extract::dataset::Dataset;
 use crate::extract::row::Row;
@@ -36,7 +35,7 @@ pub(crate) fn find(data: &Dataset) -> Vec<NewError> {
         })
         .filter(|error| error.message != "true")
         .collect();
-    found.order_by(|a, b| {
+    found.sort_by(|a, b| {
         (b.requests, &a.operation, &a.message).cmp(&(a.requests, &b.operation, &b.message))
     });
     found.truncate(LISTED_MAX);

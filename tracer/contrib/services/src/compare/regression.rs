@@ -12,7 +12,6 @@ use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::ComponentPart;
 use raftlens_analysis::internal::stats::significance::{Distribution, ln_normal_tail};
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::candidate::{Basis, Blame, Candidate, Context, Periods};
 use super::effect::{Effect, compare};
@@ -43,7 +42,7 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         let belongs = |effect: &mut &Effect| ends(cx, effect.key).contains(service);
         let mut own: Vec<&Effect> =
             rest.extract_if(.., belongs).filter(|effect| has_regressed(effect)).collect();
-        own.order_by(|a, b| b.consistent_ns().total_cmp(&a.consistent_ns()));
+        own.sort_by(|a, b| b.consistent_ns().total_cmp(&a.consistent_ns()));
         let mut candidate =
             Candidate::from_effects(Basis::Regression, own.into_iter().cloned().collect());
         let is_clear = is_regression(cx, periods, &candidate, (blame, scores.len()));
@@ -75,7 +74,7 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     }
     let mut effects: Vec<Effect> =
         effects.into_iter().filter(|effect| effect.consistent_ns() > 0.0).collect();
-    effects.order_by(|a, b| b.excess_ns.total_cmp(&a.excess_ns));
+    effects.sort_by(|a, b| b.excess_ns.total_cmp(&a.excess_ns));
     let mut global = Candidate::from_effects(Basis::Global, effects);
     global.effects.insert(0, whole);
     global.confidence = match periods {

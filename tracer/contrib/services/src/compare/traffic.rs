@@ -5,7 +5,6 @@ use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern};
 use raftlens_analysis::internal::stats::significance::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::candidate::{Basis, Blame, Candidate, Context, Periods};
 use super::effect::{Claim, Rate};
@@ -90,7 +89,7 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         (added_ns >= least_ns).then_some((added_ns, operation, counts))
     });
     let mut increases: Vec<(f64, u32, [f64; 2])> = increases.collect();
-    increases.order_by(|a, b| b.0.total_cmp(&a.0));
+    increases.sort_by(|a, b| b.0.total_cmp(&a.0));
     let mut found: Vec<Candidate> = Vec::new();
     for (added_ns, operation, counts) in increases.into_iter().take(EXAMINED_MAX) {
         let own = &calls[operation as usize];

@@ -11,8 +11,7 @@ use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{Test, Window};
 use raftlens_analysis::internal::stats::significance::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
-use raftlens_model::internal::threads::Threads;
+use raftlens_formats::internal::threads::Threads;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect, Rate, compare};
@@ -216,7 +215,7 @@ pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candida
 /// one key in the same component.
 fn join(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     for by_value in [true, false] {
-        all.order_by(|a, b| cx.impact_ns(b).total_cmp(&cx.impact_ns(a)));
+        all.sort_by(|a, b| cx.impact_ns(b).total_cmp(&cx.impact_ns(a)));
         let mut joined: BTreeMap<(bool, String, Option<ComponentKey>), Candidate> = BTreeMap::new();
         for mut candidate in all {
             let Some(condition) = candidate.split.as_ref().map(|split| split.condition) else {

@@ -32,11 +32,12 @@ impl Dataset {
         self.operations.get(operation as usize).map(OperationName::identity).unwrap_or_default()
     }
 
-    /// Takes rows whose operation ids index `operations`.
+    /// Takes rows whose operation ids index `operations`. `relabel` gets each row whose operations change.
     pub(crate) fn new(
         operations: &[OperationName],
         attributes: AttributeIds,
         [mut rows, baseline]: [Vec<Row>; 2],
+        relabel: fn(&mut Row),
     ) -> Self {
         let current = rows.len();
         rows.extend(baseline);
@@ -46,12 +47,12 @@ impl Dataset {
             renumber(row, |old| new_ids.get(old as usize).copied().unwrap_or(NONE));
         }
 
-        let targets = targets::divide(&mut operations, &attributes, &mut rows);
+        let targets = targets::divide(&mut operations, &attributes, &mut rows, relabel);
         Dataset { operations, targets, attributes, rows, current }
     }
 
     /// Replaces the baseline with the input of another dataset.
-    pub(crate) fn with_baseline(mut self, baseline: &Dataset) -> Dataset {
+    pub(crate) fn with_baseline(mut self, baseline: &Dataset, relabel: fn(&mut Row)) -> Dataset {
         self.rows.truncate(self.current);
 
         // The baseline's operations get IDs after the input's, until `new` merges the equal ones.
@@ -67,7 +68,7 @@ impl Dataset {
             }
         }
 
-        Dataset::new(&self.operations, self.attributes, [self.rows, rows])
+        Dataset::new(&self.operations, self.attributes, [self.rows, rows], relabel)
     }
 
     /// Returns the input's rows.

@@ -9,11 +9,9 @@ use raftlens_analysis::internal::detect::paths::workload::OperationName;
 use raftlens_analysis::internal::prepare::attributes::AttributeIds;
 use raftlens_analysis::internal::prepare::called_systems::backend_of;
 use raftlens_model::SpanKind;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::row::{CALLS_MAX, Call, Row};
 use super::statements::{self, abbreviate, fingerprint};
-use crate::detect::relabel_siblings;
 
 /// Most statements of one operation that are distinguished: the most frequent. The rest stay together.
 const STATEMENTS_MAX: usize = 32;
@@ -35,6 +33,7 @@ pub(super) fn divide(
     operations: &mut Vec<OperationName>,
     attributes: &AttributeIds,
     rows: &mut [Row],
+    relabel: fn(&mut Row),
 ) -> Vec<Target> {
     let mut targets = vec![Target::default(); operations.len()];
     let is_key = |key: u32| statements::KEYS.contains(&attributes.key_name(key));
@@ -73,7 +72,7 @@ pub(super) fn divide(
             targets[operation as usize].statement = Some(std::mem::take(only));
             continue;
         }
-        statements.order_by_key(|(_, (calls, _))| std::cmp::Reverse(*calls));
+        statements.sort_by_key(|(_, (calls, _))| std::cmp::Reverse(*calls));
         for (statement, (_, ids)) in statements.into_iter().take(STATEMENTS_MAX) {
             moves.extend(ids.into_iter().map(|id| ((operation, id), operations.len() as u32)));
             operations.push(operations[operation as usize].clone());
@@ -95,7 +94,7 @@ pub(super) fn divide(
         }
         // The labels of a truncated row count calls that it no longer has.
         if moved > 1 && row.calls.len() < CALLS_MAX {
-            relabel_siblings(row);
+            relabel(row);
         }
     }
     targets

@@ -7,7 +7,7 @@ use raftlens_analysis::internal::results::finding::{FindingLatency, Window};
 use crate::compare::candidate::{Basis, Candidate, Context};
 use crate::compare::effect::{compare, latency};
 use crate::extract::series::{ComponentKey, Observation};
-use crate::losses::Counted;
+use crate::render::losses::Counted;
 
 /// Returns the latency of the other calls, and of the outliers in the counted requests. `None` for a
 /// candidate that compares a period or an attribute, whose headline says which calls it is about.

@@ -6,7 +6,6 @@ use raftlens_analysis::internal::prepare::attributes::NONE;
 use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, ReasonKind};
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 
 use crate::compare::candidate::{Basis, Candidate, Context};
 use crate::compare::effect::Claim;
@@ -14,7 +13,7 @@ use crate::detect::holders::{self, Holder};
 use crate::extract::busy_time::SelfTime;
 use crate::extract::row::{Detail, Label, Row};
 use crate::extract::series::{ComponentKey, Observation};
-use crate::losses::Counted;
+use crate::render::losses::Counted;
 
 /// The common properties of a candidate's calls.
 pub(super) struct Details {
@@ -56,7 +55,7 @@ impl Details {
         let labels = pattern_labels(cx, candidate).into_iter();
         let mut labels: Vec<(&Row, &Label)> =
             labels.map(|found| (found.row, found.label)).collect();
-        labels.order_by_key(|(_, label)| label.ns);
+        labels.sort_by_key(|(_, label)| label.ns);
         let median = labels.get(labels.len() / 2);
         let explain_label =
             median.and_then(|(row, label)| Some(ComponentKey::new(row, row.call(label.call)?)));
@@ -117,7 +116,7 @@ impl Details {
     pub(super) fn narrow(&mut self, cx: &Context<'_>, candidate: &Candidate, counted: &Counted) {
         let mut labels = pattern_labels(cx, candidate);
         labels.retain(|found| counted.has(found.at));
-        labels.order_by_key(|found| found.label.ns);
+        labels.sort_by_key(|found| found.label.ns);
 
         // The label must stay one of the component that the finding names.
         let is_named = |found: &RowLabel<'_>| {

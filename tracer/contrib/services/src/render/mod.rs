@@ -3,6 +3,7 @@
 pub(crate) mod advice;
 mod counted;
 mod details;
+pub(super) mod losses;
 pub(super) mod patterns;
 pub(super) mod text;
 
@@ -19,16 +20,15 @@ use raftlens_analysis::internal::results::place::Place;
 use raftlens_analysis::internal::stats::bursts::Bursts;
 use raftlens_analysis::internal::stats::significance::Counts;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::compare::candidate::{Basis, Candidate, Context};
 use super::compare::effect::{Effect, latency};
 use super::compare::novelty::is_in_baseline;
 use super::extract::row::Detail;
 use super::extract::series::ComponentKey;
-use super::losses::Counted;
 use super::select::slow::Slow;
 use crate::render::details::Details;
+use crate::render::losses::Counted;
 
 /// Most example traces of a finding.
 const EXAMPLES_MAX: usize = 3;
@@ -192,7 +192,7 @@ fn draft<'a>(
     let weight: f64 = affected.iter().map(|(row, _)| data.row(*row).weight).sum();
     // The clearest example is the one in which the finding takes the largest share.
     let clarity = |(row, ns): &(u32, f64)| ns / data.row(*row).duration_ns.max(1) as f64;
-    affected.order_by(|a, b| clarity(b).total_cmp(&clarity(a)));
+    affected.sort_by(|a, b| clarity(b).total_cmp(&clarity(a)));
     let examples = affected.iter().map(|entry| entry.0).filter(|row| is_listed(*row as usize));
     let examples: Vec<u32> = examples.take(EXAMPLES_MAX).collect();
     let details = Details::new(cx, candidate);

@@ -21,7 +21,7 @@ use crate::extract::busy_time::SelfTime;
 use crate::extract::row::Detail;
 use crate::extract::series::{ComponentKey, Observation};
 use crate::keys;
-use crate::losses::Counted;
+use crate::render::losses::Counted;
 
 /// Most attributes, components or operations in one list.
 const LISTED_MAX: usize = 4;

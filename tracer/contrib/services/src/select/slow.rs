@@ -14,7 +14,6 @@ use foldhash::fast::RandomState;
 use raftlens_analysis::internal::results::tables::RequestLimit;
 use raftlens_analysis::internal::stats::significance::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::sorting::Order as _;
 
 use crate::extract::census::Durations;
 use crate::extract::dataset::Dataset;
@@ -133,7 +132,7 @@ impl Slow {
             slow.add_slow(&operation, census, is_dump);
             slow.add_delayed(&operation, is_affected);
         }
-        slow.limits.order_by_key(|limit| Reverse((limit.slow, limit.requests)));
+        slow.limits.sort_by_key(|limit| Reverse((limit.slow, limit.requests)));
         slow
     }
 

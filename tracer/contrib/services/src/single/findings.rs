@@ -18,7 +18,6 @@ use raftlens_analysis::internal::stats::significance::Counts;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{Key, SpanView as _};
 
 use super::explain;
@@ -90,6 +89,6 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64, all_ns: u64)
     reasons.retain(|reason| {
         matches!(reason.kind, ReasonKind::Pattern(_)) || reason.share >= TUNING.self_time_share
     });
-    reasons.order_by_key(|reason| !reason.explains_largest_row);
+    reasons.sort_by_key(|reason| !reason.explains_largest_row);
     reasons.into_iter().map(finding).collect()
 }

@@ -14,7 +14,6 @@ use std::collections::HashSet;
 
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanSet;
 
 use super::one_run::name_largest_steps;
@@ -65,7 +64,7 @@ fn explain_breakdown<S: SpanSet>(
     }
 
     if let Some(others) = reasons.get_mut(1..) {
-        others.order_by_key(|reason| Reverse(reason.ns));
+        others.sort_by_key(|reason| Reverse(reason.ns));
     }
     reasons.truncate(REASONS_MAX);
     let mut stated = HashSet::new();

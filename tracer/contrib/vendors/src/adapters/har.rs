@@ -12,7 +12,6 @@ use raftlens_formats::internal::format::time::Unit;
 use raftlens_formats::internal::format::time::values::timestamp;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, Value, find};
 
 use super::playwright::requests::{request, without_query};
@@ -72,7 +71,7 @@ impl Reader for HarFile {
         let mut requests: Vec<Span> = Vec::new();
         let mut entries: Vec<&[Attribute]> =
             list(find(log, "entries")).iter().map(|element| map(Some(element))).collect();
-        entries.order_by_key(|request| {
+        entries.sort_by_key(|request| {
             find(request, "startedDateTime").and_then(timestamp).map(|timestamp| timestamp.0)
         });
         for entry in entries {

@@ -32,7 +32,6 @@ impl Reader for Logfmt {
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
         advance_by_lines(chunk, builder, max_spans, |line, builder| {
-            builder.notices.check_utf8(line);
             take(line, builder);
         })
     }

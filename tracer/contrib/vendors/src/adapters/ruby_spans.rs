@@ -51,7 +51,6 @@ impl Reader for RubySpans {
             match text.value() {
                 Ok(value) => {
                     let end = text.at;
-                    builder.notices.check_utf8(&chunk.bytes[at..end]);
                     at = end;
                     let Some(Value::Map(entries)) = value else { continue };
                     let mut entries = entries.to_vec();

@@ -119,7 +119,6 @@ impl GenericSpans {
                 }
                 self.formats.normalize_json(value, &mut builder.notices);
             }
-            builder.notices.check_utf8(&chunk.bytes[at..end]);
             at = end;
             if let Some(value) = value {
                 let service = dialects::header_service(&value);

@@ -138,7 +138,6 @@ impl MappedSpans {
             }
             false => self.table.objects(text, &mut values, builder),
         };
-        builder.notices.check_utf8(&text[..taken]);
         // Other chunks have the same row numbers but need different ids.
         self.add_spans(&values, fnv1a_128(&String::from_utf8_lossy(&text[..taken])), builder);
         (taken, outcome)

@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 
 use raftlens_formats::internal::format::parse::scalars::{integer, number, text_of};
 use raftlens_formats::internal::format::time::values::date_ns;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Attribute, Value};
 
 use super::rows::{List, Rows, is_input_key};
@@ -113,7 +112,7 @@ fn ranked<'a>(
 ) -> Ranked<'a> {
     let mut found: Vec<_> =
         list.columns.iter().filter_map(|column| Some((rank(column)?, column))).collect();
-    found.order_by_key(|(rank, column)| {
+    found.sort_by_key(|(rank, column)| {
         (column.outer.is_some(), *rank, usize::MAX - column.cells.len())
     });
     found.into_iter().map(|ranked| ranked.1).collect()

@@ -6,7 +6,6 @@ use raftlens_formats::internal::format::notice::Notice;
 use raftlens_formats::internal::format::notice_collector::{Notices, abbreviate};
 use raftlens_formats::internal::format::parse::scalars::number;
 use raftlens_formats::internal::format::time::values::timestamp;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Attribute, Value};
 
 use super::rows::Rows;
@@ -147,7 +146,7 @@ fn closest(keys: &[String], wanted: &str) -> Vec<String> {
         let is_shared = |pair: &&[u8]| memchr::memmem::find(wanted.as_bytes(), pair).is_some();
         let shared =
             |key: &String| key.to_ascii_lowercase().as_bytes().windows(2).filter(is_shared).count();
-        keys.order_by_key(|key| Reverse(shared(key)));
+        keys.sort_by_key(|key| Reverse(shared(key)));
         keys.truncate(MAX_KEYS);
     }
     keys

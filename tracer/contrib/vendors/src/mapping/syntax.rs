@@ -3,7 +3,6 @@
 use std::str::FromStr;
 
 use raftlens_formats::internal::format::time::Unit;
-use raftlens_model::internal::sorting::Order as _;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -82,7 +81,6 @@ impl FromStr for Mapping {
     type Err = MappingError;
 
     fn from_str(text: &str) -> Result<Mapping, MappingError> {
-        let text = text.trim_start_matches('\u{feff}');
         let document = DeTable::parse(text).map_err(|error| {
             let offset = error.span().map_or(0, |span| span.start);
             (offset, MappingErrorKind::Syntax(error.message().to_owned()))
@@ -114,7 +112,7 @@ fn items<'a>(table: &'a DeTable<'a>) -> Vec<Item<'a>> {
             offset: key.span().start,
         };
     let mut items: Vec<_> = table.iter().map(item).collect();
-    items.order_by_key(|item| item.offset);
+    items.sort_by_key(|item| item.offset);
     items
 }
 

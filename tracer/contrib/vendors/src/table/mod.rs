@@ -208,7 +208,6 @@ impl Reader for TableOfSpans {
                 let taken = broken.map_or(at, |broken| broken.at);
                 return (taken, Err(Fault::cut(chunk.bytes.len())));
             };
-            builder.notices.check_utf8(&rows.bytes[at..at + length]);
             match entries.and_then(|entries| self.take(&entries, builder)) {
                 Ok(true) => {
                     builder.notices.no_spans += std::mem::take(&mut count);
@@ -243,7 +242,6 @@ impl Reader for TableOfSpans {
             else {
                 return Err(Fault::cut(rest.bytes.len()));
             };
-            builder.notices.check_utf8(&text[at..at + length]);
             if let Err(reason) = entries.and_then(|entries| self.take(&entries, builder)) {
                 broken.push(InvalidRow { at, reason });
             }

@@ -220,18 +220,12 @@ const PLAYWRIGHT: &str = include_str!("samples/playwright.trace");
 
 /// A ZIP archive of files that are not compressed, without checksums.
 fn zip(files: &[(&str, &str)]) -> Vec<u8> {
-    let (mut archive, mut list) = (Vec::new(), Vec::new());
-    let number = |number: usize, bytes: usize| number.to_le_bytes()[..bytes].to_vec();
+    let mut archive = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
     for (name, content) in files {
-        let sizes = [number(content.len(), 4), number(content.len(), 4)].concat();
-        let at = number(archive.len(), 4);
-        let head = [&[0; 14][..], &sizes, &number(name.len(), 2), &[0; 2]].concat();
-        archive.extend([b"PK\x03\x04", &head[..], name.as_bytes(), content.as_bytes()].concat());
-        let head = [&[0; 16][..], &sizes, &number(name.len(), 2), &[0; 12], &at].concat();
-        list.extend([b"PK\x01\x02", &head[..], name.as_bytes()].concat());
+        archive.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        std::io::Write::write_all(&mut archive, content.as_bytes()).unwrap();
     }
-    let end = [&[0; 12][..], &number(archive.len(), 4), &[0; 2]].concat();
-    [archive, list, [b"PK\x05\x06", &end[..]].concat()].concat()
+    archive.finish().unwrap().into_inner()
 }
 
 #[test]

@@ -6,7 +6,6 @@
 use std::collections::HashMap;
 
 use raftlens_model::Span;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::open_spans::Ids;
 use super::unitless_durations::UnitlessDurations;
@@ -120,7 +119,7 @@ fn gaps_indicate_ends(held: &[usize], spans: &[Span]) -> bool {
     /// Assumed timestamp resolution in nanoseconds; smaller differences are no evidence.
     const RESOLUTION_NS: u64 = 1_000_000;
     let mut steps: Vec<_> = held.iter().map(|at| &spans[*at]).collect();
-    steps.order_by_key(|span| (span.trace_id, span.start_ns));
+    steps.sort_by_key(|span| (span.trace_id, span.start_ns));
     let mut votes = Votes::default();
     for (earlier, later) in steps.iter().zip(steps.iter().skip(1)) {
         let gap_ns = later.start_ns.saturating_sub(earlier.start_ns);

@@ -77,6 +77,8 @@ pub struct Builder {
     pub mapping: Option<AnyMapping>,
     /// The path of the input; empty if it is unknown.
     pub path: String,
+    /// Whether invalid bytes of the input have been replaced.
+    pub(crate) has_invalid_bytes: bool,
 }
 
 impl Builder {
@@ -139,7 +141,8 @@ impl Builder {
 
     /// Returns the notices about skipped data and assumptions.
     pub(crate) fn all_notices(&self) -> Vec<Notice> {
-        self.notices.list().into_iter().chain(self.inferred_units()).collect()
+        let encoding = self.has_invalid_bytes.then_some(Notice::NotUtf8 { member: None });
+        self.notices.list().into_iter().chain(self.inferred_units()).chain(encoding).collect()
     }
 
     /// Adds the warnings and the guessed units of a builder that has read a member of an archive.

@@ -3,7 +3,6 @@
 
 use std::collections::HashMap;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, SpanId, Value};
 
 use super::open_spans::Ids;
@@ -68,7 +67,7 @@ impl ParentReferences {
             .iter()
             .map(|span| (span.trace_id, span.start_ns, u64::MAX - span.end_ns))
             .collect();
-        times.order_by_key(|times| *times);
+        times.sort_by_key(|times| *times);
         for trace in times.chunk_by(|one, next| one.0 == next.0) {
             let mut last_end_ns = None;
             for end_ns in trace.iter().map(|times| Some(u64::MAX - times.2)) {
@@ -158,7 +157,7 @@ fn index_by_alias(spans: &[Span]) -> HashMap<Ids, Vec<usize>> {
             all.entry((span.trace_id, id)).or_default().push(at);
         }
     }
-    all.values_mut().for_each(|alike| alike.order_by_key(|at| spans[*at].start_ns));
+    all.values_mut().for_each(|alike| alike.sort_by_key(|at| spans[*at].start_ns));
     all
 }
 

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 use raftlens_model::internal::fault::{Fault, FaultKind, Parsed};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, Attribute, Value, find};
 
 use super::event::Event;
@@ -132,7 +131,7 @@ impl Document {
     fn pack(&mut self) {
         let all = [&mut self.threads, &mut self.operations].map(std::mem::take);
         let mut events: Vec<Box<Event>> = all.into_iter().flat_map(ByTrack::into_events).collect();
-        events.order_by_key(|event| event.order);
+        events.sort_by_key(|event| event.order);
         let packed = self.packed.insert(EventQueue::default());
         events.into_iter().for_each(|event| packed.push(event));
     }

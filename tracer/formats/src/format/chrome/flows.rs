@@ -4,7 +4,6 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, Link, Span};
 
 use super::event::Event;
@@ -98,7 +97,7 @@ impl Flows {
             known.extend(span.links.iter().map(|link| (index, link.trace_id, link.span_id)));
         }
         for mut flow in self.flows {
-            flow.order_by_key(|bound| (bound.time_ns, bound.order));
+            flow.sort_by_key(|bound| (bound.time_ns, bound.order));
             let mut source = None;
             for bound in flow {
                 let Some(span) = span_of[bound.slice] else { continue };

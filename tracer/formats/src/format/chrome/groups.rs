@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 
 use foldhash::quality::FixedState;
-use raftlens_model::internal::union_find::UnionFind;
+use petgraph::unionfind::UnionFind;
 
 use super::event::Event;
 
@@ -139,29 +139,29 @@ impl Grouping {
         }
         self.merge();
         let mut event_groups = EventGroups { intervals: self.intervals };
-        let mut sets = UnionFind::new(event_groups.intervals.len());
+        let mut sets = UnionFind::<u32>::new(event_groups.intervals.len());
         let mut first_of_flow: HashMap<u64, u32, FixedState> = HashMap::default();
         // An interval may have no slice, so a flow that binds to the next slice also pulls in the
         // following intervals.
         let mut waits = vec![false; event_groups.intervals.len()];
         for FlowEvent { flow, place, may_wait } in self.flows {
             let at = event_groups.find(place);
-            sets.join(at as u32, *first_of_flow.entry(flow).or_insert(at as u32));
+            sets.union(at as u32, *first_of_flow.entry(flow).or_insert(at as u32));
             waits[at] |= may_wait;
         }
         for (at, pair) in event_groups.intervals.windows(2).enumerate() {
             if waits[at] && pair[0].from.track == pair[1].from.track {
-                sets.join(at as u32, at as u32 + 1);
+                sets.union(at as u32, at as u32 + 1);
                 waits[at + 1] |= pair[1].from.ns == pair[1].to_ns;
             }
         }
         let intervals = &mut event_groups.intervals;
         for at in 0..intervals.len() {
-            let first = sets.find(at as u32) as usize;
+            let first = sets.find_mut(at as u32) as usize;
             intervals[first].last = intervals[first].last.max(intervals[at].last);
         }
         for at in 0..intervals.len() {
-            intervals[at].last = intervals[sets.find(at as u32) as usize].last;
+            intervals[at].last = intervals[sets.find_mut(at as u32) as usize].last;
         }
         event_groups
     }

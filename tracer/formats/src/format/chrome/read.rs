@@ -10,8 +10,8 @@
 
 use std::collections::VecDeque;
 
+use crate::threads::Threads;
 use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::internal::threads::Threads;
 
 use super::document::Document;
 use super::event::{Event, Last};

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::profile;
-use raftlens_model::internal::sorting::permute;
 use raftlens_model::{ArcStr, Attribute, Span, SpanId, TraceId, Value};
 
 use super::document::{Converter, Process};
@@ -37,13 +36,11 @@ pub(super) struct Spans {
 }
 
 impl Spans {
-    /// Sorts the spans in place and returns them.
-    pub(super) fn in_order(mut self) -> Vec<Span> {
-        // The permutation: the span that belongs at each index.
-        let mut wanted: Vec<usize> = (0..self.spans.len()).collect();
-        wanted.sort_by_key(|at| self.orders[*at]);
-        permute(wanted, &mut |one, other| self.spans.swap(one, other));
-        self.spans
+    /// Returns the spans in the order of the file.
+    pub(super) fn in_order(self) -> Vec<Span> {
+        let mut ordered = Vec::from_iter(self.orders.into_iter().zip(self.spans));
+        ordered.sort_by_cached_key(|(order, _)| *order);
+        ordered.into_iter().map(|(_, span)| span).collect()
     }
 }
 

@@ -3,8 +3,6 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::kinds::Kind;
 use crate::extensions::{EXTENSIONS, KINDS, missing_features};
 use crate::format::extension::AnyMapping;
@@ -36,7 +34,7 @@ impl InputFormat {
     pub fn names() -> Vec<&'static str> {
         let mappings = EXTENSIONS.iter().flat_map(|extension| extension.mapping_names());
         let mut names: Vec<_> = KINDS.iter().copied().map(|kind| kind.id).chain(mappings).collect();
-        names.order();
+        names.sort();
         names.dedup();
         names
     }

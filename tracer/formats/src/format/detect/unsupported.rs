@@ -180,6 +180,16 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
+        dialect: "UTF-16 without a byte order mark",
+        advice: "save it as UTF-8",
+        recognizes: |input| {
+            matches!(
+                input.bytes,
+                [1..=127, 0, 1..=127, 0, 1..=127, 0, ..] | [0, 1..=127, 0, 1..=127, 0, 1..=127, ..]
+            )
+        },
+    },
+    Unsupported {
         dialect: "a Git LFS pointer",
         advice: "fetch the file with git lfs pull",
         recognizes: |input| input.text.starts_with(b"version https://git-lfs"),

@@ -1,4 +1,4 @@
-//! Decompresses gzip and zstd, detected by their magic numbers, and transcodes UTF-16 to UTF-8.
+//! Decompresses gzip and zstd, detected by their magic numbers.
 //! Concatenated members or frames, as in appended files, are supported.
 //!
 //! Decompression is lazy, so memory use does not depend on the decompressed size.
@@ -10,11 +10,6 @@ use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::BlockDecodingStrategy;
 use ruzstd::decoding::FrameDecoder;
 
-use super::archive;
-use super::archive::ZIP;
-use super::utf16::{Utf16, order_of};
-use super::window::Input;
-
 /// Maximum zstd window size in bytes, which the decoder must buffer. `zstd --long` needs this much.
 const MAX_ZSTD_WINDOW_BYTES: u64 = 128 << 20;
 const GZIP: [u8; 2] = [0x1f, 0x8b];
@@ -22,7 +17,7 @@ const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// Magic number of skippable frames; its first nibble may have any value.
 const ZSTD_SKIPPED: [u8; 3] = [0x2a, 0x4d, 0x18];
 
-/// Number of bytes inspected to detect compression and encoding.
+/// Number of bytes inspected to detect compression.
 const MAGIC_BYTES: usize = 8;
 
 /// The compression format of an input.
@@ -72,57 +67,28 @@ pub(crate) enum Decompressed<R> {
     Plain(Whole<R>),
     Gzip(Box<MultiGzDecoder<Whole<R>>>),
     Zstd(Box<ZstdFrames<Whole<R>>>),
-    Utf16(Box<Utf16<Whole<R>>>),
 }
 
 impl<R: BufRead> Decompressed<R> {
-    /// Detects the compression of `input`. A ZIP archive is returned whole, together with an
-    /// exhausted input.
-    pub(crate) fn new(mut input: R) -> io::Result<(Self, Option<Vec<u8>>)> {
+    /// Detects the compression of `input`.
+    pub(crate) fn new(mut input: R) -> io::Result<Self> {
         let mut prefix = Vec::new();
-        let mut look = [0; MAGIC_BYTES];
-        let seen = match input.fill_buf() {
-            // Peek at the buffer without consuming it.
-            Ok(held) if held.len() >= MAGIC_BYTES => {
-                look.copy_from_slice(&held[..MAGIC_BYTES]);
-                &look[..]
-            }
-            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
-            _ => {
-                input.by_ref().take(MAGIC_BYTES as u64).read_to_end(&mut prefix)?;
-                look[..prefix.len()].copy_from_slice(&prefix);
-                &look[..prefix.len()]
-            }
-        };
-        if seen.starts_with(&ZIP) {
-            let archive = archive::load(prefix, &mut input)?;
-            return Ok((Decompressed::Plain(Cursor::new(Vec::new()).chain(input)), Some(archive)));
-        }
-        let whole = Cursor::new(prefix).chain(input);
-        let packing = detect_compression(seen);
-        let unpacked = match (packing, order_of(seen)) {
-            (Some(Compression::Gzip), _) => {
-                Decompressed::Gzip(Box::new(MultiGzDecoder::new(whole)))
-            }
-            (Some(Compression::Zstd), _) => {
-                Decompressed::Zstd(Box::new(ZstdFrames::new(whole, false)))
-            }
-            _ if has_lengths(seen) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, true))),
-            (None, Some(order)) => Decompressed::Utf16(Box::new(Utf16::new(whole, order))),
-            (None, None) => Decompressed::Plain(whole),
-        };
-        Ok((unpacked, None))
-    }
+        input.by_ref().take(MAGIC_BYTES as u64).read_to_end(&mut prefix)?;
+        let (compression, has_lengths) = (detect_compression(&prefix), has_lengths(&prefix));
 
-    /// Returns whether the content differs from the bytes of the input, so that its offsets do too.
-    pub(crate) fn is_decoded(&self) -> bool {
-        !matches!(self, Decompressed::Plain(_))
+        let whole = Cursor::new(prefix).chain(input);
+        Ok(match compression {
+            Some(Compression::Gzip) => Decompressed::Gzip(Box::new(MultiGzDecoder::new(whole))),
+            Some(Compression::Zstd) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, false))),
+            None if has_lengths => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, true))),
+            None => Decompressed::Plain(whole),
+        })
     }
 
     /// Returns the compression format.
     pub(crate) fn packing(&self) -> Option<Compression> {
         match self {
-            Decompressed::Plain(_) | Decompressed::Utf16(_) => None,
+            Decompressed::Plain(_) => None,
             Decompressed::Gzip(_) => Some(Compression::Gzip),
             Decompressed::Zstd(_) => Some(Compression::Zstd),
         }
@@ -135,23 +101,6 @@ impl<R: BufRead> Read for Decompressed<R> {
             Decompressed::Plain(input) => input.read(buffer),
             Decompressed::Gzip(input) => input.read(buffer),
             Decompressed::Zstd(input) => input.read(buffer),
-            Decompressed::Utf16(input) => input.read(buffer),
-        }
-    }
-}
-
-impl<R: BufRead> Input for Decompressed<R> {
-    fn held(&mut self) -> io::Result<&[u8]> {
-        match self {
-            Decompressed::Plain(input) => input.fill_buf(),
-            Decompressed::Gzip(_) | Decompressed::Zstd(_) | Decompressed::Utf16(_) => Ok(&[]),
-        }
-    }
-
-    fn pass(&mut self, bytes: usize) {
-        match self {
-            Decompressed::Plain(input) => input.consume(bytes),
-            Decompressed::Gzip(_) | Decompressed::Zstd(_) | Decompressed::Utf16(_) => {}
         }
     }
 }
@@ -253,9 +202,4 @@ pub(crate) fn is_truncated(error: &io::Error) -> bool {
         cause = error.source();
     }
     false
-}
-
-/// Strips the UTF-8 byte-order mark that some Windows programs write.
-pub(crate) fn without_byte_order_mark(bytes: &[u8]) -> &[u8] {
-    bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }

@@ -4,5 +4,5 @@ pub mod archive;
 pub(super) mod decompress;
 pub(super) mod free_memory;
 pub(super) mod tar;
-mod utf16;
+pub mod text;
 pub(super) mod window;

@@ -4,11 +4,13 @@
 //! window, the window is refilled and the item is parsed again. That is rare, because items are
 //! small relative to the window.
 //!
-//! Input that is already in memory is parsed in place; other input is copied through a buffer.
+//! Once the input is known to be text, the window holds its UTF-8.
 
 use std::io::{self, Read};
 
 use memchr::{memchr_iter, memrchr};
+
+use super::text::{TextDecoder, has_byte_order_mark};
 
 /// Read size in bytes: small enough for the L2 cache, large enough that few items cross a chunk
 /// boundary.
@@ -16,21 +18,12 @@ pub(crate) const CHUNK_BYTES: usize = 128 << 10;
 /// Size of the first read in bytes, since most inputs are small.
 const FIRST_BYTES: usize = 8 << 10;
 
-/// The source of a window's bytes.
-pub(crate) trait Input: Read {
-    /// Returns the upcoming bytes that are already in memory. Empty at the end, or if the input
-    /// must be read through a buffer.
-    fn held(&mut self) -> io::Result<&[u8]>;
-
-    /// Consumes `bytes` of those bytes.
-    fn pass(&mut self, bytes: usize);
-}
-
 /// The part of the input that is in memory.
 pub(crate) struct Window<R> {
     input: R,
-    /// Whether the window still borrows the input's memory instead of using the buffer.
-    is_in_place: bool,
+    /// Present for text, with the bytes of the latest read.
+    decoder: Option<TextDecoder>,
+    undecoded: Vec<u8>,
     buffer: Vec<u8>,
     /// Offsets of the first unconsumed byte and of the end of the available data.
     start: usize,
@@ -61,12 +54,13 @@ pub(crate) enum Filled {
     Failed,
 }
 
-impl<R: Input> Window<R> {
+impl<R: Read> Window<R> {
     /// Creates a window of at most `max_bytes` over `input`, but no smaller than one chunk.
     pub(crate) fn new(input: R, max_bytes: usize, is_unpacked: bool) -> Self {
         Window {
             input,
-            is_in_place: true,
+            decoder: None,
+            undecoded: Vec::new(),
             buffer: Vec::new(),
             start: 0,
             end: 0,
@@ -92,35 +86,31 @@ impl<R: Input> Window<R> {
         self.is_text = false;
     }
 
-    /// Returns the window's underlying bytes, from the first one that it has not moved past.
-    fn seen(&mut self) -> &[u8] {
-        let seen = match self.is_in_place {
-            true if self.end == 0 => None,
-            true => self.input.held().ok().and_then(|held| held.get(..self.end)),
-            false => self.buffer.get(..self.end),
-        };
-        seen.unwrap_or_default()
+    /// Decodes the input as text, from the first unconsumed byte on.
+    pub(crate) fn decode_as_text(&mut self) {
+        if self.decoder.is_some() {
+            return;
+        }
+        let bytes = self.rest().to_vec();
+        self.is_unpacked |= has_byte_order_mark(&bytes);
+
+        let decoder = self.decoder.insert(TextDecoder::default());
+        self.end = decoder.decode(&bytes, self.has_ended, &mut self.buffer, self.start);
+    }
+
+    /// Returns whether invalid bytes of a text have been replaced.
+    pub(crate) fn has_replaced(&self) -> bool {
+        self.decoder.as_ref().is_some_and(|decoder| decoder.has_replaced)
     }
 
     /// Returns the unconsumed bytes.
-    pub(crate) fn rest(&mut self) -> &[u8] {
-        let start = self.start;
-        self.seen().get(start..).unwrap_or_default()
+    pub(crate) fn rest(&self) -> &[u8] {
+        &self.buffer[self.start..self.end]
     }
 
     /// Returns the number of unconsumed bytes.
     pub(crate) fn rest_bytes(&self) -> usize {
         self.end - self.start
-    }
-
-    /// Returns the number of bytes left in an input that is parsed in place. For other inputs it is
-    /// unknown.
-    pub(crate) fn remaining_input_bytes(&mut self) -> usize {
-        let start = self.start;
-        match self.is_in_place {
-            true => self.input.held().map_or(0, |held| held.len().saturating_sub(start)),
-            false => 0,
-        }
     }
 
     /// Returns the number of input bytes consumed.
@@ -154,9 +144,6 @@ impl<R: Input> Window<R> {
         self.move_to_front();
         let more = self.end.saturating_sub(complete).max(1);
         let wanted = (self.end + more).clamp(self.min_bytes, self.max_bytes);
-        if self.is_in_place && self.extend_in_place(wanted) {
-            return Filled::More;
-        }
         let room = (2 * self.buffer.len()).clamp(FIRST_BYTES, CHUNK_BYTES).max(wanted);
         if self.buffer.len() < room {
             self.buffer.resize(room, 0);
@@ -166,9 +153,8 @@ impl<R: Input> Window<R> {
             // Do not fill a previously enlarged buffer completely: the data should stay in the CPU
             // cache.
             let until = self.buffer.len().min(wanted.max(self.end + CHUNK_BYTES));
-            match self.input.read(&mut self.buffer[self.end..until]) {
-                Ok(0) => self.has_ended = true,
-                Ok(bytes) => self.end += bytes,
+            match self.read_until(until) {
+                Ok(()) => {}
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => self.error = Some(error),
             }
@@ -180,24 +166,21 @@ impl<R: Input> Window<R> {
         if self.error.is_some() { Filled::Failed } else { Filled::End }
     }
 
-    /// Extends the in-place window to `wanted` bytes. Returns `false` if the input's memory is
-    /// exhausted; the remainder is then in the buffer.
-    fn extend_in_place(&mut self, wanted: usize) -> bool {
-        match self.input.held() {
-            Ok(held) if held.len() > self.end => {
-                self.end = held.len().min(wanted.max(CHUNK_BYTES));
-                return true;
-            }
-            Ok(held) => {
-                self.buffer.extend_from_slice(held);
-                self.input.pass(self.buffer.len());
-            }
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => self.error = Some(error),
-        }
-        self.is_in_place = false;
-        self.end = self.buffer.len();
-        false
+    /// Reads once, at most as many bytes as fit before the offset `until`.
+    fn read_until(&mut self, until: usize) -> io::Result<()> {
+        let Some(decoder) = &mut self.decoder else {
+            let bytes = self.input.read(&mut self.buffer[self.end..until])?;
+            (self.end, self.has_ended) = (self.end + bytes, bytes == 0);
+            return Ok(());
+        };
+
+        let wanted = (until - self.end).min(CHUNK_BYTES);
+        self.undecoded.resize(self.undecoded.len().max(wanted), 0);
+        let bytes = self.input.read(&mut self.undecoded[..wanted])?;
+        self.has_ended = bytes == 0;
+        self.end =
+            decoder.decode(&self.undecoded[..bytes], self.has_ended, &mut self.buffer, self.end);
+        Ok(())
     }
 
     /// Returns the error that stopped reading.
@@ -209,15 +192,13 @@ impl<R: Input> Window<R> {
     fn move_to_front(&mut self) {
         let start = self.start;
         if self.is_text && start > 0 {
-            let gone = self.seen().get(..start).unwrap_or_default();
+            let gone = &self.buffer[..start];
             let (breaks, last) = (memchr_iter(b'\n', gone).count(), memrchr(b'\n', gone));
             self.lines_before += breaks;
             self.line_start = last.map_or(self.line_start, |last| self.bytes_before + last + 1);
         }
-        match self.is_in_place {
-            true => self.input.pass(start),
-            false if start == 0 => {}
-            false => self.buffer.copy_within(start..self.end, 0),
+        if start > 0 {
+            self.buffer.copy_within(start..self.end, 0);
         }
         self.bytes_before += start;
         self.end -= start;
@@ -225,13 +206,14 @@ impl<R: Input> Window<R> {
     }
 
     /// Returns the input position of the unconsumed byte at `offset`.
-    pub(crate) fn position(&mut self, offset: usize) -> Position {
+    pub(crate) fn position(&self, offset: usize) -> Position {
         let end = (self.start + offset).min(self.end);
-        let (byte, is_unpacked) = (self.bytes_before + end, self.is_unpacked);
+        let (byte, is_unpacked) =
+            (self.bytes_before + end, self.is_unpacked || self.has_replaced());
         if !self.is_text {
             return Position { byte, line: 0, column: 0, is_unpacked };
         }
-        let passed = self.seen().get(..end).unwrap_or_default();
+        let passed = &self.buffer[..end];
         let (breaks, last) = (memchr_iter(b'\n', passed).count(), memrchr(b'\n', passed));
         let line_start = last.map_or(self.line_start, |last| self.bytes_before + last + 1);
         let line = 1 + self.lines_before + breaks;
@@ -242,7 +224,7 @@ impl<R: Input> Window<R> {
 /// Reads the rest of an input, from the first unconsumed byte of its window.
 pub(crate) struct Rest<'a, R>(pub(crate) &'a mut Window<R>);
 
-impl<R: Input> Read for Rest<'_, R> {
+impl<R: Read> Read for Rest<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let Rest(window) = self;
         if window.rest_bytes() == 0 && window.fill() == Filled::Failed {
@@ -256,7 +238,7 @@ impl<R: Input> Read for Rest<'_, R> {
 }
 
 /// A position in the input, relative to its start. For a compressed input, it refers to the
-/// decompressed data, and for UTF-16 to the same text in UTF-8.
+/// decompressed data, and for text to its UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
     /// The 0-based byte offset at which reading stopped.
@@ -265,11 +247,9 @@ pub struct Position {
     pub line: usize,
     /// The 1-based column in bytes; 0 in a binary format.
     pub column: usize,
-    /// Whether the input was compressed or in UTF-16, so that the position refers to the decoded data.
+    /// Whether the input was compressed, or decoding has changed it, so that its offsets differ.
     pub is_unpacked: bool,
 }
-
-impl Position {}
 
 impl std::fmt::Display for Position {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -298,45 +278,6 @@ mod tests {
         }
     }
 
-    impl Input for OneByOne<'_> {
-        fn held(&mut self) -> io::Result<&[u8]> {
-            Ok(&[])
-        }
-
-        fn pass(&mut self, _: usize) {}
-    }
-
-    impl Input for &[u8] {
-        fn held(&mut self) -> io::Result<&[u8]> {
-            Ok(self)
-        }
-
-        fn pass(&mut self, bytes: usize) {
-            *self = &self[bytes..];
-        }
-    }
-
-    /// Exposes only the first `.1` of its remaining bytes at a time.
-    struct Partly<'a>(&'a [u8], usize);
-
-    impl Read for Partly<'_> {
-        fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-            let bytes = self.0.read(buffer)?;
-            self.1 = self.1.saturating_sub(bytes);
-            Ok(bytes)
-        }
-    }
-
-    impl Input for Partly<'_> {
-        fn held(&mut self) -> io::Result<&[u8]> {
-            Ok(&self.0[..self.1])
-        }
-
-        fn pass(&mut self, bytes: usize) {
-            (self.0, self.1) = (&self.0[bytes..], self.1 - bytes);
-        }
-    }
-
     #[test]
     fn a_window_doubles_and_ends() {
         let mut window = Window::new(OneByOne(b"abcdefg"), 1 << 20, false);
@@ -362,33 +303,6 @@ mod tests {
         }
         let place = window.position(0);
         assert_eq!((place.byte, place.line, place.column), (8000, 2001, 2));
-    }
-
-    #[test]
-    fn in_memory_input_is_read_in_place() {
-        let text = b"0123456\n".repeat(100_000);
-        for held in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 3, 400_001, text.len()] {
-            let mut window = Window::new(Partly(&text, held), 1 << 20, false);
-            let (mut taken, mut places) = (Vec::new(), 0);
-            loop {
-                let rest = window.rest();
-                let is_held = held > 0 && text.as_ptr_range().contains(&rest.as_ptr());
-                assert_eq!(is_held, !rest.is_empty() && taken.len() + rest.len() <= held);
-                // Items of five bytes, so that one crosses every chunk boundary.
-                let whole = rest.len() - rest.len() % 5;
-                taken.extend_from_slice(&rest[..whole]);
-                window.take(whole);
-                let place = window.position(0);
-                assert_eq!((place.byte, place.line), (taken.len(), 1 + taken.len() / 8));
-                assert_eq!(place.column, 1 + taken.len() % 8);
-                places += 1;
-                if window.fill() != Filled::More {
-                    break;
-                }
-            }
-            assert!(taken == text && places > 4);
-            assert_eq!(window.fill(), Filled::End);
-        }
     }
 
     #[test]

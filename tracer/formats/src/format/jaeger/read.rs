@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use memchr::{memmem, memrchr};
+use memchr::{memchr, memmem, memrchr};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{ArcStr, Attribute, Value};
@@ -16,7 +16,7 @@ use super::tags::UNKNOWN_SERVICE;
 use crate::format::builder::Builder;
 use crate::format::foreign_documents::Keys;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::json::{Cursor, serde_value};
+use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::Text;
 use crate::format::reader::Reader;
 
@@ -71,6 +71,8 @@ pub(crate) struct JaegerJson {
     processes: HashMap<String, u32>,
     /// Key classification of the innermost trace, or of the envelope.
     keys: Keys,
+    /// Whether a whole document has been read, so that any further input is a series of them.
+    has_ended_document: bool,
 }
 
 impl Reader for JaegerJson {
@@ -99,11 +101,19 @@ impl Reader for JaegerJson {
     }
 
     fn is_between_items(&self) -> bool {
+        if self.has_ended_document {
+            return self.open.is_empty();
+        }
         self.open.last() == Some(&(JaegerLevel::Traces, false))
     }
 
-    /// Finds the comma before a trace that has no object before its spans, as Jaeger writes them.
+    /// Finds the comma before a trace that has no object before its spans, as Jaeger writes them. Among
+    /// several documents, finds the end of a line.
     fn item_end(&self, bytes: &[u8]) -> Option<usize> {
+        if self.has_ended_document {
+            return memchr(b'\n', bytes);
+        }
+
         memmem::find_iter(bytes, b"\"spans\":").find_map(|key| {
             let near = key.saturating_sub(BEFORE_SPANS_BYTES);
             let brace = near + memrchr(b'{', &bytes[near..key])?;
@@ -147,7 +157,7 @@ impl JaegerJson {
             b"spans" => return self.open_value(cursor, JaegerLevel::Spans),
             b"processes" => self.take_processes(cursor, builder)?,
             b"errors" => {
-                let errors = serde_value::<serde_json::Value>(cursor)?;
+                let errors = cursor.value()?;
                 builder.notices.reply_error = reply_error(&errors);
             }
             _ => {
@@ -184,6 +194,7 @@ impl JaegerJson {
 
     fn close(&mut self, level: JaegerLevel, builder: &mut Builder) -> Parsed<()> {
         self.open.pop();
+        self.has_ended_document |= self.open.is_empty();
         if level == JaegerLevel::Trace {
             self.assign_processes(builder);
             self.keys.close(builder);

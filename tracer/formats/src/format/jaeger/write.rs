@@ -7,10 +7,10 @@
 
 use std::io::{self, Write};
 
+use crate::parents::Parents;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::internal::parents::Parents;
 use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value, find};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 use serde_json::Value as Json;

@@ -9,7 +9,7 @@ use raftlens_model::{ArcStr, SpanId, TraceId};
 use crate::format::parse::ids::{all_hexadecimal, foreign_span_id, foreign_trace_id, otlp_id};
 use crate::format::parse::interner::Interner;
 use crate::format::parse::json::Cursor;
-use crate::format::parse::number::{Integer, digits};
+use crate::format::parse::number::{Integer, digits, exact_integer};
 
 impl<'a> Cursor<'a> {
     /// Parses a string as bytes; `null` is empty.
@@ -87,23 +87,12 @@ impl<'a> Cursor<'a> {
         self.in_range(wide)
     }
 
-    /// Parses a number with a sign, fraction or exponent. `5.0` and `1e3` are valid JSON integers.
-    /// Beyond 53 bits a float is inexact, and guessing would shift a timestamp by hundreds of
-    /// nanoseconds.
+    /// Parses a number with a sign, fraction or exponent.
     fn nonstandard_int<T: Integer>(&self, text: &[u8]) -> Parsed<T> {
-        const EXACT: f64 = 9_007_199_254_740_992.0;
-        let is_rounded =
-            |float: f64| (float - float.round()).abs() <= float.abs() * 2.0 * f64::EPSILON;
         let text = String::from_utf8_lossy(text);
-        if let Ok(wide) = text.parse::<i128>() {
-            return self.in_range(wide);
-        }
-        match text.parse::<f64>() {
-            // Grafana divides microseconds by 1,000 and multiplies them again: `1000.9999999999999`.
-            Ok(float) if float.abs() <= EXACT && is_rounded(float) => {
-                self.in_range(float.round() as i128)
-            }
-            _ => Err(self.wrong(format!("{text} is not an exact integer"), T::NAME)),
+        match text.parse().ok().or_else(|| exact_integer(text.parse().ok()?)) {
+            Some(wide) => self.in_range(wide),
+            None => Err(self.wrong(format!("{text} is not an exact integer"), T::NAME)),
         }
     }
 

@@ -4,9 +4,9 @@
 //! The outer messages are parsed incrementally with an explicit stack, so a window of a few spans
 //! suffices for a request of any size. Spans, resources and scopes are parsed whole.
 
+use crate::format::parse::wire::{BYTES, Tag, Wire};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::internal::protobuf::{BYTES, Tag, Wire};
 
 use super::groups::Groups;
 use super::proto_span::{last_span, map, scope};

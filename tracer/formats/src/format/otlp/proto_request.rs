@@ -3,8 +3,8 @@
 //! A span with an invalid ID makes a file invalid. In a request only that span is rejected, which OTLP
 //! calls a partial success.
 
+use crate::format::parse::wire::{BYTES, Tag, Wire};
 use raftlens_model::internal::fault::Parsed;
-use raftlens_model::internal::protobuf::{BYTES, Tag, Wire};
 use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
 
 use super::json_span::JsonSpanScope;

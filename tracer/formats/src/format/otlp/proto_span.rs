@@ -1,10 +1,8 @@
 //! Decodes one OTLP protobuf span. Field numbers come from opentelemetry-proto. Unknown fields are
 //! skipped, and the last duplicate wins.
 
+use crate::format::parse::wire::{BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint};
 use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::internal::protobuf::{
-    BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint,
-};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, Status, TraceId, Value};
 
 use super::json_span::{JsonSpanScope, kind, no_value, push_event, status_of};

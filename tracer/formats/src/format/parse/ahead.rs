@@ -9,11 +9,12 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use memchr::{memchr, memmem};
-use raftlens_model::internal::threads::{Threads, lock};
+use raftlens_model::internal::mutex::lock;
 
 use super::chunk::Chunk;
 use super::interner::{Interner, Values};
 use super::json::Cursor;
+use crate::threads::Threads;
 
 /// Chunk size in bytes that makes starting threads worthwhile.
 pub(crate) const READ_AHEAD_BYTES: usize = 2 << 20;

@@ -1,9 +1,8 @@
-//! A small pull parser for JSON in a byte slice.
+//! A pull parser for JSON in a byte slice, which can stop at the end of a window and restart at the last span.
 //!
-//! It is used instead of serde_json for three reasons: it can stop at the end of a window and
-//! restart at the last span, which streaming requires; it tracks its byte offset; and its speed is
-//! measured by the `ingest` benchmark. It is as strict as JSON, treats `null` as absent, and limits
-//! nesting to [`MAX_DEPTH`].
+//! serde_json reads the spans of Zipkin ([`Cursor::value`]). With it or jiter, `slow` takes over 1.25 times as
+//! long on OTLP, Jaeger and Chrome; see "Libraries" in `BENCHMARKS.md`. The parser treats `null` as absent, and
+//! limits nesting to [`MAX_DEPTH`].
 
 use std::borrow::Cow;
 
@@ -13,6 +12,9 @@ use serde_json::error::Category;
 /// Maximum nesting depth of objects and arrays, which bounds the parser's stack.
 const MAX_DEPTH: usize = 128;
 
+/// The bytes that are validated as UTF-8 at once. The value at their end is parsed twice.
+const TEXT_BLOCK_BYTES: usize = 16 << 10;
+
 /// The UTF-8 byte-order mark, which some Windows programs write.
 const BYTE_ORDER_MARK: &[u8; 3] = b"\xef\xbb\xbf";
 
@@ -21,15 +23,16 @@ pub(crate) struct Cursor<'a> {
     pub(crate) bytes: &'a [u8],
     pub(crate) at: usize,
     depth: usize,
-    /// Bytes of the text that are known to be UTF-8.
-    pub(super) checked: &'a str,
+    /// A part of the bytes as a string, and its offset. Thousands of bytes are validated as fast as a few strings.
+    text: &'a str,
+    text_start: usize,
     /// Non-standard id strings seen since this list was last drained.
     pub(crate) nonstandard_ids: Vec<String>,
 }
 
 impl<'a> Cursor<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
-        Cursor { bytes, at: 0, depth: 0, checked: "", nonstandard_ids: Vec::new() }
+        Cursor { bytes, at: 0, depth: 0, text: "", text_start: 0, nonstandard_ids: Vec::new() }
     }
 
     /// Skips whitespace and returns the next byte without consuming it.
@@ -422,25 +425,69 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// Deserializes the next value with serde.
-pub(crate) fn serde_value<'a, T: serde::Deserialize<'a>>(cursor: &mut Cursor<'a>) -> Parsed<T> {
-    cursor.peek()?;
-    let rest = &cursor.bytes[cursor.at..];
-    let mut values = serde_json::Deserializer::from_slice(rest).into_iter::<T>();
-    match values.next() {
-        Some(Ok(value)) => {
-            cursor.at += values.byte_offset();
-            Ok(value)
+impl<'a> Cursor<'a> {
+    /// Deserializes the next value with serde_json.
+    pub(crate) fn value<T: serde::Deserialize<'a>>(&mut self) -> Parsed<T> {
+        self.peek()?;
+        loop {
+            let text = self.text_from(self.at);
+            let mut values = serde_json::Deserializer::from_str(text).into_iter::<T>();
+            let outcome = values.next();
+
+            // A number at the end of the text may have more digits, which may also make it valid.
+            let may_continue = !text.ends_with(['}', ']', '"']);
+            match outcome {
+                Some(Ok(value)) if values.byte_offset() < text.len() || !may_continue => {
+                    self.at += values.byte_offset();
+                    return Ok(value);
+                }
+                Some(Err(error)) if !error.is_eof() => {
+                    let offset = offset_of(text.as_bytes(), &error);
+                    if offset + 1 < text.len() || !may_continue {
+                        return Err(serde_fault(self.at + offset, &error));
+                    }
+                }
+                _ => {}
+            }
+            self.extend_text(text.len())?;
         }
-        Some(Err(error)) => Err(serde_fault(cursor.at, rest, &error)),
-        None => Err(Fault::cut(cursor.bytes.len())),
+    }
+
+    /// Makes the text reach further than `known` bytes from the cursor.
+    fn extend_text(&mut self, known: usize) -> Parsed<()> {
+        if self.validate(self.at, 2 * known).len() > known {
+            return Ok(());
+        }
+
+        let end = self.at + known;
+        if self.bytes.len() - end < size_of::<char>() {
+            return Err(Fault::cut(self.bytes.len()));
+        }
+        Err(Fault::invalid(end, "a string that is not UTF-8"))
+    }
+
+    /// Returns the bytes from an offset on, as far as they are known to be UTF-8.
+    #[inline]
+    pub(super) fn text_from(&self, offset: usize) -> &'a str {
+        self.text.get(offset.wrapping_sub(self.text_start)..).unwrap_or_default()
+    }
+
+    /// Validates at least `length` bytes from an offset on, and returns their valid start.
+    #[inline(never)]
+    pub(super) fn validate(&mut self, offset: usize, length: usize) -> &'a str {
+        let rest = self.bytes.get(offset..).unwrap_or_default();
+        let block = &rest[..rest.len().min(length.max(TEXT_BLOCK_BYTES))];
+
+        let valid =
+            str::from_utf8(block).or_else(|error| str::from_utf8(&block[..error.valid_up_to()]));
+        (self.text, self.text_start) = (valid.unwrap_or_default(), offset);
+        self.text
     }
 }
 
-/// Converts serde's error for `text`, which starts at byte `at`, to a fault.
+/// Converts serde's error at byte `at` to a fault.
 #[cold]
-pub(crate) fn serde_fault(at: usize, text: &[u8], error: &serde_json::Error) -> Box<Fault> {
-    let at = at + offset_of(text, error);
+fn serde_fault(at: usize, error: &serde_json::Error) -> Box<Fault> {
     match error.classify() {
         Category::Eof => Fault::cut(at),
         Category::Data => Fault::invalid(at, reason_of(error)),

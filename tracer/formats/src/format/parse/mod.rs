@@ -12,6 +12,7 @@ pub(super) mod number;
 pub(super) mod plain;
 pub mod scalars;
 mod short_strings;
+pub(super) mod wire;
 
 /// Maximum nesting depth of values.
 pub const MAX_DEPTH: usize = 128;

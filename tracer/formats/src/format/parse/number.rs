@@ -34,6 +34,16 @@ pub(crate) fn non_finite_name(number: f64) -> Option<&'static str> {
     }
 }
 
+/// Returns the integer that a float stands for, as `5.0` and `1e3` do. Beyond 53 bits a float is inexact, and
+/// a guess would shift a timestamp by hundreds of nanoseconds.
+pub(crate) fn exact_integer(float: f64) -> Option<i128> {
+    const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
+
+    // Grafana divides microseconds by 1,000 and multiplies them again: `1000.9999999999999`.
+    let is_rounded = (float - float.round()).abs() <= float.abs() * 2.0 * f64::EPSILON;
+    (is_rounded && float.abs() <= MAX_EXACT).then(|| float.round() as i128)
+}
+
 /// Parses one to nineteen digits, which always fit into 64 bits.
 #[inline]
 pub(crate) fn digits(text: &[u8]) -> Option<u64> {

@@ -6,8 +6,8 @@ use std::str;
 use raftlens_model::internal::fault::{Fault, Parsed};
 
 use super::ids::{ForeignId, hexadecimal};
-use super::json::{Cursor, serde_value};
-use super::number::{Integer, digits};
+use super::json::Cursor;
+use super::number::digits;
 
 /// A string. `null` is empty, and an integer is its digits.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -56,23 +56,9 @@ impl<'a> Cursor<'a> {
     /// Returns `bytes`, a slice of the cursor's input, as a string if it is valid UTF-8.
     #[inline]
     fn as_str(&mut self, bytes: &'a [u8]) -> Option<&'a str> {
-        let start = bytes.as_ptr().addr().wrapping_sub(self.checked.as_ptr().addr());
-        let known = self.checked.get(start..).and_then(|rest| rest.get(..bytes.len()));
-        known.or_else(|| self.check_from(bytes))
-    }
-
-    /// Like `as_str`, and also validates the following input: thousands of bytes cost as much as a
-    /// few short strings.
-    #[inline(never)]
-    fn check_from(&mut self, bytes: &'a [u8]) -> Option<&'a str> {
-        const CHECKED_BYTES: usize = 4 << 10;
         let start = bytes.as_ptr().addr().wrapping_sub(self.bytes.as_ptr().addr());
-        let rest = self.bytes.get(start..).unwrap_or_default();
-        let block = &rest[..rest.len().min(CHECKED_BYTES)];
-        let whole =
-            str::from_utf8(block).or_else(|error| str::from_utf8(&block[..error.valid_up_to()]));
-        self.checked = whole.unwrap_or_default();
-        str::from_utf8(bytes).ok()
+        let known = self.text_from(start).get(..bytes.len());
+        known.or_else(|| self.validate(start, bytes.len()).get(..bytes.len()))
     }
 
     /// Parses an object with user-defined keys, calling `entry` for each.
@@ -119,12 +105,6 @@ impl<'a> Cursor<'a> {
         self.label().map(|Text(text)| ForeignId::Text(text))
     }
 
-    /// Parses an integer; `null` is `None`.
-    #[inline]
-    pub(crate) fn int_if_any<T: Integer>(&mut self) -> Parsed<Option<T>> {
-        if self.null()? { Ok(None) } else { self.int().map(Some) }
-    }
-
     /// Parses a value of any type.
     #[inline]
     pub(crate) fn plain_value(&mut self) -> Parsed<Plain<'a>> {
@@ -136,9 +116,9 @@ impl<'a> Cursor<'a> {
                     return Ok(Plain::Other(number.into()));
                 }
                 self.at = start;
-                serde_value(self).map(Plain::Other)
+                self.value().map(Plain::Other)
             }
-            _ => serde_value(self).map(Plain::Other),
+            _ => self.value().map(Plain::Other),
         }
     }
 }

@@ -2,7 +2,6 @@
 //! first object. The prefix may be truncated or malformed JSON.
 
 use super::protobuf::framing_of;
-use crate::format::input::decompress::without_byte_order_mark;
 
 /// Upper bound on the keys before the one that identifies a document's format.
 const MAX_KEYS: usize = 1_000;
@@ -23,8 +22,9 @@ pub struct InputPrefix<'a> {
 
 impl<'a> InputPrefix<'a> {
     pub fn new(bytes: &'a [u8]) -> Self {
-        let text =
-            if is_text(bytes) { without_byte_order_mark(bytes).trim_ascii_start() } else { b"" };
+        // Joined files and the members of an archive may still have their byte order marks.
+        let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+        let text = if is_text(text) { text.trim_ascii_start() } else { b"" };
         let (mut object, mut lists) = (text, 0);
         // Zipkin's search returns an array of arrays.
         while let Some(inner) = object.strip_prefix(b"[").filter(|_| lists < 2) {
@@ -89,8 +89,7 @@ pub(crate) fn value_in<'a>(text: &'a [u8], key: &str) -> Option<&'a [u8]> {
 /// program output.
 fn is_text(prefix: &[u8]) -> bool {
     let is_other = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r' | 0x1b);
-    let begins_as_json =
-        matches!(without_byte_order_mark(prefix).trim_ascii_start().first(), Some(b'{' | b'['));
+    let begins_as_json = matches!(prefix.trim_ascii_start().first(), Some(b'{' | b'['));
     const FIRST: usize = 64;
     const FEW: usize = 500;
     let has_few = || {

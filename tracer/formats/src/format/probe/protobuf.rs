@@ -2,8 +2,8 @@
 //! of `ExportTraceServiceRequest`: all field numbers, wire types and lengths in it must be
 //! consistent.
 
+use crate::format::parse::wire::{BYTES, FIXED32, FIXED64, VARINT, Wire};
 use raftlens_model::internal::fault::Fault;
-use raftlens_model::internal::protobuf::{BYTES, FIXED32, FIXED64, VARINT, Wire};
 
 /// The length prefix of each request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

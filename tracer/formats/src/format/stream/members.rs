@@ -148,7 +148,12 @@ impl Members {
                     outer.notices.skip_member(&name, &error.to_string());
                     self.error.get_or_insert(error);
                 }
-                None => self.has_intact_member = true,
+                None => {
+                    self.has_intact_member = true;
+                    if stream.builder.has_invalid_bytes {
+                        outer.notices.add(Notice::NotUtf8 { member: Some(name) });
+                    }
+                }
             }
         }
         for Member { name, content } in self.pending.by_ref() {

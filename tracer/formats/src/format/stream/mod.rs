@@ -12,8 +12,8 @@ mod whole;
 use std::io::{self, BufRead};
 use std::vec;
 
+use crate::threads::Threads;
 use raftlens_model::TraceSet;
-use raftlens_model::internal::threads::Threads;
 
 use super::builder::Builder;
 use super::builder::report::{self, Warning};
@@ -270,6 +270,7 @@ impl<R: BufRead> SpanStream<R> {
     /// whether the input has ended.
     fn fill_batch(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
         let outcome = self.read_more(max_spans, max_bytes);
+        self.builder.has_invalid_bytes |= self.window.has_replaced();
         if !matches!(outcome, Ok(false)) {
             self.reader.finish(&mut self.builder);
         }
@@ -317,9 +318,6 @@ impl<R: BufRead> SpanStream<R> {
                 }
                 Err(fault) if fault.is_truncated() => self.window.take(taken),
                 Err(mut fault) => {
-                    if self.format != Format::OtlpProtobuf {
-                        fault.name_encoding(self.window.rest());
-                    }
                     let position = self.window.position(fault.at);
                     fault.name_kind(self.kind.name, self.format);
                     return Err(FormatError::from_fault(self.format, *fault, position, 0));
@@ -327,7 +325,6 @@ impl<R: BufRead> SpanStream<R> {
             }
             if max_spans == usize::MAX {
                 self.check_memory()?;
-                self.reserve_expected();
             }
             let has_enough = self.window.taken() - first_byte >= max_bytes;
             if has_enough && self.reader.may_pause() && !self.builder.traces.spans.is_empty() {

@@ -3,7 +3,7 @@
 use std::io::BufRead;
 use std::vec;
 
-use raftlens_model::internal::threads::Threads;
+use crate::threads::Threads;
 
 use super::members::Members;
 use super::pending::PendingSpans;
@@ -12,7 +12,8 @@ use crate::format::builder::Builder;
 use crate::format::detect::{self, InputFormat, Kind};
 use crate::format::error::FormatError;
 use crate::format::file_format::Format;
-use crate::format::input::decompress::{Decompressed, without_byte_order_mark};
+use crate::format::input::decompress::Decompressed;
+use crate::format::input::text::has_byte_order_mark;
 use crate::format::input::window::{Filled, Rest, Window};
 use crate::format::input::{archive, tar};
 use crate::format::normalized_log::NormalizedLog;
@@ -55,10 +56,9 @@ impl<R: BufRead> SpanStream<R> {
         options: ReadOptions,
         is_member: bool,
     ) -> Result<Self, FormatError> {
-        let (unpacked, zip) = Decompressed::new(input).map_err(FormatError::Io)?;
+        let unpacked = Decompressed::new(input).map_err(FormatError::Io)?;
         let packing = unpacked.packing();
-        let is_decoded = unpacked.is_decoded();
-        let mut window = Window::new(unpacked, options.most_item_bytes, is_decoded);
+        let mut window = Window::new(unpacked, options.most_item_bytes, packing.is_some());
         let mut builder = Builder::default();
         if let zeros @ 1.. = Self::fill_prefix(&mut window) {
             builder.notices.add(Notice::LeadingZeros(zeros));
@@ -70,16 +70,25 @@ impl<R: BufRead> SpanStream<R> {
         }
 
         let is_tar = tar::is_tar(window.rest());
-        if is_member && (is_tar || zip.is_some()) {
+        let is_zip = window.rest().starts_with(&archive::ZIP);
+        if is_member && (is_tar || is_zip) {
             return Err(FormatError::Unsupported {
                 dialect: "a nested archive",
                 advice: "extract it first",
             });
         }
-        let extracted = match zip {
-            Some(zip) => Some(archive::extract(&zip, &mut builder.notices)),
-            None => is_tar.then(|| tar::extract(Rest(&mut window), &mut builder.notices)),
+        let extracted = if is_zip {
+            let members = archive::extract(Rest(&mut window), &mut builder.notices);
+            Some(members.map_err(FormatError::Io)?)
+        } else {
+            is_tar.then(|| tar::extract(Rest(&mut window), &mut builder.notices))
         };
+
+        // Other bytes must stay as they are until detection has ruled out the binary formats.
+        if has_byte_order_mark(window.rest()) {
+            window.decode_as_text();
+            Self::fill_prefix(&mut window);
+        }
 
         let (mut members, mut detected) = (None, Detected::default());
         let kind = match (extracted, input_format.kind(window.rest())) {
@@ -99,9 +108,8 @@ impl<R: BufRead> SpanStream<R> {
         }
         if format == Format::OtlpProtobuf {
             window.set_binary();
-        } else {
-            let mark = window.rest_bytes() - without_byte_order_mark(window.rest()).len();
-            window.take(mark);
+        } else if members.is_none() {
+            window.decode_as_text();
         }
         let reader = match detected.has_colours {
             true => NormalizedLog::enclosing(window.rest(), kind.reader),

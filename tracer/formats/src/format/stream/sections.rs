@@ -5,16 +5,18 @@
 //! has an error, the sequential reader takes over and reports the error. Boundaries depend only on
 //! the bytes, so the batches are the same for any number of threads.
 
+use std::io::Read;
 use std::mem;
 use std::ops::Range;
 use std::sync::Mutex;
 
-use raftlens_model::internal::threads::{Threads, lock};
+use crate::threads::Threads;
+use raftlens_model::internal::mutex::lock;
 use raftlens_model::{Span, TraceSet};
 
 use crate::format::builder::Builder;
 use crate::format::detect::Kind;
-use crate::format::input::window::{Filled, Input, Window};
+use crate::format::input::window::{Filled, Window};
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::interner::Interner;
 use crate::format::reader::Reader;
@@ -58,7 +60,7 @@ impl Sections {
     /// Consumes the next sections from the window, passes them to `sink` as batches of about
     /// `batch_spans`, and adds their notices to `builder`. Returns false if `reader` must continue
     /// sequentially.
-    pub(super) fn read<R: Input>(
+    pub(super) fn read<R: Read>(
         &self,
         window: &mut Window<R>,
         reader: &dyn Reader,
@@ -118,7 +120,7 @@ impl Sections {
 }
 
 /// Fills the window for at most `count` sections and returns their byte ranges.
-fn ranges<R: Input>(
+fn ranges<R: Read>(
     window: &mut Window<R>,
     reader: &dyn Reader,
     count: usize,

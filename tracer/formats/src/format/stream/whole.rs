@@ -9,7 +9,6 @@ use crate::format::builder::report::ReadReport;
 use crate::format::error::FormatError;
 use crate::format::file_format::Format;
 use crate::format::input::free_memory::low_memory_mb;
-use crate::format::input::window::CHUNK_BYTES;
 use crate::format::notice::Notice;
 
 /// Number of spans between checks for available memory.
@@ -70,19 +69,5 @@ impl<R: BufRead> SpanStream<R> {
              suffice for more; free memory, or read it as a stream, as `raftlens slow` does"
         );
         Err(FormatError::Io(io::Error::new(io::ErrorKind::OutOfMemory, reason)))
-    }
-
-    /// Reserves capacity for the extrapolated number of spans, if the remaining input size is
-    /// known. This avoids copying the list each time that it grows.
-    pub(super) fn reserve_expected(&mut self) {
-        let to_come = self.window.remaining_input_bytes();
-        let spans = &mut self.builder.traces.spans;
-        let a_byte = spans.len() as f64 / self.window.taken().max(1) as f64;
-        let expected = |bytes: usize| (bytes as f64 * a_byte * 1.1) as usize;
-        let free = spans.capacity() - spans.len();
-        if free < expected(to_come.min(2 * CHUNK_BYTES)) {
-            // Ignore a failure: the actual spans may fit even if the estimate does not.
-            let _ = spans.try_reserve_exact(expected(to_come));
-        }
     }
 }

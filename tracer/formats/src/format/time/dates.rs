@@ -1,17 +1,36 @@
-//! Parses the date-time formats of programs, databases, dashboards and spreadsheets.
+//! Parses the dates of programs, databases, dashboards and spreadsheets, with jiff's `strptime`.
 //!
-//! Parsing is anchored on the time of day: digits separated by a colon. The date precedes it, in
-//! any recognizable order. It may be followed by AM or PM, a time zone and, in C's format, the
-//! year.
+//! A date is an optional weekday, a day, a time of day, and then a time zone and, in C's format, the year.
 
-use super::values::clock_ns;
-use crate::calendar::days_since_epoch;
+use jiff::fmt::strtime::{BrokenDownTime, Meridiem};
+
+use crate::calendar::{days_since_epoch, parse_prefix, time_of_day_ns};
 
 /// Go's zero time, which means unset.
 const GO_ZERO: &str = "0001-01-01T00:00:00";
 
-const MONTHS: [&str; 12] =
-    ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
+/// The forms of a day that begins with its year.
+const YEAR_FIRST: [&str; 6] =
+    ["%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%Y-%b-%d", "%Y %b %d", "%Y. %m. %d."];
+/// The forms with the name of the month. The last two are followed by the year after the time.
+const NAMED_MONTH: [&str; 13] = [
+    "%b %d, %Y",
+    "%B %d, %Y",
+    "%b %d %Y",
+    "%B %d %Y",
+    "%b. %d, %Y",
+    "%d %b %Y",
+    "%d %B %Y",
+    "%d-%b-%Y",
+    "%d/%b/%Y",
+    "%d %b, %Y",
+    "%d. %b %Y",
+    "%b %d",
+    "%d %b",
+];
+const DAY_FIRST: [&str; 3] = ["%d/%m/%Y", "%d.%m.%Y", "%d-%m-%Y"];
+const MONTH_FIRST: [&str; 3] = ["%m/%d/%Y", "%m.%d.%Y", "%m-%d-%Y"];
+const TIMES: [&str; 2] = ["%H:%M:%S%.f", "%H:%M"];
 
 /// Time zone abbreviations with their UTC offsets in minutes, after the IANA database. Those in wide
 /// use for several zones (AST, BST, CST, GST, IST) are missing on purpose.
@@ -27,7 +46,8 @@ const ZONES: [(&str, i128); 42] = [
     ("etc/utc", 0),
 ];
 
-const HOUR_NS: i128 = 3_600_000_000_000;
+const MINUTE_NS: i128 = 60_000_000_000;
+const HOUR_NS: i128 = 60 * MINUTE_NS;
 
 /// Parses a date to nanoseconds since 1970. A date without a zone is read as UTC.
 pub fn date(text: &str) -> Option<i128> {
@@ -57,119 +77,116 @@ pub fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
     if text.starts_with(GO_ZERO) {
         return Some((0, Zone::Offset(0)));
     }
-    let is_digit = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_digit);
-    let colon = text.match_indices(':').map(|(at, _)| at);
-    let colon = colon.into_iter().find(|at| *at > 0 && is_digit(at - 1) && is_digit(at + 1))?;
-    let begin = text[..colon].trim_end_matches(|character: char| character.is_ascii_digit()).len();
-    let rest = &text[begin..];
-    let end = rest.find(|character: char| !matches!(character, '0'..='9' | ':' | '.' | ','));
-    let (clock, rest) = rest.split_at(end.unwrap_or(rest.len()));
-    let clock_ns = clock_ns(clock.trim_end_matches([',', '.']))?;
-    let half = half_of_day(rest);
-    let clock_ns = half.as_ref().map_or(clock_ns, |half| half.on_full_clock(clock_ns));
-    let (zone, year) = zone_and_year(half.as_ref().map_or(rest, |half| half.rest));
+
+    // The hour has one or two digits before the first colon.
+    let (before, _) = text.split_once(':')?;
+    let (day, rest) = text.split_at(before.trim_end_matches(|it: char| it.is_ascii_digit()).len());
+    let (time_ns, rest) = time_of_day(rest)?;
+    let (meridiem, rest) = meridiem(rest);
+    let time_ns = match meridiem {
+        Some(Meridiem::AM) => time_ns % (12 * HOUR_NS),
+        Some(Meridiem::PM) => time_ns % (12 * HOUR_NS) + 12 * HOUR_NS,
+        None => time_ns,
+    };
+
+    let day = parse_day(day, meridiem.is_some())?;
+    let year = match day.year() {
+        Some(short @ 0..100) => 2000 + short,
+        Some(year) => year,
+        None => rest.split_whitespace().find_map(four_digits)?,
+    };
+    let days = days_since_epoch(year.into(), day.month()?.into(), day.day()?.into())?;
+
+    let zone = zone(rest);
     let offset_ns = if let Zone::Offset(offset_ns) = zone { offset_ns } else { 0 };
-    let (year, month, day) = day(&text[..begin], year, half.is_some())?;
-    let days = days_since_epoch(year, month, day).filter(|_| year >= 1970)?;
-    Some((i128::from(days) * 24 * HOUR_NS + clock_ns - offset_ns, zone))
+    (year >= 1970).then_some((i128::from(days) * 24 * HOUR_NS + time_ns - offset_ns, zone))
 }
 
-/// The `AM` or `PM` directly after a time of day.
-struct Half<'a> {
-    is_late: bool,
-    rest: &'a str,
+fn four_digits(word: &str) -> Option<i16> {
+    word.parse().ok().filter(|year| (1000..10_000).contains(year))
 }
 
-impl Half<'_> {
-    fn on_full_clock(&self, clock_ns: i128) -> i128 {
-        let noon = 12 * HOUR_NS;
-        clock_ns % noon + if self.is_late { noon } else { 0 }
+/// Parses the text before the time of day. An ambiguous date is read day first, as in most of the world,
+/// unless the time has AM or PM.
+fn parse_day(text: &str, has_meridiem: bool) -> Option<BrokenDownTime> {
+    let text = text.trim_start_matches('[').trim_end_matches(['T', 't', '@', ' ', ',', '\u{a0}']);
+    let parse = |patterns: &[&str], text: &str| {
+        patterns.iter().find_map(|pattern| BrokenDownTime::parse(pattern, text).ok())
+    };
+    if text.get(..4).and_then(four_digits).is_some() {
+        return parse(&YEAR_FIRST, text);
+    }
+
+    let text = text.strip_suffix(" at").unwrap_or(text);
+    let weekday = parse_prefix(&["%A", "%a"], text.as_bytes());
+    let text = text[weekday.map_or(0, |(_, length)| length)..].trim_start_matches([',', ' ']);
+    if text.contains(char::is_alphabetic) {
+        return parse(&NAMED_MONTH, &without_ordinal(text));
+    }
+
+    let (usual, other) =
+        if has_meridiem { (MONTH_FIRST, DAY_FIRST) } else { (DAY_FIRST, MONTH_FIRST) };
+    parse(&usual, text).or_else(|| parse(&other, text))
+}
+
+/// Turns `21st` into `21`.
+fn without_ordinal(text: &str) -> String {
+    let follows_digit = |at: &usize| text[..*at].ends_with(|it: char| it.is_ascii_digit());
+    let suffixes = ["st", "nd", "rd", "th"].into_iter().flat_map(|it| text.match_indices(it));
+    match suffixes.map(|(at, _)| at).find(follows_digit) {
+        Some(at) => [&text[..at], &text[at + 2..]].concat(),
+        None => text.to_owned(),
     }
 }
 
-fn half_of_day(tail: &str) -> Option<Half<'_>> {
-    // Some formats use a non-breaking space here.
-    let rest = tail.trim_start_matches([' ', '\u{a0}', '\u{202f}']);
-    let words = [("am", false), ("pm", true), ("a.m.", false), ("p.m.", true)];
-    words.into_iter().find_map(|(word, is_late)| {
-        let (begin, tail) = rest.split_at_checked(word.len())?;
-        let is_match = begin.eq_ignore_ascii_case(word);
-        (is_match && !tail.starts_with(char::is_alphanumeric))
-            .then_some(Half { is_late, rest: tail })
-    })
+/// Parses a time of day to nanoseconds, and returns what follows it.
+fn time_of_day(text: &str) -> Option<(i128, &str)> {
+    // `%.f` takes no decimal comma.
+    let (time, length) = parse_prefix(&TIMES, text.replacen(',', ".", 1).as_bytes())
+        .filter(|(time, _)| time.second().is_some())
+        .or_else(|| parse_prefix(&TIMES, text.as_bytes()))?;
+
+    // Digits beyond nanoseconds are dropped.
+    let rest = text[length..].trim_start_matches(|it: char| it.is_ascii_digit());
+    Some((time_of_day_ns(&time)?.into(), rest))
+}
+
+/// Parses the `AM` or `PM` directly after a time of day, and returns what follows it.
+fn meridiem(text: &str) -> (Option<Meridiem>, &str) {
+    let word = text.trim_start();
+    let (word, rest) = word.split_at(word.find([' ', ',', '+', '-']).unwrap_or(word.len()));
+    match BrokenDownTime::parse("%p", word.replace('.', "")) {
+        Ok(time) => (time.meridiem(), rest),
+        Err(_) => (None, text),
+    }
 }
 
 /// Parses what follows the time of day: `Z`, `+02:00`, ` +0000 UTC`, ` GMT+0200 (Central European Summer
-/// Time)`, or ` CEST 2026`, where C prints the year last.
-fn zone_and_year(rest: &str) -> (Zone<'_>, Option<i64>) {
-    let digits_at =
-        |at: &usize| rest[at + 1..].starts_with(|character: char| character.is_ascii_digit());
-    let sign = rest.find(['+', '-']).filter(digits_at);
+/// Time)`, or ` CEST 2026`.
+fn zone(text: &str) -> Zone<'_> {
     // Go prints its monotonic clock as `m=+0.012`.
-    let sign = sign.filter(|at| !rest[..*at].ends_with('='));
+    let sign = text.find(['+', '-']).filter(|at| !text[..*at].ends_with('='));
+    if let Some(offset_ns) = sign.and_then(|at| offset_ns(&text[at..])) {
+        return Zone::Offset(offset_ns);
+    }
+
     let is_name = |char: char| char.is_alphabetic() || matches!(char, '/' | '_');
-    let name = rest.trim_start().trim_start_matches(['[', '(']);
+    let name = text.trim_start().trim_start_matches(['[', '(']);
     let name = &name[..name.find(|char| !is_name(char)).unwrap_or(name.len())];
-    let zone = match sign {
-        Some(at) => Zone::Offset(offset_ns(&rest[at..])),
+    match ZONES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+        Some((_, minutes)) => Zone::Offset(minutes * MINUTE_NS),
         None if name.is_empty() => Zone::Missing,
-        None => match ZONES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
-            Some((_, minutes)) => Zone::Offset(minutes * HOUR_NS / 60),
-            None => Zone::Unknown(name),
-        },
-    };
-    let mut words = rest.split_whitespace();
-    let year = words.find(|word| word.len() == 4 && word.bytes().all(|byte| byte.is_ascii_digit()));
-    (zone, year.and_then(|year| year.parse().ok()))
+        None => Zone::Unknown(name),
+    }
 }
 
-/// `+02:00`, `-0730`, `+2`
-fn offset_ns(text: &str) -> i128 {
-    let sign = if text.starts_with('-') { -1 } else { 1 };
-    let part = text[1..].find(|character: char| !character.is_ascii_digit() && character != ':');
-    let digits = text[1..][..part.unwrap_or(text.len() - 1)].replace(':', "");
-    let number: i128 =
-        digits.get(..digits.len().min(4)).and_then(|text| text.parse().ok()).unwrap_or(0);
-    let minutes = if digits.len() > 2 { number / 100 * 60 + number % 100 } else { number * 60 };
-    sign * minutes * HOUR_NS / 60
-}
+/// Parses `+02:00`, `-0730` or `+2`.
+fn offset_ns(text: &str) -> Option<i128> {
+    let (sign, digits) = text.split_at_checked(1)?;
+    let (offset, _) = parse_prefix(&["%H:%M", "%H%M", "%H"], digits.as_bytes())?;
 
-/// Parses the year, month and day before a time of day. `9/21` is unambiguous. An ambiguous date is
-/// read day first, as in most of the world, unless the time has AM or PM.
-fn day(text: &str, late_year: Option<i64>, has_halves: bool) -> Option<(i64, i64, i64)> {
-    let text = text.trim_end_matches(['T', 't', '@', ' ', ',', '\u{a0}']);
-    let (mut numbers, mut month) = (Vec::new(), None);
-    for part in
-        text.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty())
-    {
-        let digits = part.trim_end_matches(|character: char| character.is_ascii_alphabetic());
-        if let Ok(number) = digits.parse::<i64>() {
-            numbers.push((number, digits.len()));
-        } else {
-            let begin = part.get(..3).unwrap_or_default();
-            // A weekday name may precede it.
-            month = month.or(MONTHS.iter().position(|name| begin.eq_ignore_ascii_case(name)));
-        }
-    }
-    let full = |(year, digits): (i64, usize)| if digits == 2 { 2000 + year } else { year };
-    if let Some(month) = month {
-        let month = month as i64 + 1;
-        return match (&numbers[..], late_year) {
-            ([(day, _)], Some(year)) => Some((year, month, *day)),
-            ([(year, 4), (day, _)], _) => Some((*year, month, *day)),
-            ([(day, _), year], _) => Some((full(*year), month, *day)),
-            _ => None,
-        };
-    }
-    match numbers[..] {
-        [(year, 4), (month, _), (day, _)] => Some((year, month, day)),
-        [(one, _), (other, _), year] => {
-            let is_month_first = other > 12 || has_halves && one <= 12;
-            let (day, month) = if is_month_first { (other, one) } else { (one, other) };
-            Some((full(year), month, day))
-        }
-        _ => None,
-    }
+    let ns = i128::from(time_of_day_ns(&offset)?);
+    Some(if sign == "-" { -ns } else { ns })
 }
 
 /// Converts a date given as an array to nanoseconds since 1970. Accepts Java's

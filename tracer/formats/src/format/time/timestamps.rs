@@ -1,18 +1,22 @@
-//! Parses the timestamps and durations in logs.
+//! Parses the timestamps of logs with jiff's `strptime`, and their durations.
 //!
 //! Supported timestamps are RFC 3339 (also without a zone, or without the colon in it),
 //! `2006/01/02 15:04:05` (also with dots), `W060102 15:04:05`, the yearless `Jan _2 15:04:05` and `W0102 15:04:05`,
 //! and seconds since 1970. Durations use Go's syntax: `1m2.5s`, `112.9ms`, `5.991µs`.
 
-use crate::calendar::days_since_epoch;
 pub use crate::calendar::year_of;
+use crate::calendar::{days_since_epoch, parse_prefix, time_of_day_ns};
+use crate::format::parse::number::digits;
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The days of a mean year.
 const YEAR_DAYS: f64 = 365.2425;
-const MONTHS: [&[u8; 3]; 12] = [
-    b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec",
-];
+
+/// The forms of a day. Kubernetes writes `W0612`, and CockroachDB adds the year: `W240612`.
+const YEAR_FIRST: [&str; 5] = ["%Y-%m-%dT", "%Y-%m-%d ", "%Y/%m/%d ", "%Y.%m.%d ", "%Y-%m-%dt"];
+const KLOG: [&str; 2] = ["%y%m%d ", "%m%d "];
+const SYSLOG: [&str; 1] = ["%b %e "];
+const OFFSETS: [&str; 3] = ["%:z", "%z", "%:::z"];
 
 /// A log timestamp and its resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,101 +49,25 @@ impl LogTime {
     }
 }
 
-/// A cursor that parses digits and separators.
-struct TimestampReader<'a> {
-    bytes: &'a [u8],
-}
-
-impl TimestampReader<'_> {
-    fn number(&mut self, digits: std::ops::RangeInclusive<usize>) -> Option<u64> {
-        let count = self.bytes.iter().take(*digits.end()).take_while(|byte| byte.is_ascii_digit());
-        let count = count.count();
-        let (number, rest) = self.bytes.split_at_checked(count)?;
-        self.bytes = rest;
-        let value = number.iter().fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'));
-        digits.contains(&count).then_some(value)
-    }
-
-    fn sign(&mut self, signs: &[u8]) -> Option<u8> {
-        let (first, rest) = self.bytes.split_first()?;
-        if !signs.contains(first) {
-            return None;
-        }
-        self.bytes = rest;
-        Some(*first)
-    }
-
-    /// Parses `15:04:05.999` to the time of day and its resolution, in nanoseconds.
-    fn time_of_day(&mut self) -> Option<(u64, u64)> {
-        let hour = self.number(1..=2)?;
-        self.sign(b":")?;
-        let minute = self.number(2..=2)?;
-        self.sign(b":")?;
-        let second = self.number(2..=2)?;
-        if hour > 23 || minute > 59 || second > 60 {
-            return None;
-        }
-        let whole = (hour * 60 + minute) * 60 + second;
-        let (part, unit) = match self.sign(b".,") {
-            None => (0, SECOND_NS),
-            Some(_) => {
-                let before = self.bytes.len();
-                let part = self.number(1..=9)?;
-                let digits = u32::try_from(before - self.bytes.len()).ok()?;
-                while self.number(1..=9).is_some() {}
-                let unit = 10_u64.pow(9 - digits);
-                (part * unit, unit)
-            }
-        };
-        Some((whole * SECOND_NS + part, unit))
-    }
-
-    /// Parses `Z`, `+0100` or `+01:00` to a UTC offset in seconds.
-    fn zone(&mut self) -> Option<i64> {
-        // `2022/01/27 14:20:50.487 +08:00`
-        if let [b' ', b'+' | b'-', hours, _, ..] = self.bytes
-            && hours.is_ascii_digit()
-        {
-            self.bytes = self.bytes.get(1..).unwrap_or_default();
-        }
-        let sign = match self.bytes.first()? {
-            b'Z' => return self.sign(b"Z").map(|_| 0),
-            sign @ (b'+' | b'-') => *sign,
-            _ => return None,
-        };
-        self.bytes = self.bytes.get(1..).unwrap_or_default();
-        let hours = self.number(2..=2)?;
-        self.sign(b":");
-        let minutes = self.number(2..=2).unwrap_or(0);
-        let seconds = i64::try_from((hours * 60 + minutes) * 60).unwrap_or(0);
-        Some(if sign == b'-' { -seconds } else { seconds })
-    }
-}
-
-/// Returns the days from 1970 to a date, or `None` if the month or day is invalid.
-fn days(year: u64, month: u64, day: u64) -> Option<u64> {
-    let [year, month, day] = [year, month, day].map(|number| i64::try_from(number).ok());
-    let days = days_since_epoch(year.filter(|year| *year <= 2500)?, month?, day?)?;
-    u64::try_from(days).ok()
-}
-
-fn log_time(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -> Option<LogTime> {
-    let ns = days.checked_mul(86_400 * SECOND_NS)?.checked_add(of_day)?;
-    let utc_offset_ns = east.unwrap_or(0).checked_mul(SECOND_NS as i64)?;
-    let ns = ns.checked_add_signed(-utc_offset_ns)?;
-    Some(LogTime { ns, resolution_ns, is_local: east.is_none(), has_year: true })
-}
-
 /// Parses the timestamp at the start of `bytes`. `year` is the default year.
 pub fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
-    read_timestamp(&mut TimestampReader { bytes }, year)
+    split_timestamp(bytes, year).map(|(time, _)| time)
 }
 
 /// Like [`parse_timestamp`], and also returns the length of the timestamp in bytes.
 pub fn split_timestamp(bytes: &[u8], year: u64) -> Option<(LogTime, usize)> {
-    let mut reader = TimestampReader { bytes };
-    let time = read_timestamp(&mut reader, year)?;
-    Some((time, bytes.len() - reader.bytes.len()))
+    let (time, rest) = match (count_digits(bytes), bytes) {
+        (4, _) => {
+            let (time, rest) = local_time(&YEAR_FIRST, bytes, year)?;
+            with_zone(time, rest)?
+        }
+        (0, [b'I' | b'W' | b'E' | b'F', day @ ..]) if matches!(count_digits(day), 4 | 6) => {
+            local_time(&KLOG[usize::from(count_digits(day) == 4)..], day, year)?
+        }
+        (0, [_, _, _, b' ', ..]) => local_time(&SYSLOG, bytes, year)?,
+        _ => since_epoch(bytes)?,
+    };
+    Some((time, bytes.len() - rest.len()))
 }
 
 /// Returns the year of the day that is `days` after the Unix epoch, give or take a day.
@@ -147,69 +75,73 @@ pub fn year_after(days: u64) -> u64 {
     1970 + (days as f64 / YEAR_DAYS) as u64
 }
 
-fn read_timestamp(reader: &mut TimestampReader<'_>, year: u64) -> Option<LogTime> {
-    let bytes = reader.bytes;
-    // `W0612 09:14:03.190482`, as Kubernetes writes.
-    if let [b'I' | b'W' | b'E' | b'F', date @ ..] = bytes
-        && date.first()?.is_ascii_digit()
-    {
-        reader.bytes = date;
-        let (mut month, mut day) = (reader.number(2..=2)?, reader.number(2..=2)?);
-        let mut year = year;
-        // CockroachDB adds the year in front: `W240612 09:14:03.190482`.
-        let has_year = reader.bytes.first()?.is_ascii_digit();
-        if has_year {
-            (year, month, day) = (2000 + month, day, reader.number(2..=2)?);
-        }
-        reader.sign(b" ")?;
-        let of_day = reader.time_of_day()?;
-        return Some(LogTime { has_year, ..log_time(days(year, month, day)?, of_day, None)? });
-    }
-    if bytes.first()?.is_ascii_alphabetic() {
-        let name = bytes.get(..3)?.to_ascii_lowercase();
-        let month = MONTHS.iter().position(|month| month[..] == name[..])?;
-        reader.bytes = bytes.get(3..)?;
-        reader.sign(b" ")?;
-        reader.sign(b" ");
-        let day = reader.number(1..=2)?;
-        reader.sign(b" ")?;
-        let of_day = reader.time_of_day()?;
-        let time = log_time(days(year, month as u64 + 1, day)?, of_day, None)?;
-        return Some(LogTime { has_year: false, ..time });
-    }
-    let first = reader.number(4..=19)?;
-    let digits = bytes.len() - reader.bytes.len();
-    if digits > 4 {
-        return since_epoch(first, digits, reader);
-    }
-    let separator = reader.sign(b"-/.")?;
-    let month = reader.number(2..=2)?;
-    reader.sign(&[separator])?;
-    let day = reader.number(2..=2)?;
-    reader.sign(b"T t")?;
-    let of_day = reader.time_of_day()?;
-    log_time(days(first, month, day)?, of_day, reader.zone())
+fn count_digits(bytes: &[u8]) -> usize {
+    bytes.iter().take_while(|byte| byte.is_ascii_digit()).count()
+}
+
+/// Parses a day in one of the `forms`, and a time of day. Returns what follows them too.
+fn local_time<'a>(forms: &[&str], bytes: &'a [u8], year: u64) -> Option<(LogTime, &'a [u8])> {
+    let (day, length) = parse_prefix(forms, bytes)?;
+    let (time, more) = parse_prefix(&["%H:%M:%S"], &bytes[length..])?;
+
+    let year = day.year().map_or(year.try_into().ok(), |stated| Some(stated.into()))?;
+    let days = days_since_epoch(year, day.month()?.into(), day.day()?.into())?;
+    let midnight_ns = u64::try_from(days).ok()?.checked_mul(86_400 * SECOND_NS)?;
+
+    let ns = midnight_ns.checked_add(time_of_day_ns(&time)?)?;
+    let has_year = day.year().is_some();
+    let whole = LogTime { ns, resolution_ns: SECOND_NS, is_local: true, has_year };
+    with_fraction(whole, &bytes[length + more..], b".,")
+}
+
+/// Adds the fraction of a second, if `bytes` begin with a separator. Its digits give the resolution.
+fn with_fraction<'a>(
+    time: LogTime,
+    bytes: &'a [u8],
+    separators: &[u8],
+) -> Option<(LogTime, &'a [u8])> {
+    let Some((_, fraction)) = bytes.split_first().filter(|(first, _)| separators.contains(first))
+    else {
+        return Some((time, bytes));
+    };
+
+    let (fraction, rest) = fraction.split_at(count_digits(fraction));
+    let significant = &fraction[..fraction.len().min(9)];
+    let resolution_ns = 10_u64.pow(9 - significant.len() as u32);
+    let ns = time.ns.checked_add(digits(significant)? * resolution_ns)?;
+    Some((LogTime { ns, resolution_ns, ..time }, rest))
+}
+
+/// Applies the `Z`, `+0100` or ` +01:00` that `bytes` may begin with.
+fn with_zone(time: LogTime, bytes: &[u8]) -> Option<(LogTime, &[u8])> {
+    let offset = match bytes {
+        [b'Z', rest @ ..] => return Some((LogTime { is_local: false, ..time }, rest)),
+        [b'+' | b'-', ..] => bytes,
+        [b' ', b'+' | b'-', ..] => &bytes[1..],
+        _ => return Some((time, bytes)),
+    };
+    let Some((zone, length)) = parse_prefix(&OFFSETS, offset) else { return Some((time, bytes)) };
+
+    let offset_ns = i64::from(zone.offset()?.seconds()) * SECOND_NS as i64;
+    let ns = time.ns.checked_add_signed(-offset_ns)?;
+    Some((LogTime { ns, is_local: false, ..time }, &offset[length..]))
 }
 
 /// Parses seconds, milliseconds, microseconds or nanoseconds since 1970. The number of digits
 /// determines the unit.
-fn since_epoch(number: u64, digits: usize, reader: &mut TimestampReader<'_>) -> Option<LogTime> {
-    let unit = match digits {
+fn since_epoch(bytes: &[u8]) -> Option<(LogTime, &[u8])> {
+    let (number, rest) = bytes.split_at(count_digits(bytes));
+    let unit_ns = match number.len() {
         9..=10 => SECOND_NS,
         13 => 1_000_000,
         16 => 1_000,
         19 => 1,
         _ => return None,
     };
-    let whole = number.checked_mul(unit)?;
-    let time = LogTime { ns: whole, resolution_ns: unit, is_local: false, has_year: true };
-    if unit < SECOND_NS || reader.sign(b".").is_none() {
-        return Some(time);
-    }
-    let before = reader.bytes.len();
-    let part = reader.number(1..=9)?;
-    let unit = 10_u64.pow(9 - u32::try_from(before - reader.bytes.len()).ok()?);
-    Some(LogTime { ns: whole.checked_add(part * unit)?, resolution_ns: unit, ..time })
+
+    let ns = digits(number)?.checked_mul(unit_ns)?;
+    let time = LogTime { ns, resolution_ns: unit_ns, is_local: false, has_year: true };
+    with_fraction(time, rest, if unit_ns == SECOND_NS { b"." } else { b"" })
 }
 
 /// Parses a Go duration to nanoseconds. A bare number is seconds, as some log encoders write it.

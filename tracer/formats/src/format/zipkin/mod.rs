@@ -1,5 +1,6 @@
 //! Zipkin JSON (read-only).
 
+mod fields;
 mod raw_span;
 pub(super) mod read;
 mod span;

@@ -7,10 +7,10 @@
 
 use std::collections::HashSet;
 
+use crate::threads::Threads;
 use foldhash::fast::RandomState;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::internal::threads::Threads;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value};
 
 use super::raw_span::RawSpan;
@@ -66,7 +66,7 @@ impl Reader for ZipkinJson {
 
     fn parse_ahead(&mut self, chunk: Chunk<'_>, threads: &Threads) {
         self.ahead.parse(chunk, threads, |cursor, values, ()| {
-            let raw = RawSpan::read(cursor).ok().filter(|span| !version_1::is_version_1(span))?;
+            let raw = cursor.value().ok().filter(|span| !version_1::is_version_1(span))?;
             Some(into_span(raw, values.interner))
         });
     }
@@ -155,7 +155,7 @@ impl ZipkinJson {
     }
 
     fn span(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
-        let raw = RawSpan::read(cursor)?;
+        let raw: RawSpan<'_> = cursor.value()?;
         let mut take = |raw| {
             let span = into_span(raw, &mut builder.interner);
             self.take(span, builder);

@@ -77,7 +77,7 @@ pub(super) fn sides(mut raw: RawSpan<'_>) -> Vec<RawSpan<'_>> {
         let span = whose(&mut spans, endpoint);
         span.annotations.push(annotation);
     }
-    for tag in binary {
+    for tag in binary.into_iter().flatten() {
         let others = |(side, _): &&mut (Option<&Side>, RawSpan<'_>)| {
             side.map_or(tag.key.0 == "sa", |side| tag.key.0 == side.other)
         };
@@ -88,7 +88,8 @@ pub(super) fn sides(mut raw: RawSpan<'_>) -> Vec<RawSpan<'_>> {
             continue;
         }
         let span = whose(&mut spans, tag.endpoint);
-        let value = if tag.is_of_thrift { decode_thrift_value(tag.value) } else { tag.value };
+        let is_of_thrift = tag.annotation_type.is_some();
+        let value = if is_of_thrift { decode_thrift_value(tag.value) } else { tag.value };
         span.tags.push((tag.key, value));
     }
     spans.into_iter().map(|(_, span)| span).collect()

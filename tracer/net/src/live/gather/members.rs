@@ -13,7 +13,6 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::analysis::spans::is_store_span;
 use raftlens_model::TraceSet;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::{Backend, Fetcher, SECOND_NS, Search, is_store_request, median, service_of};
 
@@ -82,7 +81,7 @@ pub(super) fn fetch<B: Backend>(fetcher: &mut Fetcher<'_, B>) {
 
 /// Groups the requests whose margins overlap; the group with the slowest is first.
 fn windows(requests: &mut [Range<u64>]) -> Vec<Window> {
-    requests.order_by_key(|request| request.start);
+    requests.sort_by_key(|request| request.start);
 
     let mut windows: Vec<Window> = Vec::new();
     for request in requests.iter() {
@@ -100,7 +99,7 @@ fn windows(requests: &mut [Range<u64>]) -> Vec<Window> {
         }
     }
 
-    windows.order_by_key(|window| Reverse(length(&window.slowest_ns)));
+    windows.sort_by_key(|window| Reverse(length(&window.slowest_ns)));
     windows
 }
 
@@ -129,7 +128,7 @@ fn fetch_all<B: Backend>(
 fn fetch_blockers<B: Backend>(fetcher: &mut Fetcher<'_, B>, requests: &mut [Range<u64>]) {
     let start_ns = requests.iter().map(|request| request.start).min().unwrap_or(0);
     let end_ns = requests.iter().map(|request| request.end).max().unwrap_or(0);
-    requests.order_by_key(|request| Reverse(length(request)));
+    requests.sort_by_key(|request| Reverse(length(request)));
     let long_ns = median(requests.iter().take(SLOWEST).map(length).collect()) / 4;
 
     for operation in BLOCKERS {

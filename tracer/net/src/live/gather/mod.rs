@@ -23,7 +23,6 @@ use std::time::SystemTime;
 use raftlens_analysis::internal::analysis::inputs::Origin;
 use raftlens_analysis::internal::analysis::spans::{is_read, is_write};
 use raftlens_analysis::{Moment, Options};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use super::Api;
@@ -245,7 +244,7 @@ impl<B: Backend> Fetcher<'_, B> {
         self.all.origin.context_spans =
             (self.all.traces.spans.len() - self.selected().count()) as u64;
         let Fetcher { mut all, backend, queries, .. } = self;
-        all.traces.spans.order_by_key(|span| span.start_ns);
+        all.traces.spans.sort_by_key(|span| span.start_ns);
 
         let selected = all.selected.len();
         if let added @ 1.. = trace_ids(&all.traces).len() - selected {
@@ -265,7 +264,7 @@ fn service_of<'a>(traces: &'a TraceSet, span: &Span) -> Option<&'a str> {
 }
 
 fn median(mut values: Vec<u64>) -> u64 {
-    values.order();
+    values.sort();
     values.get(values.len() / 2).copied().unwrap_or(0)
 }
 

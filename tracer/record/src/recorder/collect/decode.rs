@@ -5,7 +5,6 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
 use raftlens_model::internal::open_spans::{OPEN, UNPROVEN_CANCELLATION};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::recorded::{DROPPED_ENTRIES, SAMPLED};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, TraceId, Value};
 
@@ -301,7 +300,7 @@ fn use_adopted_ids(spans: &mut [Span]) {
     let mut final_ids = HashMap::new();
     // Parents first. In a block, a child may precede a parent that another thread wrote.
     let mut spans: Vec<&mut Span> = spans.iter_mut().collect();
-    spans.order_by_key(|span| span.start_ns);
+    spans.sort_by_key(|span| span.start_ns);
     for span in spans {
         let own_id = span.span_id;
         let parent = span.parent_span_id.and_then(|parent| final_ids.get(&parent).copied());

@@ -6,7 +6,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use raftlens_model::internal::threads::lock;
+use raftlens_model::internal::mutex::lock;
 use tracing::span::{Attributes, Id};
 use tracing::{Level, Metadata, Subscriber as _};
 use tracing_core::callsite::DefaultCallsite;

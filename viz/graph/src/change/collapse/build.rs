@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::select::{GroupKey, Grouping, OTHER_NODES};
 use super::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
@@ -231,7 +229,7 @@ fn members(graph: &FlowGraph, groups: &Grouping) -> Vec<Vec<NodeId>> {
         }
     }
     for group_members in &mut members {
-        group_members.order_by_key(|id| (Reverse(graph.node(*id).latency.sum_ns()), id.index()));
+        group_members.sort_by_key(|id| (Reverse(graph.node(*id).latency.sum_ns()), id.index()));
     }
     members
 }
@@ -270,7 +268,7 @@ fn group_node(graph: &FlowGraph, key: &GroupKey, members: &[NodeId]) -> FlowNode
         GroupKey::OtherServices => {
             let mut services: Vec<_> =
                 members.iter().filter_map(|id| graph.node(*id).owner.first()).collect();
-            services.order();
+            services.sort();
             services.dedup();
             let title = match services.len() {
                 // Nodes of a DOT file may be in no cluster.

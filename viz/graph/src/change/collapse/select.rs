@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use foldhash::{HashMap, HashSet};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::CollapseOptions;
 use crate::graph::flow_graph::FlowGraph;
@@ -95,7 +94,7 @@ pub(super) fn groups(
     let is_pinned = pinned_nodes(graph);
     let mut order: Vec<usize> = (0..graph.node_count()).collect();
     // Expanded nodes come first, but leave space for their context.
-    order.order_by(|a, b| {
+    order.sort_by(|a, b| {
         let key = |at: usize| (is_expanded[at], !is_deep(at));
         key(*b).cmp(&key(*a)).then(weights[*b].total_cmp(&weights[*a])).then(a.cmp(b))
     });
@@ -103,13 +102,13 @@ pub(super) fn groups(
     let expanded_count = is_expanded.iter().filter(|is_selected| **is_selected).count();
     let max_expanded = max_nodes * (EXPANDED_DIVISOR - 1) / EXPANDED_DIVISOR;
     if expanded_count > max_expanded {
-        order[max_expanded..].order_by(|a, b| {
+        order[max_expanded..].sort_by(|a, b| {
             is_deep(*a).cmp(&is_deep(*b)).then(weights[*b].total_cmp(&weights[*a])).then(a.cmp(b))
         });
     }
     // The sort is stable, so it keeps the order of the others.
     let must_stay = |at: &usize| is_pinned[*at] && !is_deep(*at);
-    order.order_by_key(|at| !must_stay(at));
+    order.sort_by_key(|at| !must_stay(at));
     let min_kept = order.iter().filter(|at| must_stay(at)).count().max(1);
     let shallow = order.iter().filter(|at| is_expanded[**at] || !is_deep(**at)).count();
     let expands_others = options.open.iter().any(|name| names_other_nodes(name));
@@ -276,7 +275,7 @@ fn group_collapsed(
             own_count = own_count.min(heaviest.len());
         }
     }
-    heaviest.order_by(|a, b| b.1.total_cmp(&a.1));
+    heaviest.sort_by(|a, b| b.1.total_cmp(&a.1));
 
     let (mut groups, mut keys) = (vec![own_count; positions.len()], Vec::new());
     for (candidate, _) in &heaviest[..own_count] {
@@ -343,7 +342,7 @@ fn depths(graph: &FlowGraph) -> Vec<usize> {
     }
     let mut depths = vec![usize::MAX; next.len()];
     let mut order: Vec<usize> = (0..next.len()).collect();
-    order.order_by_key(|at| (has_caller[*at], *at));
+    order.sort_by_key(|at| (has_caller[*at], *at));
     // A cycle has no entry point, so use its first node.
     for start in order {
         if depths[start] != usize::MAX {
@@ -371,7 +370,7 @@ fn successors(graph: &FlowGraph) -> Vec<Vec<usize>> {
     }
     next.into_iter()
         .map(|mut edges| {
-            edges.order_by_key(|(ns, to)| (Reverse(*ns), *to));
+            edges.sort_by_key(|(ns, to)| (Reverse(*ns), *to));
             edges.into_iter().map(|(_, to)| to).collect()
         })
         .collect()

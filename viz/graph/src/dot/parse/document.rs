@@ -6,8 +6,6 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::error::DotErrorKind;
 
 /// Maximum number of nodes, and of subgraphs. Each takes a hundred times more space in memory than
@@ -175,7 +173,7 @@ impl Document {
             }
         }
         for ports in &mut used {
-            ports.order();
+            ports.sort();
             ports.dedup();
         }
         used

@@ -5,8 +5,6 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::clusters::Clusters;
 use super::label::Substitutions;
 use super::{attribute_text, text_lines};
@@ -28,7 +26,7 @@ pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph
         Some(CallTree { width, is_inverted: &*kind.text == "callers" });
 
     let mut order: Vec<NodeId> = authored.nodes().map(|(id, _)| id).collect();
-    order.order_by_key(|id| {
+    order.sort_by_key(|id| {
         let position = attribute_text(&document.nodes[id.index()].attributes, "sortv");
         position.and_then(|position| position.parse().ok()).unwrap_or(usize::MAX)
     });

@@ -4,7 +4,6 @@ use std::collections::{HashMap, VecDeque};
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::parts::{Cycle, Dependency};
 
@@ -31,7 +30,7 @@ pub(super) fn cycles(parts: usize, uses: &[Dependency]) -> Vec<Cycle> {
     let mut graph = Dependencies::new(parts);
     forward.into_iter().for_each(|at| graph.add(&uses[at]));
     // Restore the back edges that close no cycle after all, heaviest first.
-    back.order_by_key(|at| (std::cmp::Reverse(uses[*at].calls), *at));
+    back.sort_by_key(|at| (std::cmp::Reverse(uses[*at].calls), *at));
     back.retain(|at| {
         let closes = !graph.shortest_path(uses[*at].to, uses[*at].from).is_empty();
         if !closes {
@@ -89,7 +88,7 @@ fn feedback_arc_order(mut members: Vec<usize>, uses: &[Dependency]) -> Vec<usize
         *net_calls.entry(dependency.to).or_default() -= dependency.calls as i64;
     }
     members
-        .order_by_key(|part| (std::cmp::Reverse(net_calls.get(part).copied().unwrap_or(0)), *part));
+        .sort_by_key(|part| (std::cmp::Reverse(net_calls.get(part).copied().unwrap_or(0)), *part));
     if members.len() > MAX_SCC_SIZE {
         return members;
     }

@@ -3,8 +3,6 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::{Call, CallKind, FlowOptions, Function, SourceError, SourceGraph};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::input::from_trace::similar_names;
@@ -74,7 +72,7 @@ pub fn callers_graph(
                 .filter_map(|(at, distance)| Some((distance + below.get(&at)?, at)))
                 .collect();
             // Shortest paths first.
-            between.order();
+            between.sort();
             if between.is_empty() {
                 between = starts.into_iter().chain(ends).map(|at| (0, at)).collect();
             }
@@ -178,7 +176,7 @@ impl CallGraph {
         let degree = |index: usize| self.callees[index].len() + self.callers[index].len();
         let mut all: Vec<usize> =
             (0..self.callees.len()).filter(|index| degree(*index) > 0).collect();
-        all.order_by_key(|index| std::cmp::Reverse(degree(*index)));
+        all.sort_by_key(|index| std::cmp::Reverse(degree(*index)));
         all
     }
 }

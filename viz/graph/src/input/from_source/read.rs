@@ -1,6 +1,5 @@
 //! Builds a [`SourceGraph`] from what `raftlens-source` reads.
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::Source;
 use raftlens_source::internal::outline::Outlines;
 
@@ -25,12 +24,12 @@ pub(crate) fn split(source: Source) -> (SourceGraph, Outlines) {
 impl SourceGraph {
     /// Sorts calls by caller and source order, and deduplicates them per line.
     pub(super) fn sort_and_dedup(&mut self) {
-        self.calls.order_by_key(|call| (call.from, call.line, call.to, call.kind, call.is_by_name));
+        self.calls.sort_by_key(|call| (call.from, call.line, call.to, call.kind, call.is_by_name));
         self.calls.dedup_by_key(|call| (call.from, call.line, call.to, call.kind));
-        self.mentions.order_by_key(|mention| (mention.from, mention.line, mention.to));
+        self.mentions.sort_by_key(|mention| (mention.from, mention.line, mention.to));
         self.mentions.dedup();
-        self.external.order_by(|a, b| (a.from, a.line, &a.name).cmp(&(b.from, b.line, &b.name)));
+        self.external.sort_by(|a, b| (a.from, a.line, &a.name).cmp(&(b.from, b.line, &b.name)));
         self.external.dedup();
-        self.unresolved.order_by(|a, b| (a.from, a.line, &a.text).cmp(&(b.from, b.line, &b.text)));
+        self.unresolved.sort_by(|a, b| (a.from, a.line, &a.text).cmp(&(b.from, b.line, &b.text)));
     }
 }

@@ -14,7 +14,6 @@ mod scope;
 pub(crate) mod sites;
 pub(crate) mod times;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Span, TraceId, TraceSet};
 use thiserror::Error;
@@ -81,7 +80,8 @@ impl FlowGraph {
     /// between two functions. [`FlowGraph::call_flow`] has a node per caller instead, and fits a screen.
     ///
     /// ```
-    /// # use {raftlens_formats as raftlens_tracer, raftlens_graph as raftlens_viz};
+    /// # mod raftlens_tracer { pub use raftlens_formats as format; }
+    /// # use raftlens_graph as raftlens_viz;
     /// use raftlens_viz::{FlowGraph, draw};
     ///
     /// // Any `BufRead` in any supported format, such as a file. This is a `tracing` log.
@@ -204,7 +204,7 @@ pub(crate) fn similar_names<'a>(name: &str, known: impl Iterator<Item = &'a str>
             (similarity.max(strsim::jaro_winkler(&wanted, tail)), candidate)
         })
         .collect();
-    scored.order_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(b.1)));
+    scored.sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(b.1)));
     scored.dedup_by(|a, b| a.1 == b.1);
     scored.into_iter().take(5).map(|(_, name)| name.to_owned()).collect()
 }

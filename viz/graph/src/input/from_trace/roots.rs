@@ -6,7 +6,6 @@ use std::collections::HashSet;
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_model::internal::operation_names::{OperationName, shape};
 use raftlens_model::internal::routes::{RequestCount, shared_routes};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
@@ -63,7 +62,7 @@ impl RootOperationSum {
         }
 
         let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
-        roots.order_by_key(|(span, _)| (span.start_ns, span.trace_id));
+        roots.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
 
         let RootOperationSum { indices, found } = self;
         for (span, spans) in roots {
@@ -98,7 +97,7 @@ impl RootOperationSum {
             .map(|(name, operation)| RootOperation { name: name.as_str().to_string(), ..operation })
             .collect();
         merge_routes(&mut found);
-        found.order_by_key(|operation| Reverse(operation.total_ns));
+        found.sort_by_key(|operation| Reverse(operation.total_ns));
         found
     }
 }

@@ -1,7 +1,5 @@
 //! Puts each label where it visibly belongs to one edge: on it or beside it, and on nothing else.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::grid::PITCH;
 use super::{grown, samples};
 use crate::layout::labels::title_rect;
@@ -52,7 +50,7 @@ pub(super) fn place(graph: &SizedGraph, placed: &mut Placed, mut order: Vec<usiz
     };
 
     // A short edge has the fewest positions to choose from.
-    order.order_by_key(|index| around.lines[*index].len());
+    order.sort_by_key(|index| around.lines[*index].len());
     for index in order {
         let Some(size) = graph.arrows[index].label else { continue };
         let edge = &mut placed.arrows[index];

@@ -10,8 +10,6 @@ mod search;
 
 use std::collections::HashMap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::{Placed, Point, Rect, SizedGraph};
 use grid::{ChannelGrid, PITCH};
 use search::Router;
@@ -47,7 +45,7 @@ pub(crate) fn widen_gaps(placed: &mut Placed) {
 fn gaps(placed: &Placed) -> Vec<(f64, f64)> {
     let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
     let mut rects: Vec<&Rect> = placed.boxes.iter().chain(labels).collect();
-    rects.order_by(|a, b| a.x.total_cmp(&b.x));
+    rects.sort_by(|a, b| a.x.total_cmp(&b.x));
 
     let mut gaps = Vec::new();
     let mut reach = rects.first().map_or(0.0, |first| first.right());
@@ -65,7 +63,7 @@ fn widest_between_borders(placed: &Placed, left: f64, right: f64) -> (f64, f64) 
     let borders = placed.clusters.iter().flat_map(|cluster| [cluster.x, cluster.right()]);
     let mut cuts: Vec<f64> = borders.filter(|x| (left..right).contains(x)).collect();
     cuts.extend([left, right]);
-    cuts.order_by(f64::total_cmp);
+    cuts.sort_by(f64::total_cmp);
 
     let parts = cuts.windows(2).map(|pair| (pair[0], pair[1]));
     parts.max_by(|a, b| (a.1 - a.0).total_cmp(&(b.1 - b.0))).unwrap_or((left, right))
@@ -87,7 +85,7 @@ fn tracks(placed: &Placed, left: f64, right: f64) -> usize {
             ends.extend([(top, 1), (bottom, -1)]);
         }
     }
-    ends.order_by(|a, b| a.0.total_cmp(&b.0));
+    ends.sort_by(|a, b| a.0.total_cmp(&b.0));
 
     let (mut open, mut most) = (0, 0);
     for (_, change) in ends {
@@ -180,7 +178,7 @@ pub(crate) fn add_edges(
 fn unclear_edges(graph: &SizedGraph, placed: &Placed) -> Vec<usize> {
     let mut order: Vec<usize> = (0..placed.arrows.len()).collect();
     order.retain(|index| graph.arrows[*index].from != graph.arrows[*index].to);
-    order.order_by_key(|index| samples(&placed.arrows[*index].points, PITCH).count());
+    order.sort_by_key(|index| samples(&placed.arrows[*index].points, PITCH).count());
 
     let mut kept = KeptEdges::default();
     order.retain(|index| {
@@ -221,7 +219,7 @@ impl KeptEdges {
         for (x, y) in &squares {
             let mut others: Vec<usize> =
                 (y - 1..=y + 1).filter_map(|y| self.0.get(&(*x, y))).flatten().copied().collect();
-            others.order();
+            others.sort();
             others.dedup();
             others
                 .into_iter()

@@ -5,8 +5,6 @@
 //! horizontal ends. In a fan, the longest edge bends nearest to the hub, so the curves lie within each other.
 //! A further edge into a node may come from anywhere, so it takes a vertical track that no other is near.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::LABEL_INDENT;
 use super::grid::ColumnGrid;
 use super::rows::RowDraft;
@@ -95,7 +93,7 @@ fn tracks(draft: &RowDraft, grid: &ColumnGrid, column: usize, end: CurvePort) ->
 
     let count = ((right - left) / TRACK_GAP) as u32;
     let mut tracks = Vec::from_iter((1..count).map(|track| right - TRACK_GAP * f64::from(track)));
-    tracks.order_by(|a, b| (a - best).abs().total_cmp(&(b - best).abs()));
+    tracks.sort_by(|a, b| (a - best).abs().total_cmp(&(b - best).abs()));
     tracks
 }
 
@@ -170,7 +168,7 @@ fn ports(
     }
 
     for (node, fan) in fans.iter_mut().enumerate().filter(|(_, fan)| !fan.is_empty()) {
-        fan.order_by(|a, b| a.1.total_cmp(&b.1));
+        fan.sort_by(|a, b| a.1.total_cmp(&b.1));
         let (count, room) = (fan.len(), (tree.anchor(node) - CORNER).max(0.0));
         let above = fan.iter().filter(|(_, y)| *y < line(node) - 1.0).count();
         let below = fan.iter().filter(|(_, y)| *y > line(node) + 1.0).count();

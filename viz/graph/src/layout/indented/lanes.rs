@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::{IndentedTree, STUB};
 use crate::layout::geometry::{Placed, PlacedEdge, Point, Rect, SizedEdge, SizedGraph};
 
@@ -41,7 +39,7 @@ impl IndentedLanes {
         }
 
         let mut bundles: Vec<Bundle> = by_head.into_values().collect();
-        bundles.order_by_key(|bundle| bundle.span.1 - bundle.span.0);
+        bundles.sort_by_key(|bundle| bundle.span.1 - bundle.span.0);
         let distance =
             (LANES_SHARE * width / bundles.len().max(1) as f64).clamp(MIN_LANE, MAX_LANE);
         IndentedLanes { bundles, distance }

@@ -7,7 +7,6 @@
 
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
-use raftlens_model::internal::sorting::Order as _;
 
 /// Size of the largest strongly connected component that is searched; the search is quadratic.
 const MAX_SCC_SIZE: usize = 150;
@@ -79,7 +78,7 @@ fn reduce_back_edges(position: &mut [usize], edges: &[(usize, usize, f64)]) {
     for scc in kosaraju_scc(&graph) {
         if (3..=MAX_SCC_SIZE).contains(&scc.len()) {
             let mut order: Vec<usize> = scc.iter().map(|node| node.index()).collect();
-            order.order_by_key(|node| position[*node]);
+            order.sort_by_key(|node| position[*node]);
             let mut positions: Vec<usize> = order.iter().map(|node| position[*node]).collect();
             positions.sort_unstable();
             let is_entered = |node: &&usize| {

@@ -1,8 +1,6 @@
 //! Table layout for authored nodes: sizes columns and rows to their contents, in one top-down and
 //! one bottom-up pass over the cell tree.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::polygons::{scale_factor, vertices};
 use super::{MIN_WIDTH, NOTE_LINE, PAD_X, PAD_Y, TITLE_LINE};
 use crate::graph::authored::{Align, AuthoredNode, Cell, Rgba, Shape};
@@ -192,7 +190,7 @@ fn measure_cell(cell: &Cell, size: f64) -> MeasuredCell<'_> {
 fn tracks(mut wanted: Vec<((usize, usize), f64)>) -> Vec<f64> {
     let count = wanted.iter().map(|((at, span), _)| at + span).max().unwrap_or(0);
     let mut tracks = vec![0.0f64; count];
-    wanted.order_by_key(|((_, span), _)| *span);
+    wanted.sort_by_key(|((_, span), _)| *span);
     for ((at, span), extent) in wanted {
         let part = &mut tracks[at..at + span];
         let shortfall = extent - part.iter().sum::<f64>();

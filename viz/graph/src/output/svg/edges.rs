@@ -1,7 +1,5 @@
 //! Renders edges with rounded corners, arrowheads and labels.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::nodes::classes;
@@ -48,7 +46,7 @@ pub(super) fn write(
     // The edges of a tree share their first part. There, calls and then the main path lie on top.
     let mut edges: Vec<_> = graph.edges().collect();
     if graph.annotations.is_context_tree {
-        edges.order_by_key(|(id, .., edge)| (is_main[id.index()], edge.kind == EdgeKind::Call));
+        edges.sort_by_key(|(id, .., edge)| (is_main[id.index()], edge.kind == EdgeKind::Call));
     }
 
     for (id, from, to, edge) in edges {

@@ -17,8 +17,6 @@ mod plot;
 pub(crate) mod route_map;
 mod stylesheet;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowGraph};
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::latency::Latency;
@@ -277,7 +275,7 @@ fn title_position(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
         .map(|(from, to)| (from - GAP, to + GAP))
         .filter(|(from, to)| *to > first && *from < last + width)
         .collect();
-    crossed.order_by(|a, b| a.0.total_cmp(&b.0));
+    crossed.sort_by(|a, b| a.0.total_cmp(&b.0));
     let mut x = first;
     for (from, to) in crossed {
         if x + width > from && x < to {

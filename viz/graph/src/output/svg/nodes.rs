@@ -1,7 +1,5 @@
 //! Renders nodes: the shape for each kind, title, measurements and record fields.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::{Shading, authored};
@@ -145,7 +143,7 @@ pub(super) fn write(
 /// Returns nodes in reading order: by column, or chronologically. Tab order follows document order.
 fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &'a FlowNode)> {
     let mut nodes: Vec<_> = graph.nodes().collect();
-    nodes.order_by(|(one, _), (other, _)| {
+    nodes.sort_by(|(one, _), (other, _)| {
         let position = |id: &NodeId| {
             let rect = &placed.boxes[id.index()];
             match graph.reading {

@@ -2,8 +2,6 @@
 
 use std::fmt::Write as _;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::markup::{Markup, TextStyle, number};
 use crate::graph::distribution::{Distribution, PlotKind, Series};
 use crate::graph::flow_graph::EdgeKind;
@@ -157,7 +155,7 @@ fn over_time(out: &mut Markup, series: &[Series; 2], axis: &LatencyAxis, area: &
                 (cell(x_of(sample.start_ns)), cell(y_of(axis.position(sample.duration_ns))))
             })
             .collect();
-        cells.order();
+        cells.sort();
         cells.dedup();
         let (mut path, r, d) = (String::new(), DOT_RADIUS, 2.0 * DOT_RADIUS);
         for (x, y) in cells {

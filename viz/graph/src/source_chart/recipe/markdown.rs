@@ -6,7 +6,6 @@
 use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::names::line_at;
 use crate::fences;
@@ -58,7 +57,7 @@ pub fn blocks(page: &str) -> Vec<Block> {
         let image = image_after(page, fenced.range.end);
         blocks.push(Block::new(page, fenced.text, fenced.range, image));
     }
-    blocks.order_by_key(|block| block.first_line);
+    blocks.sort_by_key(|block| block.first_line);
     blocks
 }
 

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -32,7 +31,7 @@ pub fn line_of_key(text: &str, key: &str) -> usize {
 pub fn line_of_error(text: &str, error: &CallFlowError) -> usize {
     // An error names either a whole entry, or one name in it.
     let mut mentions = [entries(text), mentions(text)].concat();
-    mentions.order_by_key(|(_, range)| range.start);
+    mentions.sort_by_key(|(_, range)| range.start);
 
     // These errors come from notes, groups and edges, which usually follow `show`.
     if matches!(
@@ -117,7 +116,7 @@ fn entries(text: &str) -> Vec<Mention> {
             _ => {}
         }
     }
-    found.order_by_key(|(_, range)| range.start);
+    found.sort_by_key(|(_, range)| range.start);
     found
 }
 

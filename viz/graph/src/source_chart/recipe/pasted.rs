@@ -24,6 +24,6 @@ pub fn repaired(text: &str) -> String {
 }
 
 fn is_fence(line: &str) -> bool {
-    let line = line.trim_start_matches('\u{feff}').trim_start();
+    let line = line.trim_start();
     line.starts_with("```") || line.starts_with("~~~")
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::outline::{BlockKind, NameId, Step, StepKind};
 
 use super::Renderer;
@@ -156,7 +155,7 @@ impl Renderer<'_, '_> {
         let mut steps: Vec<((usize, usize), usize)> = (siblings.iter().enumerate())
             .filter_map(|(position, index)| Some((self.tree.calls[*index].step()?, position)))
             .collect();
-        steps.order();
+        steps.sort();
 
         let mut comments: Vec<Option<Comment>> = siblings.iter().map(|_| None).collect();
         for ((function, step), position) in steps.iter().rev() {

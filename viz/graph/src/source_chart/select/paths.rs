@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::Selection;
 use crate::source_chart::names::Pattern;
 use crate::source_chart::program::{Program, ProgramNode};
@@ -52,7 +50,7 @@ fn paths_along(
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut through: Vec<(u32, &ProgramNode)> =
         backward.iter().map(|(node, rest)| (forward[node].cost + rest.cost, node)).collect();
-    through.order();
+    through.sort();
     let cheapest = through.first()?.0;
     let mut selection = Selection::default();
     for (_, node) in through.iter().take_while(|(cost, _)| *cost <= cheapest + PATH_SLACK) {
@@ -94,7 +92,7 @@ pub(super) fn callers(
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut nearest: Vec<(u32, &ProgramNode)> =
         backward.iter().map(|(node, found)| (found.cost, node)).collect();
-    nearest.order();
+    nearest.sort();
     let mut selection = Selection::default();
     for (_, node) in nearest {
         // A tree of callers has each function once, whichever part of it makes the call.

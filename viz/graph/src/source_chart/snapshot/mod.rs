@@ -12,7 +12,6 @@ mod version_3;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::outline::{BlockKind, StepKind};
 use serde::{Deserialize, Serialize};
 
@@ -213,7 +212,7 @@ fn current_steps(program: &Program<'_>, function: usize) -> Vec<CurrentStep> {
     let mut order: Vec<usize> = (0..ranks.len())
         .filter(|index| Relevance::context_noise(&outline.steps[*index]).is_none())
         .collect();
-    order.order_by_key(|index| ranks[*index]);
+    order.sort_by_key(|index| ranks[*index]);
 
     let mut steps: Vec<CurrentStep> = Vec::new();
     let mut positions = BTreeMap::new();

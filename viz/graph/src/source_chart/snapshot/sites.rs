@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::outline::Jump;
 use serde::{Deserialize, Serialize};
 
@@ -47,7 +46,7 @@ pub(super) fn calls<'a>(
     for step in steps {
         order.extend(step.calls.iter().map(|index| (*index, step.step.name.as_str())));
     }
-    order.order_by_key(|(index, _)| ranks[*index]);
+    order.sort_by_key(|(index, _)| ranks[*index]);
 
     let mut listed = BTreeSet::new();
     let mut calls = Vec::new();

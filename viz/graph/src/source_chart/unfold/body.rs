@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::internal::data_flow::Flag;
 use raftlens_source::internal::execution_order::Runner;
 use raftlens_source::internal::outline::{BlockKind, Exit, StepKind};
@@ -84,7 +83,7 @@ impl Unfolder<'_, '_> {
             items.extend(self.only_invocation(function).map(|step| (step, None)));
         }
         let ranks = self.program.ranks(function);
-        items.order_by_key(|(step, _)| ranks[*step]);
+        items.sort_by_key(|(step, _)| ranks[*step]);
 
         let name = self.program.model.graph.functions[function].short_name();
         let framer = Framer {

@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::{Call, UnfoldCluster, Unfolder};
 use crate::source_chart::CallFlowError;
 use crate::source_chart::hand_offs::Site;
@@ -200,7 +198,7 @@ impl Unfolder<'_, '_> {
         found.retain(|branch| is_under(self.program, *branch, code));
 
         // A whole condition may also be a piece of a longer one.
-        found.order_by_key(|branch| condition(branch).len());
+        found.sort_by_key(|branch| condition(branch).len());
         match &found[..] {
             [] => Err(branches.keys().map(condition).collect()),
             [shortest, next, ..] if condition(shortest).len() == condition(next).len() => {

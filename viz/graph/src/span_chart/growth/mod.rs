@@ -20,8 +20,6 @@ mod outline;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::contexts::{ContextId, ContextTree, Subject};
 use super::edits::{Edits, StepError};
 use super::siblings::{GroupName, Siblings};
@@ -338,7 +336,7 @@ impl<'a> Growth<'a> {
         });
 
         // An operation without callees makes no useful chart, however long it took.
-        roots.order_by_key(|call| {
+        roots.sort_by_key(|call| {
             let is_leaf = steps[calls[*call].step].calls.is_empty();
             (!pinned_roots.contains(call), is_leaf, Reverse(self.weights[*call]))
         });

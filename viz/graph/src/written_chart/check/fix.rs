@@ -3,8 +3,6 @@
 
 use std::ops::Range;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::Mismatch;
 use crate::input::chart::{Chart, ChartNode};
 use crate::written_chart::{code_name, is_same_file, last_segment};
@@ -62,7 +60,7 @@ pub fn fix(text: &str, chart: &Chart, mismatches: &[Mismatch]) -> Fixed {
         }
     }
     // A call found in both the code and a run adds only one edge.
-    edits.order_by(|a, b| (a.0.start, a.0.end, &a.1).cmp(&(b.0.start, b.0.end, &b.1)));
+    edits.sort_by(|a, b| (a.0.start, a.0.end, &a.1).cmp(&(b.0.start, b.0.end, &b.1)));
     edits.dedup();
     let mut fixed = String::with_capacity(text.len());
     let mut at = 0;

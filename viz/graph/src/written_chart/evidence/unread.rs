@@ -8,7 +8,6 @@ use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_source::SkippedSource;
 
 use super::code::{Code, is_same_file};
@@ -94,7 +93,7 @@ impl Code<'_> {
         }
 
         files.retain(|path| fs::canonicalize(path).is_ok_and(|real| !read.contains(&real)));
-        files.order();
+        files.sort();
         files
     }
 }

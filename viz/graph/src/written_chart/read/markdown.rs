@@ -1,7 +1,6 @@
 //! Finds the code blocks of a Markdown page that hold charts.
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
-use raftlens_model::internal::sorting::Order as _;
 
 use super::{ChartLanguage, ReadBlock};
 use crate::fences;
@@ -11,7 +10,7 @@ const SHORTCODES: [&str; 3] = ["{{<", "{{%", "{%"];
 
 /// Returns the fenced blocks of the languages `mermaid`, `dot` and `graphviz`, in order.
 pub(super) fn blocks(page: &str) -> Vec<ReadBlock> {
-    let page = without_tabs_after_fences(page.trim_start_matches('\u{feff}'));
+    let page = without_tabs_after_fences(page);
     let line_breaks = Vec::from_iter(page.match_indices('\n').map(|(at, _)| at));
     let line_after = |fence: usize| line_breaks.partition_point(|at| *at < fence) + 2;
 
@@ -33,7 +32,7 @@ pub(super) fn blocks(page: &str) -> Vec<ReadBlock> {
         let first_line = line_after(fenced.range.start);
         blocks.push(ReadBlock { language, text: fenced.text, first_line });
     }
-    blocks.order_by_key(|block| block.first_line);
+    blocks.sort_by_key(|block| block.first_line);
     blocks
 }
 

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use raftlens_model::internal::pod_names::workload;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::PathTotals;
 use crate::detect::paths::on_paths::Longest;
@@ -27,7 +26,7 @@ impl PathTotals {
         }
 
         let mut all = Vec::from_iter(by_name);
-        all.order_by_key(|(_, (_, outcomes))| Reverse(outcomes.durations.sum_ns()));
+        all.sort_by_key(|(_, (_, outcomes))| Reverse(outcomes.durations.sum_ns()));
         all.truncate(MAX_LATENCIES);
 
         let mut latencies = Vec::new();

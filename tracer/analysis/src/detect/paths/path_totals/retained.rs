@@ -5,7 +5,6 @@ use std::mem;
 
 use foldhash::fast::RandomState;
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::{PathTotals, Unclassified};
 use crate::requests::request::{Class, Request};
@@ -28,7 +27,7 @@ impl PathTotals {
         for trace in &self.reasons().slow_requests {
             *slow.entry(*trace).or_default() += 1;
         }
-        all.order_by_key(|request| std::cmp::Reverse(request.duration_ns));
+        all.sort_by_key(|request| std::cmp::Reverse(request.duration_ns));
 
         let mut requests = Vec::new();
         for one in all {

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use raftlens_model::TraceId;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::{JudgedRead, MAX_KINDS};
 use crate::attribution::raft::attribution::Attribution;
@@ -121,7 +120,7 @@ impl Group {
     /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.
     pub fn slowest_traces(&self, most: usize) -> Vec<TraceId> {
         let mut ids: Vec<_> = self.ids.iter().map(|Reverse(entry)| *entry).collect();
-        ids.order_by(|a, b| b.cmp(a));
+        ids.sort_by(|a, b| b.cmp(a));
         ids.into_iter().take(most).map(|(_, _, trace)| trace).collect()
     }
 }
@@ -129,6 +128,6 @@ impl Group {
 /// Sorts by descending count.
 fn by_count(counts: &BTreeMap<String, usize>) -> Vec<(&str, usize)> {
     let mut all: Vec<_> = counts.iter().map(|(what, count)| (&**what, *count)).collect();
-    all.order_by_key(|(_, count)| Reverse(*count));
+    all.sort_by_key(|(_, count)| Reverse(*count));
     all
 }

@@ -1,7 +1,5 @@
 //! Translates request predicates to SQL.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::clickhouse::sql;
 use crate::clickhouse::survey::FAILED;
 use crate::clickhouse::table::Table;
@@ -41,7 +39,7 @@ pub(super) fn meets(table: &Table, condition: &Condition) -> String {
 /// SQL expression that is true for slow requests.
 pub(in crate::database) fn is_slow(thresholds: &[SlowThreshold]) -> String {
     let mut services: Vec<&str> = thresholds.iter().map(|limit| &*limit.service).collect();
-    services.order();
+    services.sort();
     services.dedup();
     if services.is_empty() {
         return "0".to_owned();

@@ -1,7 +1,6 @@
 //! Finds attribute values correlated with slow requests, using Tempo's `compare()`.
 
 use raftlens_model::Value;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_services::census::{SLOW_MIN, SLOW_RATIO_MIN};
 
 use super::trace_ql::key;
@@ -26,7 +25,7 @@ pub(super) fn values(compared: &[Series], part: f64) -> Vec<LabelledPredicate> {
         let expected = (slow_with + others_with) as f64 * part;
         *slow_with as f64 >= f64::from(SLOW_MIN).max(expected * SLOW_RATIO_MIN)
     });
-    found.order_by_key(|entry| std::cmp::Reverse(entry.2));
+    found.sort_by_key(|entry| std::cmp::Reverse(entry.2));
     let counted =
         found.into_iter().filter_map(|(key, value, _)| LabelledPredicate::from_value(key, value));
     counted.take(COUNTED_MAX).collect()

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
 use raftlens_analysis::{Counts, Options};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{TraceId, TraceSet};
 use raftlens_services::census::MatchCounts;
 
@@ -135,7 +134,7 @@ fn thresholds_for_url(
             .durations
             .add_all(&operation.durations);
     }
-    operations.order_by_key(|operation| {
+    operations.sort_by_key(|operation| {
         let median = |operation: &Operation| operation.durations.quantile_ns(0.5).max(1) as f64;
         let ratio = median(operation) / services.get(&operation.service).map_or(1.0, median);
         std::cmp::Reverse((ratio.log2().abs() * 2.0) as u32)

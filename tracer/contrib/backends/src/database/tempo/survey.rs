@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{TraceSet, Value};
 
 use super::trace_ql::SERVICE;
@@ -44,6 +43,6 @@ pub(super) fn operations(buckets: &[Series], sample: &TraceSet) -> Vec<Operation
     }
     let named = |([service, name], it): ([String; 2], Operation)| Operation { service, name, ..it };
     let mut all: Vec<Operation> = all.into_iter().map(named).collect();
-    all.order_by_key(|operation| std::cmp::Reverse(operation.durations.count()));
+    all.sort_by_key(|operation| std::cmp::Reverse(operation.durations.count()));
     all
 }

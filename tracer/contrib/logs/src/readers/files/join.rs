@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_formats::internal::format::node_spans::{INSTANCE, is_of_log};
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
 
 use crate::readers::messages::matcher::is_request_of_store;
@@ -49,7 +48,7 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
             id: (span.trace_id, span.span_id),
         })
         .collect();
-    servers.order_by_key(|server| server.start_ns);
+    servers.sort_by_key(|server| server.start_ns);
     let mut below: HashMap<TraceId, (TraceId, SpanId), RandomState> = HashMap::default();
     let mut taken: HashSet<(TraceId, SpanId), RandomState> = HashSet::default();
     let is_request =

@@ -23,7 +23,6 @@ use foldhash::fast::RandomState;
 use raftlens_formats::internal::format::files::{IN_ARCHIVE, Overlap};
 use raftlens_formats::internal::format::node_spans::{EVENT, FILE, INSTANCE, MEMBER, is_of_log};
 use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{ArcStr, NodeEvent, Resource, Span, TraceId, TraceSet, Value, find};
 
 use crate::readers::messages::schema::EventKind;
@@ -270,13 +269,13 @@ impl Deduplicator {
     pub fn finish(&mut self) -> TraceSet {
         let mut held = mem::take(&mut self.held);
         let detail = |spans: &[Span]| spans.iter().map(|span| 1 + span.attributes.len()).sum();
-        held.order_by_key(|(_, spans)| Reverse::<usize>(detail(spans)));
+        held.sort_by_key(|(_, spans)| Reverse::<usize>(detail(spans)));
         held.retain(|(source, spans)| {
             let Some(root) = spans.iter().find(|span| is_record(span)) else { return true };
             let record = OverlapRecord::new(root, spans.len() > 1, &self.hasher);
             self.keep(*source, &record, true)
         });
-        held.order_by_key(|(_, spans)| spans.first().map(|span| span.start_ns));
+        held.sort_by_key(|(_, spans)| spans.first().map(|span| span.start_ns));
         let mut rest =
             TraceSet { resources: mem::take(&mut self.held_resources), spans: Vec::new() };
         for (source, mut spans) in held {
@@ -446,7 +445,7 @@ impl Deduplicator {
         let is_same_node = |other: usize| self.sources[other].node == self.sources[source].node;
         // Concurrent requests may all be within the tolerances, so the nearest one is tried first.
         let mut near: Vec<_> = near.collect();
-        near.order_by_key(|(key, _)| {
+        near.sort_by_key(|(key, _)| {
             key.1.abs_diff(record.start_ns) + key.2.abs_diff(record.end_ns)
         });
         let versions = near.into_iter().flat_map(|(_, versions)| versions).take(MAX_CANDIDATES);

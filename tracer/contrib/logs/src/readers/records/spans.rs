@@ -5,7 +5,6 @@ use std::mem;
 
 use raftlens_formats::internal::format::node_spans::{EVENT, TOOK, id_of, number, shared, text};
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, TraceSet, WaitState};
 
 use super::details;
@@ -191,7 +190,7 @@ fn split_consensus_wait<'a>(
     let overlapping =
         rounds.iter().filter(|round| round.start_ns < to_ns && round.end_ns > from_ns);
     let mut overlapping: Vec<&Round> = overlapping.collect();
-    overlapping.order_by_key(|round| round.start_ns);
+    overlapping.sort_by_key(|round| round.start_ns);
     let mut now = from_ns;
     for round in &overlapping {
         push(waits, step, (now, round.start_ns.min(to_ns)), None);

@@ -3,8 +3,6 @@
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::readers::envelope::EnvelopeRecord;
 use crate::readers::{LogTime, own_time};
 
@@ -112,7 +110,7 @@ impl Queue {
             last_ns = message.time_ns.or(last_ns);
             message.time_ns = last_ns;
         }
-        messages.order_by_key(|message| message.time_ns);
+        messages.sort_by_key(|message| message.time_ns);
 
         let mut entries: Vec<Option<QueueEntry>> = self.entries.drain(..).map(Some).collect();
         let lines = messages.into_iter().flat_map(|message| message.lines);

@@ -8,7 +8,6 @@ use raftlens_formats::internal::calendar::year_of;
 use raftlens_formats::internal::format::builder::Builder;
 use raftlens_formats::internal::format::log_source::LogSource;
 use raftlens_formats::internal::format::notice::Notice;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::source::{BLOCK_BYTES, NO_YEAR, Setting, Source, SpanReader};
 use crate::readers::envelope::{EnvelopeRecord, Labels, Sink};
@@ -155,7 +154,7 @@ impl Registry {
     /// Empties the longest queues, until half of the limit is free.
     fn make_room(&mut self) {
         let mut indices: Vec<usize> = (0..self.sources.len()).collect();
-        indices.order_by_key(|index| Reverse(self.sources[*index].queue.bytes()));
+        indices.sort_by_key(|index| Reverse(self.sources[*index].queue.bytes()));
 
         let mut kept_bytes = self.queued_bytes;
         for index in indices {

@@ -1,4 +1,6 @@
 //! Parses the fields of a JSON log record. From a truncated line, the complete fields are kept.
+//!
+//! The manual promises that, and serde_json returns nothing of such a line.
 
 use std::borrow::Cow;
 

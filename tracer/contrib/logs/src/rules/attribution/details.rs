@@ -59,10 +59,8 @@ impl Details {
         if !batch.resources.iter().any(is_of_log) {
             return;
         }
-        let is_record = |span: &&Span| {
-            span.parent_span_id.is_none()
-                && span.attribute("log.request").is_some()
-        };
+        let is_record =
+            |span: &&Span| span.parent_span_id.is_none() && span.attribute("log.request").is_some();
         let records = batch.spans.iter().filter(is_record);
         self.records.extend(records.map(|span| (span.trace_id, Detail::new(span))));
     }

@@ -20,7 +20,6 @@ use raftlens_analysis::internal::attribution::raft::logged::Logged;
 use raftlens_analysis::internal::results::evidence::NodeName;
 use raftlens_analysis::internal::results::stores::{ETCD, HASHICORP};
 use raftlens_model::conventions::is_of_log;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, Resource, SpanId, SpanKind, TraceId, WaitState};
@@ -178,7 +177,7 @@ impl Joined {
     /// Returns each held request once. `has_log` says whether the log of a node was read.
     pub(crate) fn finish(&mut self, has_log: &dyn Fn(&NodeName) -> bool) -> Vec<JoinedRecord> {
         for records in [&mut self.traced, &mut self.logged] {
-            records.order_by_key(|JoinedRecord { request, .. }| {
+            records.sort_by_key(|JoinedRecord { request, .. }| {
                 (request.start_ns, request.duration_ns, request.trace_id)
             });
         }
@@ -240,7 +239,7 @@ impl Joined {
 
         let mut partners: BTreeMap<ArcStr, BTreeSet<ArcStr>> = BTreeMap::new();
         for mut records in by_id.into_values() {
-            records.order_by_key(|record| Reverse(record.precision()));
+            records.sort_by_key(|record| Reverse(record.precision()));
             let Some((best, copies)) = records.split_first() else { continue };
             for copy in copies.iter().filter(|copy| copy.key() != best.key()) {
                 self.pairs.push([copy.key(), best.key()]);

@@ -5,7 +5,6 @@ use raftlens_analysis::internal::attribution::raft::logged::{Logged, LoggedWait,
 use raftlens_analysis::internal::results::stores::TIDB;
 use raftlens_model::internal::StoreStep;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, WaitState};
 
@@ -51,7 +50,7 @@ pub(super) fn divide<S: SpanSet>(
     let logged = assembly.traces().view(root).filter(|span| span.has(Key::LogSays));
     let logged = logged.map(|span| {
         let count = |key| span.number(key).unwrap_or(0);
-        waits.order_by_key(|wait| std::cmp::Reverse(wait.ns));
+        waits.sort_by_key(|wait| std::cmp::Reverse(wait.ns));
         LoggedWaits {
             longest: waits,
             keys: count(Key::Keys),
@@ -102,7 +101,7 @@ impl<S: SpanSet> Divider<'_, '_, S> {
             let waits = views.filter(|(child, _)| child.has(Key::WaitState));
             children.extend(waits.map(|(child, at)| (child.start_ns(), at)));
         }
-        children.order_by_key(|(start_ns, _)| *start_ns);
+        children.sort_by_key(|(start_ns, _)| *start_ns);
         let mut own_ns = 0;
         let from_ns = self.now;
         for (start_ns, child) in children {

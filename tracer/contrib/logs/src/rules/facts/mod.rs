@@ -12,7 +12,6 @@ use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
 use raftlens_analysis::internal::results::log_facts::{Burst, LogFacts};
 use raftlens_analysis::internal::results::stores::KUBERNETES;
 use raftlens_model::NodeEvent;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::node_log::NodeLog;
@@ -30,7 +29,7 @@ impl Logs {
         }
 
         let mut bursts = all.bursts();
-        bursts.order_by_key(|(burst, total_ns)| {
+        bursts.sort_by_key(|(burst, total_ns)| {
             Reverse((*total_ns, burst.requests.values().sum::<u64>()))
         });
         let bursts: Vec<Burst> = bursts.into_iter().map(|(burst, _)| burst).collect();

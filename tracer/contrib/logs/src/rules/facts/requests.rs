@@ -12,7 +12,6 @@ use raftlens_analysis::internal::results::statement::StatementTimes;
 use raftlens_analysis::internal::results::stores::TIDB;
 use raftlens_analysis::internal::stats::periods::{Period, hull};
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::sketch::Sketch;
 
 use super::steps::StepTimes;
@@ -160,14 +159,14 @@ impl SlowRequests {
         for ((program, message), count) in self.errors.clone() {
             errors.push(LoggedError { program, message, count });
         }
-        errors.order_by_key(|error| Reverse(error.count));
+        errors.sort_by_key(|error| Reverse(error.count));
         errors
     }
 
     /// Returns the totals of each kind: the requests first, and then the longest total.
     pub(super) fn operations(&self) -> Vec<SlowOperations> {
         let mut kinds: Vec<_> = self.kinds.iter().collect();
-        kinds.order_by_key(|(_, kind)| {
+        kinds.sort_by_key(|(_, kind)| {
             Reverse((kind.is_request, kind.durations.sum_ns(), kind.count))
         });
 
@@ -230,7 +229,7 @@ impl SlowRequests {
     pub(super) fn bursts(&self) -> Vec<(Burst, u64)> {
         let mut intervals: Vec<_> = self.intervals.iter().collect();
         intervals.retain(|((at, program, name), _)| !self.has_whole_of(*at, program, name));
-        intervals.order_by_key(|(_, interval)| interval.period_ns.start);
+        intervals.sort_by_key(|(_, interval)| interval.period_ns.start);
 
         let mut bursts: Vec<(Burst, u64)> = Vec::new();
         for ((_, program, _), interval) in intervals {

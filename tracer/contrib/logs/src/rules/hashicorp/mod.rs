@@ -20,7 +20,6 @@ use raftlens_analysis::internal::results::stores::HASHICORP;
 use raftlens_analysis::internal::stats::periods::overlap;
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
@@ -65,7 +64,7 @@ impl Problem {
 fn problems(logs: &Logs) -> &[Problem] {
     logs.problems.get(|| {
         let mut problems = outages::find(logs);
-        problems.order_by_key(|problem| (problem.start_ns(), problem.time_ns));
+        problems.sort_by_key(|problem| (problem.start_ns(), problem.time_ns));
         problems
     })
 }

@@ -12,7 +12,6 @@ use raftlens_analysis::internal::results::evidence::Evidence;
 use raftlens_analysis::internal::results::logs::Diagnosis;
 use raftlens_model::NodeEvent::{self, LostLeader, LostPeer, LostQuorum, NewLeader};
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::{Problem, nodes};
 use crate::readers::EventKind;
@@ -42,7 +41,7 @@ pub(super) fn find(logs: &Logs) -> Vec<Problem> {
     let mut found: Vec<Problem> =
         losses.iter().filter_map(|(leader, lines)| leader_outage(logs, leader, lines)).collect();
     let mut windows: Vec<Window> = found.iter().map(|problem| problem.window).collect();
-    windows.order_by_key(|window| window.from_ns);
+    windows.sort_by_key(|window| window.from_ns);
     let is_new = |event: &Event| {
         let earlier = windows.partition_point(|window| window.from_ns <= event.logged_ns());
         windows[..earlier]
@@ -66,7 +65,7 @@ fn episodes(logs: &Logs, kind: NodeEvent, gap_ns: u64) -> Vec<(&str, Vec<Line<'_
     }
     let mut episodes: Vec<(&str, Vec<Line<'_>>)> = Vec::new();
     for (peer, mut lines) in by_peer {
-        lines.order_by_key(|(_, event)| event.start_ns);
+        lines.sort_by_key(|(_, event)| event.start_ns);
         let mut until_ns = None;
         for line @ (_, event) in lines {
             match episodes.last_mut().filter(|_| until_ns >= Some(event.start_ns)) {

@@ -13,7 +13,6 @@ use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
 use raftlens_analysis::internal::show::statement_rows::add_statement_rows;
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::limits::Limits;
 use crate::readers::KUBERNETES_CLIENT;
@@ -148,7 +147,7 @@ pub(super) fn add_warnings(document: &mut Document, warnings: &[WarningGroup], l
 
     // A message that mostly came with slow requests goes before one that is logged all the time.
     let mut groups: Vec<&WarningGroup> = warnings.iter().collect();
-    groups.order_by_key(|group| Reverse(group.near_slow_requests > group.count / 2));
+    groups.sort_by_key(|group| Reverse(group.near_slow_requests > group.count / 2));
     if !document.is_verbose() {
         groups.truncate(WARNINGS_MAX.min(limits.context));
     }

@@ -12,6 +12,7 @@ use raftlens_analysis::internal::results::evidence::Evidence;
 use raftlens_analysis::internal::results::finding::Finding;
 use raftlens_analysis::internal::results::place::Place;
 use raftlens_analysis::internal::results::statement::StatementRow;
+use raftlens_analysis::internal::show::sequence::MAX_LIFELINES;
 use raftlens_analysis::internal::show::sequence::model::{
     ActivationKind, Emphasis, Label, MessageKind, Sequence,
 };
@@ -19,7 +20,6 @@ use raftlens_analysis::internal::show::sequence::raft::LABEL_DIVISOR;
 use raftlens_analysis::internal::show::sequence::wording::{
     NOT_SLOW, capitalized, strength, timed, trace, verdict_title,
 };
-use raftlens_analysis::internal::show::sequence::MAX_LIFELINES;
 use raftlens_analysis::internal::stats::periods::{hull, length, overlap};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
@@ -134,12 +134,7 @@ struct Drawn<'a> {
 }
 
 /// Draws the round to the leader and the cited events, with the accent on the place at fault.
-fn draw_cause(
-    sequence: &mut Sequence,
-    drawn: &Drawn<'_>,
-    explanation: &Explanation,
-    logs: &Logs,
-) {
+fn draw_cause(sequence: &mut Sequence, drawn: &Drawn<'_>, explanation: &Explanation, logs: &Logs) {
     let Drawn { waits, entry, home, leader, .. } = *drawn;
     let at_fault = lifelines_of(sequence, &explanation.at_fault);
     let place = at_fault.first().copied();
@@ -181,10 +176,7 @@ fn is_own_line(cited: &Evidence, request: &Attribution, entry: &Logged) -> bool 
 }
 
 /// Draws a finding without a request: the cited events, over the time that they span.
-pub(in crate::rules) fn draw_finding(
-    analysis: &Analysis,
-    finding: &Finding,
-) -> Sequence {
+pub(in crate::rules) fn draw_finding(analysis: &Analysis, finding: &Finding) -> Sequence {
     let logs = Logs::of(analysis.log_state());
     let lines: Vec<&Evidence> = finding.cited.iter().take(MAX_EVENTS).collect();
     let times = lines.iter().filter(|line| line.has_line()).map(|line| time_of(line, logs));
@@ -391,12 +383,7 @@ fn draw_round(
 }
 
 /// Draws the cited lines of the logs. Those of the node `place` are the cause.
-fn draw_events(
-    sequence: &mut Sequence,
-    lines: &[&Evidence],
-    place: Option<usize>,
-    logs: &Logs,
-) {
+fn draw_events(sequence: &mut Sequence, lines: &[&Evidence], place: Option<usize>, logs: &Logs) {
     let window = sequence.time_ns.clone();
     let mut is_marked = false;
     for line in lines.iter().filter(|line| line.has_line()).take(MAX_EVENTS) {

@@ -5,7 +5,6 @@ use raftlens_analysis::internal::results::figures::count;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
 use raftlens_model::ArcStr;
-use raftlens_model::internal::sorting::Order as _;
 
 use crate::readers::{KUBERNETES_CLIENT, UNKNOWN_PROGRAM};
 
@@ -18,7 +17,7 @@ pub(super) fn counts(found: &LogReport) -> String {
 
     // Clients come last.
     let mut stores: Vec<_> = found.nodes.iter().collect();
-    stores.order_by_key(|(store, _)| ***store == *KUBERNETES_CLIENT);
+    stores.sort_by_key(|(store, _)| ***store == *KUBERNETES_CLIENT);
     let mut parts: Vec<String> = stores.into_iter().map(of_store).collect();
     parts.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
     parts.join(", ")
@@ -40,7 +39,7 @@ pub(super) fn add_table(document: &mut Document, sources: &[LogSource]) {
     ]);
     let mut sources: Vec<&LogSource> = sources.iter().collect();
     sources
-        .order_by_key(|source| (!is_known(source), &source.program, &source.file, &source.labels));
+        .sort_by_key(|source| (!is_known(source), &source.program, &source.file, &source.labels));
     for source in sources {
         let style = if source.is_year_assumed { DateStyle::WithoutYear } else { DateStyle::Full };
         let period = source.period_ns.map(|(from_ns, to_ns)| style.time_range(from_ns, to_ns));

@@ -26,7 +26,7 @@ use raftlens_analysis::internal::prepare::names::service_of;
 use raftlens_analysis::internal::results::finding::Pattern;
 use raftlens_analysis::internal::stats::periods::ends_before;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_model::internal::threads::Threads;
+use raftlens_formats::internal::threads::Threads;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 

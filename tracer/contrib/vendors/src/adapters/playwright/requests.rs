@@ -8,7 +8,6 @@ use raftlens_formats::internal::format::builder::span_parts::new_span;
 use raftlens_formats::internal::format::parse::ids::foreign_span_id;
 use raftlens_formats::internal::format::parse::interner::Interner;
 use raftlens_formats::internal::format::time::values::timestamp;
-use raftlens_model::internal::sorting::Order as _;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, Value, find};
 
 use super::number;
@@ -82,8 +81,8 @@ pub(crate) fn request(
 pub(crate) fn place(mut requests: Vec<Span>, trace_id: TraceId, spans: &mut Vec<Span>) {
     let mut actions: Vec<(u64, Reverse<u64>, SpanId)> =
         spans.iter().map(|span| (span.start_ns, Reverse(span.end_ns), span.span_id)).collect();
-    actions.order();
-    requests.order_by_key(|request| request.start_ns);
+    actions.sort();
+    requests.sort_by_key(|request| request.start_ns);
     let (mut begun, mut running) = (actions.into_iter().peekable(), Vec::new());
     for mut request in requests {
         while let Some(action) = begun.next_if(|(start_ns, ..)| *start_ns <= request.start_ns) {

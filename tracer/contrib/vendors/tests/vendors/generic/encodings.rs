@@ -79,7 +79,6 @@ fn encodings_and_line_ends_change_nothing() {
             ("a byte-order mark", format!("\u{feff}{text}").into_bytes()),
             ("blank lines", format!("\n\n  {text}\n\n\n").into_bytes()),
             ("PowerShell", low_first(&format!("\u{feff}{windows}\r\n"))),
-            ("UTF-16 without a mark", low_first(&text)),
             (
                 "UTF-16, high first",
                 format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
@@ -87,6 +86,9 @@ fn encodings_and_line_ends_change_nothing() {
         ] {
             check(&format!("{form}, {save}"), &bytes);
         }
+
+        let error = read(&low_first(&text)[..]).unwrap_err().to_string();
+        assert!(error.contains("UTF-16 without a byte order mark"), "{form}: {error}");
     }
 }
 
@@ -97,14 +99,10 @@ fn invalid_utf8_is_reported() {
         let text = text.replace("GET /cart", "GET /caf\u{e9}");
         text.chars().map(|letter| letter as u8).collect::<Vec<u8>>()
     };
-    for text in [REQUEST, ZIPKIN, &jaeger("0a", "0b")] {
-        let error = read(&saved(text)[..]).unwrap_err().to_string();
-        assert!(error.contains("save the file as UTF-8"), "{error}");
-    }
-    for text in [PYTHON, CPP, NODE] {
+    for text in [REQUEST, ZIPKIN, &jaeger("0a", "0b"), PYTHON, CPP, NODE] {
         let (report, notices) = read_with_notices(&saved(text)[..], ReadOptions::default());
         assert_eq!(&*report.traces.spans[0].name, "GET /caf\u{fffd}");
-        assert!(matches!(notices[..], [Notice::NotUtf8(1)]), "{notices:?}");
+        assert!(matches!(notices[..], [Notice::NotUtf8 { member: None }]), "{notices:?}");
     }
 }
 

@@ -2,7 +2,8 @@
 //! `inspect` of Ruby and `{:?}` of Rust. It accepts unquoted keys, single quotes and Kibana's
 //! triple-quoted strings, and omits placeholders (`undefined`, `None`, `[Circular *1]`).
 //!
-//! It accepts almost anything, so it is only used for inputs without a strict format.
+//! No JSON library reads these console exporters. It accepts almost anything, so it is only used for
+//! inputs without a strict format.
 
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value};

@@ -16,13 +16,30 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use raftlens_formats::internal::export::rotating_files::{
+    RotatingFiles, ignore_missing, write_partial,
+};
+
 use super::earlier_runs::Runs;
-use super::series;
 
 /// The file with the traces that have not ended, which each round replaces.
 pub(super) const OPEN_FILE: &str = "open.otlp.pb";
 /// The name of a file until it is complete.
 const PARTIAL_FILE: &str = ".partial";
+
+/// The names of the series of a run.
+const SERIES: [&str; 3] = ["states", "slow", "normal"];
+
+fn file_name(series: &str, number: u64) -> String {
+    format!("{series}-{number:09}.otlp.pb")
+}
+
+/// Whether a series gives this name to a file.
+fn is_of_series(name: &str) -> bool {
+    let Some((series, rest)) = name.split_once('-') else { return false };
+    let number = rest.strip_suffix(".otlp.pb").and_then(|digits| digits.parse().ok());
+    SERIES.contains(&series) && number.is_some_and(|number| file_name(series, number) == name)
+}
 
 /// The directory of one run.
 pub(super) struct RunDirectory {
@@ -46,16 +63,19 @@ impl RunDirectory {
         fs::create_dir_all(&self.path)
     }
 
-    /// Writes a new file. A reader never sees a part of it, whenever the process dies.
-    pub(super) fn write(&self, name: &str, content: &[u8]) -> io::Result<()> {
-        let partial = self.path.join(PARTIAL_FILE);
+    /// Returns its series for the states of stores, the slow traces and the normal ones.
+    pub(super) fn series(&self) -> [RotatingFiles; 3] {
+        SERIES.map(|series| {
+            let directory = self.path.clone();
+            RotatingFiles::new(move |number| directory.join(file_name(series, number)))
+        })
+    }
 
-        if let Err(error) = fs::write(&partial, content) {
-            // On a full disk, the program needs that space.
-            let _ = fs::remove_file(&partial);
-            return Err(error);
-        }
-        fs::rename(partial, self.path.join(name))
+    /// Writes a hidden file, and returns its path.
+    pub(super) fn write_partial(&self, content: &[u8]) -> io::Result<PathBuf> {
+        let partial = self.path.join(PARTIAL_FILE);
+        write_partial(&partial, |file| file.write_all(content))?;
+        Ok(partial)
     }
 
     /// Takes the name for this run, and moves an earlier run out of the way.
@@ -143,7 +163,7 @@ impl Listing {
         for entry in fs::read_dir(directory)? {
             let entry = entry?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            let is_own = name == OPEN_FILE || name == PARTIAL_FILE || series::is_file_name(&name);
+            let is_own = name == OPEN_FILE || name == PARTIAL_FILE || is_of_series(&name);
 
             if is_own && entry.file_type()?.is_file() {
                 listing.own.push(name);
@@ -152,13 +172,5 @@ impl Listing {
             }
         }
         Ok(listing)
-    }
-}
-
-/// Accepts the removal of something that was already gone.
-pub(super) fn ignore_missing(removal: io::Result<()>) -> io::Result<()> {
-    match removal {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removal => removal,
     }
 }

@@ -13,6 +13,8 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
+use raftlens_formats::internal::export::rotating_files::ignore_missing;
+
 /// The number of earlier runs that are kept: the first two of a crash loop, and its latest.
 const EARLIER_RUNS: usize = 3;
 /// The longest cycle of a crash loop in Kubernetes: it waits up to 5 minutes before a restart, and
@@ -67,7 +69,7 @@ fn write_count(counter: &Path, count: usize) -> io::Result<()> {
     if count > 0 && fs::write(counter, count.to_string()).is_ok() {
         return Ok(());
     }
-    super::directory::ignore_missing(fs::remove_file(counter))
+    ignore_missing(fs::remove_file(counter))
 }
 
 #[cfg(all(test, not(miri)))]

@@ -1,7 +1,7 @@
 //! Writes the kept traces to rotating files every second, so that a recording survives its process.
 //!
 //! ```text
-//! collector -> unwritten.rs -> rounds.rs -> series.rs -> the directory of this run (directory.rs)
+//! collector -> unwritten.rs -> rounds.rs -> the directory of this run (directory.rs)
 //! ```
 //!
 //! It needs no signal handler or panic hook, and never calls fsync: the page cache outlives a process,
@@ -13,7 +13,6 @@
 mod directory;
 mod earlier_runs;
 mod rounds;
-mod series;
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};

@@ -7,11 +7,11 @@
 use std::{fs, io};
 
 use raftlens_formats::internal::export::encode_otlp_protobuf;
+use raftlens_formats::internal::export::rotating_files::{RotatingFiles, ignore_missing};
 use raftlens_model::{Resource, SpanId, TraceSet};
 
 use super::RollingOptions;
-use super::directory::{OPEN_FILE, RunDirectory, ignore_missing};
-use super::series::{self, Series};
+use super::directory::{OPEN_FILE, RunDirectory};
 use crate::recorder::FlightRecorder;
 use crate::recorder::collect::collector::overdue_traces;
 use crate::recorder::collect::unwritten::{Queue, Unwritten};
@@ -29,6 +29,15 @@ const SHARES: u64 = NORMAL_SHARE + SLOW_SHARE + STATES_SHARE + OPEN_SHARE;
 const FILE_DIVISOR: u64 = 16;
 /// An upper bound on what the count of dropped traces adds to a file, in bytes.
 const COUNT_BYTES: u64 = 64;
+
+/// The limit on the files of a series: a quarter of an hour at one a second. More would slow down a reader.
+const MAX_FILES: usize = 1_000;
+
+/// The files of one kind of trace, and the limit on their total size.
+struct Series {
+    files: RotatingFiles,
+    max_bytes: u64,
+}
 
 /// The state of a writer between its rounds.
 pub(super) struct Rounds {
@@ -57,13 +66,14 @@ impl Rounds {
             is_sample: true,
         };
 
+        let [states, slow, normal] = output.directory.series();
         Rounds {
             uncollected: recorder.0.recording.counters.uncollected(),
             recorder,
             output,
-            states: Series::new(series::STATES, STATES_SHARE * share_bytes),
-            slow: Series::new(series::SLOW, SLOW_SHARE * share_bytes),
-            normal: Series::new(series::NORMAL, NORMAL_SHARE * share_bytes),
+            states: Series { files: states, max_bytes: STATES_SHARE * share_bytes },
+            slow: Series { files: slow, max_bytes: SLOW_SHARE * share_bytes },
+            normal: Series { files: normal, max_bytes: NORMAL_SHARE * share_bytes },
             unwritten: Unwritten::default(),
             open: Vec::new(),
             has_warned: false,
@@ -130,10 +140,11 @@ impl Rounds {
         output.check_free_space(snapshots.len() as u64 + finished_bytes)?;
 
         // The snapshots go first: a trace must never be in two files.
+        let open_file = output.directory.path().join(OPEN_FILE);
         if snapshots.is_empty() {
-            ignore_missing(fs::remove_file(output.directory.path().join(OPEN_FILE)))?;
+            ignore_missing(fs::remove_file(open_file))?;
         } else {
-            output.directory.write(OPEN_FILE, &snapshots)?;
+            fs::rename(output.directory.write_partial(&snapshots)?, open_file)?;
         }
 
         output.drain(&mut unwritten.states, &mut self.states, &mut unwritten.dropped)?;
@@ -196,12 +207,12 @@ impl Output {
             }
 
             self.check_free_space(bytes)?;
-            series.make_room(bytes, dropped)?;
+            series.files.trim(MAX_FILES - 1, series.max_bytes - bytes, dropped)?;
             if *dropped > 0 {
                 message = self.encode(&traces, *dropped)?;
             }
 
-            series.add(&self.directory, &message, count as u64 + *dropped)?;
+            series.files.add(&self.directory.write_partial(&message)?, count as u64 + *dropped)?;
             *dropped = 0;
             queue.remove_oldest(count);
         }

@@ -1,26 +1,12 @@
 //! SCIP index reader: the symbol occurrences in each file, as resolved by a compiler front end.
-//!
-//! Only the parts of the format (`scip.proto`, <https://github.com/sourcegraph/scip>) that describe
-//! functions are kept:
-//!
-//! ```text
-//! Index      1 Metadata (3 project_root)   2 Document*
-//! Document   1 relative_path   2 Occurrence*   6 position_encoding
-//! Occurrence 1 range   2 symbol   3 symbol_roles (bit 0: it is the definition)   7 enclosing_range
-//!            8, 9 the range, 10, 11 the enclosing one: as a message for one line, or for several
-//! ```
-//!
-//! Newer indexers write ranges as messages; if both forms are present, the message takes
-//! precedence.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
-use raftlens_model::internal::fault::{Fault, FaultKind, Parsed};
-use raftlens_model::internal::protobuf::{BYTES, VARINT, Wire};
+use prost14::Message as _;
 
 use super::ScipError;
+use super::scip::{Index, MultiLineRange, SingleLineRange, SymbolOccurrence};
 
 /// A place in a file: line from 0, and column in units of the document's encoding.
 pub(super) type Position = (u32, u32);
@@ -83,144 +69,72 @@ impl ScipIndex {
     /// # Errors
     /// Fails if `bytes` is not a SCIP index.
     pub fn parse(bytes: &[u8], dir: &Path) -> Result<ScipIndex, ScipError> {
-        let mut index = ScipIndex { roots: vec![dir.to_owned()], ..ScipIndex::default() };
-        let mut known: HashMap<&str, usize> = HashMap::new();
-        let outcome = Wire::new(bytes).fields(|wire, tag| match (tag.field, tag.wire_type) {
-            (1, BYTES) => index.metadata(wire),
-            (2, BYTES) => index.document(wire, &mut known),
-            _ => wire.skip(tag),
-        });
-        outcome.map_err(|fault| damaged(&fault))?;
-
-        match index.documents.is_empty() {
-            true => Err(ScipError::Empty),
-            false => Ok(index),
-        }
-    }
-
-    fn metadata(&mut self, wire: &mut Wire<'_>) -> Parsed<()> {
-        wire.message(|wire, tag| {
-            if (tag.field, tag.wire_type) != (3, BYTES) {
-                return wire.skip(tag);
-            }
-            self.roots.extend(text(wire)?.strip_prefix("file://").map(percent_decode));
-            Ok(())
-        })
-    }
-
-    fn document<'a>(
-        &mut self,
-        wire: &mut Wire<'a>,
-        known: &mut HashMap<&'a str, usize>,
-    ) -> Parsed<()> {
-        let mut document = IndexDocument::default();
-        wire.message(|wire, tag| {
-            match (tag.field, tag.wire_type) {
-                (1, BYTES) => document.path = text(wire)?.to_owned(),
-                (2, BYTES) => document.occurrences.extend(self.occurrence(wire, known)?),
-                (6, VARINT) => {
-                    document.columns = match wire.varint()? {
-                        2 => ColumnEncoding::Utf16,
-                        3 => ColumnEncoding::Characters,
-                        _ => ColumnEncoding::Bytes,
-                    };
-                }
-                _ => wire.skip(tag)?,
-            }
-            Ok(())
+        let mut rest = bytes;
+        let decoded = Index::decode(&mut rest).map_err(|error| ScipError::Damaged {
+            byte: bytes.len() - rest.len(),
+            why: error.to_string(),
         })?;
-        self.documents.push(document);
-        Ok(())
+        if decoded.documents.is_empty() {
+            return Err(ScipError::Empty);
+        }
+
+        let mut index = ScipIndex { roots: vec![dir.to_owned()], ..ScipIndex::default() };
+        let root = decoded.metadata.unwrap_or_default().project_root;
+        index.roots.extend(root.strip_prefix("file://").map(percent_decode));
+
+        let mut known = HashMap::new();
+        for document in &decoded.documents {
+            let all = document.occurrences.iter();
+            let occurrences = all.filter_map(|it| index.occurrence(it, &mut known)).collect();
+            let columns = match document.position_encoding {
+                2 => ColumnEncoding::Utf16,
+                3 => ColumnEncoding::Characters,
+                _ => ColumnEncoding::Bytes,
+            };
+            let path = document.relative_path.clone();
+            index.documents.push(IndexDocument { path, columns, occurrences });
+        }
+        Ok(index)
     }
 
-    /// One occurrence, if it is of a function.
+    /// Converts an occurrence, if it is of a function. `known` has the numbers of the symbols so far.
     fn occurrence<'a>(
         &mut self,
-        wire: &mut Wire<'a>,
+        found: &'a SymbolOccurrence,
         known: &mut HashMap<&'a str, usize>,
-    ) -> Parsed<Option<Occurrence>> {
-        let (mut symbol, mut is_definition) = ("", false);
-        let (mut range, mut typed_range, mut body, mut typed_body) = (None, None, None, None);
-        wire.message(|wire, tag| {
-            match (tag.field, tag.wire_type) {
-                (1, BYTES) => range = packed_range(wire)?,
-                (2, BYTES) => symbol = text(wire)?,
-                (3, VARINT) => is_definition = wire.varint()? & 1 != 0,
-                (7, BYTES) => body = packed_range(wire)?,
-                (8 | 9, BYTES) => typed_range = Some(typed_range_message(wire, tag.field == 9)?),
-                (10 | 11, BYTES) => typed_body = Some(typed_range_message(wire, tag.field == 11)?),
-                _ => wire.skip(tag)?,
-            }
-            Ok(())
-        })?;
+    ) -> Option<Occurrence> {
+        let name = function_name(&found.symbol)?;
+        let (start, end) = range(found.single_line_range, found.multi_line_range, &found.range)?;
+        let body = range(
+            found.single_line_enclosing_range,
+            found.multi_line_enclosing_range,
+            &found.enclosing_range,
+        );
 
-        let (range, body) = (typed_range.or(range), typed_body.or(body));
-        let (Some(name), Some((start, end))) = (function_name(symbol), range) else {
-            return Ok(None);
-        };
-        let symbol = *known.entry(symbol).or_insert_with(|| {
+        let symbol = *known.entry(&found.symbol).or_insert_with(|| {
             self.names.push(name.to_owned());
             self.names.len() - 1
         });
-        Ok(Some(Occurrence { symbol, start, end, body, is_definition }))
+        Some(Occurrence { symbol, start, end, body, is_definition: found.symbol_roles & 1 != 0 })
     }
 }
 
-fn damaged(fault: &Fault) -> ScipError {
-    let why = match fault.kind {
-        FaultKind::Cut => "a field is truncated",
-        FaultKind::Syntax(Cow::Borrowed(why)) | FaultKind::Invalid(Cow::Borrowed(why)) => why,
-        _ => "invalid protobuf field",
-    };
-    ScipError::Damaged { byte: fault.at, why }
-}
-
-fn text<'a>(wire: &mut Wire<'a>) -> Parsed<&'a str> {
-    let bytes = wire.bytes()?;
-    let start = wire.at() - bytes.len();
-    str::from_utf8(bytes)
-        .map_err(|error| Fault::invalid(start + error.valid_up_to(), "string is not UTF-8"))
-}
-
-/// A range of SCIP: line, column, line, column; three numbers if both are on one line.
-fn packed_range(wire: &mut Wire<'_>) -> Parsed<Option<(Position, Position)>> {
-    let bytes = wire.bytes()?;
-    let (start, mut packed) = (wire.at() - bytes.len(), Wire::new(bytes));
-
-    let (mut numbers, mut count) = ([0; 4], 0);
-    while packed.has_more() {
-        let at = start + packed.at();
-        let (Some(slot), Ok(Ok(number))) =
-            (numbers.get_mut(count), packed.varint().map(u32::try_from))
-        else {
-            return Err(Fault::invalid(at, "expected a range of three or four 32-bit numbers"));
-        };
-        *slot = number;
-        count += 1;
-    }
-
-    Ok(match numbers[..count] {
-        [line, start, end] => Some(((line, start), (line, end))),
-        [line, start, last, end] => Some(((line, start), (last, end))),
+/// Returns the start and the end of a range, in whichever form an occurrence has it.
+fn range(
+    single_line: Option<SingleLineRange>,
+    multi_line: Option<MultiLineRange>,
+    numbers: &[u32],
+) -> Option<(Position, Position)> {
+    match (single_line, multi_line, numbers) {
+        (Some(SingleLineRange { line, start, end }), ..) | (None, None, &[line, start, end]) => {
+            Some(((line, start), (line, end)))
+        }
+        (_, Some(MultiLineRange { start_line, start, end_line, end }), _)
+        | (None, None, &[start_line, start, end_line, end]) => {
+            Some(((start_line, start), (end_line, end)))
+        }
         _ => None,
-    })
-}
-
-/// Parses a range message: line, column, column; or, for several lines, line, column, line, column.
-/// Zero fields are omitted on the wire.
-fn typed_range_message(wire: &mut Wire<'_>, has_lines: bool) -> Parsed<(Position, Position)> {
-    let mut numbers = [0; 4];
-    wire.message(|wire, tag| {
-        let (1..=4, VARINT) = (tag.field, tag.wire_type) else { return wire.skip(tag) };
-        numbers[tag.field as usize - 1] = u32::try_from(wire.varint()?).unwrap_or(u32::MAX);
-        Ok(())
-    })?;
-
-    let [line, start, third, fourth] = numbers;
-    Ok(match has_lines {
-        true => ((line, start), (third, fourth)),
-        false => ((line, start), (line, third)),
-    })
+    }
 }
 
 /// The name in a symbol, if that is a function: `rust-analyzer cargo shop 0.1.0 cart/Cart#total().`
@@ -290,14 +204,12 @@ mod tests {
 
     #[test]
     fn invalid_index_is_rejected_with_its_byte_offset() {
-        let rows: [(&[u8], &str); 6] = [
+        let rows: [(&[u8], &str); 5] = [
             (b"", "no file"),
             (b"digraph { a -> b }", "byte "),
-            (&[0x12, 0x05, 0x0a], "byte 3: a field is truncated"),
-            (&[0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "byte 1: "),
-            (&[0x12, 0x03, 0x0a, 0x01, 0xff], "byte 4: "),
-            // A range of five numbers.
-            (&[0x12, 0x09, 0x12, 0x07, 0x0a, 0x05, 1, 2, 3, 4, 5], "byte 10: "),
+            (&[0x12, 0x05, 0x0a], "byte 2: "),
+            (&[0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "byte "),
+            (&[0x12, 0x03, 0x0a, 0x01, 0xff], "byte 5: "),
         ];
         for (bytes, expected) in rows {
             let error = ScipIndex::parse(bytes, Path::new(".")).expect_err("no index");

@@ -14,6 +14,7 @@
 //! changed since indexing) are left unchanged and counted.
 
 mod index;
+mod scip;
 mod sites;
 mod symbols;
 
@@ -65,7 +66,7 @@ pub enum ScipError {
         /// Byte offset, from 0.
         byte: usize,
         /// The cause.
-        why: &'static str,
+        why: String,
     },
     /// The index is empty.
     #[error("the index has no files: run `rust-analyzer scip .` in the project's directory")]

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::index::{ColumnEncoding, IndexDocument, Occurrence, Position, ScipIndex};
 use super::symbols::{SymbolMap, short_name};
 use crate::input::from_source::{CallKind, SourceGraph};
@@ -70,7 +68,7 @@ fn bodies(document: &IndexDocument, symbols: &SymbolMap<'_>) -> Vec<(Position, P
         Some((start, end, symbols.function_of(occurrence.symbol)?))
     };
     let mut bodies: Vec<_> = defined.filter_map(body).collect();
-    bodies.order();
+    bodies.sort();
     bodies
 }
 

@@ -3,8 +3,6 @@
 //! Step 7 of the layered layout. The edges on one side of a node, or on one row of a record, are
 //! distributed in the order of their opposite endpoints, so that they neither cross nor overlap.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::layout::layered::component::{Component, ComponentEdge};
 use crate::layout::layered::frame::FrameNode;
 use crate::layout::layered::layers::{Layers, Segment};
@@ -32,7 +30,7 @@ pub(crate) fn offsets(component: &Component, ranking: &Ranking, layers: &Layers)
             }
             for (port, mut list) in groups {
                 let far = 1 - near;
-                list.order_by_key(|segment| {
+                list.sort_by_key(|segment| {
                     let segment = &layers.segments[*segment as usize];
                     (sort_key(&positions, segment.ends[far], segment.port_keys[far]), segment.edge)
                 });

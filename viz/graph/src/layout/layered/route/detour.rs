@@ -8,8 +8,6 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::layout::geometry::{Placed, Point, Rect};
 use crate::layout::layered::frame::{Face, FrameNode};
 use crate::layout::layered::layers::LOOP_SPACE;
@@ -350,7 +348,7 @@ impl DetourSearch<'_> {
             near.select_nth_unstable_by(nearest, |a, b| a.0.total_cmp(&b.0));
             near.truncate(nearest);
         }
-        near.order_by(|a, b| a.0.total_cmp(&b.0));
+        near.sort_by(|a, b| a.0.total_cmp(&b.0));
         near.iter()
             .flat_map(|(_, rect)| {
                 [(rect.x, rect.y), (rect.right(), rect.y), (rect.x, rect.bottom())]

@@ -5,8 +5,6 @@
 //! from the last vertex, each portal narrows the funnel of visible directions; when the funnel
 //! closes, the path bends at the portal that closed it.
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::layout::geometry::Point;
 
 /// A portal that the path must cross.
@@ -28,7 +26,7 @@ pub(crate) fn shortest_path(
     portals: &mut Vec<Portal>,
 ) -> Option<Vec<Point>> {
     portals.retain(|portal| portal.along > start.x + EPSILON && portal.along < end.x - EPSILON);
-    portals.order_by(|a, b| a.along.total_cmp(&b.along));
+    portals.sort_by(|a, b| a.along.total_cmp(&b.along));
     portals.dedup_by(|next, portal| {
         let is_same = next.along - portal.along < EPSILON;
         if is_same {

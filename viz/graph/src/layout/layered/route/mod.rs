@@ -9,8 +9,6 @@ pub(crate) mod funnel;
 pub(crate) mod grid;
 pub(crate) mod sides;
 
-use raftlens_model::internal::sorting::Order as _;
-
 use crate::layout::geometry::{Outline, Placed, PlacedEdge, Point, Rect, Splines};
 use crate::layout::layered::component::Component;
 use crate::layout::layered::layers::{EDGE_GAP, Kind, Layers};
@@ -396,7 +394,7 @@ impl RouteScene<'_> {
         }
         let at = |item: u32| self.across.items[item as usize];
         for (rank, mut segments) in gaps.into_iter().enumerate() {
-            segments.order_by(|a, b| {
+            segments.sort_by(|a, b| {
                 let key = |segment: u32| {
                     let [from, to] = self.layers.segments[segment as usize].ends;
                     let (from, to) = (at(from), at(to));

@@ -15,8 +15,6 @@ mod words;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use raftlens_model::internal::sorting::Order as _;
-
 use super::Growth;
 use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
@@ -210,11 +208,11 @@ impl<'a> ChartBuilder<'a> {
 
         // The steps that an author has chosen stand as they ran.
         if self.tree.has_wrappers() {
-            roots.order_by_key(|root| self.tree.contexts[self.steps.calls[*root].context].start_ns);
+            roots.sort_by_key(|root| self.tree.contexts[self.steps.calls[*root].context].start_ns);
             return roots;
         }
 
-        roots.order_by_key(|root| {
+        roots.sort_by_key(|root| {
             let call = &self.steps.calls[*root];
             let is_alone = self.calls(call.step, true).is_empty();
             let is_once = call.figures.calls.max(call.before.calls) == 1;
@@ -232,7 +230,7 @@ impl<'a> ChartBuilder<'a> {
             let outer = *services.entry(service(root)).or_insert(rank);
             ranks.insert(*root, (outer, *pairs.entry((outer, callee)).or_insert(rank)));
         }
-        roots.order_by_key(|root| ranks[root]);
+        roots.sort_by_key(|root| ranks[root]);
         roots
     }
 

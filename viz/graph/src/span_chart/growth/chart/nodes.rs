@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use raftlens_model::internal::client_names::http_method;
-use raftlens_model::internal::sorting::Order as _;
 
 use super::chains::Chain;
 use super::{ChartBuilder, bounded_time, is_named};
@@ -49,7 +48,7 @@ impl<'a> ChartBuilder<'a> {
 
         let mut undrawn = Vec::from_iter(chain.steps.iter().flat_map(|id| self.calls(*id, false)));
         undrawn.truncate(undrawn.len() - grouped);
-        undrawn.order_by_key(|call| Reverse(self.steps.calls[*call].time_ns));
+        undrawn.sort_by_key(|call| Reverse(self.steps.calls[*call].time_ns));
 
         // An author who has chosen the steps needs to know only of further paths to them.
         if !self.growth.edits.show.is_empty() {
@@ -247,7 +246,7 @@ impl<'a> ChartBuilder<'a> {
     /// Adds one node for undrawn callees that together have much of the time.
     pub(super) fn add_group(&mut self, caller: StepId, mut members: Vec<CallId>) {
         let steps = self.steps;
-        members.order_by_key(|call| Reverse(steps.calls[*call].time_ns));
+        members.sort_by_key(|call| Reverse(steps.calls[*call].time_ns));
         let calls = || members.iter().map(|call| &steps.calls[*call]);
 
         let count = units::count(steps.count_callees(&members) as u64);

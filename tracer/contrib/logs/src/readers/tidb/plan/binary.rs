@@ -1,149 +1,162 @@
 //! Decodes the `Binary_plan` field, which the slow log has from 6.2 on: `ExplainData` from `tipb`'s
 //! `explain.proto`, Snappy-compressed and base64-encoded.
 
-use raftlens_model::internal::protobuf::{BYTES, FIXED64, VARINT, Wire};
+use prost14::Message;
 
 use super::{OPERATORS_MAX, Operator};
 
-/// Maximum operator depth; deeper operators are omitted.
-const DEPTH_MAX: usize = 100;
 /// The `TaskType` of an operator that runs in TiDB.
-const ROOT: u64 = 1;
+const ROOT: i32 = 1;
 
-/// A protobuf field value.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum BinaryValue<'a> {
-    /// An integer, or the bits of a float.
-    Number(u64),
-    /// A string or a nested message.
-    Bytes(&'a [u8]),
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct ExplainData {
+    #[prost(message, optional, tag = "1")]
+    main: Option<ExplainOperator>,
+    #[prost(message, repeated, tag = "2")]
+    ctes: Vec<ExplainOperator>,
+    #[prost(bool, tag = "3")]
+    with_runtime_stats: bool,
+    #[prost(message, repeated, tag = "5")]
+    subqueries: Vec<ExplainOperator>,
 }
 
-impl<'a> BinaryValue<'a> {
-    fn number(self) -> u64 {
-        match self {
-            BinaryValue::Number(number) => number,
-            BinaryValue::Bytes(_) => 0,
-        }
-    }
-
-    fn bytes(self) -> &'a [u8] {
-        match self {
-            BinaryValue::Number(_) => &[],
-            BinaryValue::Bytes(bytes) => bytes,
-        }
-    }
-
-    fn text(self) -> String {
-        String::from_utf8_lossy(self.bytes()).into_owned()
-    }
+/// Strings that may quote a key are read as bytes, since they need not be UTF-8.
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct ExplainOperator {
+    #[prost(string, tag = "1")]
+    name: String,
+    #[prost(message, repeated, tag = "2")]
+    children: Vec<ExplainOperator>,
+    #[prost(double, tag = "5")]
+    est_rows: f64,
+    #[prost(uint64, tag = "6")]
+    act_rows: u64,
+    #[prost(int32, tag = "7")]
+    task_type: i32,
+    #[prost(message, repeated, tag = "9")]
+    access_objects: Vec<AccessObject>,
+    #[prost(bytes = "vec", tag = "10")]
+    operator_info: Vec<u8>,
+    #[prost(bytes = "vec", tag = "11")]
+    root_basic_exec_info: Vec<u8>,
+    #[prost(bytes = "vec", repeated, tag = "12")]
+    root_group_exec_info: Vec<Vec<u8>>,
+    #[prost(bytes = "vec", tag = "13")]
+    cop_exec_info: Vec<u8>,
+    /// This is -1 if it was not measured.
+    #[prost(int64, optional, tag = "15")]
+    disk_bytes: Option<i64>,
 }
 
-/// Iterates over a message's field numbers and values, up to the first malformed one.
-fn fields(message: &[u8]) -> impl Iterator<Item = (u32, BinaryValue<'_>)> {
-    let mut wire = Wire::new(message);
-    std::iter::from_fn(move || {
-        let tag = wire.has_more().then(|| wire.tag())?.ok()?;
-        let value = match tag.wire_type {
-            VARINT => BinaryValue::Number(wire.varint().ok()?),
-            FIXED64 => BinaryValue::Number(wire.fixed64().ok()?),
-            BYTES => BinaryValue::Bytes(wire.bytes().ok()?),
-            _ => return None,
-        };
-        Some((tag.field, value))
-    })
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct AccessObject {
+    #[prost(message, optional, tag = "1")]
+    scan: Option<Scan>,
+    #[prost(message, optional, tag = "2")]
+    dynamic_partitions: Option<DynamicPartitions>,
+    #[prost(string, optional, tag = "3")]
+    other: Option<String>,
 }
 
-/// Decodes the operators of a decompressed plan.
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct DynamicPartitions {
+    #[prost(message, repeated, tag = "1")]
+    objects: Vec<DynamicPartition>,
+}
+
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct DynamicPartition {
+    #[prost(string, optional, tag = "2")]
+    table: Option<String>,
+}
+
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct Scan {
+    #[prost(string, optional, tag = "2")]
+    table: Option<String>,
+    #[prost(message, repeated, tag = "3")]
+    indexes: Vec<IndexAccess>,
+    #[prost(string, repeated, tag = "4")]
+    partitions: Vec<String>,
+}
+
+#[derive(Message)]
+#[prost(prost_path = "prost14")]
+struct IndexAccess {
+    #[prost(string, tag = "1")]
+    name: String,
+    #[prost(string, repeated, tag = "2")]
+    columns: Vec<String>,
+}
+
+/// Decodes the operators of a decompressed plan; none if it is damaged, or more than 100 levels deep.
 pub(super) fn operators(bytes: &[u8]) -> Vec<Operator> {
-    // Without runtime statistics, the counters are zeros rather than absent.
-    let has_run = fields(bytes).any(|(field, value)| field == 3 && value.number() != 0);
+    let plan = ExplainData::decode(bytes).unwrap_or_default();
+
     let mut found = Vec::new();
-    // Common table expressions and subqueries follow the main plan.
-    for plan_field in [1, 2, 5] {
-        for (_, value) in fields(bytes).filter(|(field, _)| *field == plan_field) {
-            take(value.bytes(), 0, &mut found);
-        }
+    for root in plan.main.iter().chain(&plan.ctes).chain(&plan.subqueries) {
+        add(root, 0, &mut found);
     }
-    if !has_run {
+
+    // Without runtime statistics, the counters are zeros rather than absent.
+    if !plan.with_runtime_stats {
         found.iter_mut().for_each(|operator| operator.rows = None);
     }
     found
 }
 
-/// Decodes an operator and its children.
-fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
-    if depth >= DEPTH_MAX || found.len() >= OPERATORS_MAX {
+/// Adds an operator and its children.
+fn add(operator: &ExplainOperator, depth: usize, found: &mut Vec<Operator>) {
+    if found.len() >= OPERATORS_MAX {
         return;
     }
-    let mut operator = Operator { depth, is_in_store: true, rows: Some(0), ..Operator::default() };
-    let mut number_after: Vec<String> = Vec::new();
-    for (field, value) in fields(bytes) {
-        match field {
-            1 => operator.name = value.text(),
-            5 => operator.estimated_rows = f64::from_bits(value.number()),
-            6 => operator.rows = Some(value.number()),
-            7 => operator.is_in_store = value.number() != ROOT,
-            9 => {
-                let object = object(value.bytes());
-                let between = if operator.object.is_empty() { "" } else { ", " };
-                operator.object = format!("{}{between}{object}", operator.object);
-            }
-            10 => operator.operator_info = value.text(),
-            11..=13 => number_after.push(value.text()),
-            // This is -1 if it was not measured.
-            15 if value.number() <= i64::MAX as u64 => {
-                operator.disk = format!("{} bytes", value.number());
-            }
-            _ => {}
-        }
-    }
-    number_after.retain(|text| !text.is_empty());
-    operator.info = number_after.join(", ");
-    found.push(operator);
-    for (_, child) in fields(bytes).filter(|(field, _)| *field == 2) {
-        take(child.bytes(), depth + 1, found);
+
+    let statistics = [&operator.root_basic_exec_info]
+        .into_iter()
+        .chain(&operator.root_group_exec_info)
+        .chain([&operator.cop_exec_info])
+        .filter(|text| !text.is_empty())
+        .map(|text| String::from_utf8_lossy(text));
+    let disk_bytes = operator.disk_bytes.filter(|bytes| *bytes >= 0);
+    found.push(Operator {
+        name: operator.name.clone(),
+        depth,
+        estimated_rows: operator.est_rows,
+        rows: Some(operator.act_rows),
+        is_in_store: operator.task_type != ROOT,
+        object: Vec::from_iter(operator.access_objects.iter().flat_map(object)).join(", "),
+        operator_info: String::from_utf8_lossy(&operator.operator_info).into_owned(),
+        info: Vec::from_iter(statistics).join(", "),
+        disk: disk_bytes.map(|bytes| format!("{bytes} bytes")).unwrap_or_default(),
+        ..Operator::default()
+    });
+
+    for child in &operator.children {
+        add(child, depth + 1, found);
     }
 }
 
-/// Formats an operator's access object like `EXPLAIN`: `table:orders, index:by_day(day)`.
-fn object(bytes: &[u8]) -> String {
-    let mut words = Vec::new();
-    for (kind, value) in fields(bytes) {
-        match kind {
-            1 => scanned(value.bytes(), &mut words),
-            2 => {
-                for (_, partition) in fields(value.bytes()).filter(|(field, _)| *field == 1) {
-                    let table = fields(partition.bytes()).find(|(field, _)| *field == 2);
-                    words.extend(table.map(|(_, table)| format!("table:{}", table.text())));
-                }
-            }
-            3 => words.push(value.text()),
-            _ => {}
-        }
-    }
-    words.join(", ")
-}
+/// Formats the parts of an access object like `EXPLAIN`: `table:orders` and `index:by_day(day)`.
+fn object(object: &AccessObject) -> Vec<String> {
+    let table = |name: &String| format!("table:{name}");
+    let index = |index: &IndexAccess| format!("index:{}({})", index.name, index.columns.join(", "));
 
-fn scanned(bytes: &[u8], words: &mut Vec<String>) {
-    for (field, value) in fields(bytes) {
-        match field {
-            2 => words.push(format!("table:{}", value.text())),
-            3 => {
-                let (mut name, mut columns) = (String::new(), Vec::new());
-                for (field, value) in fields(value.bytes()) {
-                    match field {
-                        1 => name = value.text(),
-                        2 => columns.push(value.text()),
-                        _ => {}
-                    }
-                }
-                words.push(format!("index:{name}({})", columns.join(", ")));
-            }
-            4 => words.push(format!("partition:{}", value.text())),
-            _ => {}
-        }
+    let mut parts = Vec::new();
+    if let Some(scan) = &object.scan {
+        parts.extend(scan.table.iter().map(table));
+        parts.extend(scan.indexes.iter().map(index));
+        parts.extend(scan.partitions.iter().map(|name| format!("partition:{name}")));
     }
+    let partitions = object.dynamic_partitions.iter().flat_map(|all| &all.objects);
+    parts.extend(partitions.filter_map(|partition| partition.table.as_ref()).map(table));
+    parts.extend(object.other.clone());
+    parts
 }
 
 #[cfg(test)]

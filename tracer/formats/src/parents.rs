@@ -3,9 +3,8 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-
-use crate::union_find::UnionFind;
-use crate::{Span, SpanId, TraceId, TraceSet};
+use petgraph::unionfind::UnionFind;
+use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 /// Truncates nanoseconds to microseconds, the resolution of viewers.
 pub fn truncate_to_us(ns: u64) -> u64 {
@@ -45,7 +44,7 @@ pub fn places(traces: &TraceSet, trace: &[usize]) -> Places {
 /// after its child.
 ///
 /// ```
-/// # use raftlens_model::{TraceSet, internal::parents::Parents};
+/// # use {raftlens_formats::internal::parents::Parents, raftlens_model::TraceSet};
 /// # let traces = TraceSet::default();
 /// let parents = Parents::of(&traces);
 /// for (at, span) in traces.spans.iter().enumerate() {
@@ -65,7 +64,7 @@ impl Parents {
     pub fn of(traces: &TraceSet) -> Parents {
         let mut parents = Parents::default();
         // Each parent-child tree is one set. At most one link attaches a tree to another.
-        let mut trees = UnionFind::new(traces.spans.len());
+        let mut trees = UnionFind::<u32>::new(traces.spans.len());
         for trace in by_trace(traces) {
             let places = places(traces, &trace);
             parents.add(traces, &trace, &places, &mut trees);
@@ -83,7 +82,13 @@ impl Parents {
         self.hidden.values().map(Vec::len).sum()
     }
 
-    fn add(&mut self, traces: &TraceSet, trace: &[usize], places: &Places, trees: &mut UnionFind) {
+    fn add(
+        &mut self,
+        traces: &TraceSet,
+        trace: &[usize],
+        places: &Places,
+        trees: &mut UnionFind<u32>,
+    ) {
         let spans = trace.iter().filter_map(|at| Some((*at, traces.spans.get(*at)?)));
         let is_root = |span: &Span| span.parent_span_id.and_then(|id| places.get(&id)).is_none();
         let roots: Vec<_> = spans.clone().filter(|(_, span)| is_root(span)).collect();
@@ -92,7 +97,7 @@ impl Parents {
         }
         for (at, span) in spans {
             if let Some(parent) = span.parent_span_id.and_then(|id| places.get(&id)) {
-                trees.join(at as u32, *parent as u32);
+                trees.union(at as u32, *parent as u32);
             }
         }
         for (at, span) in roots {
@@ -103,7 +108,9 @@ impl Parents {
                     .spans
                     .get(*to)
                     .is_some_and(|to| truncate_to_us(to.start_ns) <= truncate_to_us(span.start_ns));
-                if is_earlier && link.trace_id == span.trace_id && trees.join(at as u32, *to as u32)
+                if is_earlier
+                    && link.trace_id == span.trace_id
+                    && trees.union(at as u32, *to as u32)
                 {
                     break;
                 }

@@ -1,98 +1,54 @@
-//! A thread budget shared by parsing and analysis: idle threads go to whichever stage is behind.
+//! The rayon thread pool that parsing and analysis share.
 //!
-//! Work never waits for a thread. If none is idle or spawning fails, it runs on the calling thread.
-//! Results keep the input order, so the thread count affects only the run time.
+//! Results keep the input order, so the thread count affects only the run time. Work is passed to rayon as a
+//! trait object, so that its iterators are compiled once.
 
 use std::num::NonZeroUsize;
-use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicIsize, AtomicUsize};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::{self, JoinHandle};
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::thread;
+
+use raftlens_model::internal::mutex::lock;
+use rayon::iter::{ParallelBridge as _, ParallelIterator as _};
+use rayon::{ThreadPool, ThreadPoolBuilder};
 
 /// Maximum thread count. There is not enough parallel work for more.
 const MAX_THREADS: usize = 16;
 
-/// A limit on concurrent threads, including the caller's. Clones share it. The default is one.
+/// The threads for parallel work. Clones share them. By default, all work runs on the calling thread.
 #[derive(Clone, Debug, Default)]
 pub struct Threads {
-    idle: Arc<AtomicIsize>,
+    pool: Option<Arc<ThreadPool>>,
+    /// The number of threads that do [`Background`] work.
+    busy: Arc<AtomicUsize>,
     section_bytes: Option<usize>,
 }
 
-/// A permit for one additional thread, released on drop.
-struct Permit(Threads);
-
-impl Drop for Permit {
-    fn drop(&mut self) {
-        self.0.idle.fetch_add(1, Relaxed);
-    }
-}
-
 impl Threads {
-    /// Creates a budget of `count` threads, capped at 16.
+    /// Starts `count` threads, capped at 16. If they cannot start, work runs on the calling thread.
     pub fn new(count: NonZeroUsize) -> Self {
-        let others = count.get().min(MAX_THREADS) - 1;
-        Threads { idle: Arc::new(AtomicIsize::new(others as isize)), section_bytes: None }
+        if count == NonZeroUsize::MIN {
+            return Threads::default();
+        }
+
+        let pool = ThreadPoolBuilder::new().num_threads(count.get().min(MAX_THREADS)).build();
+        Threads { pool: pool.ok().map(Arc::new), ..Threads::default() }
     }
 
-    /// Creates a budget of one thread per available CPU.
+    /// Starts one thread per available CPU.
     pub fn available() -> Self {
         Threads::new(thread::available_parallelism().unwrap_or(NonZeroUsize::MIN))
     }
 
-    /// Runs both closures, in parallel if a thread is idle.
-    pub fn both<A, B: Send>(
-        &self,
-        one: impl FnOnce() -> A,
-        other: impl Fn() -> B + Sync,
-    ) -> (A, B) {
-        thread::scope(|scope| {
-            let other = &other;
-            let worker = self.permit().and_then(|permit| {
-                let work = move || {
-                    let _permit = permit;
-                    other()
-                };
-                thread::Builder::new().spawn_scoped(scope, work).ok()
-            });
-            (one(), worker.map_or_else(other, |thread| self.wait(|| thread.join())))
-        })
-    }
-
+    /// Calls `work` with each number below `count`. The calls start in that order.
     fn for_each(&self, count: usize, work: &(dyn Fn(usize) + Sync)) {
-        let next = AtomicUsize::new(0);
-        let take = || Some(next.fetch_add(1, Relaxed)).filter(|at| *at < count);
-        thread::scope(|scope| {
-            let mut helpers = Vec::new();
-            while let Some(at) = take() {
-                // More threads may become idle during the loop.
-                for permit in (at + 1..count).map_while(|_| self.permit()) {
-                    let help = move || {
-                        let _permit = permit;
-                        std::iter::from_fn(take).for_each(work);
-                    };
-                    let Ok(helper) = thread::Builder::new().spawn_scoped(scope, help) else {
-                        break;
-                    };
-                    helpers.push(helper);
-                }
-                work(at);
-            }
-
-            // The last item may have parallel work of its own.
-            helpers.into_iter().for_each(|helper| self.wait(|| helper.join()));
-        });
-    }
-
-    fn permit(&self) -> Option<Permit> {
-        let taken = self.idle.fetch_update(Relaxed, Relaxed, |idle| (idle > 0).then(|| idle - 1));
-        taken.ok().map(|_| Permit(self.clone()))
-    }
-
-    /// Joins a thread, and passes its panic on.
-    fn wait<T>(&self, join: impl FnOnce() -> thread::Result<T>) -> T {
-        self.while_blocked(join).unwrap_or_else(|panic| resume_unwind(panic))
+        match &self.pool {
+            Some(pool) if count > 1 => pool.install(|| (0..count).par_bridge().for_each(work)),
+            _ => (0..count).for_each(work),
+        }
     }
 }
 
@@ -111,18 +67,40 @@ impl Threads {
         self.section_bytes.unwrap_or(default)
     }
 
-    /// Whether a thread is idle.
-    pub fn has_idle(&self) -> bool {
-        self.idle.load(Relaxed) > 0
+    /// Whether there is more than one thread.
+    pub fn is_parallel(&self) -> bool {
+        self.pool.is_some()
     }
 
-    /// Returns a batch size for [`map`](Self::map): `each` items per available thread. If no thread
-    /// is idle it is 1, so that the result is still in the CPU cache when it is used.
+    /// Whether two threads are free for [`map`](Self::map).
+    pub fn has_idle(&self) -> bool {
+        self.items_at_once(1) > 1
+    }
+
+    /// Returns a batch size for [`map`](Self::map): `each` items per free thread. With only one it is 1, so that
+    /// the caller does the work, and the result is still in the CPU cache when it is used.
     pub fn items_at_once(&self, each: usize) -> usize {
-        match usize::try_from(self.idle.load(Relaxed)) {
-            Ok(idle @ 1..) => (idle + 1) * each,
-            _ => 1,
+        let all = self.pool.as_ref().map_or(1, |pool| pool.current_num_threads());
+        match all.saturating_sub(self.busy.load(Relaxed)) {
+            0 | 1 => 1,
+            free => free * each,
         }
+    }
+
+    /// Runs both closures, in parallel if there are threads. Either may wait for the other, so `other` gets a
+    /// thread outside the pool. Without threads, `one` runs first.
+    pub fn both<A, B: Send>(
+        &self,
+        one: impl FnOnce() -> A,
+        other: impl Fn() -> B + Sync,
+    ) -> (A, B) {
+        thread::scope(|scope| {
+            let spawn = || thread::Builder::new().spawn_scoped(scope, &other).ok();
+            let Some(worker) = self.is_parallel().then(spawn).flatten() else {
+                return (one(), other());
+            };
+            (one(), worker.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        })
     }
 
     /// Maps `items` in parallel, preserving their order.
@@ -184,18 +162,10 @@ impl Threads {
         std::iter::from_fn(next).flatten()
     }
 
-    /// Runs each job once, in parallel on idle threads. Jobs start in order.
+    /// Runs each job once, in parallel. Jobs start in order, and must not wait for each other.
     pub fn side_by_side(&self, jobs: &mut [&mut (dyn FnMut() + Send)]) {
         let jobs: Vec<_> = jobs.iter_mut().map(Mutex::new).collect();
         self.for_each(jobs.len(), &|at| lock(&jobs[at])());
-    }
-
-    /// Runs a call that blocks, and lends the caller's share of the budget meanwhile.
-    pub fn while_blocked<T>(&self, block: impl FnOnce() -> T) -> T {
-        self.idle.fetch_add(1, Relaxed);
-        let result = block();
-        self.idle.fetch_sub(1, Relaxed);
-        result
     }
 }
 
@@ -220,15 +190,11 @@ impl<R> ReorderBuffer<R> {
     }
 }
 
-/// Locks a mutex, ignoring poisoning: the panic propagates when its thread is joined.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// A value that a background thread may update until it is accessed.
+/// A value that the pool may update until it is accessed.
 pub struct Background<T> {
     value: Arc<Mutex<T>>,
-    running: Option<(AssertUnwindSafe<JoinHandle<()>>, Threads)>,
+    /// Gets the outcome of the work that is pending. The mutex only makes it `Sync`.
+    running: Option<Mutex<Receiver<thread::Result<()>>>>,
 }
 
 impl<T: Send + 'static> Background<T> {
@@ -236,15 +202,12 @@ impl<T: Send + 'static> Background<T> {
         Background { value: Arc::new(Mutex::new(value)), running: None }
     }
 
-    /// Whether a background thread is still running.
-    pub fn is_busy(&self) -> bool {
-        self.running.as_ref().is_some_and(|(thread, _)| !thread.is_finished())
-    }
-
-    /// Waits for pending work and returns the value.
+    /// Waits for pending work and returns the value. A thread of the pool must not call it.
     pub fn get(&mut self) -> MutexGuard<'_, T> {
-        if let Some((AssertUnwindSafe(thread), threads)) = self.running.take() {
-            threads.wait(|| thread.join());
+        if let Some(running) = self.running.take()
+            && let Ok(Err(panic)) = lock(&running).recv()
+        {
+            resume_unwind(panic);
         }
         lock(&self.value)
     }
@@ -253,31 +216,28 @@ impl<T: Send + 'static> Background<T> {
     pub fn start<I: Send + 'static>(
         &mut self,
         threads: &Threads,
-        input: I,
+        mut input: I,
         work: fn(&mut T, &mut I),
     ) {
+        let Some(pool) = &threads.pool else { return work(&mut self.get(), &mut input) };
+
         drop(self.get());
-        // Shared, because a failed spawn does not return its closure.
-        let (value, input) = (Arc::clone(&self.value), Arc::new(Mutex::new(input)));
-        let run = move || work(&mut lock(&value), &mut lock(&input));
-        let worker = threads.permit().and_then(|permit| {
-            let run = run.clone();
-            let work = move || {
-                let _permit = permit;
-                run();
-            };
-            thread::Builder::new().spawn(work).ok()
+        let (value, (done, running)) = (Arc::clone(&self.value), channel());
+        self.running = Some(Mutex::new(running));
+
+        let busy = Arc::clone(&threads.busy);
+        busy.fetch_add(1, Relaxed);
+        pool.spawn(move || {
+            let run = AssertUnwindSafe(move || work(&mut lock(&value), &mut input));
+            let outcome = catch_unwind(run);
+            busy.fetch_sub(1, Relaxed);
+            let _ = done.send(outcome);
         });
-        match worker {
-            Some(thread) => self.running = Some((AssertUnwindSafe(thread), threads.clone())),
-            None => run(),
-        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::panic::catch_unwind;
     use std::sync::Barrier;
 
     use super::*;
@@ -287,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn map_uses_the_whole_budget_and_preserves_order() {
+    fn map_uses_all_threads_and_preserves_order() {
         for count in [1, 2, 5] {
             let (threads, barrier) = (threads(count), Barrier::new(count));
             let items: Vec<usize> = (0..count * 20).collect();
@@ -299,7 +259,6 @@ mod tests {
                 *item
             });
             assert_eq!((results, peak.into_inner()), (items, count));
-            assert_eq!(threads.items_at_once(1), count, "all are idle again");
         }
     }
 
@@ -346,20 +305,6 @@ mod tests {
     }
 
     #[test]
-    fn a_finished_job_leaves_its_thread_to_the_other() {
-        let (threads, barrier) = (threads(2), Barrier::new(2));
-        let mut long = || {
-            barrier.wait();
-            while !threads.has_idle() {
-                thread::yield_now();
-            }
-            assert_eq!(threads.map(&[0, 1], |_| barrier.wait()).len(), 2);
-        };
-        threads.side_by_side(&mut [&mut || _ = barrier.wait(), &mut long]);
-        assert_eq!(threads.items_at_once(1), 2, "all are idle again");
-    }
-
-    #[test]
     fn background_work_runs_in_order() {
         for count in [1, 4] {
             let (threads, mut list) = (threads(count), Background::new(Vec::new()));
@@ -369,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn both_uses_a_second_thread_if_one_is_idle() {
+    fn both_uses_a_second_thread_if_there_is_one() {
         for count in [1, 2] {
             let id = || thread::current().id();
             let (one, other) = threads(count).both(id, id);

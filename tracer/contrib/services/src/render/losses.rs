@@ -11,13 +11,13 @@ use raftlens_analysis::internal::results::cause_table::{CauseRow, LargestStep};
 use raftlens_analysis::internal::results::figures::apportion;
 use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, ShareOf};
 
-use super::compare::candidate::{Candidate, Context};
-use super::compare::within::is_of_whole_requests;
-use super::extract::row::{Detail, Row};
-use super::extract::series::ComponentKey;
-use super::render::{Draft, affected_rows};
-use super::select::slow::Slow;
-use super::steps::{Step, StepTimes, describe, limit_wait};
+use super::{Draft, affected_rows};
+use crate::compare::candidate::{Candidate, Context};
+use crate::compare::within::is_of_whole_requests;
+use crate::extract::row::{Detail, Row};
+use crate::extract::series::ComponentKey;
+use crate::select::slow::Slow;
+use crate::steps::{Step, StepTimes, describe, limit_wait};
 
 /// A finding must account for 1/N of the time that a request lost, as in `raftlens explain`.
 const FAIR_DIVISOR: f64 = 5.0;
@@ -31,38 +31,38 @@ const WEIGHT_STEPS: f64 = 1024.0;
 type ByStep = BTreeMap<ComponentKey, f64>;
 
 /// What the slow and failed requests lost; with a baseline, what all requests lost.
-pub(super) struct Losses {
+pub(crate) struct Losses {
     /// Their lost time, in nanoseconds.
-    pub(super) lost_ns: u64,
+    pub(crate) lost_ns: u64,
     /// The same by component.
-    pub(super) by_step: ByStep,
+    pub(crate) by_step: ByStep,
     /// The number of requests that are both slow and failed.
-    pub(super) slow_and_failed: u64,
+    pub(crate) slow_and_failed: u64,
     /// The number of those that are neither, but that a finding delays.
-    pub(super) delayed: u64,
+    pub(crate) delayed: u64,
     /// What is behind the row of each finding.
-    pub(super) counted: Vec<Counted>,
+    pub(crate) counted: Vec<Counted>,
     /// The requests of findings that also lost time which no finding has.
-    pub(super) shared_unexplained: u64,
+    pub(crate) shared_unexplained: u64,
     /// The component with the most of that time.
-    pub(super) largest_unexplained: Option<LargestStep>,
+    pub(crate) largest_unexplained: Option<LargestStep>,
 }
 
 /// The requests and the time behind one row of the table.
 #[derive(Clone, Default)]
-pub(super) struct Counted {
+pub(crate) struct Counted {
     /// The sorted indices of the requests that it counts, or has time of.
-    pub(super) rows: Vec<u32>,
-    pub(super) lost_ns: ByStep,
+    pub(crate) rows: Vec<u32>,
+    pub(crate) lost_ns: ByStep,
 }
 
 impl Counted {
-    pub(super) fn has(&self, row: u32) -> bool {
+    pub(crate) fn has(&self, row: u32) -> bool {
         self.rows.binary_search(&row).is_ok()
     }
 
     /// Returns its lost time, in nanoseconds.
-    pub(super) fn total_ns(&self) -> f64 {
+    pub(crate) fn total_ns(&self) -> f64 {
         self.lost_ns.values().sum()
     }
 }
@@ -96,7 +96,7 @@ impl Claimant {
 }
 
 /// Gives each finding its row and its share.
-pub(super) fn assign(
+pub(crate) fn assign(
     cx: &Context<'_>,
     slow: &Slow,
     times: &StepTimes,

@@ -1,22 +1,15 @@
 //! Decodes the protobuf wire format from a byte slice: tags, varints and nested messages.
 //!
-//! It is used instead of prost for two reasons: prost first builds the whole request in its own
-//! types, with one allocation per string, and its errors have no offset.
+//! It reads OTLP instead of prost, which first builds a whole request in its own types: that is too slow (see
+//! "Libraries" in `BENCHMARKS.md`), and needs memory for the request. Detection also reads truncated messages.
 
-use crate::fault::{Fault, Parsed};
+use raftlens_model::internal::fault::{Fault, Parsed};
 
-/// The wire type of integers and booleans.
-pub const VARINT: u32 = 0;
-/// The wire type of values of eight bytes.
-pub const FIXED64: u32 = 1;
-/// The wire type of strings, nested messages and packed numbers.
-pub const BYTES: u32 = 2;
-/// The wire type of values of four bytes.
-pub const FIXED32: u32 = 5;
+pub(crate) use crate::export::otlp_protobuf::{BYTES, FIXED32, FIXED64, VARINT};
 
 /// Decodes `bytes` if they are exactly one varint.
 #[inline(always)]
-pub fn whole_varint(bytes: &[u8]) -> Option<u64> {
+pub(crate) fn whole_varint(bytes: &[u8]) -> Option<u64> {
     match *bytes {
         [a @ 0..0x80] => Some(u64::from(a)),
         [a @ 0x80..=0xff, b @ 0..0x80] => Some(seven_bits(a) | u64::from(b) << 7),
@@ -44,14 +37,14 @@ const MAX_DEPTH: usize = 128;
 
 /// A field number and wire type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tag {
-    pub field: u32,
-    pub wire_type: u32,
+pub(crate) struct Tag {
+    pub(crate) field: u32,
+    pub(crate) wire_type: u32,
 }
 
 /// A cursor over a protobuf message.
 #[derive(Clone, Copy)]
-pub struct Wire<'a> {
+pub(crate) struct Wire<'a> {
     /// The unread bytes of the innermost open message.
     rest: &'a [u8],
     /// End offset of that message.
@@ -61,24 +54,24 @@ pub struct Wire<'a> {
 
 impl<'a> Wire<'a> {
     #[inline]
-    pub fn new(bytes: &'a [u8]) -> Self {
+    pub(crate) fn new(bytes: &'a [u8]) -> Self {
         Wire { rest: bytes, end: bytes.len(), depth: 0 }
     }
 
     /// Returns the offset of the next byte.
     #[inline]
-    pub fn at(&self) -> usize {
+    pub(crate) fn at(&self) -> usize {
         self.end - self.rest.len()
     }
 
     /// Whether the message has another field.
     #[inline]
-    pub fn has_more(&self) -> bool {
+    pub(crate) fn has_more(&self) -> bool {
         !self.rest.is_empty()
     }
 
     #[inline(always)]
-    pub fn varint(&mut self) -> Parsed<u64> {
+    pub(crate) fn varint(&mut self) -> Parsed<u64> {
         match self.rest.split_first() {
             Some((byte, rest)) if *byte < 0x80 => {
                 self.rest = rest;
@@ -118,7 +111,7 @@ impl<'a> Wire<'a> {
     }
 
     #[inline(always)]
-    pub fn tag(&mut self) -> Parsed<Tag> {
+    pub(crate) fn tag(&mut self) -> Parsed<Tag> {
         match self.rest.split_first() {
             Some((byte @ 0x08..0x80, rest)) => {
                 self.rest = rest;
@@ -140,7 +133,7 @@ impl<'a> Wire<'a> {
     /// Peeks at the next field's payload and the bytes after it, if the field has `tag` and is
     /// complete. Also returns `None` for a multi-byte tag, or a payload of 16 KB or more.
     #[inline(always)]
-    pub fn field_ahead(&self, tag: Tag) -> Option<(&'a [u8], &'a [u8])> {
+    pub(crate) fn field_ahead(&self, tag: Tag) -> Option<(&'a [u8], &'a [u8])> {
         let mut wire = *self;
         if !wire.consume_tag(tag) {
             return None;
@@ -156,13 +149,13 @@ impl<'a> Wire<'a> {
 
     /// Returns the offset at which `rest` starts.
     #[inline]
-    pub fn offset_of_rest(&self, rest: &[u8]) -> usize {
+    pub(crate) fn offset_of_rest(&self, rest: &[u8]) -> usize {
         self.end - rest.len()
     }
 
     /// Consumes the next tag if it equals `tag` and is one byte long.
     #[inline(always)]
-    pub fn consume_tag(&mut self, tag: Tag) -> bool {
+    pub(crate) fn consume_tag(&mut self, tag: Tag) -> bool {
         match self.rest.split_first() {
             Some((byte, rest)) if u32::from(*byte) == (tag.field << 3 | tag.wire_type) => {
                 self.rest = rest;
@@ -174,7 +167,7 @@ impl<'a> Wire<'a> {
 
     /// Consumes a length-delimited value: a string or a nested message.
     #[inline(always)]
-    pub fn bytes(&mut self) -> Parsed<&'a [u8]> {
+    pub(crate) fn bytes(&mut self) -> Parsed<&'a [u8]> {
         let (bytes, rest) = self.bytes_ahead()?;
         self.rest = rest;
         Ok(bytes)
@@ -183,7 +176,7 @@ impl<'a> Wire<'a> {
     /// Peeks at a length-delimited value and the bytes after it. A caller that may backtrack then
     /// needs no copy of the cursor; copying it right after an update stalls the CPU.
     #[inline(always)]
-    pub fn bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
+    pub(crate) fn bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
         match self.short_bytes_ahead() {
             Some(parts) => Ok(parts),
             None => self.long_bytes_ahead(),
@@ -192,7 +185,7 @@ impl<'a> Wire<'a> {
 
     /// Like `bytes_ahead`, for fewer than 128 bytes. Returns `None` for longer or truncated values.
     #[inline(always)]
-    pub fn short_bytes_ahead(&self) -> Option<(&'a [u8], &'a [u8])> {
+    pub(crate) fn short_bytes_ahead(&self) -> Option<(&'a [u8], &'a [u8])> {
         let (length @ 0..0x80, rest) = self.rest.split_first()? else { return None };
         rest.split_at_checked(usize::from(*length))
     }
@@ -208,7 +201,7 @@ impl<'a> Wire<'a> {
 
     /// Advances to `rest`, as returned by [`bytes_ahead`](Self::bytes_ahead).
     #[inline]
-    pub fn advance_to(&mut self, rest: &'a [u8]) {
+    pub(crate) fn advance_to(&mut self, rest: &'a [u8]) {
         self.rest = rest;
     }
 
@@ -232,14 +225,14 @@ impl<'a> Wire<'a> {
     }
 
     #[inline]
-    pub fn fixed64(&mut self) -> Parsed<u64> {
+    pub(crate) fn fixed64(&mut self) -> Parsed<u64> {
         let Some((bytes, rest)) = self.rest.split_first_chunk() else { return Err(self.cut()) };
         self.rest = rest;
         Ok(u64::from_le_bytes(*bytes))
     }
 
     #[inline]
-    pub fn fixed32(&mut self) -> Parsed<u32> {
+    pub(crate) fn fixed32(&mut self) -> Parsed<u32> {
         let Some((bytes, rest)) = self.rest.split_first_chunk() else { return Err(self.cut()) };
         self.rest = rest;
         Ok(u32::from_le_bytes(*bytes))
@@ -247,7 +240,10 @@ impl<'a> Wire<'a> {
 
     /// Decodes a nested message, calling `field` for each field; `field` must consume the value.
     #[inline(always)]
-    pub fn message(&mut self, field: impl FnMut(&mut Self, Tag) -> Parsed<()>) -> Parsed<()> {
+    pub(crate) fn message(
+        &mut self,
+        field: impl FnMut(&mut Self, Tag) -> Parsed<()>,
+    ) -> Parsed<()> {
         let parts = self.bytes_ahead()?;
         self.message_of(parts, field)
     }
@@ -255,7 +251,7 @@ impl<'a> Wire<'a> {
     /// Like `message`, for a message and remainder that were peeked at. The cursor ends up behind the
     /// message even if that is invalid, so a caller can skip it.
     #[inline(always)]
-    pub fn message_of(
+    pub(crate) fn message_of(
         &mut self,
         (message, after): (&'a [u8], &'a [u8]),
         field: impl FnMut(&mut Self, Tag) -> Parsed<()>,
@@ -275,7 +271,10 @@ impl<'a> Wire<'a> {
 
     /// Calls `field` for each field of the innermost open message, or else of the whole input.
     #[inline(always)]
-    pub fn fields(&mut self, mut field: impl FnMut(&mut Self, Tag) -> Parsed<()>) -> Parsed<()> {
+    pub(crate) fn fields(
+        &mut self,
+        mut field: impl FnMut(&mut Self, Tag) -> Parsed<()>,
+    ) -> Parsed<()> {
         if self.depth > MAX_DEPTH {
             return Err(self.too_deep());
         }
@@ -292,7 +291,7 @@ impl<'a> Wire<'a> {
     }
 
     /// Skips `bytes` bytes, or as many as are available.
-    pub fn pass(&mut self, bytes: u64) -> Parsed<()> {
+    pub(crate) fn pass(&mut self, bytes: u64) -> Parsed<()> {
         let parts =
             usize::try_from(bytes).ok().and_then(|length| self.rest.split_at_checked(length));
         match parts {
@@ -308,7 +307,7 @@ impl<'a> Wire<'a> {
     }
 
     /// Skips the value of a field.
-    pub fn skip(&mut self, tag: Tag) -> Parsed<()> {
+    pub(crate) fn skip(&mut self, tag: Tag) -> Parsed<()> {
         match tag.wire_type {
             VARINT => self.varint().map(drop),
             FIXED64 => self.fixed64().map(drop),
