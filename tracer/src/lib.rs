@@ -76,7 +76,7 @@ pub use raftlens_model as model;
 pub use raftlens_model::{conventions, redact};
 #[cfg(feature = "otlp")]
 pub use raftlens_record::Destination;
-#[cfg(any(feature = "recorder", feature = "simulated"))]
+#[cfg(feature = "recorder")]
 pub use raftlens_record::TimeSource;
 #[cfg(feature = "simulated")]
 pub use raftlens_record::simulated;

@@ -45,7 +45,7 @@ pub mod internal;
 
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod background;
-#[cfg(any(feature = "recorder", feature = "simulated"))]
+#[cfg(feature = "recorder")]
 pub(crate) mod clock;
 mod context;
 #[cfg(any(feature = "otel", feature = "recorder"))]
@@ -75,7 +75,7 @@ pub mod tower;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod warn;
 
-#[cfg(any(feature = "recorder", feature = "simulated"))]
+#[cfg(feature = "recorder")]
 pub use clock::TimeSource;
 pub use context::{TraceContext, TraceParentError};
 #[cfg(feature = "otlp")]

@@ -98,6 +98,7 @@ impl Default for Builder {
             keep_errors: true,
             request_spans: Vec::new(),
             is_for_chart: false,
+            is_for_simulation: false,
         };
         Builder {
             bytes: DEFAULT_BYTES,
@@ -318,6 +319,9 @@ impl Builder {
             collector.store.set_max_bytes(FIRST_SPANS_BYTES.min(self.bytes));
             (collector.storing, collector.span_sink) = (Storing::AtFirst, self.span_sink);
             Pool::growing(number, blocks.min(log_bridge::MAX_BLOCKS), max_blocks)
+        } else if self.rules.is_for_simulation {
+            collector.store.set_max_bytes(usize::MAX);
+            Pool::growing(number, blocks, max_blocks)
         } else {
             Pool::new(number, blocks, max_blocks)
         };
@@ -362,6 +366,19 @@ impl Builder {
 }
 
 // For the other crates of raftlens.
+#[cfg(feature = "simulated")]
+impl Builder {
+    /// Sets the recorder up for a simulation, which collects the traces itself.
+    pub(crate) fn for_simulation(mut self) -> Self {
+        /// Room for 131,072 open traces. The system provides only the blocks that are used.
+        const BYTES: usize = 512 << 20;
+
+        self.rules.is_for_simulation = true;
+        let builder = self.memory_bytes(BYTES).max_blocks_per_trace(usize::MAX).seed(0);
+        builder.no_percentile().show_open_after(None).poll_every(None)
+    }
+}
+
 #[doc(hidden)]
 impl Builder {
     /// Records for a chart: passes every span to `sink`, with only the fields that a chart needs. The memory for

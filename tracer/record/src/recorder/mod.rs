@@ -73,6 +73,8 @@ mod polls;
 mod recording;
 mod reserve;
 mod rules;
+#[cfg(feature = "simulated")]
+mod simulation;
 pub(crate) mod source;
 mod span_start;
 mod timer;

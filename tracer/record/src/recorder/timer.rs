@@ -48,7 +48,7 @@ impl Clock {
             #[cfg(target_arch = "x86_64")]
             Clock::Tsc => rdtsc(),
             Clock::Monotonic(start) => start.elapsed().as_nanos() as u64,
-            Clock::Injected(time) => time.now_ns(),
+            Clock::Injected(time) => injected_ticks(time.now_ns()),
         }
     }
 
@@ -236,11 +236,16 @@ impl Timer {
     }
 }
 
+/// An injected clock may start at zero, and an end at tick zero would mean that the span has not ended.
+fn injected_ticks(now_ns: u64) -> u64 {
+    now_ns.saturating_add(1)
+}
+
 /// Reads both clocks. An injected clock counts from the Unix epoch.
 fn anchor(clock: &Clock) -> Anchor {
     if let Clock::Injected(time) = clock {
         let now_ns = time.now_ns();
-        return Anchor { ticks: now_ns, unix_ns: now_ns };
+        return Anchor { ticks: injected_ticks(now_ns), unix_ns: now_ns };
     }
 
     let (ticks, wall) = clock.read_with(SystemTime::now);
@@ -278,7 +283,7 @@ mod tests {
                 let pause_ns = if attempts.next() == Some(preempted) { 4_000_000 } else { 10 };
                 time.fetch_add(pause_ns, Ordering::Relaxed)
             });
-            assert_eq!(ticks, reading, "attempt {preempted}");
+            assert_eq!(ticks, injected_ticks(reading), "attempt {preempted}");
         }
     }
 
@@ -302,9 +307,7 @@ mod tests {
     fn injected_time_is_not_scaled() {
         let timer = Timer::new(Clock::Injected(Box::new(|| 1_234)));
         timer.refine();
-        assert_eq!(
-            (timer.clock.now(), timer.scale().unix_ns(77), timer.scale().ns(5)),
-            (1_234, 77, 5)
-        );
+        let (scale, now) = (timer.scale(), timer.clock.now());
+        assert_eq!((scale.unix_ns(now), scale.unix_ns(now + 77), scale.ns(5)), (1_234, 1_311, 5));
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{TraceSet, Value};
 use raftlens_record::simulated::{self, Recorder};
 
@@ -56,6 +57,16 @@ fn spans_have_their_times_parents_events_and_links() {
     assert_eq!((answer.links[0].span_id, answer.parent_span_id), (read.span_id, None));
     assert_eq!(answer.links[0].attributes[0].value, Value::Str("callback".into()));
     assert_eq!(traces.resources[0].service_name(), Some("simulated"));
+}
+
+#[test]
+fn a_span_that_ends_at_time_zero_does_not_last_until_its_handle_is_dropped() {
+    let traces = recorded(0..1000, |time| {
+        let span = tracing::info_span!("first", otel.status_code = "ERROR");
+        span.in_scope(|| ());
+        time.advance(10);
+    });
+    assert_eq!((traces.spans[0].end_ns, traces.spans[0].has_failed()), (0, true));
 }
 
 #[test]

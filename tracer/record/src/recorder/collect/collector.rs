@@ -23,6 +23,12 @@ use crate::recorder::rules::kept::{KeptStore, KeptTrace, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use crate::stopwatch::Stopwatch;
 
+/// The attribute of a root span with the reasons why its trace was kept.
+pub(crate) const KEPT: &str = "raftlens.kept";
+
+/// The attribute of an unfinished trace's root span with the name of its innermost open span.
+pub(crate) const WAITS_IN: &str = "raftlens.waits_in";
+
 /// Interval between scans for long-running traces.
 const OPEN_SCAN_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between updates of the thresholds and the baseline sampling rate.
@@ -317,7 +323,7 @@ fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
     let waits_in = innermost_open(&spans).map(|span| Value::Str(span.name.clone()));
     let root = spans.first_mut()?;
     if let Some(waits_in) = waits_in {
-        set(&mut root.attributes, "raftlens.waits_in".into(), waits_in);
+        set(&mut root.attributes, WAITS_IN.into(), waits_in);
     }
     Some(kept(Reasons::only(Reason::Open), spans))
 }
@@ -331,7 +337,7 @@ fn kept(reasons: Reasons, mut spans: Vec<Span>) -> KeptTrace {
     if let Some(root) = spans.first_mut() {
         let text = Value::Str(reasons.to_string().into());
         root.attributes.reserve_exact(1);
-        set(&mut root.attributes, "raftlens.kept".into(), text);
+        set(&mut root.attributes, KEPT.into(), text);
     }
     KeptTrace { reasons, spans }
 }

@@ -90,7 +90,7 @@ impl Recording {
         };
 
         let unwinding = if std::thread::panicking() { UNWINDING } else { 0 };
-        if callsites::is_of_store(words.span_state().callsite()) {
+        if callsites::is_of_store(words.span_state().callsite()) || self.rules.is_for_simulation {
             return thread.set_poll(Poll { marks: OWN | unwinding, ..Poll::NONE });
         }
 

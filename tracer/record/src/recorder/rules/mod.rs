@@ -53,6 +53,8 @@ pub(crate) struct Rules {
     pub(crate) request_spans: Vec<String>,
     /// Whether it records for a chart: a long trace goes on in fragments, and few fields are recorded.
     pub(crate) is_for_chart: bool,
+    /// Whether it records a simulation, whose spans have no polls, and whose memory grows as needed.
+    pub(crate) is_for_simulation: bool,
 }
 
 impl Rules {
