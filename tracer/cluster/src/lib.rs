@@ -37,10 +37,10 @@
 #[cfg(feature = "otlp")]
 mod export;
 mod file;
+mod host;
 mod on_disk;
 mod propagation;
 mod recording;
-mod tee;
 mod traced;
 
 pub use file::save;

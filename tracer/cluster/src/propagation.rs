@@ -6,9 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use raftlens_core::{HandOver, Propagator, TraceContext as StoreContext, Tracer};
 use raftlens_record::TraceContext;
 use raftlens_record::model::{SpanId, TraceId};
+use raftlens_record::recorder::Tee;
 use tracing::{Dispatch, Span};
 
-use crate::tee::Tee;
+use crate::host::Host;
 
 /// The host's context of a span is kept for at least this many later ones: about as many spans as a
 /// one-line chart holds.
@@ -46,7 +47,7 @@ impl Propagator for RecordedIds {
 }
 
 /// Returns the tracer of a cluster whose spans go to `tee`.
-pub(crate) fn tee_tracer(tee: Tee) -> Tracer {
+pub(crate) fn tee_tracer(tee: Tee<Host>) -> Tracer {
     Tracer::new(TeeIds::default()).with_subscriber(Dispatch::new(tee))
 }
 
@@ -81,21 +82,19 @@ impl TeeIds {
 
     /// Calls `act` with each copy of `span`, and with `from` as the subscriber of that copy knows it.
     fn for_each_copy(&self, span: &Span, from: StoreContext, act: impl Fn(&Span, StoreContext)) {
-        let Some(copies) = Tee::copies_of(span) else { return };
-        act(&copies.recorded, from);
+        act(span, from);
 
         let of_host = self.contexts().get(from);
-        if let Some(from) = of_host {
-            act(&copies.of_host, from);
+        if let Some((copy, from)) = Host::copy_of(span).zip(of_host) {
+            act(&copy, from);
         }
     }
 }
 
 impl Propagator for TeeIds {
     fn context_of(&self, span: &Span) -> Option<StoreContext> {
-        let copies = Tee::copies_of(span)?;
-        let context = RecordedIds.context_of(&copies.recorded)?;
-        if let Some(of_host) = RecordedIds.context_of(&copies.of_host) {
+        let context = RecordedIds.context_of(span)?;
+        if let Some(of_host) = Host::copy_of(span).and_then(|copy| RecordedIds.context_of(&copy)) {
             self.contexts().insert(context, of_host);
         }
         Some(context)

@@ -11,8 +11,8 @@ use tracing::dispatcher::{Dispatch, get_default};
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::NoSubscriber;
 
+use crate::host::Host;
 use crate::propagation::{tee_tracer, tracer};
-use crate::tee::Tee;
 
 /// The recorder's memory budget, in bytes. Finished traces get 3/8 of it, which is taken as they come.
 const MEMORY_BYTES: usize = 256 << 20;
@@ -46,7 +46,7 @@ impl Recording {
         }
 
         let recorder = new_recorder();
-        let tee = Tee::new(Dispatch::new(recorder.clone()), host);
+        let tee = recorder.beside_installed(Host::new(host));
         (Recording { recorder, is_global: false, writer: None }, tee_tracer(tee))
     }
 

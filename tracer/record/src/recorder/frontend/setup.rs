@@ -76,6 +76,12 @@ impl FlightRecorder {
         let scope = Scope::Independent { has_otel: has_otel_layer(&other) };
         Tee::new(Policy::new(self, scope), other)
     }
+
+    /// Like [`tee`](Self::tee), for a `logger` that forwards to a subscriber that is installed already.
+    #[doc(hidden)]
+    pub fn beside_installed<S: Subscriber>(&self, logger: S) -> Tee<S> {
+        Tee::new(Policy::new(self, Scope::BesideInstalled), logger)
+    }
 }
 
 impl<S: Subscriber> Tee<S> {

@@ -10,7 +10,6 @@
 
 use std::any::TypeId;
 use std::cell::Cell;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use tracing::dispatcher::Dispatch;
 use tracing::level_filters::LevelFilter;
@@ -30,7 +29,7 @@ use crate::recorder::frontend::tee_ids::{
     Dropped, IdTable, Placeholders, Removed, SpanIds, SyntheticIds,
 };
 use crate::recorder::frontend::tee_logger::{Logger, Route};
-use crate::recorder::frontend::tee_policy::Policy;
+use crate::recorder::frontend::tee_policy::{Policy, Scope};
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::{Parent, Recording};
@@ -62,8 +61,7 @@ pub struct Tee<S> {
 
 impl<S: Subscriber> Tee<S> {
     pub(super) fn new(policy: Policy, logger: S) -> Self {
-        static TEES: AtomicU64 = AtomicU64::new(0);
-        let number = TEES.fetch_add(1, Ordering::Relaxed) % SyntheticIds::TEES;
+        let synthetic = SyntheticIds::new();
 
         let lookup = Lookup::new(
             policy.recorder.clone(),
@@ -72,12 +70,12 @@ impl<S: Subscriber> Tee<S> {
             |dispatch, id| dispatch.downcast_ref::<IdTable>()?.enclosing(id),
         );
         Tee {
-            logger: Logger::new(logger, number),
+            logger: Logger::new(logger, synthetic.tee_number),
             policy,
             lookup,
             table: IdTable::default(),
             placeholders: Placeholders::default(),
-            synthetic: SyntheticIds::new(number),
+            synthetic,
         }
     }
 
@@ -239,7 +237,10 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         }
 
         let is_wanted = flags & Route::ADDED != 0 || !interest.is_never();
-        if route.has(Route::ADDED) && is_wanted { Interest::always() } else { interest }
+        if route.has(Route::ADDED) && is_wanted {
+            return Interest::always();
+        }
+        if self.policy.scope == Scope::BesideInstalled { Interest::never() } else { interest }
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
@@ -247,6 +248,10 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         // thread is registering it.
         if self.logger.route(metadata).has(Route::ADDED) || self.register_early(metadata) {
             return true;
+        }
+
+        if self.policy.scope == Scope::BesideInstalled && metadata.is_span() {
+            return false;
         }
 
         // A `log` record above the logger's level shows that something has raised that of `log`.
@@ -442,6 +447,11 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             return in_logger;
         };
         let address = SpanRef::from_id(&address);
+        if self.policy.scope == Scope::BesideInstalled
+            && let Some(only_recorded) = self.placeholders.get(address)
+        {
+            return Current::new(only_recorded, recorded);
+        }
         let (Some(id), Some(logged)) = (in_logger.id(), in_logger.metadata()) else {
             let id =
                 self.placeholders.get(address).unwrap_or_else(|| self.synthetic.current_pair());

@@ -141,18 +141,33 @@ pub(crate) struct Dropped {
 /// The layout is `1 | serial:25 | 0xff | tee:6 | serial:23 | in_table:1`. For a registry, the eight
 /// ones would be a slot beyond 2^37 of one thread. Counters and pointers never have the top bit.
 pub(crate) struct SyntheticIds {
+    /// No other living tee has it, unless there are more than can be nested.
+    pub(crate) tee_number: u64,
     tag: u64,
     serial: AtomicU64,
 }
 
+/// A bitmask of the numbers of the living tees.
+static TEE_NUMBERS: AtomicU64 = AtomicU64::new(0);
+
+impl Drop for SyntheticIds {
+    fn drop(&mut self) {
+        // The last number is shared by all tees beyond the limit, and is never reserved.
+        TEE_NUMBERS.fetch_and(!(1 << self.tee_number), Ordering::Relaxed);
+    }
+}
+
 impl SyntheticIds {
     /// The number of tees that can be nested.
-    pub(crate) const TEES: u64 = 64;
+    const TEES: u64 = 64;
     const MARK: u64 = 1 << 63 | 0xff << 30;
     const TAG_MASK: u64 = Self::MARK | (Self::TEES - 1) << 24;
 
-    pub(crate) fn new(tee_number: u64) -> Self {
-        SyntheticIds { tag: Self::MARK | tee_number << 24, serial: AtomicU64::new(1) }
+    pub(crate) fn new() -> Self {
+        let reserves =
+            |number: &u64| TEE_NUMBERS.fetch_or(1 << number, Ordering::Relaxed) >> number & 1 == 0;
+        let tee_number = (0..Self::TEES - 1).find(reserves).unwrap_or(Self::TEES - 1);
+        SyntheticIds { tee_number, tag: Self::MARK | tee_number << 24, serial: AtomicU64::new(1) }
     }
 
     /// Returns a new id for a span that neither the logger nor the recorder has.

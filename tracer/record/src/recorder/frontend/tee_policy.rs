@@ -30,6 +30,9 @@ pub(super) enum Scope {
     /// All that its own level and filter admit. `has_otel` is whether the logger has the version of
     /// `tracing-opentelemetry` whose ids the recorder adopts.
     Independent { has_otel: bool },
+    /// The same, beside a subscriber that is installed already. That has told `tracing` its own level and
+    /// interest, and gets no span that is not recorded.
+    BesideInstalled,
 }
 
 /// The parties of a tee other than the logger.
@@ -48,7 +51,7 @@ impl Policy {
 
     #[inline(always)]
     pub(super) fn is_independent(&self) -> bool {
-        matches!(self.scope, Scope::Independent { .. })
+        matches!(self.scope, Scope::Independent { .. } | Scope::BesideInstalled)
     }
 
     #[inline(always)]
@@ -58,6 +61,9 @@ impl Policy {
 
     /// Returns the level hint of the tee, given the logger's.
     pub(super) fn max_level(&self, logger_level: LevelFilter) -> LevelFilter {
+        if self.scope == Scope::BesideInstalled {
+            return self.recorder.level();
+        }
         if let Some(is_installed) = &self.is_installed {
             if !is_installed.load(Ordering::Acquire) {
                 return logger_level;
@@ -99,6 +105,7 @@ impl Policy {
         }
         match self.scope {
             Scope::Requested => flags,
+            Scope::BesideInstalled => flags | Route::ADDED | Route::RECORDED,
             // A per-layer filter that decides for each event does not tell the registry its decision.
             Scope::Logged | Scope::OnlyLogged => {
                 let is_enabled = interest.is_always() || metadata.is_span() && !interest.is_never();
