@@ -17,7 +17,7 @@ pub(crate) mod selection;
 pub(crate) mod source;
 mod spool;
 pub(crate) mod suggest;
-#[cfg(feature = "source")]
+#[cfg_attr(not(feature = "source"), allow(dead_code, reason = "only `check --fix` edits a file"))]
 pub(crate) mod text_file;
 pub(crate) mod trace_id;
 #[cfg(feature = "source")]

@@ -11,17 +11,12 @@
 //!
 //! The default of each hook does nothing, so the standard formats are read without any extension.
 
-use std::any::Any;
-use std::sync::Arc;
-
+use super::builder::AnyMapping;
 use super::detect::Kind;
 use super::error::FormatError;
 use super::files::{FileList, FileSet};
 use super::input::archive::Member;
 use super::probe::prefix::InputPrefix;
-
-/// A mapping, whose type only the extension for vendor formats knows.
-pub type AnyMapping = Arc<dyn Any + Send + Sync>;
 
 /// A family of readers: the logs, or the vendor formats. Each `prefix` is the start of an input.
 ///

@@ -10,11 +10,12 @@ mod sequential_starts;
 pub mod span_parts;
 pub mod unitless_durations;
 
+use std::any::Any;
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
-use super::extension::AnyMapping;
 use super::notice::Notice;
 use super::notice_collector::Notices;
 pub use super::parse::interner::Interner;
@@ -31,6 +32,9 @@ use relative_starts::RelativeStarts;
 use report::Warning;
 use sequential_starts::SequentialStarts;
 use unitless_durations::{InferredUnit, UnitlessDurations};
+
+/// A mapping, whose type only the extension for vendor formats knows.
+pub type AnyMapping = Arc<dyn Any + Send + Sync>;
 
 /// A trace set under construction.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::kinds::Kind;
 use crate::extensions::{EXTENSIONS, KINDS, missing_features};
-use crate::format::extension::AnyMapping;
+use crate::format::builder::AnyMapping;
 use crate::format::file_format::Format;
 use crate::format::probe::prefix::InputPrefix;
 
