@@ -43,7 +43,6 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
         ("--trace-id", args.trace_id.is_some()),
         ("--service", !args.service.is_empty()),
         ("--no-times", args.no_times),
-        ("--indented", args.indented),
         ("--all-roots", args.all_roots),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None) && args.trace.is_none()),
     ];
@@ -60,6 +59,10 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
     if args.no_guards && args.style == Some(StyleArg::Map) {
         bail!(Usage("--no-guards has no effect on a structure chart, which draws none".to_owned()));
     }
+    if args.indented && args.style == Some(StyleArg::Map) {
+        bail!(Usage("--indented has no effect on a structure chart, which is no tree".to_owned()));
+    }
+
     let recipe = recipe(args);
     if !recipe.is_call_flow() {
         reject_chart_options(args, if args.all_calls { "--all-calls" } else { "a whole source" })?;
@@ -220,6 +223,7 @@ pub(super) fn reject_chart_options(args: &DrawArgs, drawn: &str) -> Result<()> {
         ("--no-guards", args.no_guards),
         ("--outline", args.outline),
         ("--width", args.width.is_some()),
+        ("--indented", args.indented),
         ("--hide", !args.hide.is_empty()),
         ("--expand", !args.expand.is_empty()),
     ];

@@ -115,7 +115,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]
     no_times: bool,
     /// Indent callees below their caller instead of setting them in columns. A page then has room for 40 nodes.
-    #[arg(long, conflicts_with_all = ["trace", "sequence"], help_heading = help::IN_TRACE)]
+    #[arg(long, conflicts_with = "sequence", help_heading = help::IN_BOTH)]
     indented: bool,
     /// Also draw the minor root spans, such as short queries outside the requests.
     #[arg(long, conflicts_with_all = ["trace", "sequence"], hide_short_help = true, help_heading = help::IN_TRACE)]

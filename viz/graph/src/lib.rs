@@ -28,6 +28,7 @@
 
 #![forbid(unsafe_code)]
 
+mod call_tree;
 mod change;
 mod dot;
 #[cfg(feature = "source")]
@@ -48,6 +49,8 @@ mod source_chart;
 mod span_chart;
 #[cfg(feature = "source")]
 mod written_chart;
+
+pub use {graphviz_rust, petgraph};
 
 pub use dot::DotError;
 pub use graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};

@@ -201,7 +201,10 @@ impl CallFlow {
         if traces.spans.iter().all(|span| span.has(Key::LogEvent)) {
             return Err(CallFlowError::NoRequests);
         }
-        CallFlow::from_spans(analysis, traces, &analysis.report().findings, options)
+
+        let edits = options.edits.clone().with_steps_of(&options.spans);
+        let options = CallFlowOptions { edits, ..options.clone() };
+        CallFlow::from_spans(analysis, traces, &analysis.report().findings, &options)
     }
 
     pub(crate) fn build(

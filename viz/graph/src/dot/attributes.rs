@@ -54,6 +54,11 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
             ("tree_width", quoted(&tree.width.to_string())),
             ("legend", quoted_lines(&graph.annotations.legend)),
         ]);
+
+        // Columns break these texts to their own widths.
+        let paragraphs = Vec::from_iter(graph.annotations.paragraphs.iter().cloned());
+        attributes
+            .extend(tree.prefers_columns.then(|| ("tree_columns", quoted_lines(&paragraphs))));
     }
     attributes
 }

@@ -6,42 +6,48 @@
 use std::collections::HashMap;
 
 use super::escape::{self, raw};
+use super::syntax;
+use super::syntax::tree::{
+    Attribute, Edge, EdgeTy, Graph, GraphAttributes, Id, Node, NodeId, Port, Stmt, Subgraph, Vertex,
+};
 use crate::graph::authored::{AuthoredGraph, DotAttribute};
 use crate::graph::flow_graph::{Cluster, FlowGraph};
 
-/// Serializes `graph` as DOT; `names` are its node names.
-pub(super) fn write(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String]) -> String {
-    let strict = if authored.is_strict { "strict " } else { "" };
-    let (keyword, operator) =
-        if authored.is_undirected { ("graph", "--") } else { ("digraph", "->") };
-    let name = match authored.name.as_str() {
-        "" => String::new(),
-        name => format!("{} ", escape::id(name)),
-    };
-    let mut out = format!("{strict}{keyword} {name}{{\n");
+/// Returns `graph` as DOT; `names` are its node names.
+pub(super) fn build(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String]) -> Graph {
+    let mut stmts = Vec::new();
     for (id, node) in graph.nodes() {
         let list = match &node.authored {
             Some(authored) => attributes(&authored.attributes),
-            None => format!(" [label={}]", escape::quoted(&node.title)),
+            None => vec![Attribute(name_id("label"), syntax::id(escape::quoted(&node.title)))],
         };
-        out.push_str(&format!("  {}{list}\n", escape::id(&names[id.index()])));
+        stmts.push(node_statement(&names[id.index()], list));
     }
+
     let (clusters, node_clusters) = graph.clusters();
-    ClusterTree::new(authored, &clusters, &node_clusters).write(None, 1, names, &mut out);
+    stmts.extend(
+        ClusterTree::new(authored, &clusters, &node_clusters).statements(clusters.len(), names),
+    );
+
     for (_, from, to, edge) in graph.edges() {
         let authored = edge.authored.as_deref();
         let end = |name: &str, port: Option<&String>| {
-            let port = port.map(|port| format!(":{}", escape::id(port))).unwrap_or_default();
-            format!("{}{port}", escape::id(name))
+            Vertex::N(NodeId(name_id(name), port.map(|port| Port(Some(name_id(port)), None))))
         };
-        let tail =
-            end(&names[from.index()], authored.and_then(|authored| authored.from_port.as_ref()));
-        let head = end(&names[to.index()], authored.and_then(|authored| authored.to_port.as_ref()));
-        let list = authored.map(|authored| attributes(&authored.attributes)).unwrap_or_default();
-        out.push_str(&format!("  {tail} {operator} {head}{list}\n"));
+        let tail = end(&names[from.index()], authored.and_then(|it| it.from_port.as_ref()));
+        let head = end(&names[to.index()], authored.and_then(|it| it.to_port.as_ref()));
+        let attributes = authored.map(|it| attributes(&it.attributes)).unwrap_or_default();
+        stmts.push(Stmt::Edge(Edge { ty: EdgeTy::Pair(tail, head), attributes }));
     }
-    out.push_str(&format!("  graph{}\n}}\n", bracketed(&authored.attributes)));
-    out
+    stmts.extend(graph_attributes(&authored.attributes));
+
+    let id = if authored.name.is_empty() { anonymous() } else { name_id(&authored.name) };
+    let strict = authored.is_strict;
+    if authored.is_undirected {
+        Graph::Graph { id, strict, stmts }
+    } else {
+        Graph::DiGraph { id, strict, stmts }
+    }
 }
 
 /// The direct members of each cluster; the last entry is the root graph.
@@ -81,49 +87,54 @@ impl<'a> ClusterTree<'a> {
         tree
     }
 
-    /// Writes a cluster and its contents. Recursion depth is bounded by the parser's nesting limit.
-    fn write(&self, cluster: Option<usize>, depth: usize, names: &[String], out: &mut String) {
-        let indent = "  ".repeat(depth);
-        let index = cluster.unwrap_or(self.clusters.len());
+    /// Returns the contents of a cluster. Recursion depth is bounded by the parser's nesting limit.
+    fn statements(&self, index: usize, names: &[String]) -> Vec<Stmt> {
+        let member = |node: usize| node_statement(&names[node], Vec::new());
+        let mut all = Vec::new();
+
         for rank in self.ranks[index].iter().map(|rank| &self.authored.ranks[*rank]) {
-            let nodes: Vec<String> =
-                rank.boxes.iter().map(|id| escape::id(&names[id.index()])).collect();
-            let (keyword, nodes) = (raw(&rank.word), nodes.join(" "));
-            out.push_str(&format!("{indent}{{ rank={keyword} {nodes} }}\n"));
+            let mut stmts =
+                vec![Stmt::Attribute(Attribute(name_id("rank"), syntax::id(raw(&rank.word))))];
+            stmts.extend(rank.boxes.iter().map(|id| member(id.index())));
+            all.push(Stmt::Subgraph(Subgraph { id: anonymous(), stmts }));
         }
-        for inner in &self.children[index] {
-            let path = &self.clusters[*inner].path;
-            let name = path.last().map_or("", String::as_str);
-            out.push_str(&format!("{indent}subgraph {} {{\n", escape::id(name)));
-            let nodes: Vec<String> =
-                self.nodes[*inner].iter().map(|index| escape::id(&names[*index])).collect();
-            if !nodes.is_empty() {
-                out.push_str(&format!("{indent}  {}\n", nodes.join(" ")));
-            }
-            self.write(Some(*inner), depth + 1, names, out);
-            let authored = self.authored.clusters.get(path);
-            let list = authored.map(|authored| bracketed(&authored.attributes)).unwrap_or_default();
-            if !list.is_empty() {
-                out.push_str(&format!("{indent}  graph{list}\n"));
-            }
-            out.push_str(&format!("{indent}}}\n"));
+
+        for inner in self.children[index].iter().copied() {
+            let path = &self.clusters[inner].path;
+            let mut stmts = Vec::from_iter(self.nodes[inner].iter().copied().map(member));
+            stmts.extend(self.statements(inner, names));
+            stmts.extend(
+                self.authored.clusters.get(path).and_then(|it| graph_attributes(&it.attributes)),
+            );
+            all.push(Stmt::Subgraph(Subgraph {
+                id: name_id(path.last().map_or("", String::as_str)),
+                stmts,
+            }));
         }
+        all
     }
 }
 
-/// Attributes in brackets, or nothing where there are none.
-fn attributes(list: &[DotAttribute]) -> String {
-    if list.is_empty() { String::new() } else { bracketed(list) }
+fn name_id(name: &str) -> Id {
+    syntax::id(escape::id(name))
 }
 
-fn bracketed(list: &[DotAttribute]) -> String {
-    let format_attribute = |attribute: &DotAttribute| {
-        let value = match attribute.is_html {
-            true => format!("<{}>", attribute.value),
-            false => raw(&attribute.value),
-        };
-        format!("{}={value}", raw(&attribute.name))
+fn anonymous() -> Id {
+    Id::Anonymous(String::new())
+}
+
+fn node_statement(name: &str, attributes: Vec<Attribute>) -> Stmt {
+    Stmt::Node(Node::new(NodeId(name_id(name), None), attributes))
+}
+
+fn graph_attributes(list: &[DotAttribute]) -> Option<Stmt> {
+    (!list.is_empty()).then(|| Stmt::GAttribute(GraphAttributes::Graph(attributes(list))))
+}
+
+fn attributes(list: &[DotAttribute]) -> Vec<Attribute> {
+    let attribute = |DotAttribute { name, value, is_html, .. }: &DotAttribute| {
+        let value = if *is_html { format!("<{value}>") } else { raw(value) };
+        Attribute(syntax::id(raw(name)), syntax::id(value))
     };
-    let all: Vec<String> = list.iter().map(format_attribute).collect();
-    format!(" [{}]", all.join(", "))
+    list.iter().map(attribute).collect()
 }

@@ -20,8 +20,20 @@ pub use parse::{DotError, DotErrorKind};
 
 /// Serializes `graph` as DOT; `source_url` is the template for source links.
 pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>, heat: Heat) -> String {
+    syntax::print(build(graph, source_url, heat))
+}
+
+impl FlowGraph {
+    /// Returns the chart as the graph of graphviz-rust that [`draw`](crate::draw) prints for
+    /// [`Format::Dot`](crate::Format::Dot). Of `options`, the link template and the shading count.
+    pub fn to_graphviz(&self, options: &crate::DrawOptions) -> syntax::tree::Graph {
+        build(&self.labelled(), options.source_url.as_deref(), options.heat)
+    }
+}
+
+fn build(graph: &FlowGraph, source_url: Option<&str>, heat: Heat) -> syntax::tree::Graph {
     if let Some(authored) = &graph.authored {
-        return authored::write(graph, authored, &node_names(graph));
+        return authored::build(graph, authored, &node_names(graph));
     }
     let (clusters, node_clusters) = graph.clusters();
     let members = FlowGraph::cluster_members(&clusters, &node_clusters);
@@ -36,7 +48,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>, heat: Heat) -> 
     stmts.extend(writer.statements_in(clusters.len(), &clusters, &members));
     stmts.extend(writer.edges());
     let name = if graph.title.is_empty() { "flow" } else { &graph.title };
-    syntax::print(name, stmts)
+    syntax::digraph(name, stmts)
 }
 
 /// Writes one graph. All names are generated up front, so that edges and nodes agree on them.

@@ -1,4 +1,4 @@
-//! The only module that knows graphviz-rust: DOT statements and their printer.
+//! Builds the statements of graphviz-rust's graph, and prints that.
 
 use graphviz_rust::dot_structures::{
     Attribute, Edge, EdgeTy, Graph, GraphAttributes, Id, Node, NodeId, Port, Stmt, Subgraph, Vertex,
@@ -52,9 +52,16 @@ pub(crate) fn edge_defaults(attributes: Attributes) -> Stmt {
     Stmt::GAttribute(GraphAttributes::Edge(list(attributes)))
 }
 
+/// A directed graph.
+pub(crate) fn digraph(name: &str, stmts: Vec<Stmt>) -> Graph {
+    Graph::DiGraph { id: escaped(name), strict: false, stmts }
+}
+
 /// The whole file: one statement a line.
-pub(crate) fn print(name: &str, stmts: Vec<Stmt>) -> String {
-    let graph = Graph::DiGraph { id: escaped(name), strict: false, stmts };
+pub(crate) fn print(mut graph: Graph) -> String {
+    let (Graph::DiGraph { stmts, .. } | Graph::Graph { stmts, .. }) = &mut graph;
+    stmts.iter_mut().for_each(join_attributes);
+
     // Edges longer than the inline size are printed as they are, so all are.
     let mut context = PrinterContext::default();
     format!("{}\n", graph.print(context.with_inline_size(0)))
@@ -64,15 +71,43 @@ fn escaped(text: &str) -> Id {
     Id::Escaped(quoted(text))
 }
 
-/// Passes all attributes as one. Before 0.9.7, graphviz-rust puts a comma between them, and a stored file must not
-/// depend on its version.
-fn list(attributes: Attributes) -> Vec<Attribute> {
-    let mut attributes = attributes.into_iter();
-    let Some((first_key, mut text)) = attributes.next() else { return Vec::new() };
-
-    // Each value is quoted already, or an HTML-like label.
-    for (key, value) in attributes {
-        text.extend([" ", key, "=", &value]);
+/// Returns the ID that some DOT text is.
+pub(crate) fn id(text: String) -> Id {
+    match text.chars().next() {
+        Some('"') => Id::Escaped(text),
+        Some('<') => Id::Html(text),
+        _ => Id::Plain(text),
     }
-    vec![Attribute(Id::Plain(first_key.to_owned()), Id::Plain(text))]
+}
+
+fn list(attributes: Attributes) -> Vec<Attribute> {
+    let attribute = |(key, value): (&str, String)| Attribute(Id::Plain(key.to_owned()), id(value));
+    attributes.into_iter().map(attribute).collect()
+}
+
+/// Makes the attributes of a statement one. Before 0.9.7, graphviz-rust prints a comma between them, and a stored
+/// file must not depend on its version.
+fn join_attributes(statement: &mut Stmt) {
+    let attributes = match statement {
+        Stmt::Node(Node { attributes, .. })
+        | Stmt::Edge(Edge { attributes, .. })
+        | Stmt::GAttribute(
+            GraphAttributes::Graph(attributes)
+            | GraphAttributes::Node(attributes)
+            | GraphAttributes::Edge(attributes),
+        ) => attributes,
+        Stmt::Subgraph(subgraph) => return subgraph.stmts.iter_mut().for_each(join_attributes),
+        Stmt::Attribute(_) => return,
+    };
+
+    let text = |id: Id| match id {
+        Id::Html(text) | Id::Escaped(text) | Id::Plain(text) | Id::Anonymous(text) => text,
+    };
+    let mut all = std::mem::take(attributes).into_iter();
+    let Some(Attribute(first_key, first_value)) = all.next() else { return };
+    let mut joined = text(first_value);
+    for Attribute(key, value) in all {
+        joined.extend([" ", &text(key), "=", &text(value)]);
+    }
+    attributes.push(Attribute(first_key, Id::Plain(joined)));
 }

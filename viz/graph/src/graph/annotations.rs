@@ -23,10 +23,12 @@ pub struct Annotations {
     pub(crate) head_labels: HashMap<(String, String), String>,
     /// Set if the graph is drawn as a call tree.
     pub(crate) call_tree: Option<CallTree>,
+    /// In a call tree: the paragraphs that were broken into lines for the indented layout.
+    pub(crate) paragraphs: BTreeSet<String>,
     /// Whether the nodes are calling contexts in pre-order. The first edge into each is from its caller, and
     /// shared code has more.
     pub(crate) is_context_tree: bool,
-    /// For a tree of contexts: whether it is set in columns, and not indented.
+    /// For a tree: whether it is set in columns, and not indented.
     pub(crate) has_columns: bool,
     /// For a chart of spans: the width that it is read at, in points, if that is not a page's.
     pub screen_width: Option<u32>,
@@ -99,6 +101,8 @@ pub(crate) struct CallTree {
     pub(crate) width: u32,
     /// Whether edges point to the parent, as in a tree of callers.
     pub(crate) is_inverted: bool,
+    /// Whether it is set in columns where those fit its width, and not indented.
+    pub(crate) prefers_columns: bool,
 }
 
 impl CallTree {
@@ -136,7 +140,7 @@ impl Annotations {
 
     /// Whether the graph is a chart of source code, which is read in a column of text.
     pub(crate) fn is_for_column(&self) -> bool {
-        self.call_tree.is_some() || self.map_width.is_some()
+        self.call_tree.is_some() && !self.has_columns || self.map_width.is_some()
     }
 
     pub(crate) fn has(&self, mark: Mark) -> bool {

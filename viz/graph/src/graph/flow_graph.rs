@@ -113,17 +113,23 @@ impl FlowGraph {
         self.direction.or(self.authored.as_ref().map(|authored| authored.direction))
     }
 
-    /// Returns how it is drawn as a call tree; none if it is not one, or another direction was set.
+    /// Returns its nodes and edges for the algorithms of petgraph. A [`NodeId`] is an index of that graph.
+    pub fn as_petgraph(&self) -> &DiGraph<FlowNode, FlowEdge> {
+        &self.graph
+    }
+
+    /// Returns how it is drawn as an indented tree; none if it is not one, or another layout was set.
     pub(crate) fn call_tree(&self) -> Option<CallTree> {
         self.annotations
             .call_tree
+            .filter(|_| !self.annotations.has_columns)
             .filter(|_| self.direction().unwrap_or_default() == Direction::LeftRight)
     }
 
     /// Returns the first caller of each node, if the graph is a tree of calling contexts. A user may have
     /// added nodes to one.
     pub(crate) fn context_callers(&self) -> Option<Vec<Option<NodeId>>> {
-        if !self.annotations.is_context_tree {
+        if !self.annotations.is_context_tree && !self.annotations.has_columns {
             return None;
         }
 

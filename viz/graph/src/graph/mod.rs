@@ -20,6 +20,7 @@ pub(crate) mod route_map;
 pub(crate) mod source_link;
 pub(crate) mod span_source;
 pub(crate) mod spelling;
+pub(crate) mod stated_edge;
 #[cfg(feature = "stored-words")]
 pub(crate) mod stored_words;
 pub(crate) mod style;

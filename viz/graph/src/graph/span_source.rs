@@ -153,6 +153,9 @@ pub struct CallWords {
     /// The queue or channel of a hand-off.
     #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Option::is_none"))]
     pub queue: Option<Queue>,
+    /// Whether the source spawns it as a task or a thread.
+    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "std::ops::Not::not"))]
+    pub is_spawned: bool,
 }
 
 /// One test on the call path from a span to its child.

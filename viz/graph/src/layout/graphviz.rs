@@ -113,7 +113,7 @@ fn write(graph: &SizedGraph, order: &ReadingOrder) -> String {
             attributes,
         ));
     }
-    syntax::print("chart", stmts)
+    syntax::print(syntax::digraph("chart", stmts))
 }
 
 /// Writes one level's nodes and clusters in reading order, because `dot` breaks ties by file order.

@@ -12,3 +12,4 @@ pub(crate) mod mermaid;
 pub(crate) mod picture;
 pub(crate) mod route_map;
 pub(crate) mod svg;
+pub(crate) mod tree_columns;

@@ -103,6 +103,15 @@ impl Program<'_> {
     /// Whether a call of a trait's method in `caller` is drawn as that method, and not as its `callees`.
     fn is_one_node(&self, caller: usize, declared: usize, callees: &[&ProgramEdge]) -> bool {
         if !self.is_map {
+            // A wrapper's own method, if it alone were shown, would look like a recursion.
+            let own_type = self.outline(caller).self_type;
+            let is_own_and_named = |callee: usize| {
+                self.outline(callee).self_type == own_type && self.named_functions.contains(&callee)
+            };
+            let mut functions = callees.iter().filter_map(|edge| edge.to.function());
+            if callees.len() > 1 && own_type.is_some() && functions.any(is_own_and_named) {
+                return true;
+            }
             return callees.len() > MAX_IMPLEMENTATIONS
                 && self.joined_methods.as_ref().is_none_or(|all| all.contains(&declared));
         }

@@ -60,6 +60,38 @@ pub(super) fn guesses(program: &Program<'_>, node: &ProgramNode) -> Vec<ProgramE
     edges
 }
 
+/// Returns a stated edge for each call of `node` on an unknown type that has the name of one of `callees`.
+pub(super) fn calls_by_name(
+    program: &Program<'_>,
+    node: &ProgramNode,
+    callees: &[ProgramNode],
+) -> Vec<ProgramEdge> {
+    let Some((function, block)) = node.body() else { return Vec::new() };
+    let outline = program.outline(function);
+
+    let mut edges = Vec::new();
+    for index in outline.blocks[block].steps.clone() {
+        let step = &outline.steps[index];
+        let StepKind::Boundary(call) = &step.kind else { continue };
+        let has_name = |callee: &&ProgramNode| {
+            callee
+                .function()
+                .is_some_and(|it| program.model.graph.functions[it].short_name() == call.name)
+        };
+        for callee in
+            callees.iter().filter(|_| call.is_unresolved || call.owner.is_none()).filter(has_name)
+        {
+            let edge = ProgramEdge::new(callee.clone(), ProgramRelation::Stated, (1.0, None));
+            edges.push(ProgramEdge {
+                step: Some(index),
+                condition: step.context.condition,
+                ..edge
+            });
+        }
+    }
+    edges
+}
+
 /// Whether a call names a trait whose implementations in the source it may run. Nearly every type has
 /// `Default` or `From`, so such a call says nothing about which one is meant.
 fn is_open_trait(call: &Boundary) -> bool {

@@ -172,7 +172,24 @@ fn channel_calls(outline: &Outline) -> impl Iterator<Item = (&str, &str)> {
 
 /// Whether a function sends anything or puts it into a collection, itself or within `depth` calls.
 pub(super) fn may_send(model: &SourceModel, function: usize, depth: usize) -> bool {
-    model.outlines.functions[function].steps.iter().any(|step| match &step.kind {
+    model.outlines.functions[function].steps.iter().any(|step| step_may_send(model, step, depth))
+}
+
+/// Whether a step builds a value only for a condition, in which nothing could send it.
+pub(super) fn is_only_tested(
+    model: &SourceModel,
+    function: usize,
+    step: &Step,
+    depth: usize,
+) -> bool {
+    let steps = model.outlines.functions[function].steps.iter();
+    let mut condition =
+        steps.filter(|it| it.context.decides && it.context.statement == step.context.statement);
+    step.context.decides && !condition.any(|it| step_may_send(model, it, depth))
+}
+
+fn step_may_send(model: &SourceModel, step: &Step, depth: usize) -> bool {
+    match &step.kind {
         StepKind::Send(_) | StepKind::Invoke | StepKind::InvokeParameter => true,
         StepKind::Boundary(call) => naming::is_send(&call.name) || naming::puts_value(&call.name),
         StepKind::Call { to, .. } => {
@@ -180,7 +197,7 @@ pub(super) fn may_send(model: &SourceModel, function: usize, depth: usize) -> bo
                 || depth > 0 && may_send(model, *to, depth - 1)
         }
         _ => false,
-    })
+    }
 }
 
 /// Returns the enums that are sent, and those that are the sole payload of their variants.

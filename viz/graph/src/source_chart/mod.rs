@@ -45,13 +45,14 @@ use std::path::PathBuf;
 use raftlens_source::internal::outline::{Outlines, Step, StepContext, StepKind};
 
 use crate::graph::flow_graph::FlowGraph;
+use crate::graph::stated_edge::StatedEdge;
 use crate::input::from_source::{
     CallKind, CorrectionCounts, Features, ScipIndex, SourceError, SourceGraph, aliases, read,
 };
 use crate::input::from_trace::similar_names;
 pub use error::CallFlowError;
 pub use options::{CallFlowOptions, Notes, Style};
-pub(super) use options::{HiddenEdge, OptionEmphasis, StatedEdge};
+pub(super) use options::{HiddenEdge, OptionEmphasis};
 use program::Program;
 use relevance::Noise;
 use select::Selection;
@@ -277,33 +278,6 @@ impl SourceModel {
         let (selection, tree) = call_sites(&program, options)?;
         let graph = render::render(&program, &selection, &tree, options);
         Ok(CallFlow { graph, collapsed: selection.collapsed })
-    }
-
-    /// As [`SourceModel::call_flow`], but omits short notes, and then the lowest-ranked nodes, so that
-    /// `fits` accepts the chart if possible. It may test the [`fitted_font_size`](crate::internal::fitted_font_size).
-    ///
-    /// # Errors
-    /// As for [`SourceModel::call_flow`].
-    pub fn call_flow_within(
-        &self,
-        options: &CallFlowOptions,
-        fits: impl Fn(&FlowGraph) -> bool,
-    ) -> Result<CallFlow, CallFlowError> {
-        let (mut options, mut chart) = (options.clone(), self.call_flow(options)?);
-        if options.notes == Notes::Short && !fits(&chart.graph) {
-            options.notes = Notes::Off;
-            chart = self.call_flow(&options)?;
-        }
-
-        while !fits(&chart.graph) {
-            options.max_nodes = chart.graph.node_count() * 9 / 10;
-            let smaller = self.call_flow(&options)?;
-            if smaller.graph.node_count() >= chart.graph.node_count() {
-                break;
-            }
-            chart = smaller;
-        }
-        Ok(chart)
     }
 
     /// Returns the functions that a typed name means.

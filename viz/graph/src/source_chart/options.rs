@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::program::WRAPPERS;
 use super::relevance::Noise;
 use super::site_names;
+use crate::graph::stated_edge::StatedEdge;
 
 /// Default node limit. The largest hand-drawn charts of TiKV's read path have about 25 functions, and a
 /// draft needs about a quarter more nodes for their repeated calls.
@@ -46,6 +47,9 @@ pub struct CallFlowOptions {
     pub show: Vec<String>,
     /// Maximum width of the picture, in pixels; 750 by default.
     pub width: u32,
+    /// Whether [`Style::Steps`] indents callees below their caller. By default, it does so only where
+    /// columns would exceed the width.
+    pub indented: bool,
     /// An author's notes by node; they replace the comments.
     pub(crate) authored_notes: BTreeMap<String, String>,
     /// The nodes that each titled frame holds.
@@ -97,6 +101,7 @@ impl Default for CallFlowOptions {
             expand: Vec::new(),
             show: Vec::new(),
             width: WIDTH,
+            indented: false,
             authored_notes: BTreeMap::new(),
             groups: BTreeMap::new(),
             edges: Vec::new(),
@@ -118,16 +123,6 @@ pub enum Notes {
     Short,
     /// The first paragraph of both, and the fields of every record.
     Full,
-}
-
-/// An edge that an author states, because the source does not show it.
-#[derive(Clone, Debug, PartialEq, serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct StatedEdge {
-    pub(crate) from: String,
-    pub(crate) to: String,
-    #[serde(default)]
-    pub(crate) label: String,
 }
 
 /// All edges of a map from one node to another.

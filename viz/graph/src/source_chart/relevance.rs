@@ -197,7 +197,8 @@ impl<'a> Relevance<'a> {
         let is_struct =
             self.model.outlines.data.get(&id).is_some_and(|data| data.variants.is_empty());
         let is_short = self.work.own_calls((function, 0)) <= CONSTRUCTOR_CALLS;
-        (is_struct && is_short && !self.work.spawns(function)).then_some(id)
+        let does_work = self.work.spawns(function) || self.work.effect((function, 0)) >= NEAR_IO;
+        (is_struct && is_short && !does_work).then_some(id)
     }
 
     /// Rates the construction of a struct or a variant.

@@ -8,7 +8,8 @@ use thiserror::Error;
 
 use crate::change::collapse::ExpandError;
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId};
+use crate::graph::stated_edge::StatedEdge;
 
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,6 +31,9 @@ pub struct Edits {
     pub frames: BTreeMap<String, String>,
     /// Some code from the function of each of some steps.
     pub quotes: BTreeMap<String, String>,
+    /// The edges that an author states, because no span records them.
+    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "Vec::is_empty"))]
+    pub edges: Vec<StatedEdge>,
     /// Whether callees are indented below their caller, and not set in columns.
     pub is_indented: bool,
     /// The width of the column that the chart is read in, in points; by default, that of a page.
@@ -96,6 +100,7 @@ impl crate::source_chart::recipe::Recipe {
             groups,
             frames,
             quotes: self.quote.code.clone(),
+            edges: self.edges.clone(),
             is_indented: self.indented,
             width,
             omits_times,
@@ -107,11 +112,20 @@ impl crate::source_chart::recipe::Recipe {
 }
 
 impl Edits {
+    /// Adds the steps that `options` show and hide.
+    #[must_use]
+    pub fn with_steps_of(mut self, options: &crate::Options) -> Edits {
+        self.show.extend_from_slice(&options.show);
+        self.hide.extend_from_slice(&options.hide);
+        self
+    }
+
     /// Returns the names of the steps that must be drawn.
     pub(super) fn named_steps(&self) -> impl Iterator<Item = &String> {
         let listed = self.show.iter().chain(&self.highlight).chain(self.groups.values().flatten());
         let tables = [&self.notes, &self.names, &self.frames, &self.quotes];
-        listed.chain(tables.into_iter().flat_map(BTreeMap::keys))
+        let ends = self.edges.iter().flat_map(|edge| [&edge.from, &edge.to]);
+        listed.chain(tables.into_iter().flat_map(BTreeMap::keys)).chain(ends)
     }
 
     /// Removes a name wherever it asks for a step. Returns whether it did.
@@ -125,6 +139,7 @@ impl Edits {
         for table in [&mut self.notes, &mut self.names, &mut self.frames, &mut self.quotes] {
             table.remove(name);
         }
+        self.edges.retain(|edge| edge.from != name && edge.to != name);
         self.named_steps().count() < before
     }
 
@@ -165,6 +180,28 @@ impl Edits {
             groups.push(group);
         }
         graph.annotations.groups.extend(self.groups.keys().map(|title| vec![title.clone()]));
+        self.add_edges(graph, is_named);
+    }
+
+    /// Adds each stated edge, from every node of its tail to the first of its head.
+    fn add_edges(&self, graph: &mut FlowGraph, is_named: &dyn Fn(NodeId, &str) -> bool) {
+        for edge in &self.edges {
+            let nodes = |name| {
+                Vec::from_iter(graph.nodes().map(|(id, _)| id).filter(|id| is_named(*id, name)))
+            };
+            let (tails, heads) = (nodes(&edge.from), nodes(&edge.to));
+            let Some(head) = heads.first() else { continue };
+            for tail in tails {
+                let stated = FlowEdge { words: vec![edge.text()], ..FlowEdge::new(EdgeKind::Data) };
+                graph.add_parallel_edge(tail, *head, stated);
+            }
+        }
+        if !self.edges.is_empty() {
+            graph
+                .annotations
+                .legend
+                .push("stated: by the author, not found in the spans".to_owned());
+        }
     }
 }
 

@@ -89,8 +89,13 @@ impl ContextTree {
         options: &Options,
     ) -> Result<ContextTree, FromTraceError> {
         let traces = &*options.redaction.applied_to(traces);
-        let mut tree = ContextTree::default();
+        let mut tree = ContextTree::new(&options.hide);
         tree.set_source(source.cloned());
+
+        // With a source, the functions between the steps to show have their conditions.
+        if source.is_none() {
+            tree.set_shown(&Edits::default().with_steps_of(options));
+        }
         tree.add(&Assembly::new(traces), &Scope::new(traces, options, |_| true)?);
         Ok(tree)
     }
@@ -106,9 +111,14 @@ impl ContextTree {
             }
         };
 
-        // Only a named step can fail.
-        let chart = self.chart(&Limits::default(), &set_title);
-        Ok(chart.map_err(|_| FromTraceError::Empty)?.graph)
+        let limits = Limits { edits: Edits::default().with_steps_of(options), ..Limits::default() };
+        match self.chart(&limits, &set_title) {
+            Ok(chart) if chart.graph.node_count() > 0 => Ok(chart.graph),
+            Err(StepError::Unknown { name, near }) => {
+                Err(FromTraceError::StepNotFound { name, near })
+            }
+            _ => Err(FromTraceError::Empty),
+        }
     }
 
     /// Builds the largest chart within `limits`. `describe` adds what takes room beside the nodes.

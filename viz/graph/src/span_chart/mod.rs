@@ -9,7 +9,8 @@
 //! | fold the wrappers between the steps to show | `contexts/wrappers.rs` |
 //! | find equal siblings | `siblings.rs` |
 //! | merge those, and the contexts of shared code | `steps.rs` |
-//! | find the callees that exclude each other | `branches.rs` |
+//! | find the usual order of the callees of a step | `order.rs` |
+//! | find the loops and branches among the drawn ones, with `call_tree/` | `bodies.rs` |
 //! | keep the totals of a sample from being ranked against whole times | `samples.rs` |
 //! | order the calls, and build the graph of the first ones | `growth/` |
 //! | list the calls as text | `growth/outline.rs` |
@@ -21,7 +22,7 @@
 //! `layout/columns/` then places its nodes, or `layout/indented/` if an author asks for that. The tests
 //! are in `tests/drawing/span_chart/`.
 
-mod branches;
+mod bodies;
 mod contexts;
 mod drawn_calls;
 mod edits;
@@ -30,6 +31,7 @@ mod growth;
 #[cfg(feature = "source")]
 mod name_index;
 mod names;
+mod order;
 mod samples;
 mod siblings;
 mod source_words;

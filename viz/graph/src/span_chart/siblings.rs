@@ -2,6 +2,7 @@
 //!
 //! | siblings | example |
 //! |---|---|
+//! | whose names differ only in a number | `Worker 1` to `Worker 8`, or the frames of a video |
 //! | with the same callees | the tests of a suite, or some actors |
 //! | short leaves that each call of a root has, and that a longer root has too | the middleware of a route |
 //! | that one name with `…` in `show` matches | `test_…` |
@@ -35,6 +36,7 @@ impl GroupName {
 /// Why some siblings are equal.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Likeness<'a> {
+    Numbered(String),
     Callees(BTreeSet<String>),
     Middleware,
     Shown(&'a str),
@@ -91,6 +93,9 @@ impl Siblings<'_> {
                     Likeness::Shown(name) if members.len() > 1 => {
                         GroupName::of_pattern(name.to_owned())
                     }
+                    Likeness::Numbered(pattern) if members.len() >= MIN_SIBLINGS => {
+                        GroupName::of_pattern(pattern)
+                    }
                     _ if members.len() >= MIN_SIBLINGS => self.name_of(&members, siblings),
                     _ => continue,
                 };
@@ -106,8 +111,16 @@ impl Siblings<'_> {
         &self.tree.operation(id).node.identity
     }
 
-    /// Writes `…::prepare` for a step `test_a::prepare` below the step `test_a`.
+    /// Writes `…::prepare` for a step `test_a::prepare` below the step `test_a`, and `pull …` for `pull 3` below
+    /// `Worker 3`.
     fn relative_name(&self, outer: ContextId, id: ContextId) -> Option<String> {
+        if let (Some((_, outer)), Some((pattern, own))) =
+            (numbered(self.name(outer)), numbered(self.name(id)))
+            && outer == own
+        {
+            return Some(pattern).filter(|_| !self.is_named[id]);
+        }
+
         let rest = self.name(id).strip_prefix(self.name(outer))?;
         let is_separated = rest.starts_with(|it: char| !it.is_alphanumeric() && it != '_');
         (is_separated && !self.is_named[id]).then(|| format!("…{rest}"))
@@ -140,6 +153,9 @@ impl Siblings<'_> {
         if operation.is_request || operation.is_client {
             return None;
         }
+        if let Some((pattern, _)) = numbered(self.name(id)) {
+            return Some(Likeness::Numbered(pattern));
+        }
         if callees.len() > 1 {
             let name = |it: &ContextId| {
                 self.relative_name(id, *it).unwrap_or_else(|| self.name(*it).to_owned())
@@ -170,4 +186,14 @@ impl Siblings<'_> {
         }
         name
     }
+}
+
+/// Returns a name with `…` in place of its only number, and that number. An identifier such as `pass_2` has none.
+fn numbered(name: &str) -> Option<(String, &str)> {
+    let is_number = |word: &&str| !word.is_empty() && word.bytes().all(|it| it.is_ascii_digit());
+    let mut numbers = name.split(|it: char| !it.is_alphanumeric() && it != '_').filter(is_number);
+    let number = numbers.next().filter(|number| number.len() < name.len())?;
+    let start = number.as_ptr().addr() - name.as_ptr().addr();
+    let pattern = format!("{}…{}", &name[..start], &name[start + number.len()..]);
+    numbers.next().is_none().then_some((pattern, number))
 }

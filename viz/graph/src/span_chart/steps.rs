@@ -6,13 +6,18 @@
 //!
 //! Below a shared step, each edge happened, but a path from one of its callers need not have.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use foldhash::HashMap;
 
+use super::bodies::Body;
 use super::contexts::{
-    Arrivals, Context, ContextId, ContextTree, DataEdge, Merged, Operation, Recursion, Subject,
+    Arrivals, Context, ContextId, ContextTree, DataEdge, Merged, Operation, Recursion, RunDetail,
+    Subject,
 };
+use super::order::usual_order;
 use super::samples::sampled_contexts;
 use super::siblings::GroupName;
 use super::source_words::SourceWords;
@@ -30,6 +35,7 @@ pub(super) type CallId = usize;
 pub(super) struct Step<'a> {
     /// The operation of its first context.
     pub(super) operation: usize,
+    pub(super) contexts: Vec<ContextId>,
     /// For equal siblings: their name, and all their operations.
     pub(super) group: Option<GroupName>,
     pub(super) members: BTreeSet<usize>,
@@ -63,8 +69,8 @@ pub(super) struct StepCall<'a> {
     /// `arrivals`, both look past a client span without a node.
     pub(super) distinct_callers: u64,
     detached: u64,
-    /// Whether it is not known which other calls those spans make.
-    pub(super) has_unknown_siblings: bool,
+    /// The time in which those spans waited for it, in nanoseconds.
+    awaited_ns: u128,
     /// The time in which the caller has such a call open, in nanoseconds. That includes the transit.
     pub(super) time_ns: u128,
     /// Whether that is a lower bound, since it is a sample or lies below one.
@@ -77,6 +83,8 @@ pub(super) struct StepCall<'a> {
     pub(super) concurrent: Vec<CallId>,
     /// The most of its spans that one span of the caller had open at once, if several.
     pub(super) peak: Option<usize>,
+    /// Whether a source has given it its position.
+    pub(super) is_in_source: bool,
     /// Whether an author's choice of steps, if there is one, includes it.
     pub(super) is_shown: bool,
 }
@@ -85,6 +93,12 @@ impl StepCall<'_> {
     /// Whether it mostly goes to another process, and its caller waits for the answer.
     pub(super) fn is_awaited_remote(&self) -> bool {
         self.arrivals.are_most(self.arrivals.answered) && !self.arrivals.are_most(self.detached)
+    }
+
+    /// Returns the mean time for which a span of the caller waits for all its calls, in nanoseconds.
+    pub(super) fn mean_wait_ns(&self) -> Option<u128> {
+        let is_awaited = self.detached == 0 && self.arrivals.inferred == 0 && !self.is_sampled;
+        self.awaited_ns.checked_div(self.distinct_callers.into()).filter(|_| is_awaited)
     }
 
     /// Whether spans record some of its calls, while others only run during the caller.
@@ -105,8 +119,8 @@ pub(super) struct Steps<'a> {
     pub(super) calls: Vec<StepCall<'a>>,
     /// By context. A client span without a node has the call of its server span.
     pub(super) call_of: Vec<CallId>,
-    /// For each two calls in ascending order: the number of spans of their caller that make both.
-    pub(super) together: HashMap<(CallId, CallId), u64>,
+    /// The bodies that have been mined, by their calls.
+    pub(super) bodies: RefCell<HashMap<Vec<CallId>, Rc<Body>>>,
     /// Whether the spans are one run, whose steps have a total time, and not repeated requests.
     pub(super) has_totals: bool,
 }
@@ -134,7 +148,7 @@ impl<'a> Steps<'a> {
             steps: Vec::new(),
             calls: Vec::new(),
             call_of: vec![0; callees.len()],
-            together: HashMap::default(),
+            bodies: RefCell::default(),
             has_totals: tree.subject != Subject::Requests,
         };
         let mut codes = shared_code(tree, &callees);
@@ -154,12 +168,11 @@ impl<'a> Steps<'a> {
             context.caller.is_some_and(|caller| !is_edge[caller]).then_some(*call)
         });
         let placed = Vec::from_iter(placed);
-        steps.count_together(&placed);
-        steps.order_calls(&placed, &|id| {
+        steps.count_callers(&placed);
+        steps.order_calls(&|id| {
             if is_shown[id] { words.call(id).position } else { Vec::new() }
         });
 
-        (0..steps.steps.len()).for_each(|step| steps.keep_branches_together(step));
         steps.find_concurrent();
         if tree.is_timeless {
             steps.sort_concurrent_by_name();
@@ -265,6 +278,7 @@ impl<'a> Steps<'a> {
             let has_client = context.caller.is_some_and(|caller| is_edge[caller]);
             if !has_client {
                 call.distinct_callers += context.arrivals.callers;
+                call.awaited_ns += context.arrivals.awaited_ns;
                 call.detached += context.arrivals.detached.max(context.arrivals.outlasting);
                 call.time_ns += context.figures.open_ns.max(context.before.open_ns);
                 call.is_after_recursion &= is_after_recursion;
@@ -282,6 +296,7 @@ impl<'a> Steps<'a> {
             call.is_sampled |= is_sampled[id];
 
             let step = &mut self.steps[call.step];
+            step.contexts.push(id);
             step.figures.merge(&context.figures);
             step.before.merge(&context.before);
             step.is_sampled |= is_sampled[id];
@@ -298,34 +313,35 @@ impl<'a> Steps<'a> {
         }
     }
 
-    /// Counts the spans of a caller that make each call and each two. `placed` has the call of each context.
-    fn count_together(&mut self, placed: &[Option<CallId>]) {
-        let together = self.tree.order.count_together(placed);
-
-        // One span may reach a remote step through client spans of several names.
+    /// Counts the spans of a caller that make each call. `placed` has the call of each context.
+    fn count_callers(&mut self, placed: &[Option<CallId>]) {
         let mut context_counts = vec![0; self.calls.len()];
         placed.iter().flatten().for_each(|call| context_counts[*call] += 1);
-        for (id, call) in self.calls.iter_mut().enumerate() {
-            call.has_unknown_siblings = together.unknown.contains(&id);
+
+        for (id, context_count) in context_counts.into_iter().enumerate() {
+            let Some(caller) = self.calls[id].caller else { continue };
 
             // A batch stands below one of the spans that it links to, but serves them all.
-            if call.arrivals.batches > 0 || call.has_unknown_siblings && context_counts[id] > 1 {
-                call.distinct_callers = 0;
+            let is_unknown = context_count > 1 && self.run_detail(caller) == RunDetail::Incomplete;
+            if self.calls[id].arrivals.batches > 0 || is_unknown {
+                self.calls[id].distinct_callers = 0;
+            } else if context_count > 1 {
+                // One span may reach a step through several contexts, such as client spans of several names.
+                let runs = self.runs_of(caller).filter(|(run, _)| run.iter().any(|it| it.0 == id));
+                self.calls[id].distinct_callers = runs.map(|(_, count)| count).sum();
             }
-            let repeats = together.repeats.get(&id).copied().unwrap_or(0);
-            call.distinct_callers = call.distinct_callers.saturating_sub(repeats);
         }
-        self.together = together.counts;
     }
 
-    fn order_calls(
-        &mut self,
-        placed: &[Option<CallId>],
-        in_source: &dyn Fn(ContextId) -> Vec<usize>,
-    ) {
+    fn order_calls(&mut self, in_source: &dyn Fn(ContextId) -> Vec<usize>) {
         let in_source = Vec::from_iter(self.calls.iter().map(|call| in_source(call.context)));
+        for (call, position) in self.calls.iter_mut().zip(&in_source) {
+            call.is_in_source = !position.is_empty();
+        }
+
         let first_starts = self.has_totals.then(|| self.first_starts());
-        for call in self.tree.order.sort(placed, &in_source, first_starts) {
+        let runs = (0..self.steps.len()).flat_map(|step| self.runs_of(step));
+        for call in usual_order(runs, &in_source, first_starts) {
             if let Some(caller) = self.calls[call].caller {
                 self.steps[caller].calls.push(call);
             }

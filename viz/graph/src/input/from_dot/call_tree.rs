@@ -14,16 +14,29 @@ use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 
 /// The attributes that hold the content of a chart; all others are styles.
-const CONTENT: [&str; 10] =
-    ["id", "identity", "code", "label", "xlabel", "tooltip", "URL", "sortv", "class", "legend"];
+const CONTENT: [&str; 11] = [
+    "id",
+    "identity",
+    "code",
+    "label",
+    "xlabel",
+    "tooltip",
+    "URL",
+    "sortv",
+    "class",
+    "legend",
+    "tree_columns",
+];
 
 /// Returns `authored`, the graph of `document`, as a call tree if it was saved from one.
 pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph {
     let root = &document.subgraphs[0];
     let width = root.get("tree_width").and_then(|width| width.text.parse().ok());
     let (Some(kind), Some(width)) = (root.get("tree"), width) else { return authored };
+    let (is_inverted, columns) = (&*kind.text == "callers", root.get("tree_columns"));
     authored.annotations.call_tree =
-        Some(CallTree { width, is_inverted: &*kind.text == "callers" });
+        Some(CallTree { width, is_inverted, prefers_columns: columns.is_some() });
+    authored.annotations.paragraphs = lines(columns).into_iter().collect();
 
     let mut order: Vec<NodeId> = authored.nodes().map(|(id, _)| id).collect();
     order.sort_by_key(|id| {
@@ -36,6 +49,9 @@ pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph
         parse::document(&Source::plain(crate::dot::write(&native, None, crate::Heat::None), None));
     let has_own_styles = written.is_ok_and(|written| styles(document).is_subset(&styles(&written)));
     let mut graph = if has_own_styles { native } else { authored.subgraph(order.into_iter()) };
+
+    // Only the indented layout draws an author's styles.
+    graph.annotations.call_tree.iter_mut().for_each(|tree| tree.prefers_columns &= has_own_styles);
     if !clusters_hold_siblings(&graph) {
         graph.annotations.call_tree = None;
         graph.annotations.warnings.push(

@@ -37,6 +37,10 @@ pub struct Options {
     /// Only nodes with these identities, and the edges between them. An entry that matches no
     /// identity may match a title (`inspect`).
     pub boxes: Option<Vec<String>>,
+    /// If not empty, a call flow has only these steps, and the paths to them. Names are those of `draw --show`.
+    pub show: Vec<String>,
+    /// Steps, modules and services that a call flow leaves out. Their callees go to their callers.
+    pub hide: Vec<String>,
     /// What is removed from the spans before they are drawn: by default, their secrets.
     pub redaction: Redaction,
 }
@@ -65,6 +69,19 @@ pub enum FromTraceError {
         /// Similar names, best match first.
         near: Vec<String>,
     },
+    /// A step to show does not exist.
+    #[error("no step is named {name:?}; similar names: {}", near.join(", "))]
+    StepNotFound {
+        /// The requested name.
+        name: String,
+        /// Similar names, best match first.
+        near: Vec<String>,
+    },
+    /// A graph of operations was asked to show or hide steps.
+    #[error(
+        "`show` and `hide` select the steps of a call flow; use FlowGraph::call_flow, without `boxes`"
+    )]
+    SelectsSteps,
     /// None of the requested nodes exists.
     #[error("no selected node (of {asked}) occurs in the trace; similar names: {}", near.join(", "))]
     NoBoxSelected {
@@ -172,6 +189,10 @@ fn build_graph(
 
 /// Restricts the graph to the requested nodes, if any.
 pub fn apply_node_filter(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceError> {
+    if !options.show.is_empty() || !options.hide.is_empty() {
+        return Err(FromTraceError::SelectsSteps);
+    }
+
     match &options.boxes {
         Some(wanted) => select(&graph, wanted),
         None => Ok(graph),

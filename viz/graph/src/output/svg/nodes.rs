@@ -143,6 +143,11 @@ pub(super) fn write(
 /// Returns nodes in reading order: by column, or chronologically. Tab order follows document order.
 fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &'a FlowNode)> {
     let mut nodes: Vec<_> = graph.nodes().collect();
+
+    // The steps of a source are read in the order of execution.
+    if graph.annotations.has_columns && graph.annotations.call_tree.is_some() {
+        return nodes;
+    }
     nodes.sort_by(|(one, _), (other, _)| {
         let position = |id: &NodeId| {
             let rect = &placed.boxes[id.index()];

@@ -71,7 +71,12 @@ pub(crate) fn screen_scale(graph: &FlowGraph, size: Size) -> f64 {
 
 /// Returns the width of that area without the margins, in points.
 pub(crate) fn inner_width(graph: &FlowGraph) -> f64 {
-    screen(graph).width - 2.0 * MARGIN
+    column_tree(graph).map_or(screen(graph).width - 2.0 * MARGIN, CallTree::inner_width)
+}
+
+/// Returns the tree of a chart of call sites that is read in a column of text, in either of its layouts.
+fn column_tree(graph: &FlowGraph) -> Option<CallTree> {
+    graph.call_tree().or(graph.annotations.call_tree.filter(|_| graph.annotations.has_columns))
 }
 
 /// Returns the distribution that a chart plots.
@@ -93,7 +98,7 @@ pub(super) struct PageLayout {
 
 impl PageLayout {
     pub(super) fn new(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
-        if let Some(tree) = graph.call_tree() {
+        if let Some(tree) = column_tree(graph) {
             return PageLayout::column(graph, placed, shading, tree);
         }
         if let Some(width) = graph.annotations.map_width {
@@ -101,7 +106,7 @@ impl PageLayout {
                 graph,
                 placed,
                 shading,
-                CallTree { width, is_inverted: false },
+                CallTree { width, is_inverted: false, prefers_columns: false },
             );
         }
         if !graph.is_report() {
@@ -267,7 +272,7 @@ impl PageLayout {
 
     /// Writes the title and the subtitle.
     pub(super) fn write_heading(&self, out: &mut Markup, graph: &FlowGraph) {
-        let is_column = graph.call_tree().is_some() || graph.annotations.map_width.is_some();
+        let is_column = column_tree(graph).is_some() || graph.annotations.map_width.is_some();
         let margin = if is_column { CallTree::MARGIN } else { MARGIN };
         let mut y = margin + HEADING_SIZE - HEADING_LINE;
         if graph.is_report() {

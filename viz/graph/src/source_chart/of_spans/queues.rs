@@ -187,7 +187,14 @@ impl ChartOfSpans<'_> {
         let (mut known, mut carries) = (HashSet::new(), Carries::No);
         while !texts.is_empty() {
             let types: HashSet<&str> = texts.iter().flat_map(|text| tokens(text)).collect();
-            if types.iter().any(|name| name.ends_with("Span") || name.ends_with("Context")) {
+
+            // A type of the source is judged by its fields: a `FontContext` is no trace context.
+            let is_own = |name: &str| data.keys().any(|id| &*names[*id].name == name);
+            let is_context = |name: &&str| {
+                (name.ends_with("Span") || name.ends_with("Context")) && !is_own(name)
+                    || ["trace_id", "span_id", "traceparent"].contains(name)
+            };
+            if types.iter().any(is_context) {
                 return Carries::Yes;
             }
             if types.iter().any(|name| hides_type(name)) {

@@ -27,6 +27,8 @@ pub(super) struct Route {
     position: Vec<usize>,
     /// Whether any way leads through a closure or a future that may run elsewhere.
     pub(super) is_deferred: bool,
+    /// Whether every way leads into a spawned task or thread.
+    is_spawned: bool,
 }
 
 impl Route {
@@ -41,6 +43,7 @@ impl Route {
         self.conditions.extend(inner.conditions);
         self.position.extend(inner.position);
         self.is_deferred |= inner.is_deferred;
+        self.is_spawned |= inner.is_spawned;
         Route { via: inner.via, ..self }
     }
 }
@@ -106,6 +109,7 @@ impl ChartOfSpans<'_> {
             condition: Some(route.conditions.iter().map(|it| self.term(from, to, it)).collect()),
             via: route.via.iter().map(|function| functions[*function].name.clone()).collect(),
             queue: None,
+            is_spawned: route.is_spawned,
         }
     }
 
@@ -158,6 +162,7 @@ impl RouteSearch<'_, '_> {
         }
 
         one.is_deferred |= other.is_deferred;
+        one.is_spawned &= other.is_spawned;
         one.via.retain(|function| other.via.contains(function));
         Route { position: other.position, ..one }
     }
@@ -223,12 +228,14 @@ impl RouteSearch<'_, '_> {
     fn to_place(&self, function: usize, block: usize, step: usize, tests: Vec<Test>) -> Route {
         let (outline, ranks) =
             (self.chart.program.outline(function), self.chart.program.ranks(function));
-        let mut blocks = outline.ancestors(block).map(|block| &outline.blocks[block]);
+        let blocks = || outline.ancestors(block).map(|block| &outline.blocks[block]);
+
         Route {
             conditions: tests.into_iter().map(|test| Condition::new(function, test)).collect(),
             via: Vec::new(),
             position: vec![ranks.get(step).copied().unwrap_or(step)],
-            is_deferred: blocks.any(|block| block.kind == BlockKind::Spawn || block.is_deferred),
+            is_spawned: blocks().any(|block| block.kind == BlockKind::Spawn),
+            is_deferred: blocks().any(|block| block.kind == BlockKind::Spawn || block.is_deferred),
         }
     }
 }

@@ -9,7 +9,7 @@ use super::{
     External, MAX_SEND_DEPTH, MAX_WRAPPERS, MESSAGE, OTHER_BUILD, Program, ProgramEdge,
     ProgramNode, ProgramRelation, RESULT,
 };
-use crate::source_chart::hand_offs::{Site, may_send};
+use crate::source_chart::hand_offs::{Site, is_only_tested, may_send};
 use crate::source_chart::relevance::{Noise, Relevance};
 use crate::source_chart::site_names::SiteName;
 
@@ -298,6 +298,9 @@ impl Program<'_> {
                     |id| !step.context.decides && self.outline(function).returns.contains(&id);
                 let node = match data.enum_id {
                     None => ProgramNode::Data(*id),
+                    Some(_) if is_only_tested(self.model, function, step, MAX_SEND_DEPTH) => {
+                        return Vec::new();
+                    }
                     Some(enum_id) if self.hand_offs.is_message(self.model, *id) => {
                         // A variant that stays in its function is only a value.
                         if is_returned(enum_id) || may_send(self.model, function, MAX_SEND_DEPTH) {

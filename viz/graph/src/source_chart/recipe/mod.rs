@@ -59,7 +59,7 @@ pub struct Recipe {
     #[serde(skip_serializing)]
     pub(crate) names: BTreeMap<String, String>,
     #[serde(skip_serializing)]
-    edges: Vec<StatedEdge>,
+    pub(crate) edges: Vec<StatedEdge>,
     #[serde(skip_serializing)]
     hide_edges: Vec<HiddenEdge>,
     #[serde(skip_serializing)]
@@ -236,6 +236,7 @@ impl Recipe {
             ("number", self.number.is_empty()),
             ("comments", self.comments.is_none()),
             ("width", self.width.is_none()),
+            ("indented", !self.indented),
         ];
         let (key, _) = unset.into_iter().find(|(_, is_unset)| !is_unset && !self.is_call_flow())?;
         Some((key, "needs `root` or `to`, and cannot be combined with `all-calls`".to_owned()))
@@ -247,7 +248,6 @@ impl Recipe {
             let of_spans = [
                 ("times", self.times.is_some()),
                 ("counts", self.counts.is_some()),
-                ("indented", self.indented),
                 ("frames", !self.frames.is_empty()),
                 ("wait-times", self.wait_times),
                 ("all-roots", self.all_roots),
@@ -303,7 +303,6 @@ impl Recipe {
             ("to", self.to.is_none()),
             ("style", matches!(self.style.as_deref(), None | Some("spans"))),
             ("guards", self.guards.is_none()),
-            ("edges", self.edges.is_empty()),
             ("hide-edges", self.hide_edges.is_empty()),
             ("number", self.number.is_empty()),
             ("branches", self.branches.is_empty()),
@@ -340,6 +339,9 @@ impl Recipe {
         let (key, reason) = match self.style.as_deref() {
             Some("map") if self.guards.is_some() => {
                 ("guards", "has no effect on a structure chart, which draws none")
+            }
+            Some("map") if self.indented => {
+                ("indented", "has no effect on a structure chart, which is no tree")
             }
             None | Some("steps") if !self.branches.is_empty() => {
                 ("branches", "needs style = \"map\"; steps are drawn in all their branches")
@@ -392,6 +394,7 @@ impl Recipe {
             },
             style: if self.style.as_deref() == Some("map") { Style::Map } else { Style::Steps },
             guards: self.guards.unwrap_or(defaults.guards),
+            indented: self.indented,
             other_roots: self.other_roots.clone(),
             emphasis: OptionEmphasis {
                 highlight: self.highlight.clone(),

@@ -60,9 +60,17 @@ impl Renderer<'_, '_> {
     /// Returns an edge of the chart, whose labels wrap at `width` points.
     fn flow_edge(&self, edge: &ProgramEdge, labels: &[String], width: f64) -> FlowEdge {
         let mut drawn = relation_edge(edge.kind);
+
+        // A stated edge in the place of a call is no hand-off.
+        if edge.kind == ProgramRelation::Stated && edge.step.is_some() {
+            drawn.kind = EdgeKind::Call;
+        }
         drawn.words.extend(edge.condition.map(|id| self.program.condition_label(id)));
         drawn.words.extend_from_slice(labels);
-        drawn.words = wrapped(&drawn.words.join(" · "), width);
+        if !drawn.words.is_empty() {
+            let lines = self.wrap(&drawn.words.join(" · "), TREE_TEXT_SIZE, width, LABEL_LINES);
+            drawn.words = lines.into_iter().map(|line| line.text).collect();
+        }
         drawn
     }
 }

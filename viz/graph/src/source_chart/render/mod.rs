@@ -4,7 +4,8 @@ mod edges;
 mod map;
 mod nodes;
 
-use std::collections::{HashMap, HashSet};
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
 use super::comments::{Comment, SourceText};
@@ -64,6 +65,8 @@ struct Renderer<'a, 'm> {
     labels: Vec<Vec<String>>,
     /// For each node: its callee's position in `labels`, and the suffix of its label.
     titles: Vec<(NodeId, usize, String)>,
+    /// The texts that were broken into several lines.
+    paragraphs: RefCell<BTreeSet<String>>,
 }
 
 /// Draws the calls of `tree`.
@@ -78,7 +81,11 @@ pub(super) fn render(
         selection,
         tree,
         options,
-        layout: CallTree { width: options.width, is_inverted: options.root.is_none() },
+        layout: CallTree {
+            width: options.width,
+            is_inverted: options.root.is_none(),
+            prefers_columns: options.root.is_some() && !options.indented,
+        },
         graph: FlowGraph::new(options.title.clone()),
         node_ids: HashMap::new(),
         identities: HashMap::new(),
@@ -86,6 +93,7 @@ pub(super) fn render(
         callees: HashMap::new(),
         labels: Vec::new(),
         titles: Vec::new(),
+        paragraphs: RefCell::default(),
     };
     if options.is_map() {
         renderer.add_map();
@@ -99,6 +107,7 @@ pub(super) fn render(
     renderer.add_legend();
 
     let mut graph = renderer.graph;
+    graph.annotations.paragraphs = renderer.paragraphs.into_inner();
     graph.annotations.warnings.extend_from_slice(&tree.warnings);
     graph
 }
@@ -110,10 +119,18 @@ impl<'m> Renderer<'_, 'm> {
 
     /// Wraps a text. In the steps style, line breaks are part of what `check` compares with stored pictures.
     fn wrap(&self, text: &str, size: f64, width: f64, max_lines: usize) -> Vec<Line> {
-        match self.options.is_map() {
-            true => wrap_between_names(text, size, width, max_lines),
-            false => wrap(text, size, width, max_lines),
+        if self.options.is_map() {
+            return wrap_between_names(text, size, width, max_lines);
         }
+
+        let lines = wrap(text, size, width, max_lines);
+        if lines.len() > 1 {
+            let texts = Vec::from_iter(lines.iter().map(|line| line.text.as_str()));
+            let is_cut = lines.len() == max_lines && !text.ends_with(texts[texts.len() - 1]);
+            let paragraph = if is_cut { texts.join(" ") } else { text.to_owned() };
+            self.paragraphs.borrow_mut().insert(paragraph);
+        }
+        lines
     }
 
     fn file(&self, function: usize) -> &'m str {
@@ -155,12 +172,13 @@ impl<'m> Renderer<'_, 'm> {
             path.push(format!("{} ({kind} {id})", title.replace('\n', "; ")));
 
             // A frame keeps the lines of its first node, which has the most room.
-            let annotations = &mut self.graph.annotations;
-            if annotations.cluster_titles.contains_key(&path) {
+            if self.graph.annotations.cluster_titles.contains_key(&path) {
                 continue;
             }
-            let lines = title.lines().flat_map(|line| wrap(line, CLUSTER_SIZE, width, usize::MAX));
+            let lines =
+                title.lines().flat_map(|line| self.wrap(line, CLUSTER_SIZE, width, usize::MAX));
             let lines: Vec<String> = lines.map(|line| line.text).collect();
+            let annotations = &mut self.graph.annotations;
             annotations.cluster_titles.insert(path.clone(), lines.join("\n"));
             annotations.groups.extend(is_group.then(|| path.clone()));
         }

@@ -159,8 +159,14 @@ impl Renderer<'_, '_> {
 
         let mut comments: Vec<Option<Comment>> = siblings.iter().map(|_| None).collect();
         for ((function, step), position) in steps.iter().rev() {
-            comments[*position] =
-                self.take_comment(*function, program.outline(*function).steps[*step].line);
+            let own = &program.outline(*function).steps[*step];
+            let comment = self.take_comment(*function, own.line);
+
+            // A comment above an `if` may be about its test or about its body.
+            let callee = self.tree.calls[siblings[*position]].node.function();
+            let only_tests =
+                own.context.decides && callee.is_some_and(|it| program.outline(it).is_predicate);
+            comments[*position] = comment.filter(|_| !only_tests);
         }
         for ((function, step), position) in steps {
             let branch = program.branches((function, 0), step).pop();

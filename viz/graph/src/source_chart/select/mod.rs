@@ -106,8 +106,10 @@ impl Selection {
 
         // A guess takes the place of its unresolved call.
         for (_, guess) in self.inferred.iter().filter(|(own, _)| own == tail) {
-            edges
-                .retain(|edge| !matches!(edge.to, ProgramNode::Gap(..)) || edge.step != guess.step);
+            edges.retain(|edge| {
+                let is_unknown = matches!(edge.to, ProgramNode::Gap(..) | ProgramNode::Boundary(_));
+                !is_unknown || edge.step != guess.step
+            });
             edges.push(guess.clone());
         }
         edges

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::Selection;
 use crate::source_chart::names::Pattern;
-use crate::source_chart::program::{Program, ProgramNode};
+use crate::source_chart::program::{Program, ProgramEdge, ProgramNode};
 use crate::source_chart::search::{CALL_COST, Reached, dijkstra_until, path_to, successors};
 use crate::source_chart::site_names::{self, SiteName};
 use crate::source_chart::{CallFlowError, CallFlowOptions, gaps};
@@ -140,6 +140,8 @@ pub(super) fn add(
         }
     }
 
+    place_stated_calls(program, selection, options);
+
     // A draft ranks the callees of an expanded function first; other charts take them all.
     for name in options.expanded_names().filter(|_| !options.is_draft()) {
         for node in selection.named.get(name).cloned().unwrap_or_default() {
@@ -147,6 +149,31 @@ pub(super) fn add(
                 if program.can_follow(&node, edge) {
                     selection.add(&edge.to, Some(&node));
                 }
+            }
+        }
+    }
+}
+
+/// Gives a stated call the place of each unresolved call that has its name, and so its order and its frames.
+fn place_stated_calls(program: &Program<'_>, selection: &mut Selection, options: &CallFlowOptions) {
+    for edge in options.edges.iter().filter(|_| !options.is_map()) {
+        let nodes = |entry| {
+            let name = SiteName::new(program.model, entry).callee.text;
+            selection.named.get(name).cloned().unwrap_or_default()
+        };
+        let (tails, heads) = (nodes(&edge.from), nodes(&edge.to));
+
+        for tail in tails {
+            let is_linked =
+                |head: &ProgramNode| selection.links.contains(&(tail.clone(), head.clone()));
+            let mut calls = gaps::calls_by_name(program, &tail, &heads);
+            calls.retain(|call| is_linked(&call.to));
+            for call in calls {
+                let is_same = |(own, it): &(_, ProgramEdge)| {
+                    *own == tail && (&it.to, it.step) == (&call.to, call.step)
+                };
+                selection.inferred.retain(|known| !is_same(known));
+                selection.inferred.push((tail.clone(), call));
             }
         }
     }

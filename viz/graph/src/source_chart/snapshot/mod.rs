@@ -29,8 +29,9 @@ use sites::DrawnCall;
 const ELEMENT: &str = "<metadata class=\"raftlens-snapshot\">";
 
 /// The version of the format. The first had no number, and no call sites. The second has today's facts,
-/// in a picture that words its conditions differently. The maps of the third have other edges.
-const VERSION: u32 = 4;
+/// in a picture that words its conditions differently. The maps of the third have other edges, and
+/// the drafts of the fourth other steps.
+const VERSION: u32 = 5;
 
 /// The facts behind one picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -160,7 +161,7 @@ impl Snapshot {
     ) -> bool {
         match self.version {
             _ if self.digest == current.digest => true,
-            3 => version_3::has_recipe_texts(self, options),
+            3 | 4 => version_3::has_recipe_texts(self, options),
             _ if version_2::has_later_options(options) => false,
             0 | 1 => version_1::has_same_content(self, current, chart, options),
             2 => version_2::has_same_content(self, current, chart, options),
@@ -268,6 +269,9 @@ fn digest(graph: &FlowGraph) -> String {
     let annotations = &graph.annotations;
     let width = annotations.call_tree.map(|tree| tree.width).or(annotations.map_width).unwrap_or(0);
     let mut parts = vec![graph.title.clone(), width.to_string()];
+    if annotations.call_tree.is_some_and(|tree| !tree.prefers_columns && !tree.is_inverted) {
+        parts.push("indented".to_owned());
+    }
     for (_, node) in graph.nodes() {
         parts.extend([
             node.title.clone(),

@@ -1,4 +1,4 @@
-//! Judges the pictures of the third snapshot format, whose maps have edges that today's lack.
+//! Judges the pictures of the third and fourth snapshot formats, whose edges and drafts differ from today's.
 //!
 //! `changes` tells whether their functions and calls are still those of the source. Such a picture then
 //! passes, unless its recipe has a name or a text that it lacks.

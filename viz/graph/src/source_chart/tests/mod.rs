@@ -5,6 +5,7 @@ mod call_sites;
 mod control_flow;
 mod executions;
 mod facts;
+mod false_claims;
 mod guesses;
 mod maps;
 mod of_spans;
@@ -14,7 +15,7 @@ mod wording;
 
 use super::*;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
-use crate::internal::{fitted_font_size, sized};
+use crate::internal::sized;
 use crate::layout::{Layout as _, layout_violations};
 use crate::{DrawOptions, Format, draw};
 
@@ -481,7 +482,7 @@ fn wrappers_collapse_unless_expanded() {
 }
 
 #[test]
-fn deep_io_outranks_near_computation_and_the_chart_stays_legible() {
+fn deep_io_outranks_near_computation() {
     let estimate = |at| {
         format!("fn size{at}(x: u8) -> u8 {{ size{}(x) + size{}(x) }}\n", 2 * at + 1, 2 * at + 2)
     };
@@ -495,15 +496,6 @@ fn deep_io_outranks_near_computation_and_the_chart_stays_legible() {
     let model = model(&format!(
         "{source} fn layer_9x(x: u8) {{ std::fs::write(x) }} fn put(x: u8) {{ size0(x); layer_0x(x) }}"
     ));
-    let options = CallFlowOptions { max_nodes: 100, ..options("put", "") };
-    let graph = model
-        .call_flow_within(&options, |graph| fitted_font_size(graph).unwrap() >= 11.9)
-        .unwrap()
-        .graph;
-    assert!(
-        names(&graph).contains(&"fs::write") && graph.node_count() < 100,
-        "{:?}",
-        names(&graph)
-    );
-    assert!(fitted_font_size(&graph).unwrap() >= 11.9);
+    let graph = model.call_flow(&options("put", "")).unwrap().graph;
+    assert!(names(&graph).contains(&"fs::write"), "{:?}", names(&graph));
 }

@@ -56,7 +56,7 @@ impl<'a> Run<'a> {
         FlowGraph::call_flow_with_source(&self.traces, &source, &Options::default()).unwrap()
     }
 
-    fn edited_chart(&self, keys: &str) -> FlowGraph {
+    pub(super) fn edited_chart(&self, keys: &str) -> FlowGraph {
         let recipe = Recipe::parse(&format!("trace = 't'\nsource = '.'\nstyle = 'spans'\n{keys}"));
         let recipe = recipe.unwrap();
         let mut tree = ContextTree::new(&recipe.hide);
@@ -69,7 +69,7 @@ impl<'a> Run<'a> {
 }
 
 /// Returns each edge as `tail > head: label`.
-fn edges(graph: &FlowGraph) -> Vec<String> {
+pub(super) fn edges(graph: &FlowGraph) -> Vec<String> {
     let title = |id| &graph.node(id).title;
     let edges = graph.edges().map(|(_, from, to, edge)| {
         format!("{} > {}: {}", title(from), title(to), edge.words.join(" "))

@@ -43,12 +43,22 @@ impl<'a> Unfolder<'a, '_> {
     /// Returns whether both ends of the edge were found.
     fn add_stated_edge(&mut self, edge: &StatedEdge) -> Result<bool, CallFlowError> {
         let Ok(mut tails) = self.find(&edge.from) else { return Ok(false) };
-        let label = match edge.label.as_str() {
-            "" => "stated".to_owned(),
-            label => format!("{label} (stated)"),
-        };
+        let label = edge.text();
 
+        let mut placed = Vec::new();
         let head = if let Ok(heads) = self.find(&edge.to) {
+            // An unresolved call has given it its place already.
+            for head in &heads {
+                let call = &mut self.tree.calls[*head];
+                let is_placed =
+                    call.relation() == Some(ProgramRelation::Stated) && call.step().is_some();
+                if is_placed && call.parent.is_some_and(|parent| tails.contains(&parent)) {
+                    call.labels.push(label.clone());
+                    placed.extend(call.parent);
+                }
+            }
+            tails.retain(|tail| !placed.contains(tail));
+
             // Of several calls, the edge leads to the one that has the body.
             heads.iter().copied().find(|head| self.tree.calls[*head].is_open).unwrap_or(heads[0])
         } else {

@@ -152,6 +152,8 @@ pub(crate) struct Arrivals {
     pub(crate) answered: u64,
     /// The number of client spans that ended after their caller, which so cannot have had the answer.
     pub(crate) outlasting: u64,
+    /// The time in which the spans of the caller waited for any of them, in nanoseconds.
+    pub(crate) awaited_ns: u128,
     /// The number that their caller did not wait for.
     pub(crate) detached: u64,
     /// The number that had nine tenths of their time after the server span of their caller.
@@ -183,6 +185,7 @@ impl Arrivals {
         self.answered += other.answered;
         self.outlasting += other.outlasting;
         self.detached += other.detached;
+        self.awaited_ns += other.awaited_ns;
         self.after_response += other.after_response;
         self.batches += other.batches;
         self.inferred += other.inferred;

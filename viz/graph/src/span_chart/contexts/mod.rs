@@ -13,11 +13,11 @@ mod forest;
 mod marks;
 mod nesting;
 mod operations;
-mod order;
 mod overlaps;
 mod placing;
 mod routes;
 mod running;
+mod runs;
 mod split;
 mod subject;
 mod union;
@@ -43,9 +43,10 @@ pub(crate) use figures::{Arrivals, Figures, Merged};
 pub use marks::is_tail_sampled;
 pub(crate) use operations::Operation;
 use operations::Operations;
-use order::CallOrder;
 use overlaps::Overlaps;
 pub use running::RunningTree;
+use runs::Runs;
+pub(crate) use runs::{RunCall, RunDetail};
 use subject::Roots;
 pub(crate) use subject::Subject;
 use walk::Chunk;
@@ -89,13 +90,24 @@ pub(crate) struct Context {
     /// a span.
     visits: u64,
     last_caller: u64,
+    /// The last end of the calls that this span of its caller waited for, in nanoseconds since the Unix epoch.
+    awaited_until_ns: u64,
 }
 
 impl Context {
     /// Notes that the span of its caller with this number has reached it.
     fn add_caller(&mut self, number: u64) {
-        self.arrivals.callers +=
-            u64::from(std::mem::replace(&mut self.last_caller, number) != number);
+        if std::mem::replace(&mut self.last_caller, number) != number {
+            self.arrivals.callers += 1;
+            self.awaited_until_ns = 0;
+        }
+    }
+
+    /// Adds the time of a call that no earlier call of the same caller covers.
+    fn add_awaited(&mut self, time_ns: &std::ops::Range<u64>) {
+        let new_ns = time_ns.end.saturating_sub(time_ns.start.max(self.awaited_until_ns));
+        self.arrivals.awaited_ns += u128::from(new_ns);
+        self.awaited_until_ns = self.awaited_until_ns.max(time_ns.end);
     }
 }
 
@@ -118,7 +130,7 @@ pub struct ContextTree {
     callees: HashMap<ContextCall, ContextId>,
     /// The names of the queues.
     queues: Vec<String>,
-    pub(super) order: CallOrder,
+    pub(super) runs: Runs,
     pub(super) overlaps: Overlaps,
     /// The names of the operations, modules and services whose spans are skipped.
     hide: Vec<String>,

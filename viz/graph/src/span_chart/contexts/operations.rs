@@ -54,6 +54,8 @@ pub(crate) struct Operation {
     pub(crate) is_interleaved: bool,
     /// Whether its spans are the start of a request: a server's, a consumer's or a Raft store's.
     pub(crate) is_request: bool,
+    /// Whether they are other work of a Raft store than a request, such as a round of its thread.
+    pub(crate) is_store_work: bool,
     /// Whether it stands for all that exceeds the limits of the tree.
     pub(crate) is_rest: bool,
     /// Whether it stands for a whole run, whose steps have no common parent.
@@ -79,6 +81,15 @@ impl Operation {
     pub(crate) fn recorded_name(&self) -> &str {
         &self.recorded.as_deref().unwrap_or(&self.node).identity
     }
+}
+
+/// The spans with which a request to a Raft store begins: those of TiKV, and those of the Raft span convention.
+const STORE_REQUESTS: [&str; 5] =
+    ["async_snapshot", "async_write", "raft.read", "raft.write", "raft.retry"];
+
+fn is_store_work(span: &Span) -> bool {
+    let is_served = matches!(span.kind, SpanKind::Server | SpanKind::Consumer);
+    is_request(span) && !is_served && !STORE_REQUESTS.contains(&&*span.name)
 }
 
 /// What tells an operation from all others, in any chunk.
@@ -301,6 +312,7 @@ impl<'a> Namer<'a> {
             may_be_poll: span.may_be_poll(),
             is_async_slice: span.attribute(profile::TASK).is_some(),
             is_request: is_request(span) || span.attribute(ROUTE).is_some(),
+            is_store_work: is_store_work(span),
             is_run: span.name == profile::RUN,
             pattern: without_ids.map(|_| OperationName::new(name.as_str().into())),
             ..Operation::default()

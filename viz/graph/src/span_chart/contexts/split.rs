@@ -1,12 +1,12 @@
 //! The state of a span whose callees reach a running tree in several chunks.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use foldhash::HashMap;
 use raftlens_model::Span;
 
 use super::ContextId;
+use super::runs::{MAX_RUN, Start, shorten};
 use super::union::Union;
 
 /// The split spans of one chunk, by their index in it.
@@ -33,8 +33,9 @@ pub(super) struct Split {
     pub(super) context: Option<ContextId>,
     /// The depth from which the path to it is free of recursion.
     pub(super) direct_from: usize,
-    /// The contexts that it has called, each with its first start in nanoseconds since the Unix epoch.
-    pub(super) first_calls: BTreeMap<ContextId, u64>,
+    /// Its calls so far, and whether some rounds of a loop are left out of them.
+    pub(super) calls: Vec<Start>,
+    pub(super) is_shortened: bool,
     /// The times of the callees that it has waited for: of this chunk, and of all earlier ones.
     pub(super) periods: Vec<Range<u64>>,
     pub(super) covered: Union,
@@ -49,7 +50,8 @@ impl Split {
             turn,
             context: None,
             direct_from: 0,
-            first_calls: BTreeMap::new(),
+            calls: Vec::new(),
+            is_shortened: false,
             periods: Vec::new(),
             covered: Union::default(),
             inner_busy_ns: 0,
@@ -63,9 +65,9 @@ impl Split {
         time_ns: Range<u64>,
         awaited_in: Option<&Span>,
     ) {
-        if let Some(callee) = callee {
-            let first_ns = self.first_calls.entry(callee).or_insert(time_ns.start);
-            *first_ns = time_ns.start.min(*first_ns);
+        self.calls.extend(callee.map(|callee| (time_ns.start, callee)));
+        if self.calls.len().is_multiple_of(2 * MAX_RUN) {
+            self.is_shortened |= shorten(&mut self.calls, MAX_RUN);
         }
 
         let Some(caller) = awaited_in else { return };

@@ -16,7 +16,7 @@ use super::operations::Namer;
 use super::overlaps::TICK_NS;
 use super::split::{Splits, Turn};
 use super::subject::Roots;
-use super::{ContextCall, ContextId, ContextTree, Feed, Recursion, SpanContexts, drops};
+use super::{ContextCall, ContextId, ContextTree, Feed, Recursion, SpanContexts, drops, runs};
 use crate::input::from_trace::node_map::event_text;
 use crate::input::from_trace::{Scope, times};
 
@@ -206,7 +206,7 @@ impl Walk<'_, '_, '_> {
                 figures.periods.clear();
             }
         }
-        self.tree.order.end_request();
+        self.tree.runs.end_request();
     }
 
     /// Counts a span, and queues its callees.
@@ -361,7 +361,7 @@ impl Walk<'_, '_, '_> {
 
         // A split span is one caller of a context, in however many chunks it calls that.
         let mut split = at.and_then(|at| self.splits.remove(&at));
-        for callee in split.iter().flat_map(|split| split.first_calls.keys()) {
+        for (_, callee) in split.iter().flat_map(|split| &split.calls) {
             self.tree.contexts[*callee].last_caller = self.tree.contexts[id].visits;
         }
 
@@ -377,6 +377,9 @@ impl Walk<'_, '_, '_> {
             let time_ns = moved_ns.clone().unwrap_or(recorded_ns);
             if !callee.is_detached {
                 coverage.add(caller.time_ns(), time_ns.clone());
+                if inner > id {
+                    self.tree.contexts[inner].add_awaited(&time_ns);
+                }
             }
 
             // A recursive call has no place among the callees, and a skewed clock proves no overlap.
@@ -391,7 +394,7 @@ impl Walk<'_, '_, '_> {
                 );
             } else if inner > id {
                 let start_ns = moved_ns.map_or(callee.start_ns, |ns| ns.start);
-                self.tree.order.add(&self.tree.contexts, inner, start_ns);
+                self.tree.runs.add(&self.tree.contexts, inner, start_ns);
             }
         }
 
@@ -399,9 +402,15 @@ impl Walk<'_, '_, '_> {
 
         // The first callees of a span may come last, so its order is known only at its end.
         if split.turn != Turn::Later {
-            for (callee, start_ns) in &split.first_calls {
-                self.tree.order.add(&self.tree.contexts, *callee, *start_ns);
+            for (start_ns, callee) in &split.calls {
+                self.tree.runs.add(&self.tree.contexts, *callee, *start_ns);
             }
+            if split.is_shortened {
+                self.tree.runs.note_shortened(id);
+            }
+
+            // Callees that outlive it need only know which contexts it has reached.
+            runs::shorten(&mut split.calls, 0);
         }
         split.covered.add(&mut std::mem::take(&mut split.periods));
         split.direct_from = direct_from;
@@ -533,7 +542,7 @@ impl Walk<'_, '_, '_> {
                 let time_ns = span.start_ns..span.start_ns.saturating_add(wait_ns);
                 self.count(id, Some(time_ns), direct_from);
                 self.tree.contexts[id].figures.self_times.record(wait_ns);
-                self.tree.order.add(&self.tree.contexts, id, order_ns);
+                self.tree.runs.add(&self.tree.contexts, id, order_ns);
             }
         }
     }
@@ -566,7 +575,7 @@ impl Walk<'_, '_, '_> {
             return;
         }
         self.count(id, None, direct_from);
-        self.tree.order.add(&self.tree.contexts, id, event.time_ns);
+        self.tree.runs.add(&self.tree.contexts, id, event.time_ns);
 
         let number = self.tree.contexts[caller].visits;
         let context = &mut self.tree.contexts[id];

@@ -26,7 +26,7 @@ impl ContextTree {
             context.recursion.iter_mut().for_each(|recursion| recursion.to += 1);
         }
         self.callees.clear();
-        self.order.shift();
+        self.runs.shift();
         self.overlaps.shift_with(&times.overlaps);
 
         let mut run = Context {
@@ -47,8 +47,8 @@ impl ContextTree {
         for id in roots.into_iter().map(|id| id + 1) {
             let context = &mut self.contexts[id];
             (context.arrivals.callers, context.arrivals.inferred) = (1, context.arrivals.count);
-            self.order.add(&self.contexts, id, self.contexts[id].start_ns);
+            self.runs.add(&self.contexts, id, self.contexts[id].start_ns);
         }
-        self.order.end_request();
+        self.runs.end_request();
     }
 }

@@ -447,12 +447,24 @@ fn minor_roots(steps: &Steps<'_>) -> Vec<ContextId> {
     let is_step = (0..tree.node_count()).map(|id| !tree.operation(id).is_client);
     let has_steps = with_callers(tree, is_step.collect());
 
+    let is_leaf = |id: &ContextId| steps.steps[steps.step_of(*id)].calls.is_empty();
+
+    // Several short requests without callees would only be a list beside the chart.
+    let is_housekeeping = |id: &ContextId| {
+        tree.operation(*id).is_request
+            && is_leaf(id)
+            && time_ns(id) * STAGE_DIVISOR * STAGE_DIVISOR < longest_ns
+            && tree.contexts[*id].figures.failures == 0
+    };
+    let has_housekeeping =
+        roots.iter().filter(|id| is_housekeeping(id)).count() > 1 && !roots.iter().all(is_leaf);
+
     roots.retain(|id| {
-        let is_leaf = steps.steps[steps.step_of(*id)].calls.is_empty();
-        time_ns(id) * STAGE_DIVISOR < longest_ns
-            && !tree.contexts[*id].figures.is_sample
+        let is_minor = time_ns(id) * STAGE_DIVISOR < longest_ns
             && !tree.operation(*id).is_request
-            && (!has_steps[*id] || is_leaf && has_requests)
+            && (!has_steps[*id] || is_leaf(id) && has_requests);
+        (is_minor || has_housekeeping && is_housekeeping(id))
+            && !tree.contexts[*id].figures.is_sample
     });
     roots
 }

@@ -134,6 +134,12 @@ impl Growth<'_> {
                 "\n{count} not listed: --root NAME lists those below a step, --max-nodes {all} all."
             );
         }
+        if let Some(limit) = steps.tree.reached_limit() {
+            let _ = writeln!(
+                text,
+                "Beyond the limit of {limit}, further spans are not counted as rows."
+            );
+        }
         text
     }
 

@@ -352,3 +352,40 @@ fn callees_of_different_calls_in_one_run_stand_as_they_first_start() {
     let callees = Vec::from_iter(titles(&chart).into_iter().skip_while(|title| *title != "parse"));
     assert_eq!(callees, ["parse", "compile", "paint"]);
 }
+
+#[test]
+fn a_fan_out_says_how_long_its_caller_waits() {
+    let request = |at: u64| {
+        let [end, fast, slow] = [at + 100, at + 12, at + 90];
+        format!("answer {at} {end}\n  ask {at} {fast}\n  ask {at} {fast}\n  ask {at} {slow}\n")
+    };
+    let dot = text(&traces(&[0, 200, 400].map(request).concat()), Format::Dot);
+    assert!(dot.contains("median 12.0 ms") && dot.contains("all take 90.0 ms on average"), "{dot}");
+}
+
+#[test]
+fn short_requests_without_callees_are_left_to_the_legend() {
+    let mut spans = traces(
+        "ping 0 1\nready 2 3\nupload 10 510\n  store 20 500\nupload 600 1100\n  store 610 1090",
+    );
+    spans
+        .spans
+        .iter_mut()
+        .filter(|it| it.parent_span_id.is_none())
+        .for_each(|it| it.kind = SpanKind::Server);
+    assert_eq!(titles(&chart(&spans)), ["upload", "store"]);
+    assert!(text(&spans, Format::Svg).contains("not drawn: ping and ready"));
+}
+
+#[test]
+fn a_round_of_a_raft_thread_is_no_request() {
+    let mut spans = traces(
+        "async_snapshot 0 9\n  get 1 8\nasync_snapshot 10 19\n  get 11 18\npoll 20 29\n  step 21 28\npoll 30 39\n  step 31 38",
+    );
+    spans.spans.iter_mut().for_each(|span| set(span, "raft.store_id", Value::Int(1)));
+    assert!(
+        chart(&spans).title.ends_with("2 requests and 2 other calls"),
+        "{}",
+        chart(&spans).title
+    );
+}

@@ -4,6 +4,8 @@ mod cases;
 mod columns;
 mod facts;
 mod golden;
+mod library;
+mod loops;
 mod oracle;
 mod page;
 mod programs;

@@ -72,3 +72,11 @@ fn only_the_longest_route_lists_the_middleware() {
     ];
     assert_eq!(titles(&chart(&traces(&tree))), expected);
 }
+
+#[test]
+fn siblings_that_differ_in_a_number_are_one_node_with_their_numbered_callees() {
+    let workers = ["worker-1", "worker-2", "worker-3", "worker-4"];
+    let graph = chart(&suite(&workers, ["pull({})", "emit"]));
+    assert_eq!(titles(&graph), ["suite", "worker-…", "pull(worker-…)", "emit"]);
+    assert_eq!(Vec::from_iter(graph.nodes().map(|(_, node)| node.calls)), [1, 4, 4, 4]);
+}

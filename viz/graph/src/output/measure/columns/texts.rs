@@ -79,7 +79,7 @@ impl FrameTitle {
     pub(super) fn of(graph: &FlowGraph, cluster: &Cluster) -> FrameTitle {
         let mut lines = graph.cluster_title_lines(cluster).into_iter();
         let name = lines.next().unwrap_or_default();
-        FrameTitle { name, detail: Vec::from_iter(lines).join(" ") }
+        FrameTitle { name, detail: Vec::from_iter(lines).join(" · ") }
     }
 
     pub(super) fn widths(&self) -> Widths {

@@ -202,7 +202,7 @@ impl ChartBuilder<'_> {
             let noun = match count {
                 _ if tree.has_inner_roots => "call",
                 1 if tree.subject == Subject::Run || operation.is_run => "run",
-                _ if operation.is_slice => "call",
+                _ if operation.is_slice || operation.is_store_work => "call",
                 _ if tree.left_out.unknown_parents > 0 && (count > 1 || drawn > 1) => "root span",
                 _ if operation.is_request || drawn == 1 => "request",
                 _ => "call",

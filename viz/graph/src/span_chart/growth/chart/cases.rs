@@ -1,20 +1,20 @@
-//! Groups the callees of a node into cases: under a condition, in a branch, concurrent, or after the response.
+//! Groups the callees of a node into cases: under a condition, in a loop or a branch, concurrent, or after the response.
 
 use super::ChartBuilder;
+use super::blocks::{FramedCallee, Item, ItemKind, MinedFrame, take_common_condition};
 use super::condition_text::{condition_lines, condition_phrase};
 use crate::graph::cluster::FramedLabel;
 use crate::graph::flow_graph::NodeId;
 use crate::graph::units;
-use crate::span_chart::steps::CallId;
+use crate::span_chart::bodies::Body;
+use crate::span_chart::steps::{CallId, StepId};
 
-/// Maximum number of conditions and branches around a node. Deeper ones are its label, or only its count.
-const MAX_DEPTH: usize = 2;
+/// Maximum number of conditions, loops and branches around a node. Deeper ones are its label, or only its count.
+const MAX_DEPTH: usize = 3;
 /// A frame holds for all but 1/N of the calls of its steps.
 const EXCEPTION_DIVISOR: u64 = 10;
 
 /// The names of the frames that no source or author names.
-pub(super) const FIRST_BRANCH: &str = "either";
-const LATER_BRANCH: &str = "or";
 pub(super) const CONCURRENT: &str = "concurrent";
 const AFTER_RESPONSE: &str = "after the response";
 
@@ -44,61 +44,52 @@ impl Element {
     }
 }
 
-/// A callee that is not in its frames yet.
-#[derive(Clone)]
-struct CaseCallee {
-    node: NodeId,
-    /// Its call; `None` if no frame may hold it, as for shared code.
-    call: Option<CallId>,
-    /// The parts of its condition that no frame states so far.
-    unsaid: Vec<String>,
-}
-
 /// The frames around some callees.
 #[derive(Clone, Copy)]
-struct CaseScope {
-    /// The number of calls of the caller, and of those that can reach the callees.
+struct CaseScope<'a> {
+    body: &'a Body,
+    /// The number of calls of the caller.
     all: u64,
-    count: u64,
     /// The count that the nearest frame with one states.
     stated: Option<u64>,
     depth: usize,
 }
 
 impl ChartBuilder<'_> {
-    /// Returns the callees of a node in their cases, and removes from them what those say.
-    pub(super) fn cases(&mut self, nodes: &[NodeId]) -> Vec<Element> {
-        let callees = Vec::from_iter(nodes.iter().map(|node| CaseCallee {
-            node: *node,
-            call: self.only_calls.get(node).copied(),
-            unsaid: self.conditions.get(node).map(|it| it.parts.clone()).unwrap_or_default(),
-        }));
+    /// Returns the nodes below a step in their cases, and removes from them what those say.
+    pub(super) fn cases(&mut self, caller: Option<StepId>, nodes: &[NodeId]) -> Vec<Element> {
+        let Some(caller) = caller else {
+            return nodes.iter().copied().map(Element::Node).collect();
+        };
 
-        let caller = callees.iter().find_map(|callee| self.steps.calls[callee.call?].caller);
-        let all = caller.map_or(0, |caller| self.steps.steps[caller].figures.calls);
-        self.elements(&callees, CaseScope { all, count: all, stated: None, depth: 0 })
+        let (body, all) = (self.body(caller), self.steps.steps[caller].figures.calls);
+        let items = self.items(nodes, &body, all);
+        self.elements(&items, CaseScope { body: &body, all, stated: None, depth: 0 })
     }
 
-    fn elements(&mut self, callees: &[CaseCallee], scope: CaseScope) -> Vec<Element> {
-        let runs = Vec::from_iter(callees.chunk_by(|a, b| a.unsaid.first() == b.unsaid.first()));
+    fn elements(&mut self, items: &[Item], scope: CaseScope<'_>) -> Vec<Element> {
+        let runs = Vec::from_iter(items.chunk_by(|a, b| a.unsaid.first() == b.unsaid.first()));
+        let first_call = |run: &[Item]| {
+            let call = run[0].callees()[0].call;
+            call.filter(|call| self.steps.has_known_callers(*call) && !run[0].unsaid.is_empty())
+        };
+        let first_calls = Vec::from_iter(runs.iter().map(|run| first_call(run)));
 
         let mut elements = Vec::new();
         for (at, run) in runs.iter().enumerate() {
             let neighbours = at.checked_sub(1).into_iter().chain([at + 1]);
-            let has_alternative = neighbours.filter_map(|at| runs.get(at)).any(|other| {
-                let calls = run[0].call.zip(other[0].call);
-                !other[0].unsaid.is_empty()
-                    && calls.is_some_and(|(a, b)| self.steps.are_disjoint(a, b))
+            let has_alternative = neighbours.filter_map(|at| *first_calls.get(at)?).any(|other| {
+                first_calls[at].is_some_and(|own| scope.body.are_disjoint(own, other))
             });
+            let has_several = run.len() > 1 || run[0].callees().len() > 1;
 
-            if scope.depth >= MAX_DEPTH {
-                elements.extend(run.iter().map(|callee| self.single(callee, scope)));
-            } else if run[0].unsaid.is_empty() {
-                elements.extend(self.branches(run, scope));
-            } else if run.len() > 1 || has_alternative {
+            if scope.depth < MAX_DEPTH
+                && !run[0].unsaid.is_empty()
+                && (has_several || has_alternative)
+            {
                 elements.push(self.under_condition(run, scope));
             } else {
-                elements.push(self.single(&run[0], scope));
+                run.iter().for_each(|item| self.add_item(item, scope, &mut elements));
             }
         }
 
@@ -108,103 +99,81 @@ impl ChartBuilder<'_> {
         self.with_frames(elements, CONCURRENT, &ChartBuilder::are_all_concurrent)
     }
 
-    /// Frames callees whose conditions begin alike.
-    fn under_condition(&mut self, run: &[CaseCallee], scope: CaseScope) -> Element {
-        let mut shared = &run[0].unsaid[..];
-        while !run.iter().all(|callee| callee.unsaid.starts_with(shared)) {
-            shared = &shared[..shared.len() - 1];
+    /// Adds a callee, or mined frames. Where those would lie too deep, their callees keep their conditions.
+    fn add_item(&mut self, item: &Item, scope: CaseScope<'_>, elements: &mut Vec<Element>) {
+        let frames = match &item.kind {
+            ItemKind::Callee(callee) => {
+                return elements.push(self.single(*callee, &item.unsaid, scope));
+            }
+            ItemKind::Frames(frames) => frames,
+        };
+
+        for MinedFrame { name, count, count_text, items } in frames {
+            if scope.depth < MAX_DEPTH {
+                let case =
+                    self.case((*name).to_owned(), items, (*count, count_text.clone()), scope);
+                elements.push(Element::Case(case));
+                continue;
+            }
+            for inner in items {
+                let unsaid = [&item.unsaid[..], &inner.unsaid].concat();
+                self.add_item(&Item { unsaid, kind: inner.kind.clone() }, scope, elements);
+            }
         }
+    }
 
+    /// Frames callees whose conditions begin alike.
+    fn under_condition(&mut self, run: &[Item], scope: CaseScope<'_>) -> Element {
         let mut inner = run.to_vec();
-        inner.iter_mut().for_each(|callee| _ = callee.unsaid.drain(..shared.len()));
+        let shared = take_common_condition(inner.iter_mut());
 
-        // Only a callee without a further condition shows how often this one holds.
-        let plain = inner.iter().filter(|callee| callee.unsaid.is_empty());
-        let count = plain.filter_map(|it| Some(self.steps.calls[it.call?].distinct_callers)).max();
+        // Only a callee without a further condition shows how often this one holds. In a loop, that is in rounds.
+        let plain = inner.iter().filter(|item| item.unsaid.is_empty()).flat_map(Item::callees);
+        let calls = plain.filter(|callee| callee.rounds.is_none()).filter_map(|callee| callee.call);
+        let count = calls.map(|call| self.steps.calls[call].distinct_callers).max();
         let count = count.filter(|count| *count > 0 && !self.tree.is_comparison);
+        let text = count.map(|own| format!("{} of {}", units::count(own), units::count(scope.all)));
 
-        let case = self.case(condition_phrase(shared), &inner, count, scope);
+        let case = self.case(condition_phrase(&shared), &inner, (count, text), scope);
         Element::Case(Case { is_condition: true, ..case })
     }
 
-    /// Frames the blocks of callees that exclude each other.
-    fn branches(&mut self, callees: &[CaseCallee], scope: CaseScope) -> Vec<Element> {
-        // The counts of a comparison are those of two runs.
-        let calls = callees.iter().map(|callee| callee.call.filter(|_| !self.tree.is_comparison));
-        let blocks = self.steps.blocks(&Vec::from_iter(calls), scope.count);
-
-        let mut elements = Vec::new();
-        let mut rest = &blocks[..];
-        while !rest.is_empty() {
-            let (branches, later) = rest.split_at(self.steps.count_branches(rest, scope.count));
-            rest = later;
-
-            for (number, block) in branches.iter().enumerate() {
-                let members = &callees[block.callees.clone()];
-                let Some(head) = block.head else {
-                    elements.push(self.single(&members[0], scope));
-                    continue;
-                };
-
-                // A block without an alternative gets no frame, but may have branches within it.
-                let count = self.steps.calls[head].distinct_callers;
-                if branches.len() == 1 {
-                    elements.extend(self.branches(members, CaseScope { count, ..scope }));
-                    continue;
-                }
-
-                let name = if number == 0 { FIRST_BRANCH } else { LATER_BRANCH };
-                elements.push(Element::Case(self.case(
-                    name.to_owned(),
-                    members,
-                    Some(count),
-                    scope,
-                )));
-            }
-        }
-        elements
-    }
-
-    /// Returns the case of some callees, which `count` calls of their caller take.
+    /// Returns the case of some items, given how often it ran, and the text for that.
     fn case(
         &mut self,
         name: String,
-        callees: &[CaseCallee],
-        count: Option<u64>,
-        scope: CaseScope,
+        items: &[Item],
+        (count, text): (Option<u64>, Option<String>),
+        scope: CaseScope<'_>,
     ) -> Case {
-        let inner = CaseScope {
-            count: count.unwrap_or(scope.count),
-            stated: count.or(scope.stated),
-            depth: scope.depth + 1,
-            ..scope
-        };
-
-        let count = count.filter(|_| !self.growth.edits.omits_counts);
+        let inner = CaseScope { stated: count.or(scope.stated), depth: scope.depth + 1, ..scope };
+        let count = text.filter(|_| !self.growth.edits.omits_counts);
         self.has_counted_frame |= count.is_some();
-        Case {
-            name,
-            is_condition: false,
-            count: count.map(|own| format!("{} of {}", units::count(own), units::count(scope.all))),
-            elements: self.elements(callees, inner),
-        }
+        Case { name, is_condition: false, count, elements: self.elements(items, inner) }
     }
 
     /// Returns a callee without a further frame. It keeps only the condition and the count that no frame has.
-    fn single(&mut self, callee: &CaseCallee, scope: CaseScope) -> Element {
+    fn single(&mut self, callee: FramedCallee, unsaid: &[String], scope: CaseScope<'_>) -> Element {
         if let Some(call) = self.conditions.get(&callee.node) {
-            let rest = Some(condition_phrase(&callee.unsaid)).filter(|text| !text.is_empty());
+            let rest = Some(condition_phrase(unsaid)).filter(|text| !text.is_empty());
             let label =
                 FramedLabel { whole: condition_lines(&call.parts), rest: Vec::from_iter(rest) };
             self.graph.annotations.frames.labels.insert(call.edge, label);
         }
 
-        if let Some(call) = callee.call.map(|id| &self.steps.calls[id])
-            && scope.stated == Some(call.distinct_callers)
-            && self.steps.steps[call.step].figures.calls == call.distinct_callers
+        if let Some((call, stated)) = callee.call.map(|id| &self.steps.calls[id]).zip(scope.stated)
         {
-            let time = self.times(call.step);
-            self.graph.timings.contexts.entry(callee.node).and_modify(|it| it.figure = time);
+            let calls = self.steps.steps[call.step].figures.calls;
+            let count = match callee.rounds.unwrap_or(call.distinct_callers) {
+                runs if runs == stated && calls == runs => None,
+                runs if calls == runs && callee.rounds.is_some() => {
+                    Some(format!("{} of {}", units::count(runs), units::count(stated)))
+                }
+                _ if callee.rounds.is_some() => Some(format!("{}×", units::count(calls))),
+                _ => return Element::Node(callee.node),
+            };
+            let figure = self.figure_with(call.step, count);
+            self.graph.timings.contexts.entry(callee.node).and_modify(|it| it.figure = figure);
         }
         Element::Node(callee.node)
     }

@@ -27,16 +27,20 @@ impl ChartBuilder<'_> {
 
     /// Returns the text beside the name of a step in SVG.
     pub(super) fn figure(&self, id: StepId) -> String {
+        self.figure_with(id, self.distinct_count(id))
+    }
+
+    /// Returns that text with another count, or with none.
+    pub(super) fn figure_with(&self, id: StepId, count: Option<String>) -> String {
         let times = self.times(id);
-        match self.distinct_count(id).filter(|_| !self.growth.edits.omits_counts) {
+        match count.filter(|_| !self.growth.edits.omits_counts) {
             Some(count) if times.is_empty() => count,
             Some(count) => format!("{count} · {times}"),
             None => times,
         }
     }
 
-    /// Returns that text without its count.
-    pub(super) fn times(&self, id: StepId) -> String {
+    fn times(&self, id: StepId) -> String {
         let times = arrows(self.shown(id).iter().filter_map(|one| self.time(id, one)));
         if self.has_outermost_times(id) && !times.is_empty() {
             return format!("outermost {times}");

@@ -1,5 +1,6 @@
 //! Builds the graph of the first calls in the order of growth, node by node.
 
+mod blocks;
 mod caption;
 mod cases;
 mod chains;
@@ -14,12 +15,14 @@ mod words;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::rc::Rc;
 
 use super::Growth;
 use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId, NodeKind};
 use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::graph::latency::Latency;
 use crate::graph::units;
+use crate::span_chart::bodies::Body;
 use crate::span_chart::contexts::{ContextId, ContextTree, Figures};
 use crate::span_chart::names;
 use crate::span_chart::steps::{CallId, StepId, Steps};
@@ -84,6 +87,8 @@ struct ChartBuilder<'a> {
     /// The nodes with a condition, and those that run on another thread or task than their type's frame.
     conditions: HashMap<NodeId, ConditionalCall>,
     hand_offs: HashSet<NodeId>,
+    /// The step whose callees stand below each node: the last of its chain.
+    calling_steps: HashMap<NodeId, StepId>,
     /// The call that leads to each node, unless that has several.
     only_calls: HashMap<NodeId, CallId>,
     /// The calls in each frame of concurrent ones, by each of them.
@@ -191,6 +196,7 @@ impl<'a> ChartBuilder<'a> {
             described: HashSet::new(),
             conditions: HashMap::new(),
             hand_offs: HashSet::new(),
+            calling_steps: HashMap::new(),
             only_calls: HashMap::new(),
             concurrent_frames: HashMap::new(),
             has_counted_frame: false,
@@ -268,6 +274,11 @@ impl<'a> ChartBuilder<'a> {
         calls
     }
 
+    /// Returns the drawn calls of a step as a tree of blocks.
+    fn body(&self, step: StepId) -> Rc<Body> {
+        self.steps.body(step, self.calls(step, true))
+    }
+
     /// Returns the durations of some spans of a step. Async slices that overlap have none: nothing says
     /// which end belongs to which start.
     fn durations(&self, step: StepId, figures: &Figures) -> Latency {
@@ -324,10 +335,11 @@ impl<'a> ChartBuilder<'a> {
                 let last = chain.steps[chain.steps.len() - 1];
                 let group = self.grouped_calls(last, root);
                 self.add_node(id, &chain, group.len());
+                self.calling_steps.insert(self.nodes[&last], last);
 
                 open.push(Next::States(chain.steps));
                 open.extend((!group.is_empty()).then_some(Next::Group(last, group)));
-                open.extend(self.calls(last, true).into_iter().rev().map(Next::Call));
+                open.extend(self.body(last).ordered_calls().into_iter().rev().map(Next::Call));
             }
             for id in arrived.into_iter().rev() {
                 if let Some(caller) = self.steps.calls[id].caller {

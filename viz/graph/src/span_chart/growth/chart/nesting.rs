@@ -7,7 +7,8 @@
 
 use std::ops::Range;
 
-use super::cases::{CONCURRENT, Case, Element, FIRST_BRANCH};
+use super::blocks::FIRST_BRANCH;
+use super::cases::{CONCURRENT, Case, Element};
 use super::{ChartBuilder, is_named};
 use crate::graph::cluster::Cluster;
 use crate::graph::flow_graph::NodeId;
@@ -89,7 +90,8 @@ impl ChartBuilder<'_> {
         // In pre-order, a caller has its frame before its callees need that.
         self.add_owners(&mut nesting, &roots, None);
         for (caller, callees) in callees.iter().enumerate() {
-            let elements = self.cases(callees);
+            let elements =
+                self.cases(self.calling_steps.get(&NodeId::new(caller)).copied(), callees);
             let frame_of = |nesting: &Nesting, element: &Element| {
                 nesting.admitting(nesting.of_node[caller], element.nodes()[0].index())
             };

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use raftlens_model::internal::client_names::http_method;
 
 use super::chains::Chain;
-use super::{ChartBuilder, bounded_time, is_named};
+use super::{ChartBuilder, bounded_time, is_named, total_time};
 use crate::graph::annotations::Mark;
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
@@ -117,6 +117,8 @@ impl<'a> ChartBuilder<'a> {
         let is_indented = self.growth.edits.is_indented;
         let mut notes = Vec::from_iter(self.concurrency_note(call).filter(|_| is_indented));
 
+        notes.extend(self.fan_out_note(call));
+
         // A title without a pattern counts the equal siblings itself, and so does the node above `…::name`.
         if step
             .group
@@ -165,6 +167,17 @@ impl<'a> ChartBuilder<'a> {
             notes.push("also called elsewhere".to_owned());
         }
         notes
+    }
+
+    /// Says how long a caller waits for concurrent calls, which their median does not.
+    fn fan_out_note(&self, id: CallId) -> Option<String> {
+        let call = &self.steps.calls[id];
+        let step = &self.steps.steps[call.step];
+        let has_median = self.has_times() && !self.steps.has_totals && !self.tree.is_comparison;
+        let is_fan_out =
+            self.concurrent(id).contains(&id) && step.callers.len() == 1 && step.group.is_none();
+        let wait_ns = call.mean_wait_ns().filter(|_| has_median && is_fan_out)?;
+        Some(format!("all take {} on average", total_time(wait_ns)))
     }
 
     /// Counts the cancelled calls. Any other call may have been cancelled too, so only "all" is exact.

@@ -93,9 +93,22 @@ impl ChartBuilder<'_> {
         edge: &mut FlowEdge,
     ) -> NodeId {
         let call = &self.steps.calls[id];
-        let CallWords { via, queue, position, .. } = self.call_words(id);
+        let CallWords { via, queue, position, is_spawned, .. } = self.call_words(id);
 
-        edge.words.extend(condition_lines(&self.condition(id)));
+        let condition = condition_lines(&self.condition(id));
+
+        // The label stands above a node that has the calls of all its callers.
+        if !condition.is_empty() && self.steps.steps[call.step].callers.len() > 1 {
+            edge.words.push(format!("from {}", self.title(caller)));
+        }
+        edge.words.extend(condition);
+
+        // A task that holds the span of its caller makes that end with it, and so looks awaited.
+        if is_spawned && edge.kind == EdgeKind::Call {
+            edge.kind = EdgeKind::Data;
+            edge.words.retain(|word| !word.ends_with("spawned"));
+            edge.words.insert(0, "spawned".to_owned());
+        }
         if !via.is_empty() {
             edge.via = Some(via.join(", "));
         }
