@@ -400,3 +400,11 @@ fn only_a_position_in_decoded_content_says_so() {
         assert_eq!(error.to_string().contains("of the decoded content"), is_decoded, "{error}");
     }
 }
+
+#[test]
+fn utf16_that_is_cut_within_a_character_is_incomplete() {
+    let text = "\u{feff}{\"resourceSpans\":[{\"scopeSpans\":[] ";
+    let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let error = read_partial(&utf16[..utf16.len() - 1]).error.unwrap();
+    assert!(matches!(error, FormatError::Cut { .. }), "{error}");
+}

@@ -21,18 +21,19 @@ pub(super) struct Rounds {
     pub(super) between: Vec<Run>,
 }
 
-/// Returns the rounds of runs whose callees form one cycle. `overlap` says whether two callees are concurrent.
+/// Returns the ways to divide runs whose callees form one cycle into rounds, the best first.
+/// `overlap` says whether two callees are concurrent.
 pub(super) fn find(
     runs: &[Run],
     graph: &DirectlyFollows,
     overlap: &dyn Fn(Callee, Callee) -> bool,
-) -> Option<Rounds> {
+) -> Vec<Rounds> {
     let DirectlyFollows { starts, ends, .. } = graph;
 
     // The steps of concurrent workers alternate too, but the next begins before the last has ended.
     let wraps = |start: &Callee| ends.iter().any(|end| end != start && overlap(*start, *end));
     if starts.iter().any(wraps) {
-        return None;
+        return Vec::new();
     }
 
     let between = between_rounds(graph);
@@ -42,10 +43,13 @@ pub(super) fn find(
     let at_starts = |last, next| last != next && starts.contains(&next);
 
     let (recurring, count) = (recurring(runs), runs.iter().map(|run| run.count).sum());
-    let found = split(runs, &between, &at_ends).filter(|it| it.are_a_loop(&recurring, count));
-    found.or_else(|| {
-        split(runs, &Callees::new(), &at_starts).filter(|it| it.are_a_loop(&recurring, count))
-    })
+    let mut ways = [split(runs, &between, &at_ends), split(runs, &Callees::new(), &at_starts)];
+
+    // A single run may end with a step that only some rounds have, which is then no end of each.
+    if between.is_empty() && starts.len() == 1 && ends.is_disjoint(starts) {
+        ways.reverse();
+    }
+    ways.into_iter().flatten().filter(|it| it.are_a_loop(&recurring, count)).collect()
 }
 
 /// Returns the callees that some run calls again after another one.

@@ -17,12 +17,21 @@ const SIGNIFICANCE: f64 = 0.01;
 /// What is known about the callees, besides their runs.
 pub(crate) struct Miner<'a> {
     /// Whether two callees are concurrent.
-    pub(crate) overlap: &'a dyn Fn(Callee, Callee) -> bool,
+    overlap: &'a dyn Fn(Callee, Callee) -> bool,
     /// Whether their numbers are the order of a source, which no branch may contradict.
-    pub(crate) is_in_source_order: bool,
+    is_in_source_order: bool,
+    /// The callees whose later calls have been removed.
+    helpers: Callees,
 }
 
-impl Miner<'_> {
+impl<'a> Miner<'a> {
+    pub(crate) fn new(
+        overlap: &'a dyn Fn(Callee, Callee) -> bool,
+        is_in_source_order: bool,
+    ) -> Self {
+        Miner { overlap, is_in_source_order, helpers: Callees::new() }
+    }
+
     /// Returns the tree of the runs of `calls` calls of a caller, or `None` if no run has a callee.
     pub(crate) fn mine(&self, runs: &[Run], calls: u64) -> Option<Block> {
         let runs = rewritten(runs, &|callees| callees.to_vec());
@@ -51,10 +60,16 @@ impl Miner<'_> {
             return self.sequence(runs, &parts, occasions);
         }
 
-        let repeat = loops::find(runs, graph, self.overlap).and_then(|it| self.repeat(&it));
-        repeat.unwrap_or_else(|| {
-            BlockKind::Unordered(Box::new(self.block(&simplified(runs, graph), occasions)))
-        })
+        // The first call of a helper has no true place in a loop. Several helpers are rather a loop that was not found.
+        let may_be_loop = self.helpers.len() <= 1 && self.helpers.is_disjoint(&graph.callees);
+        let ways = if may_be_loop { loops::find(runs, graph, self.overlap) } else { Vec::new() };
+        if let Some(repeat) = ways.iter().find_map(|rounds| self.repeat(rounds)) {
+            return repeat;
+        }
+
+        let (helper, runs) = simplified(runs, graph);
+        let helpers = self.helpers.iter().copied().chain(helper).collect();
+        BlockKind::Unordered(Box::new(Miner { helpers, ..*self }.block(&runs, occasions)))
     }
 
     fn choice(&self, runs: &[Run], parts: &[Callees], occasions: u64) -> BlockKind {
@@ -107,22 +122,23 @@ fn callees_in_loops(block: &Block) -> Callees {
     }
 }
 
-/// Removes the later calls of the recurring callee with the most neighbours. Without one, it sorts the runs.
-fn simplified(runs: &[Run], graph: &DirectlyFollows) -> Vec<Run> {
+/// Removes the later calls of the recurring callee with the most neighbours, and returns that too. Without one, it
+/// sorts the runs.
+fn simplified(runs: &[Run], graph: &DirectlyFollows) -> (Option<Callee>, Vec<Run>) {
     let degree = |callee: &Callee| {
         graph.edges.iter().filter(|(from, to)| from == callee || to == callee).count()
     };
-    let Some(helper) = loops::recurring(runs).into_iter().rev().max_by_key(degree) else {
-        return rewritten(runs, &|callees| {
-            Callees::from_iter(callees.iter().copied()).into_iter().collect()
-        });
-    };
+    let helper = loops::recurring(runs).into_iter().rev().max_by_key(degree);
 
-    rewritten(runs, &|callees| {
+    let simplify = |callees: &[Callee]| {
+        let Some(helper) = helper else {
+            return Callees::from_iter(callees.iter().copied()).into_iter().collect();
+        };
         let mut is_seen = false;
         let is_kept = |it: &Callee| *it != helper || !std::mem::replace(&mut is_seen, true);
         callees.iter().copied().filter(is_kept).collect()
-    })
+    };
+    (helper, rewritten(runs, &simplify))
 }
 
 fn projected(runs: &[Run], part: &Callees) -> Vec<Run> {

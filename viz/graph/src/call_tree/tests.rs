@@ -9,7 +9,7 @@ use super::miner::is_no_chance;
 use super::{Block, BlockKind, Callee, Miner, Run};
 
 fn mine(runs: &[Run], calls: u64, overlap: &dyn Fn(Callee, Callee) -> bool) -> Option<Block> {
-    Miner { overlap, is_in_source_order: false }.mine(runs, calls)
+    Miner::new(overlap, false).mine(runs, calls)
 }
 
 /// Writes the tree of runs in which each letter is a callee. Each run was recorded 20 times.
@@ -53,6 +53,17 @@ fn steps_that_alternate_at_random_are_no_loop() {
 #[test]
 fn a_step_after_a_loop_is_not_taken_into_it_by_a_helper() {
     assert!(!mined(&["ababababaca"]).contains('['));
+}
+
+#[test]
+fn a_step_of_only_some_rounds_ends_no_round() {
+    let epoch = format!("a{}e", "bcbcbcd".repeat(3));
+    assert_eq!(mined(&[&format!("{epoch}{epoch}f").repeat(3)]), "[a[bcd]ef]");
+}
+
+#[test]
+fn the_steps_of_a_loop_that_was_not_found_form_no_other() {
+    assert!(!mined(&["aaabbbcabdcabcdabcabcdcdabccdc"]).contains('['));
 }
 
 #[test]

@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 
 use crate::graph::cluster::{Cluster, Frames};
+use crate::graph::describe;
 use crate::graph::flow_graph::FlowGraph;
+use crate::graph::timings::ContextNode;
 use crate::layout::Size;
 use crate::layout::columns::size_in_columns;
 use crate::output::measure::measure;
@@ -18,9 +20,17 @@ pub(crate) fn in_columns(graph: &FlowGraph) -> Option<(FlowGraph, Size)> {
     set.annotations.has_columns = true;
     for (id, node) in graph.nodes() {
         set.node_mut(id).note = node.note.as_deref().map(|note| unwrapped(graph, note));
+
+        // With a trace, a step has the figures of its spans.
+        if let Some(figure) = describe::measurements(graph, id) {
+            let measurement = Some(figure.clone());
+            set.timings
+                .contexts
+                .insert(id, ContextNode { measurement, figure, ..ContextNode::default() });
+        }
     }
-    for (id, .., edge) in graph.edges().filter(|(.., edge)| !edge.words.is_empty()) {
-        let label = unwrapped(graph, &edge.words.join("\n"));
+    for (id, _, head, _) in graph.edges() {
+        let label = unwrapped(graph, &describe::distinct_edge_label(graph, id, head).join("\n"));
         set.edge_mut(id).words = label.lines().map(str::to_owned).collect();
     }
     if !set.is_in_columns() {

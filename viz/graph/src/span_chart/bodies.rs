@@ -87,7 +87,7 @@ impl Steps<'_> {
         let figures = &self.steps[step].figures;
         let is_in_source_order =
             calls.iter().filter(|call| self.calls[**call].is_in_source).count() > 1;
-        let miner = Miner { overlap: &overlap, is_in_source_order };
+        let miner = Miner::new(&overlap, is_in_source_order);
         let tree = miner.mine(&body.runs, figures.calls + self.steps[step].before.calls);
 
         // The wait that a log line states is in no run.

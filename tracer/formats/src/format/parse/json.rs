@@ -94,8 +94,14 @@ impl<'a> Cursor<'a> {
 
     #[cold]
     pub(crate) fn unexpected(&self, expected: &'static str) -> Box<Fault> {
-        let Some(byte) = self.bytes.get(self.at) else { return Fault::cut(self.at) };
-        Fault::syntax(self.at, format!("found {:?}, expected {expected}", char::from(*byte)))
+        let rest = self.bytes.get(self.at..).unwrap_or_default();
+        let next = String::from_utf8_lossy(&rest[..rest.len().min(size_of::<char>())]);
+
+        // A file that is cut within a character ends with the replacement of that.
+        match next.chars().next().filter(|_| rest != "\u{fffd}".as_bytes()) {
+            Some(found) => Fault::syntax(self.at, format!("found {found:?}, expected {expected}")),
+            None => Fault::cut(self.at),
+        }
     }
 
     /// Returns the fault for a value of the wrong type. The value itself must be well-formed.

@@ -122,6 +122,17 @@ fn steps_stand_in_columns_unless_they_are_to_be_indented() {
 }
 
 #[test]
+fn steps_in_columns_have_their_figures() {
+    let mut graph = of_recipe(
+        "pub fn run() { poll(); }\nfn poll() { std::fs::read(\"a\").ok(); }",
+        "root = 'run'",
+    );
+    let poll = graph.find_identity("poll").unwrap();
+    graph.node_mut(poll).calls = 7;
+    assert!(draw(&graph, &DrawOptions::default()).unwrap().contains(">7×<"));
+}
+
+#[test]
 fn a_recipe_of_spans_states_an_edge() {
     let source = "#[instrument] // 1\npub fn sell() { ask(); ship() }\n#[instrument] // 2\nfn ask() {}\n#[instrument] // 3\nfn ship() {}";
     let mut run = Run::new(source);

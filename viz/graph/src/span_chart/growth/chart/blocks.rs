@@ -13,7 +13,7 @@ use crate::span_chart::steps::CallId;
 /// The names of the frames that no source or author names.
 pub(super) const FIRST_BRANCH: &str = "either";
 const LATER_BRANCH: &str = "or";
-const REPEATS: &str = "repeats";
+pub(super) const REPEATS: &str = "repeats";
 const BETWEEN_ROUNDS: &str = "between rounds";
 
 /// A callee, or some mined frames that stand or fall together.

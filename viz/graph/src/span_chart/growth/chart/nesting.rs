@@ -7,7 +7,7 @@
 
 use std::ops::Range;
 
-use super::blocks::FIRST_BRANCH;
+use super::blocks::{FIRST_BRANCH, REPEATS};
 use super::cases::{CONCURRENT, Case, Element};
 use super::{ChartBuilder, is_named};
 use crate::graph::cluster::Cluster;
@@ -295,10 +295,12 @@ impl ChartBuilder<'_> {
                 "no frame of a case is directly around {step:?}, so none is named; `groups` adds a frame"
             ));
         }
-        if nesting.frames.iter().any(|it| it.title.lines().next() == Some(FIRST_BRANCH)) {
+        let has = |name| nesting.frames.iter().any(|it| it.title.lines().next() == Some(name));
+        if has(FIRST_BRANCH) {
+            let unit = if has(REPEATS) { "call or round" } else { "call" };
             annotations
                 .legend
-                .insert(0, "either, or: no recorded call took two of them".to_owned());
+                .insert(0, format!("either, or: no recorded {unit} took two of them"));
         }
 
         let frames = &mut annotations.frames;
