@@ -154,6 +154,13 @@ impl Framer<'_> {
         });
         let mut frames = Vec::from_iter(frames);
 
+        // The condition of a source may hold earlier callees too, and must keep them in one frame.
+        let plain =
+            frames.first().and_then(|first| first.items.iter().position(|it| !it.has_condition()));
+        let mut items = Vec::from_iter(
+            frames.iter_mut().take(1).flat_map(|first| first.items.drain(..plain.unwrap_or(0))),
+        );
+
         // A frame around shared code would claim its branch for the other callers too.
         let is_shared = |item: &Item| item.callees().iter().any(|callee| callee.call.is_none());
         let after = frames.last_mut().map(|last| {
@@ -176,10 +183,11 @@ impl Framer<'_> {
             && frames.iter().all(has_own_items)
             && !branches.iter().any(is_recorded)
             && !stripped.iter().any(is_in_source);
-        let mut items = match is_drawn {
-            true => vec![Item { unsaid, kind: ItemKind::Frames(stripped) }],
-            false => frames.into_iter().flat_map(|frame| frame.items).collect(),
-        };
+        if is_drawn {
+            items.push(Item { unsaid, kind: ItemKind::Frames(stripped) });
+        } else {
+            items.extend(frames.into_iter().flat_map(|frame| frame.items));
+        }
         items.extend(after.into_iter().flatten());
         items
     }
