@@ -44,17 +44,42 @@ id!(
 
 /// Generates read IDs, which are unique in a cluster if every generator has its own seed.
 #[derive(Debug)]
-pub struct ReadIdGen(SmallRng);
+pub struct ReadIdGen(IdSource);
+
+#[derive(Clone, Debug)]
+enum IdSource {
+    Random(SmallRng),
+    /// The log of a simulation names a read by this count, and the order of the IDs is part of a seed's run.
+    #[cfg(feature = "sim")]
+    Counted {
+        prefix: u64,
+        count: u64,
+    },
+}
 
 impl ReadIdGen {
     /// Creates a generator. `seed` must be unique in the cluster.
     pub fn new(seed: u64) -> Self {
-        ReadIdGen(SmallRng::seed_from_u64(seed))
+        ReadIdGen(IdSource::Random(SmallRng::seed_from_u64(seed)))
+    }
+
+    /// Creates the generator of a simulated store, whose IDs ascend. `prefix` must be unique in the cluster.
+    #[cfg(feature = "sim")]
+    pub(crate) fn counted(prefix: u64) -> Self {
+        ReadIdGen(IdSource::Counted { prefix, count: 0 })
     }
 
     /// A version 4 UUID, which raft-rs returns with the read index.
     pub fn new_v4(&mut self) -> Uuid {
-        uuid::Builder::from_random_bytes(self.0.random()).into_uuid()
+        let bytes = match &mut self.0 {
+            IdSource::Random(random) => random.random(),
+            #[cfg(feature = "sim")]
+            IdSource::Counted { prefix, count } => {
+                *count += 1;
+                (u128::from(*prefix) << 64 | u128::from(*count)).to_be_bytes()
+            }
+        };
+        uuid::Builder::from_random_bytes(bytes).into_uuid()
     }
 }
 

@@ -250,7 +250,7 @@ impl Node {
             engine: self.disk.clone(),
             clock: ClockHandle(clock),
             now,
-            ids: ReadIdGen::new(rng.random()),
+            ids: ReadIdGen::counted(rng.random()),
             meta: StoreMeta::default(),
             pd: self.pd.clone(),
             tracer: self.tracer.clone(),

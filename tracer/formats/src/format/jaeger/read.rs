@@ -25,6 +25,9 @@ const MAX_LEVELS: usize = 16;
 /// Bytes allowed for the trace id and whitespace before a trace's spans.
 const BEFORE_SPANS_BYTES: usize = 256;
 
+/// A batch takes the whole of a document of up to this many spans, a few megabytes.
+const SMALL_DOCUMENT_SPANS: usize = 4_096;
+
 /// The reader's position in the document structure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum JaegerLevel {
@@ -73,6 +76,8 @@ pub(crate) struct JaegerJson {
     keys: Keys,
     /// Whether a whole document has been read, so that any further input is a series of them.
     has_ended_document: bool,
+    /// The number of spans that the current document has had.
+    spans_in_document: usize,
 }
 
 impl Reader for JaegerJson {
@@ -121,9 +126,11 @@ impl Reader for JaegerJson {
         })
     }
 
-    /// A trace is never split.
+    /// A trace is never split. Nor is a small document among several, since sections begin between those.
     fn may_pause(&self) -> bool {
-        self.users.is_empty()
+        let is_in_small_document =
+            !self.open.is_empty() && self.spans_in_document < SMALL_DOCUMENT_SPANS;
+        self.users.is_empty() && !(self.has_ended_document && is_in_small_document)
     }
 }
 
@@ -140,7 +147,9 @@ impl JaegerJson {
         };
         if level.is_list() {
             return match cursor.next_element(is_first)? {
-                true if level == JaegerLevel::Spans => self.span(cursor, builder),
+                true if level == JaegerLevel::Spans => {
+                    self.span(cursor, builder).inspect(|()| self.spans_in_document += 1)
+                }
                 true => self.open_value(cursor, JaegerLevel::Trace),
                 false => self.close(level, builder),
             };
@@ -194,7 +203,9 @@ impl JaegerJson {
 
     fn close(&mut self, level: JaegerLevel, builder: &mut Builder) -> Parsed<()> {
         self.open.pop();
-        self.has_ended_document |= self.open.is_empty();
+        if self.open.is_empty() {
+            (self.has_ended_document, self.spans_in_document) = (true, 0);
+        }
         if level == JaegerLevel::Trace {
             self.assign_processes(builder);
             self.keys.close(builder);

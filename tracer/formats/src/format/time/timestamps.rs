@@ -120,7 +120,12 @@ fn with_zone(time: LogTime, bytes: &[u8]) -> Option<(LogTime, &[u8])> {
         [b' ', b'+' | b'-', ..] => &bytes[1..],
         _ => return Some((time, bytes)),
     };
-    let Some((zone, length)) = parse_prefix(&OFFSETS, offset) else { return Some((time, bytes)) };
+
+    // No zone has seconds. Digits after its minutes belong to the next field.
+    let up_to_minutes = &offset[..offset.len().min("+01:00".len())];
+    let Some((zone, length)) = parse_prefix(&OFFSETS, up_to_minutes) else {
+        return Some((time, bytes));
+    };
 
     let offset_ns = i64::from(zone.offset()?.seconds()) * SECOND_NS as i64;
     let ns = time.ns.checked_add_signed(-offset_ns)?;
@@ -201,6 +206,7 @@ mod tests {
             "2023-11-24T19:06:42.888140000Z stderr F",
             "2023-11-24T20:06:42.88814+0100",
             "2023-11-24T20:06:42.88814+01:00",
+            "2023-11-24T20:06:42.88814+01:00:17",
             "2023-11-24T14:06:42.88814-05:00",
             "2023-11-24 19:06:42.888140 W | etcdserver",
             "2023/11/24 20:06:42.88814 +01:00",

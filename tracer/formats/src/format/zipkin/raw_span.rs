@@ -56,9 +56,9 @@ pub(super) struct Annotation<'a> {
     pub(super) timestamp: Option<u64>,
     #[serde(borrow)]
     pub(super) value: Text<'a>,
-    /// Version 1 only; Thrift calls it `host`.
+    /// Version 1 only; Thrift calls it `host`. It is boxed, since most annotations have none.
     #[serde(alias = "host")]
-    pub(super) endpoint: Option<Endpoint<'a>>,
+    pub(super) endpoint: Option<Box<Endpoint<'a>>>,
 }
 
 /// A version 1 tag, or the address of the remote side of a call.

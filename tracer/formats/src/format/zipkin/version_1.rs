@@ -67,13 +67,13 @@ pub(super) fn sides(mut raw: RawSpan<'_>) -> Vec<RawSpan<'_>> {
         span.duration = span.duration.or(duration);
         let endpoint = at(side.begin)
             .or_else(|| at(side.end))
-            .and_then(|annotation| annotation.endpoint.clone());
+            .and_then(|annotation| annotation.endpoint.as_deref().cloned());
         span.local_endpoint = endpoint;
     }
     let is_side = |value: &str| SIDES.iter().any(|side| side.begin == value || side.end == value);
     for mut annotation in annotations.into_iter().filter(|annotation| !is_side(&annotation.value.0))
     {
-        let endpoint = annotation.endpoint.take();
+        let endpoint = annotation.endpoint.take().map(|endpoint| *endpoint);
         let span = whose(&mut spans, endpoint);
         span.annotations.push(annotation);
     }
