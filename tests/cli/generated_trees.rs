@@ -1,6 +1,6 @@
 //! The properties of the chart of spans hold with the shares of an analysis too.
 
-#[path = "../../viz/graph/tests/drawing/span_chart/programs.rs"]
+#[path = "../../viz/graph/tests/drawing/spans/programs.rs"]
 mod programs;
 
 use programs::{Program, check_node_limits};

@@ -99,7 +99,7 @@ fn a_recipe_draws_what_it_names_with_links_to_the_lines() {
         "wrap",
         "load",
         "function",
-        "call",
+        "calls, in order of start",
     ];
     assert_eq!(texts(&svg), expected);
     assert!(svg.contains("href=\"../src/lib.rs#L10\"") && !svg.contains("<script"));

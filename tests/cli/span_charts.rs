@@ -131,7 +131,7 @@ fn a_wrong_recipe_of_spans_is_reported_with_its_line() {
     let sandbox = with_trace(&ORDER);
     for (line, expected) in [
         ("notes = { uplaod = \"x\" }", "flow.toml:2: no step is named \"uplaod\""),
-        ("style = \"map\"", "flow.toml:2: `style` needs `source`"),
+        ("guards = false", "flow.toml:2: `guards` needs `source`"),
     ] {
         sandbox.write_text("flow.toml", &format!("trace = \"t.jsonl\"\n{line}\n"));
         let (code, printed) = run(&sandbox, "draw flow.toml");
@@ -329,8 +329,8 @@ struct Depot; impl Depot {
         "{report}"
     );
 
-    let (code, message) = run(&sandbox, "draw t.jsonl --source lib.rs --to import");
-    assert!(code == 2 && message.contains("--trace"), "{message}");
+    let (code, message) = run(&sandbox, "draw t.jsonl --source lib.rs --to import -o d.svg");
+    assert!(code == 0 && sandbox.read_text("d.svg").contains("import"), "{message}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use raftlens_viz::from_source::{CallFlowError, Collapsed};
 use raftlens_viz::internal::recipe::Recipe;
 use raftlens_viz::{FlowGraph, SpanSource};
 
+use super::StyleArg;
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
 pub(super) use crate::cmd::source_charts::parts::PartArg;
@@ -27,15 +28,6 @@ pub(super) enum NotesArg {
     Short,
     /// The first paragraph of both, and the fields of every record.
     Full,
-}
-
-/// The values of `--style`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum StyleArg {
-    /// One node per call site, in order and under its conditions.
-    Steps,
-    /// One node per function, field or record, in clusters by owner.
-    Map,
 }
 
 pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
@@ -114,13 +106,7 @@ pub(super) fn span_source(
 
 /// Fails on an option that applies only to the calls in a source.
 pub(super) fn reject_code_options(args: &DrawArgs) -> Result<()> {
-    let code_only_options = [
-        ("--to", args.to.is_some()),
-        ("--by", args.by.is_some()),
-        ("--all-calls", args.all_calls),
-        ("--style", args.style.is_some()),
-        ("--no-guards", args.no_guards),
-    ];
+    let code_only_options = [("--by", args.by.is_some()), ("--no-guards", args.no_guards)];
     if let Some((option, _)) = code_only_options.iter().find(|(_, is_given)| *is_given) {
         bail!(Usage(format!(
             "{option} draws the calls in the source, and not those of a trace; to add its times, pass it with --trace"
@@ -146,6 +132,7 @@ pub(super) fn save_recipe_of_spans(
     let mut recipe = recipe(args);
     recipe.trace = Some(input.clone());
     if !recipe.source.is_empty() {
+        recipe.all_calls |= args.style == Some(StyleArg::Map);
         recipe.style = Some("spans".to_owned());
     }
     recipes::save(args, &mut Loader::new(input_options, args.verbose), recipe, path)?;

@@ -8,6 +8,7 @@ mod operations;
 mod outline;
 #[cfg(feature = "source")]
 mod recipes;
+mod request;
 mod sequence;
 #[cfg(feature = "source")]
 mod written;
@@ -23,8 +24,10 @@ use raftlens_tracer::internal::show::document::figures;
 use raftlens_tracer::internal::show::selection::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::internal::{Chart, Previous};
+use raftlens_viz::internal::{CollapseOptions, DEFAULT_MAX_NODES};
 use raftlens_viz::{CallFlowOptions, FlowGraph, Heat, Options, SpanSource};
 
+use self::request::Request;
 use crate::args::feature_args::FeatureArgs;
 use crate::args::help;
 use crate::cmd::Usage;
@@ -42,6 +45,15 @@ use from_source::{self as recipes, self as written};
 
 /// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
 const MAX_DOT_NODES: usize = 400;
+
+/// The values of `--style`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum StyleArg {
+    /// One node per call site, in order and under its conditions.
+    Steps,
+    /// One node per function, field or record, in clusters by owner.
+    Map,
+}
 
 /// Arguments of `raftlens draw`.
 #[derive(Debug, Args)]
@@ -74,8 +86,8 @@ pub(crate) struct DrawArgs {
     show: Vec<String>,
     /// The style of a call flow: steps (default) or map. Steps have one node per call, in order and under
     /// their conditions. With `map`, a structure chart has one node per function or field, in clusters by owner.
-    #[arg(long, value_name = "STYLE", hide_possible_values = true, requires = "source", help_heading = help::IN_SOURCE)]
-    style: Option<from_source::StyleArg>,
+    #[arg(long, value_name = "STYLE", hide_possible_values = true, conflicts_with = "sequence", help_heading = help::IN_BOTH)]
+    style: Option<StyleArg>,
     /// Do not draw the early exits that may skip a step.
     #[arg(long, requires = "source", hide_short_help = true, help_heading = help::IN_SOURCE)]
     no_guards: bool,
@@ -97,7 +109,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, value_name = "AMOUNT", hide_possible_values = true, requires = "source", help_heading = help::IN_SOURCE)]
     notes: Option<from_source::NotesArg>,
     /// Draw the plain call graph, grouped by type. It has every call, and no notes, branches, data or hand-offs.
-    #[arg(long, requires = "source", help_heading = help::IN_SOURCE)]
+    #[arg(long, conflicts_with = "sequence", help_heading = help::IN_BOTH)]
     all_calls: bool,
     /// List what could not be read or resolved. The default is one summary line.
     #[arg(short, long, help_heading = help::IN_SOURCE)]
@@ -128,7 +140,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, value_name = "SPAN_NAME", help_heading = help::IN_BOTH)]
     root: Vec<String>,
     /// Draw the callers of this function, or the paths from --root to it.
-    #[arg(long, value_name = "FUNCTION", requires = "source", conflicts_with_all = ["by", "chart"], help_heading = help::IN_SOURCE)]
+    #[arg(long, value_name = "FUNCTION", conflicts_with_all = ["by", "chart", "sequence"], help_heading = help::IN_BOTH)]
     to: Option<String>,
     /// Draw dependencies and cycles between modules, crates or files. Modules are the default for a
     /// source with too many functions for one chart.
@@ -198,6 +210,8 @@ impl DrawArgs {
         options.edits.omits_times = self.no_times;
         options.edits.is_indented = self.indented;
         options.edits.has_all_roots = self.all_roots;
+        options.edits.is_folded = self.all_calls || self.style == Some(StyleArg::Map);
+        options.edits = options.edits.leading_to(self.to.as_ref());
 
         // The map of reads has bars instead of shades.
         options.draws_calls = self.heat.is_some_and(|heat| heat != HeatArg::None);
@@ -209,6 +223,9 @@ impl DrawArgs {
         let options = [
             ("--hide", !self.hide.is_empty()),
             ("--show", !self.show.is_empty()),
+            ("--to", self.to.is_some()),
+            ("--style", self.style.is_some()),
+            ("--all-calls", self.all_calls),
             ("--width", self.width.is_some()),
             ("--no-times", self.no_times),
             ("--indented", self.indented),
@@ -239,46 +256,18 @@ impl DrawArgs {
 }
 
 pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
-    misplaced::check(args)?;
-
-    let is_of_source = !args.source.is_empty() && args.inputs().is_empty();
-    ensure!(
-        args.root.len() < 2 || is_of_source && !args.all_calls,
-        Usage("--root: only a call flow of --source alone has several roots".to_owned())
-    );
-    if args.sequence {
-        return sequence::draw(args, input_options);
+    match Request::parse(args)? {
+        Request::Sequence => sequence::draw(args, input_options),
+        Request::WrittenCharts => written::draw(args, input_options),
+        Request::Source => from_source::draw(args, input_options),
+        Request::Recipes(pages) => recipes::draw_pages(args, &pages, input_options),
+        Request::Dot => draw_dot(args),
+        Request::SaveRecipeOfSpans(path) => {
+            from_source::save_recipe_of_spans(args, input_options, path)
+        }
+        Request::OutlineOfSpans => outline::print(args, input_options),
+        Request::Spans(charts) => draw_spans(args, &charts, input_options),
     }
-    if written::is_asked(args) {
-        return written::draw(args, input_options);
-    }
-    args.picture.check(args.previous.is_some())?;
-    if is_of_source {
-        return from_source::draw(args, input_options);
-    }
-    if let Some(code) = recipes::draw_pages(args, input_options)? {
-        return Ok(code);
-    }
-    if args.trace.is_some() {
-        let reason = "requires --source or --chart; to draw a trace alone, pass it as the input";
-        return Err(Usage(format!("--trace: {reason}")).into());
-    }
-    let charts = charts::find_all(&args.chart)?;
-    if charts::is_dot(args.input()) {
-        args.reject_edits("a DOT file")?;
-        return draw_dot(args);
-    }
-    if !charts.is_empty() {
-        args.reject_edits("--chart, which selects the nodes")?;
-    }
-    if let Some(path) = &args.save_recipe {
-        return from_source::save_recipe_of_spans(args, input_options, path);
-    }
-    from_source::reject_code_options(args)?;
-    if args.outline {
-        return outline::print(args, input_options);
-    }
-    draw_spans(args, &charts, input_options)
 }
 
 /// Draws the spans of the inputs, or those of the nodes of `charts`.
@@ -383,15 +372,6 @@ fn draw_call_flow(
     write_chart(args, &operations::call_flow(args, spans, options)?)
 }
 
-/// Collapses a graph as far as `options` ask, and reports what was collapsed.
-fn collapse(mut graph: FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph> {
-    graph.add_wait_nodes();
-    let collapsed =
-        options.collapse(&graph).map_err(|error| Usage(format!("--expand: {error}")))?;
-    note_collapsed(&collapsed, graph.node_count());
-    Ok(collapsed)
-}
-
 /// Reports what was collapsed of a graph of `node_count` nodes.
 fn note_collapsed(collapsed: &FlowGraph, node_count: usize) {
     let groups = collapsed.collapsed_groups();
@@ -455,10 +435,18 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
         graph.title.clone_from(title);
     }
 
-    // Naming nodes makes it an explicit chart, which is drawn whole.
-    let boxes = (graph.node_count() <= MAX_DOT_NODES).then(Vec::new);
-    let options = args.call_flow_options(Options { boxes, ..Options::default() }, None);
-    write_chart(args, &collapse(graph, &options)?)
+    // A file of a usual size is drawn as its author wrote it.
+    let default_max =
+        if graph.node_count() <= MAX_DOT_NODES { usize::MAX } else { DEFAULT_MAX_NODES };
+    let limits = CollapseOptions {
+        max_nodes: args.max_nodes.unwrap_or(default_max),
+        max_depth: args.depth,
+        expand: args.expand.clone(),
+    };
+    let collapsed =
+        graph.collapsed(&limits).map_err(|error| Usage(format!("--expand: {error}")))?;
+    note_collapsed(&collapsed, graph.node_count());
+    write_chart(args, &collapsed)
 }
 
 fn default_title(args: &DrawArgs) -> String {

@@ -9,17 +9,15 @@ use raftlens_viz::internal::recipe::Recipe;
 
 use super::{DrawArgs, from_source};
 use crate::cmd::Usage;
-use crate::cmd::source_charts::page::{self, Page};
+pub(super) use crate::cmd::source_charts::page::Page;
+use crate::cmd::source_charts::page::{self};
 use crate::cmd::source_charts::published::{Chart, Failures, PublishedFiles};
 use crate::cmd::source_charts::{Loader, paths};
 use crate::input::input_options::InputOptions;
 use crate::output::{self, note};
 
-/// Draws the recipes in the inputs; returns `None` if they have none.
-pub(super) fn draw_pages(
-    args: &DrawArgs,
-    input_options: &InputOptions,
-) -> Result<Option<ExitCode>> {
+/// Returns the pages with recipes in the inputs; `None` if they have none.
+pub(super) fn find_pages(args: &DrawArgs) -> Result<Option<Vec<Page>>> {
     let found = args
         .inputs()
         .iter()
@@ -41,15 +39,23 @@ pub(super) fn draw_pages(
         args.input()
     );
     reject_options(args)?;
+    Ok(Some(pages))
+}
 
+/// Draws the recipes of some pages.
+pub(super) fn draw_pages(
+    args: &DrawArgs,
+    pages: &[Page],
+    input_options: &InputOptions,
+) -> Result<ExitCode> {
     let mut loader = Loader::new(input_options, args.verbose);
     if !args.outline {
-        draw(args, &mut loader, &pages, PublishedFiles::default())?;
-        return Ok(Some(ExitCode::SUCCESS));
+        draw(args, &mut loader, pages, PublishedFiles::default())?;
+        return Ok(ExitCode::SUCCESS);
     }
 
     let mut failures = Failures::default();
-    for page in &pages {
+    for page in pages {
         for block in &page.blocks {
             let Some(recipe) = failures.record(page.recipe(block)) else { continue };
             failures
@@ -57,7 +63,7 @@ pub(super) fn draw_pages(
         }
     }
     failures.finish()?;
-    Ok(Some(ExitCode::SUCCESS))
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Fails if an option would make the picture differ from its recipe.

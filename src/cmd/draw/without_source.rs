@@ -12,7 +12,6 @@ use crate::input::input_options::InputOptions;
 
 pub(super) type NotesArg = String;
 pub(super) type PartArg = String;
-pub(super) type StyleArg = String;
 
 pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
     Err(crate::args::without::missing("source"))
@@ -42,11 +41,17 @@ pub(super) fn save_recipe_of_spans(
     draw(args, options)
 }
 
-/// Accepts everything: most options that it would reject require `--source`.
+/// A page with recipes, which this build cannot read.
+pub(super) enum Page {}
+
 /// Fails if the input is a recipe.
-pub(super) fn draw_pages(args: &DrawArgs, options: &InputOptions) -> Result<Option<ExitCode>> {
+pub(super) fn find_pages(args: &DrawArgs) -> Result<Option<Vec<Page>>> {
     let is_page = [".toml", ".md"].iter().any(|extension| args.input().ends_with(extension));
-    is_page.then(|| draw(args, options)).transpose()
+    if is_page { Err(crate::args::without::missing("source")) } else { Ok(None) }
+}
+
+pub(super) fn draw_pages(args: &DrawArgs, _: &[Page], options: &InputOptions) -> Result<ExitCode> {
+    draw(args, options)
 }
 
 /// Whether the command compares a chart with a source or a trace.

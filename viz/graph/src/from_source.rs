@@ -38,7 +38,7 @@
 //!   alternative, but types are those of the default features on 64-bit Linux. [`Features`] selects
 //!   one build.
 
-pub use crate::input::from_source::*;
-pub use crate::source_chart::{
+pub use crate::input::from_source::call_flow::{
     CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel, Style,
 };
+pub use crate::input::from_source::*;

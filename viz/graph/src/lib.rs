@@ -22,14 +22,15 @@
 //! This crate is the part of `raftlens-viz` that compiles no analysis and no reader of trace files.
 //! Items hidden from these docs serve that crate and may change in any release.
 //!
-//! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
-//! diffs and checks it; `layout` assigns coordinates; `output` renders it. `dot` reads and writes the
-//! DOT language. `span_chart` grows the chart of spans, and `source_chart` selects the chart of source.
+//! Modules follow the pipeline. `input` reads spans, source, DOT and Mermaid. `call_tree` selects and frames the
+//! calls of spans or source, which gives the chart that `graph` defines. `layout` assigns coordinates, and `output`
+//! renders it. `dot` reads and writes the DOT language.
 
 #![forbid(unsafe_code)]
 
 mod call_tree;
-mod change;
+mod collapse;
+mod compare;
 mod dot;
 #[cfg(feature = "source")]
 mod fences;
@@ -43,10 +44,7 @@ mod layout;
 #[cfg(feature = "source")]
 mod mermaid;
 mod output;
-#[cfg(feature = "source")]
-#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
-mod source_chart;
-mod span_chart;
+
 #[cfg(feature = "source")]
 mod written_chart;
 
@@ -57,7 +55,7 @@ pub use graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, Nod
 pub use graph::heat::Heat;
 pub use graph::span_source::SpanSource;
 pub use input::from_dot::DotOptions;
-pub use input::from_trace::{FromTraceError, Options};
+pub use input::from_spans::{FromTraceError, Options};
 pub use layout::Direction;
 pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw};
 #[cfg(feature = "pdf")]

@@ -123,7 +123,6 @@ pub(super) fn mark(
             // The request ahead in a queue is no different from those behind it.
             if let Some(culprit) = culprit.filter(|_| finding.pattern == Some(Pattern::HeldLock)) {
                 graph.node_mut(culprit).add_note("holds the lock".to_owned());
-                graph.emphasis.pinned.insert(culprit);
             }
         }
     }
@@ -132,11 +131,8 @@ pub(super) fn mark(
         ComponentPart::Queue => marked.contains(to),
         _ => false,
     };
-    let edges: Vec<_> = graph.edges().filter(is_marked).map(|(id, _, to, _)| (id, to)).collect();
-    for (id, head) in edges {
-        graph.emphasis.finding_edges.insert(id);
-        graph.emphasis.pinned.insert(head);
-    }
+    let edges = Vec::from_iter(graph.edges().filter(is_marked).map(|(id, ..)| id));
+    graph.emphasis.finding_edges.extend(edges);
     graph.emphasis.main_targets.extend(marked.first());
     graph.emphasis.finding_nodes.extend(marked);
 }

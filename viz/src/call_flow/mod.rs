@@ -23,8 +23,8 @@ mod tests;
 
 pub use program::ProgramFlow;
 use raftlens_graph::internal::{
-    CollapseOptions, ContextTree, DEFAULT_MAX_NODES, Edits, ExpandError, RootOperation, Scope,
-    StepError, apply_node_filter, root_operations,
+    CollapseOptions, ContextTree, Edits, ExpandError, RootOperation, Scope, StepError,
+    root_operations,
 };
 use raftlens_graph::{FlowGraph, FromTraceError, Options, SpanSource};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
@@ -230,18 +230,9 @@ impl CallFlow {
 
         // Named nodes are operations, whoever calls them.
         if options.spans.boxes.is_some() {
-            let graph = requests::by_operation(&assembly, &scope, &options.spans, finding);
-            let mut graph = apply_node_filter(graph, &options.spans)?;
-            graph.add_wait_nodes();
-
-            let finding = finding.filter(|_| !graph.emphasis.finding_nodes.is_empty());
-            finding::describe(&mut graph, finding, options, None);
-            let full_node_count = graph.node_count();
-            return Ok(CallFlow {
-                graph: options.collapse(&graph)?,
-                drawn: Drawn::All,
-                full_node_count,
-            });
+            let mut flow = RequestFlow::new(finding, options);
+            let contexts = flow.add(&assembly, &scope);
+            return flow.fold(&assembly, &contexts, options);
         }
 
         if let Some(map) = ReadMap::of(&assembly, &reads, waits, is_normal, finding, options) {
@@ -358,19 +349,17 @@ impl CallFlowOptions {
         Ok(scope)
     }
 
-    /// Collapses a graph to the node limit or, without one, until it is legible.
-    pub fn collapse(&self, graph: &FlowGraph) -> Result<FlowGraph, ExpandError> {
-        // An explicit chart is drawn with all of its nodes.
-        let Options { root, trace_id, boxes, .. } = &self.spans;
-        let default_max = if boxes.is_some() { usize::MAX } else { DEFAULT_MAX_NODES };
-        let mut limits = CollapseOptions::default();
-        limits.boxes_max = self.max_nodes.unwrap_or(default_max);
-        limits.depth_max = self.max_depth;
-        limits.open = self.expand.clone();
-
-        if self.max_nodes.is_some() || root.is_some() || trace_id.is_some() || boxes.is_some() {
-            return graph.collapsed(&limits);
-        }
-        graph.collapsed_until_legible(&limits)
+    /// Returns a graph that is no tree as a call flow, collapsed to the limits that are given.
+    fn collapse(&self, graph: &FlowGraph) -> Result<CallFlow, CallFlowError> {
+        let limits = CollapseOptions {
+            max_nodes: self.max_nodes.unwrap_or(usize::MAX),
+            max_depth: self.max_depth,
+            expand: self.expand.clone(),
+        };
+        Ok(CallFlow {
+            graph: graph.collapsed(&limits)?,
+            drawn: Drawn::All,
+            full_node_count: graph.node_count(),
+        })
     }
 }

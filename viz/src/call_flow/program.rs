@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use raftlens_graph::FromTraceError;
 use raftlens_graph::internal::{
     ContextId, ContextTree, Limits, RootOperation, RootOperationSum, Scope, StepError, TreeChart,
-    apply_node_filter, graph_of_scope, root_operations,
+    root_operations,
 };
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::internal::analysis::spans::{assemble, is_read};
@@ -36,16 +36,10 @@ impl CallFlow {
 
         // Named nodes are operations, whoever calls them.
         if options.spans.boxes.is_some() {
-            let (graph, _) = graph_of_scope(traces, &options.spans, &scope);
-            let mut graph = apply_node_filter(graph, &options.spans)?;
-            graph.add_wait_nodes();
-
-            let full_node_count = graph.node_count();
-            return Ok(CallFlow {
-                graph: options.collapse(&graph)?,
-                drawn: Drawn::All,
-                full_node_count,
-            });
+            let (assembly, mut tree) =
+                (Assembly::new(traces), ContextTree::for_fold(&options.spans));
+            let contexts = tree.add_chunk(&assembly, &scope);
+            return options.collapse(&tree.fold(&assembly, &contexts).select(&options.spans)?);
         }
 
         // A store without reads has the map of its writes.

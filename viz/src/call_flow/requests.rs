@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use raftlens_graph::internal::SpanContexts;
 use raftlens_graph::internal::{
-    ContextId, Distribution, PlotKind, RootOperation, Scope, TreeChart, graph_of_scope,
+    ContextId, Distribution, PlotKind, RootOperation, Scope, TreeChart,
 };
-use raftlens_graph::{FlowGraph, Options};
+
 use raftlens_tracer::analysis::{ComponentPart, Finding};
 use raftlens_tracer::internal::analysis::spans::{
-    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, request_path, wait_label,
+    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, wait_label,
 };
 use raftlens_tracer::internal::model::assemble::Assembly;
 
@@ -45,7 +46,7 @@ impl<'a> RequestFlow<'a> {
     }
 
     /// Adds a whole input. `assembly` has the repairs of the analysis, but a chart has the recorded calls.
-    pub(super) fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) {
+    pub(super) fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) -> SpanContexts {
         let traces = assembly.traces();
         let contexts = self.program.tree.add(&Assembly::new(traces), scope);
         let context_of = |at: usize| contexts.get(at);
@@ -55,6 +56,30 @@ impl<'a> RequestFlow<'a> {
             self.program.add_stages(traces, scope, &context_of);
         }
         self.find_named(assembly, scope, &context_of);
+        contexts
+    }
+
+    /// Builds the graph with one node for each operation, for a chart that names its nodes.
+    pub(super) fn fold(
+        self,
+        assembly: &Assembly<'_>,
+        contexts: &SpanContexts,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let mut fold = self.program.tree.fold(assembly, contexts);
+        if let Some(finding) = self.finding {
+            let node_of = |id: &ContextId| fold.nodes.get(id).copied();
+            let (marked, culprit) = (
+                self.marked.iter().filter_map(node_of).collect(),
+                self.culprit.as_ref().and_then(node_of),
+            );
+            finding::mark(&mut fold.graph, finding, marked, culprit);
+        }
+
+        let mut graph = fold.select(&options.spans)?;
+        let finding = self.finding.filter(|_| !graph.emphasis.finding_nodes.is_empty());
+        finding::describe(&mut graph, finding, options, None);
+        options.collapse(&graph)
     }
 
     /// Adds some Raft reads or writes, and nothing else.
@@ -182,34 +207,6 @@ impl<'a> RequestFlow<'a> {
 
 /// Returns the context of a span, if that is selected.
 type ContextOf<'a> = &'a dyn Fn(usize) -> Option<ContextId>;
-
-/// Builds the graph with one node per operation, for charts that name their nodes.
-pub(super) fn by_operation(
-    assembly: &Assembly<'_>,
-    scope: &Scope<'_>,
-    options: &Options,
-    finding: Option<&Finding>,
-) -> FlowGraph {
-    let (mut graph, nodes) = graph_of_scope(assembly.traces(), options, scope);
-
-    let roots = request_roots(assembly, scope, &|at| nodes.span_node(at).is_some());
-    for step in roots.into_iter().flat_map(|root| request_path(assembly, root).0.steps) {
-        graph.annotations.total_ns += u128::from(step.duration_ns());
-
-        // The time of a message in transit belongs to neither of its ends.
-        if let Some(id) = nodes.span_node(step.span).filter(|_| step.doing == StepKind::Running) {
-            *graph.timings.path_ns.entry(id).or_default() += u128::from(step.duration_ns());
-        }
-    }
-
-    if let Some(finding) = finding.filter(|finding| !finding.is_on_store()) {
-        let named = finding::named_spans(finding, assembly, scope);
-        let named = own_nodes(finding, assembly, &named, &|at| nodes.span_node(at));
-        let culprit = finding::culprit(finding, assembly, scope).and_then(|at| nodes.span_node(at));
-        finding::mark(&mut graph, finding, named, culprit);
-    }
-    graph
-}
 
 /// Returns the root spans of the requests in `scope`, whose critical paths the report's budget counts.
 fn request_roots(

@@ -66,8 +66,7 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
     for system in &SYSTEMS {
         let traces = traces(system);
         let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");
-        let folded =
-            graph.collapsed_until_legible(&CollapseOptions::default()).expect("nothing to open");
+        let folded = graph.collapsed(&CollapseOptions::default()).expect("nothing to open");
         let ours = fitted_font_size(&folded).expect("a layout");
         let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
         let text = draw(&folded, &options).expect("a file");

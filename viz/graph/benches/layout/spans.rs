@@ -60,8 +60,7 @@ fn wide_seconds(template: &TraceSet, names: usize) -> f64 {
     let round = |_| {
         let start = Instant::now();
         let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");
-        let folded =
-            graph.collapsed_until_legible(&CollapseOptions::default()).expect("nothing is opened");
+        let folded = graph.collapsed(&CollapseOptions::default()).expect("nothing is opened");
         draw(&folded, &DrawOptions::default()).expect("a chart");
         start.elapsed().as_secs_f64()
     };

@@ -1,11 +1,16 @@
 //! The callees of one caller as a tree of blocks: a *process tree*.
 //!
 //! `miner.rs` finds it in recorded runs, `cuts.rs` has the divisions that it tries, and `loops.rs` says which
-//! recurrences are loops.
+//! recurrences are loops. A source gives it by its control flow. For both, `names.rs` finds the steps that an author
+//! names, `select.rs` chooses those that fit, `frames.rs` frames them, and `outline.rs` lists them.
 
 mod cuts;
+pub(crate) mod frames;
 mod loops;
 mod miner;
+pub(crate) mod names;
+pub(crate) mod outline;
+pub(crate) mod select;
 #[cfg(test)]
 mod tests;
 

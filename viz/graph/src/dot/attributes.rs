@@ -3,16 +3,35 @@
 use super::escape::{quoted, quoted_lines, quoted_url, record_field};
 use super::names::port_names;
 use super::syntax::Attributes;
+use crate::graph::annotations::ChartLayout;
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{ChartKind, EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind, Tone};
 use crate::graph::heat::HeatMap;
 use crate::graph::route_map::Track;
 use crate::graph::source_link::source_link;
+use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::style::{self, CLUSTER_SIZE, EDGE_LABEL_SIZE, FONT, TITLE_SIZE};
+use crate::graph::text::wrap_at_spaces;
 
 /// The width of a dotted edge, in points. Graphviz leaves five points between dots, so thin ones vanish.
 const DOTTED_WIDTH: &str = "2.2";
+
+/// Whether a tree has all that it says in the labels of its DOT, so that `input/from_dot/call_tree.rs` can restore it.
+pub(super) fn is_restorable(graph: &FlowGraph) -> bool {
+    graph.is_tree() && graph.annotations.is_for_column()
+}
+
+/// Breaks the long conditions of a tree into lines, since Graphviz wraps no label.
+pub(super) fn wrapped(graph: &FlowGraph, lines: Vec<String>) -> Vec<String> {
+    if !is_restorable(graph) {
+        return lines;
+    }
+    lines
+        .iter()
+        .flat_map(|line| wrap_at_spaces(line, MEASUREMENT_SIZE, describe::CONDITION_WIDTH))
+        .collect()
+}
 
 /// Graph-level default attributes.
 pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
@@ -43,22 +62,22 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
         ("label", quoted_lines(&heading)),
         ("tooltip", quoted(title)),
     ];
-    if graph.annotations.is_context_tree {
+    if graph.is_tree() {
         attributes.push(("ordering", quoted("out")));
     }
-    if let Some(tree) = graph.annotations.call_tree {
+
+    // Graphviz ignores these. With them, the file is drawn as this chart again.
+    if let Some(width) = graph.annotations.width.filter(|_| is_restorable(graph)) {
+        let kind = match graph.annotations.layout {
+            ChartLayout::Callers => "callers",
+            ChartLayout::Columns => "columns",
+            _ => "callees",
+        };
         attributes.extend([
-            // Asks Graphviz to keep callees in source order. It ignores the other attributes.
-            ("ordering", quoted("out")),
-            ("tree", quoted(if tree.is_inverted { "callers" } else { "callees" })),
-            ("tree_width", quoted(&tree.width.to_string())),
+            ("tree", quoted(kind)),
+            ("tree_width", quoted(&width.to_string())),
             ("legend", quoted_lines(&graph.annotations.legend)),
         ]);
-
-        // Columns break these texts to their own widths.
-        let paragraphs = Vec::from_iter(graph.annotations.paragraphs.iter().cloned());
-        attributes
-            .extend(tree.prefers_columns.then(|| ("tree_columns", quoted_lines(&paragraphs))));
     }
     attributes
 }
@@ -129,7 +148,7 @@ pub(super) fn for_node(
         NodeKind::Struct { .. } => ("struct", "record", "filled"),
         NodeKind::Case => ("case", "box", "rounded,dashed,filled"),
     };
-    let step = if graph.annotations.call_tree.is_some() { " step" } else { "" };
+    let step = if is_restorable(graph) { " step" } else { "" };
     let mut attributes = vec![
         ("id", quoted(name)),
         ("label", label(graph, id)),
@@ -149,7 +168,7 @@ pub(super) fn for_node(
     if let Some(link) = source_link(node, source_url.or(has_line.then_some("{file}#L{line}"))) {
         attributes.push(("URL", quoted_url(&link)));
     }
-    if graph.annotations.call_tree.is_some() {
+    if is_restorable(graph) {
         // Clusters reorder the statements, so each node states its position.
         attributes.push(("sortv", quoted(&id.index().to_string())));
     }
@@ -265,7 +284,7 @@ pub(super) fn for_edge(
         attributes.push(("arrowhead", quoted("normalteetee")));
     }
 
-    let lines = describe::edge_label(graph, id, to);
+    let lines = wrapped(graph, describe::edge_label(graph, id, to));
     if !lines.is_empty() {
         attributes.push(("label", quoted_lines(&lines)));
     }

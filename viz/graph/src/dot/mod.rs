@@ -77,12 +77,16 @@ impl DotWriter<'_> {
         }
         for index in &members[parent].clusters {
             let path = &clusters[*index].path;
-            let attributes = attributes::for_cluster(
-                &self.graph.cluster_title_lines(&clusters[*index]),
+            let title =
+                attributes::wrapped(self.graph, self.graph.cluster_title_lines(&clusters[*index]));
+            let is_group = self.graph.annotations.groups.contains(path);
+            let class = if is_group { "owner group" } else { "owner" };
+            let mut attributes = attributes::for_cluster(
+                &title,
                 path,
-                self.graph.annotations.groups.contains(path)
-                    || self.graph.is_condition(&clusters[*index]),
+                is_group || self.graph.is_condition(&clusters[*index]),
             );
+            attributes::set(&mut attributes, "class", class);
             let inner = self.statements_in(*index, clusters, members);
             stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));
         }
@@ -95,7 +99,10 @@ impl DotWriter<'_> {
         let graph = self.graph;
         let mut calls = vec![Vec::new(); graph.node_count()];
         for (id, from, to, _) in graph.edges() {
-            if graph.annotations.is_context_tree && graph.collapsed_group(to).is_none() {
+            if graph.is_tree()
+                && !attributes::is_restorable(graph)
+                && graph.collapsed_group(to).is_none()
+            {
                 calls[from.index()].push(id);
             }
         }
@@ -130,7 +137,7 @@ impl DotWriter<'_> {
             if self.graph.emphasis.finding_edges.contains(&id) {
                 attributes::accent(&mut attributes);
             }
-            if self.graph.annotations.call_tree.is_some() {
+            if attributes::is_restorable(self.graph) {
                 attributes.extend(edge.via.as_deref().map(|via| ("via", escape::quoted(via))));
             }
             let head_label =
@@ -157,7 +164,8 @@ impl DotWriter<'_> {
     fn edge_order(&self) -> Vec<usize> {
         let graph = self.graph;
         let mut order = Vec::from_iter(0..graph.edge_count());
-        if !graph.annotations.is_context_tree
+        if !graph.is_tree()
+            || attributes::is_restorable(graph)
             || graph.direction().unwrap_or_default() != Direction::LeftRight
         {
             return order;

@@ -10,6 +10,10 @@ use crate::graph::span_source::DrawnWords;
 /// Hints that refer to nodes and clusters by name, so they survive selection and collapsing.
 #[derive(Clone, Debug, Default)]
 pub struct Annotations {
+    /// How the nodes are placed.
+    pub(crate) layout: ChartLayout,
+    /// The width that the chart is read at, in points, if that is not a page's.
+    pub width: Option<u32>,
     /// Titles of clusters, by path, that differ from the last name of the path.
     pub(crate) cluster_titles: HashMap<Vec<String>, String>,
     /// Paths of the clusters that an author has added; they must not look like conditions.
@@ -21,17 +25,6 @@ pub struct Annotations {
     pub(crate) figures: HashMap<String, Option<String>>,
     /// Edge head labels, by the identities of tail and head.
     pub(crate) head_labels: HashMap<(String, String), String>,
-    /// Set if the graph is drawn as a call tree.
-    pub(crate) call_tree: Option<CallTree>,
-    /// In a call tree: the paragraphs that were broken into lines for the indented layout.
-    pub(crate) paragraphs: BTreeSet<String>,
-    /// Whether the nodes are calling contexts in pre-order. The first edge into each is from its caller, and
-    /// shared code has more.
-    pub(crate) is_context_tree: bool,
-    /// For a tree: whether it is set in columns, and not indented.
-    pub(crate) has_columns: bool,
-    /// For a chart of spans: the width that it is read at, in points, if that is not a page's.
-    pub screen_width: Option<u32>,
     /// For a chart of spans: whether only its tooltips have times, and it has no shading or bold path.
     pub(crate) omits_times: bool,
     /// For a chart of spans: whether only its tooltips have counts and error rates.
@@ -50,8 +43,6 @@ pub struct Annotations {
     pub words: Option<Box<DrawnWords>>,
     /// The address of the chart that this one is a part of. Its subtitle links there.
     pub overview: Option<String>,
-    /// For a map of source code: the width of the column that it is read in, in points.
-    pub(crate) map_width: Option<u32>,
     /// For a map: each numbered call, with its number.
     pub(crate) numbered_calls: Vec<(super::flow_graph::EdgeId, usize)>,
     /// What `check` later compares with the source; an SVG keeps it as metadata.
@@ -93,28 +84,27 @@ pub(crate) struct DrawnCalls {
     pub(crate) earlier_words: BTreeSet<(NamedCall, String)>,
 }
 
-/// A tree in which siblings keep their order. A node's first edge from an earlier node comes from its
-/// parent, and a cluster also encloses what lies below its nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CallTree {
-    /// Maximum width of the picture, in points.
-    pub(crate) width: u32,
-    /// Whether edges point to the parent, as in a tree of callers.
-    pub(crate) is_inverted: bool,
-    /// Whether it is set in columns where those fit its width, and not indented.
-    pub(crate) prefers_columns: bool,
+/// The layout of a chart.
+///
+/// The nodes of a tree are in pre-order, and its siblings keep their order. The first edge between a node and an
+/// earlier one joins it to its parent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum ChartLayout {
+    /// Any graph, in ranks.
+    #[default]
+    Layered,
+    /// The same with small gaps, for a structure chart in a column of text.
+    Structure,
+    /// A tree with the callees beside their caller.
+    Columns,
+    /// A tree with the callees below their caller.
+    Indented,
+    /// An indented tree whose edges point to the parent.
+    Callers,
 }
 
-impl CallTree {
-    /// Margin of the picture and padding of a frame, in points.
-    pub(crate) const MARGIN: f64 = 10.0;
-    pub(crate) const FRAME_PADDING: f64 = 6.0;
-
-    /// Returns the width without the margins, in points.
-    pub(crate) fn inner_width(self) -> f64 {
-        f64::from(self.width) - 2.0 * CallTree::MARGIN
-    }
-}
+/// The margin of a chart in a column of text, in points.
+pub(crate) const COLUMN_MARGIN: f64 = 10.0;
 
 /// A role that changes the style of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,9 +128,17 @@ impl Annotations {
         self.marks.get(identity).copied()
     }
 
-    /// Whether the graph is a chart of source code, which is read in a column of text.
+    /// Whether the graph is read in a column of text, whose width it must keep. A report has a page instead.
     pub(crate) fn is_for_column(&self) -> bool {
-        self.call_tree.is_some() && !self.has_columns || self.map_width.is_some()
+        self.width.is_some() && self.report.is_none()
+    }
+
+    pub(crate) fn has_columns(&self) -> bool {
+        self.layout == ChartLayout::Columns
+    }
+
+    pub(crate) fn is_structure(&self) -> bool {
+        self.layout == ChartLayout::Structure
     }
 
     pub(crate) fn has(&self, mark: Mark) -> bool {

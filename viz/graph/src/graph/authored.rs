@@ -183,6 +183,8 @@ pub struct AuthoredNode {
 /// Authored attributes of an edge.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct AuthoredEdge {
+    /// How many of its first and last label lines are its tail and head labels.
+    pub end_label_lines: [usize; 2],
     /// All attributes of the file, defaults included.
     pub attributes: Vec<DotAttribute>,
     /// Its colours.

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
-use crate::graph::geometry::Direction;
 
 /// A cluster: an owner path that contains a node or another cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,8 +20,7 @@ pub(crate) struct ClusterMembers {
     pub(crate) clusters: Vec<usize>,
 }
 
-/// The frames of a tree of calling contexts. One cluster for all nodes of an owner would break the order
-/// of the calls, so `span_chart` chooses them.
+/// The frames of a tree. One cluster for all nodes of an owner would break the order of the calls.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Frames {
     /// Parents before children.
@@ -33,8 +31,6 @@ pub(crate) struct Frames {
     pub(crate) conditions: Vec<usize>,
     /// The edges into those frames.
     pub(crate) labels: HashMap<EdgeId, FramedLabel>,
-    /// The most frames that may stand side by side, and so share the width.
-    pub(crate) columns: usize,
 }
 
 /// The lines of a call's whole condition, and those of the part that no frame around it states.
@@ -45,20 +41,6 @@ pub(crate) struct FramedLabel {
 }
 
 impl FlowGraph {
-    /// Returns the frames of a tree of calling contexts, unless a user has changed its shape.
-    pub(crate) fn frames(&self) -> Option<&Frames> {
-        let frames = &self.annotations.frames;
-        (frames.of_node.len() == self.node_count() && self.context_callers().is_some())
-            .then_some(frames)
-    }
-
-    /// Whether it is a tree of calling contexts that is set in columns from left to right.
-    pub(crate) fn is_in_columns(&self) -> bool {
-        self.annotations.has_columns
-            && self.direction().unwrap_or_default() == Direction::LeftRight
-            && self.frames().is_some()
-    }
-
     /// Whether a cluster stands for a condition that several calls share, or for another case.
     pub(crate) fn is_condition(&self, cluster: &Cluster) -> bool {
         let Frames { clusters, conditions, .. } = &self.annotations.frames;
@@ -117,10 +99,7 @@ impl FlowGraph {
     /// Returns the lines of a cluster's title. Only a case has several.
     pub(crate) fn cluster_title_lines(&self, cluster: &Cluster) -> Vec<String> {
         let title = self.cluster_title(cluster);
-        if self.call_tree().is_none()
-            && self.annotations.map_width.is_none()
-            && !self.is_condition(cluster)
-        {
+        if !self.annotations.is_for_column() && !self.is_condition(cluster) {
             return vec![title];
         }
         title.split('\n').map(str::to_owned).collect()
@@ -133,10 +112,12 @@ impl FlowGraph {
         match authored {
             Some(authored) => {
                 let lines: Vec<&str> = authored.title.iter().map(|line| line.text.trim()).collect();
-                let separator = if self.call_tree().is_some() { "\n" } else { " " };
+                let separator = if self.is_tree() { "\n" } else { " " };
                 lines.join(separator).trim().to_owned()
             }
-            None if cluster.parent.is_none() && cluster.path.len() > 1 => cluster.path.join(" / "),
+            None if cluster.parent.is_none() && cluster.path.len() > 1 && !self.is_tree() => {
+                cluster.path.join(" / ")
+            }
             None => {
                 let title = self.annotations.cluster_titles.get(&cluster.path);
                 title.or(cluster.path.last()).cloned().unwrap_or_default()

@@ -14,6 +14,9 @@ const MAX_LENGTH: usize = 4_000;
 /// Width of a note in a chart of spans, in points. Three nodes with notes then fit a page.
 pub(crate) const NOTE_WIDTH: f64 = 290.0;
 
+/// Width of a condition in DOT, in points: three quarters of a column of text.
+pub(crate) const CONDITION_WIDTH: f64 = 560.0;
+
 /// Returns the lines below a node's title: measurements, then notes.
 pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
     let node = graph.node(id);
@@ -22,8 +25,8 @@ pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
         None => Vec::from_iter(measurements(graph, id)),
     };
     for note in node.note.iter().flat_map(|note| note.split('\n')) {
-        // In columns, only the SVG writer has broken a note into lines. The name of a further step stays whole.
-        if graph.annotations.has_columns && !note.starts_with('→') {
+        // In a tree, only the SVG writer has broken a note into lines. The name of a further step stays whole.
+        if graph.is_tree() && !note.starts_with('→') {
             lines.extend(wrap_at_spaces(note, MEASUREMENT_SIZE, NOTE_WIDTH));
         } else {
             lines.push(note.to_owned());
@@ -38,6 +41,15 @@ pub(crate) fn subtitle_lines(graph: &FlowGraph, id: NodeId) -> Vec<String> {
         }
     }
     lines
+}
+
+/// Returns the figures of a node in a tree: its database, its count with its time, and its undrawn callees.
+pub(crate) fn figures(graph: &FlowGraph, id: NodeId) -> Vec<String> {
+    let Some(context) = graph.timings.contexts.get(&id) else {
+        return Vec::from_iter(measurements(graph, id));
+    };
+    let figures = context.database.iter().chain([&context.figure, &context.more]);
+    figures.filter(|text| !text.is_empty()).cloned().collect()
 }
 
 /// Returns the line with the measurements of a node.
@@ -93,12 +105,12 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
     let mut lines: Vec<String> = edge.words.iter().map(|line| truncate(line)).collect();
 
     // An entry point that calls shared code once has that count itself.
-    let is_on_tail = graph.annotations.is_context_tree && edge.count == graph.tail(id).calls;
+    let is_on_tail = graph.is_tree() && edge.count == graph.tail(id).calls;
     if edge.count > 0 && edge.count != head.calls && !is_on_tail && !graph.annotations.omits_counts
     {
         lines.push(format!("{}×", units::count(edge.count)));
     }
-    let is_on_head = graph.annotations.is_context_tree
+    let is_on_head = graph.is_tree()
         || edge.kind == EdgeKind::Call && (head.latency.count() > 0 || edge.count == head.calls);
     let is_untimed = graph.annotations.omits_times || graph.timings.untimed_edges.contains(&id);
     if edge.count > 0 && !is_on_head && !is_untimed {

@@ -21,8 +21,6 @@ pub struct ReportSummary {
 pub struct Emphasis {
     pub finding_nodes: BTreeSet<NodeId>,
     pub finding_edges: HashSet<EdgeId>,
-    /// Nodes that are never collapsed, besides those of the finding.
-    pub pinned: HashSet<NodeId>,
     /// The nodes at which the main path ends.
     pub main_targets: BTreeSet<NodeId>,
     /// The edges that a documented chart or a tree of contexts puts on the main path.
@@ -41,7 +39,7 @@ impl Emphasis {
     /// Gives node `to` the emphasis of node `from` in `other`.
     pub(crate) fn merge_node(&mut self, to: NodeId, other: &Emphasis, from: NodeId) {
         self.finding_nodes.extend(other.finding_nodes.contains(&from).then_some(to));
-        self.pinned.extend(other.pinned.contains(&from).then_some(to));
+
         self.main_targets.extend(other.main_targets.contains(&from).then_some(to));
     }
 
@@ -73,11 +71,6 @@ impl Emphasis {
     pub(crate) fn has_main_path(&self) -> bool {
         !self.main_targets.is_empty() || !self.main_edges.is_empty()
     }
-
-    /// Whether a node must not be collapsed.
-    pub fn is_pinned(&self, id: NodeId) -> bool {
-        self.pinned.contains(&id) || self.finding_nodes.contains(&id)
-    }
 }
 
 #[doc(hidden)]
@@ -90,9 +83,7 @@ impl FlowGraph {
     /// Whether the width of an edge shows its share of the time. Other bold edges would hide a main path,
     /// and a tree of contexts has its times in its nodes.
     pub(crate) fn has_edge_widths(&self) -> bool {
-        !self.emphasis.has_main_path()
-            && !self.annotations.is_context_tree
-            && !self.annotations.omits_times
+        !self.emphasis.has_main_path() && !self.is_tree() && !self.annotations.omits_times
     }
 
     /// Whether a provenance has no colour here. In a report, labels say what is slower, and the only
@@ -114,7 +105,7 @@ impl FlowGraph {
             // A callback leads back to the start, and a data edge of an event passes no control.
             let passes_control = edge.via.as_deref() != Some("callback")
                 && (edge.kind == EdgeKind::Call || !self.timings.untimed_edges.contains(&id))
-                || self.annotations.is_context_tree;
+                || self.is_tree();
             if edge.count > 0 && passes_control {
                 incoming[to.index()].push((id, from));
             }

@@ -9,7 +9,8 @@ use std::collections::HashMap;
 
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 
-use crate::graph::annotations::{Annotations, CallTree};
+use crate::graph::annotations::Annotations;
+use crate::graph::annotations::ChartLayout;
 use crate::graph::authored::AuthoredGraph;
 pub use crate::graph::cluster::Cluster;
 pub(crate) use crate::graph::cluster::ClusterMembers;
@@ -116,62 +117,6 @@ impl FlowGraph {
     /// Returns its nodes and edges for the algorithms of petgraph. A [`NodeId`] is an index of that graph.
     pub fn as_petgraph(&self) -> &DiGraph<FlowNode, FlowEdge> {
         &self.graph
-    }
-
-    /// Returns how it is drawn as an indented tree; none if it is not one, or another layout was set.
-    pub(crate) fn call_tree(&self) -> Option<CallTree> {
-        self.annotations
-            .call_tree
-            .filter(|_| !self.annotations.has_columns)
-            .filter(|_| self.direction().unwrap_or_default() == Direction::LeftRight)
-    }
-
-    /// Returns the first caller of each node, if the graph is a tree of calling contexts. A user may have
-    /// added nodes to one.
-    pub(crate) fn context_callers(&self) -> Option<Vec<Option<NodeId>>> {
-        if !self.annotations.is_context_tree && !self.annotations.has_columns {
-            return None;
-        }
-
-        let mut callers = vec![None; self.node_count()];
-        for (_, from, to, _) in self.edges().filter(|(_, from, to, _)| from < to) {
-            callers[to.index()].get_or_insert(from);
-        }
-
-        // In pre-order, the caller of a node is on the path to the previous one.
-        let mut path: Vec<NodeId> = Vec::new();
-        for (id, caller) in self.graph.node_indices().zip(&callers) {
-            while path.pop_if(|last| Some(*last) != *caller).is_some() {}
-            if path.last() != caller.as_ref() {
-                return None;
-            }
-            path.push(id);
-        }
-        Some(callers)
-    }
-
-    /// Returns the parent of each node in a call tree, with the edge that joins them.
-    pub(crate) fn tree_parents(&self) -> Vec<Option<(NodeId, EdgeId)>> {
-        let is_inverted = self.annotations.call_tree.is_some_and(|tree| tree.is_inverted);
-        let mut parents = vec![None; self.node_count()];
-        for (id, from, to, _) in self.edges() {
-            let (parent, child) = if is_inverted { (to, from) } else { (from, to) };
-            if parent < child {
-                parents[child.index()].get_or_insert((parent, id));
-            }
-        }
-        parents
-    }
-
-    /// Returns, for each edge, whether it calls a node that a call tree draws below another caller.
-    pub(crate) fn repeated_calls(&self) -> Vec<bool> {
-        let is_tree = self.annotations.call_tree.is_some();
-        let mut repeated: Vec<bool> =
-            self.edges().map(|(.., edge)| is_tree && edge.kind == EdgeKind::Call).collect();
-        for (_, edge) in self.tree_parents().into_iter().flatten() {
-            repeated[edge.index()] = false;
-        }
-        repeated
     }
 
     /// Returns the head label of a call edge without authored attributes.
@@ -408,7 +353,7 @@ impl FlowGraph {
             left_out: self.left_out,
             authored: self.authored.clone(),
             annotations: Annotations {
-                is_context_tree: false,
+                layout: if self.is_tree() { ChartLayout::Layered } else { self.annotations.layout },
                 frames: Default::default(),
                 calls: None,
                 route_map: None,

@@ -64,7 +64,7 @@ const WARM_SCALE: [(Color, Color); STEPS] = [
 impl FlowGraph {
     /// Returns the shading that it has unless a user chooses one. A call flow of spans has none.
     pub fn default_heat(&self) -> Heat {
-        if self.is_report() && !self.annotations.is_context_tree { Heat::Share } else { Heat::None }
+        if self.is_report() && !self.is_tree() { Heat::Share } else { Heat::None }
     }
 }
 
@@ -88,7 +88,7 @@ impl HeatMap {
 
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
         let is_path_share = heat == Heat::Share && graph.annotations.total_ns > 0;
-        let is_tree_share = heat == Heat::Share && graph.annotations.is_context_tree;
+        let is_tree_share = heat == Heat::Share && graph.is_tree();
         let map = graph.route_map().filter(|_| heat == Heat::Share);
         let node_value = |(id, node): (NodeId, &FlowNode)| match is_path_share {
             _ if map.is_some() => {

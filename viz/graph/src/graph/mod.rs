@@ -26,4 +26,5 @@ pub(crate) mod stored_words;
 pub(crate) mod style;
 pub(crate) mod text;
 pub(crate) mod timings;
+mod tree;
 pub mod units;

@@ -1,6 +1,6 @@
 //! What a source says about the steps of a chart of spans: their types, notes, conditions and queues.
 //!
-//! `source_chart/of_spans/` finds these words, and `span_chart/` draws them.
+//! `input/from_source/call_flow/of_spans/` finds these words, and `input/from_spans/` draws them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -67,19 +67,19 @@ pub(crate) enum Passage<'a> {
 
 /// What the spans of one operation say about the code that creates them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct SpanSite {
+pub struct SpanSite {
     /// The name of the spans, or the title of an event.
-    pub(crate) name: String,
+    pub name: String,
     /// The attribute `code.function.name`.
-    pub(crate) function: Option<String>,
+    pub function: Option<String>,
     /// The module, from its crate; empty if the spans name none.
-    pub(crate) module: String,
+    pub module: String,
     /// The file, as the compiler named it.
-    pub(crate) file: Option<String>,
+    pub file: Option<String>,
     /// The line, from 1.
-    pub(crate) line: Option<u32>,
+    pub line: Option<u32>,
     /// Whether it is an event, whose title may name an item of the source. It has no line.
-    pub(crate) is_event: bool,
+    pub is_event: bool,
 }
 
 /// The place of a site in a source.

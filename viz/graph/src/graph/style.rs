@@ -45,20 +45,12 @@ pub(crate) fn note_size(graph: &FlowGraph) -> f64 {
     if graph.annotations.is_for_column() {
         return TREE_TEXT_SIZE;
     }
-    if graph.is_from_spans() || graph.annotations.has_columns {
-        MEASUREMENT_SIZE
-    } else {
-        NOTE_SIZE
-    }
+    if graph.is_from_spans() || graph.is_tree() { MEASUREMENT_SIZE } else { NOTE_SIZE }
 }
 
 /// Returns the font size of the labels at the ends of edges, such as the call order, in points.
 pub(crate) fn end_label_size(graph: &FlowGraph) -> f64 {
-    if graph.is_from_spans() || graph.annotations.has_columns {
-        MEASUREMENT_SIZE
-    } else {
-        EDGE_LABEL_SIZE
-    }
+    if graph.is_from_spans() || graph.is_tree() { MEASUREMENT_SIZE } else { EDGE_LABEL_SIZE }
 }
 
 /// Returns the font size of the edge labels of `graph`, in points.
@@ -66,11 +58,7 @@ pub(crate) fn edge_label_size(graph: &FlowGraph) -> f64 {
     if graph.annotations.is_for_column() {
         return TREE_TEXT_SIZE;
     }
-    if graph.is_from_spans() || graph.annotations.has_columns {
-        MEASUREMENT_SIZE
-    } else {
-        EDGE_LABEL_SIZE
-    }
+    if graph.is_from_spans() || graph.is_tree() { MEASUREMENT_SIZE } else { EDGE_LABEL_SIZE }
 }
 
 /// A colour with light-mode and dark-mode variants.

@@ -1,14 +1,14 @@
-//! Additional timings of nodes and edges: self time, wait time and transit time.
+//! Additional timings of nodes and edges: self time and transit time.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 
 use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
-/// A wait is drawn if it is at least 1/10 of its node's longest wait, and a transit time if it is
-/// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
-pub(crate) const SIGNIFICANCE_DIVISOR: u128 = 10;
+/// A transit time is drawn if it is at least 1/N of the callee's duration. Smaller ones would add a label to nearly
+/// every edge.
+const SIGNIFICANCE_DIVISOR: u128 = 10;
 
 /// What the node of a calling context shows besides a [`FlowNode`](crate::FlowNode).
 #[derive(Clone, Debug, Default)]
@@ -39,8 +39,6 @@ pub(crate) struct ContextNode {
 #[derive(Clone, Debug, Default)]
 pub struct Timings {
     pub(crate) self_times: HashMap<NodeId, Latency>,
-    /// By the name in the attribute `wait.NAME_ns`.
-    pub(crate) waits: HashMap<NodeId, BTreeMap<String, Latency>>,
     /// Transit times of calls between processes.
     pub(crate) transits: HashMap<EdgeId, Latency>,
     /// Time on the critical paths of the drawn requests, in nanoseconds.
@@ -53,8 +51,6 @@ pub struct Timings {
     pub call_positions: HashMap<EdgeId, u128>,
     /// Edges of span events. Their time is only the position of the event in its span.
     pub(crate) untimed_edges: HashSet<EdgeId>,
-    /// Hand-offs from one trace to another.
-    pub(crate) cross_trace_edges: HashSet<EdgeId>,
 }
 
 impl Timings {
@@ -65,9 +61,6 @@ impl Timings {
         }
         if let Some(path_ns) = other.path_ns.get(&from) {
             *self.path_ns.entry(to).or_default() += path_ns;
-        }
-        for (name, times) in other.waits.get(&from).into_iter().flatten() {
-            self.waits.entry(to).or_default().entry(name.clone()).or_default().merge(times);
         }
     }
 
@@ -80,7 +73,6 @@ impl Timings {
             *self.call_positions.entry(to).or_default() += position;
         }
         self.untimed_edges.extend(other.untimed_edges.contains(&from).then_some(to));
-        self.cross_trace_edges.extend(other.cross_trace_edges.contains(&from).then_some(to));
     }
 }
 
@@ -109,7 +101,7 @@ impl FlowGraph {
         let mut labelled = None;
         for (id, transit) in &self.timings.transits {
             // A tree of contexts has the share of a long transit in its label.
-            let is_significant = match self.annotations.is_context_tree {
+            let is_significant = match self.is_tree() {
                 true => self.emphasis.finding_edges.contains(id),
                 false => {
                     transit.sum_ns() * SIGNIFICANCE_DIVISOR

@@ -4,5 +4,4 @@ pub(crate) mod chart;
 pub(crate) mod from_dot;
 #[cfg(feature = "source")]
 pub(crate) mod from_source;
-pub(crate) mod from_trace;
-pub(crate) mod previous;
+pub(crate) mod from_spans;

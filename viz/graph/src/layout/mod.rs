@@ -14,6 +14,7 @@ mod json;
 mod labels;
 mod lanes;
 mod layered;
+pub(crate) mod previous;
 mod quality;
 mod reading_order;
 mod rounding;
@@ -31,7 +32,7 @@ pub use geometry::{
     SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
 };
 pub use graphviz::Graphviz;
-pub(crate) use indented::{place_tree, tree_size};
+pub(crate) use indented::Indented;
 pub use json::layout_json;
 pub use lanes::Lanes;
 pub use quality::{Quality, quality};

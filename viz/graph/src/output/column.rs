@@ -4,7 +4,7 @@
 //! may instead stay in its rank, which puts that cluster below its caller, or run backwards, which
 //! starts a new row. Edges are relaxed one by one, by hill climbing, until the map fits.
 
-use crate::graph::annotations::CallTree;
+use crate::graph::annotations::COLUMN_MARGIN;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph};
 use crate::graph::style::max_map_width;
 use crate::layout::{
@@ -35,7 +35,7 @@ pub(super) fn place_in_column(
     sized: &mut SizedGraph,
     width: u32,
 ) -> Result<Placed, LayoutError> {
-    let limit = max_map_width(width) - 2.0 * CallTree::MARGIN;
+    let limit = max_map_width(width) - 2.0 * COLUMN_MARGIN;
 
     let mut budget = MAX_EFFORT / graph.edge_count().max(MIN_EFFORT_EDGES).pow(2);
     let mut best = place(sized)?;

@@ -3,17 +3,14 @@
 use thiserror::Error;
 
 use crate::dot;
-use crate::graph::annotations::CallTree;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::graph::route_map::RouteMap;
-use crate::layout::columns::place_columns;
 use crate::layout::{
     self, Direction, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size,
     SizedGraph,
 };
 use crate::output::legible::place_on_screen;
 use crate::output::measure::measure;
-use crate::output::tree_columns::in_columns;
 use crate::output::{call_order, mermaid, route_map, svg};
 
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
@@ -37,15 +34,8 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
         return Ok(draw_map(graph, map, options));
     }
 
-    if let (Some(tree), Engine::Embedded, None) =
-        (graph.call_tree(), options.engine, &options.previous)
-    {
-        return draw_tree(graph, tree, options);
-    }
-
-    // A tree of contexts runs from left to right anyway.
-    let is_tree =
-        graph.annotations.is_context_tree && graph.direction() == Some(Direction::LeftRight);
+    // A tree runs from left to right anyway.
+    let is_tree = graph.is_tree() && graph.direction() == Some(Direction::LeftRight);
     match (options.engine, graph.reading) {
         // An authored chart, an explicit direction or a previous layout fixes the rank direction.
         (Engine::Embedded, ChartKind::Flow)
@@ -57,21 +47,6 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
         (Engine::Embedded, ChartKind::Time) => draw_with(graph, options, &Lanes),
         (Engine::Dot, _) => draw_with(graph, options, &Graphviz::default()),
     }
-}
-
-fn draw_tree(
-    graph: &FlowGraph,
-    tree: CallTree,
-    options: &DrawOptions,
-) -> Result<String, DrawError> {
-    // DOT and Mermaid have no layout. An edge beside the tree may find no room between the columns.
-    if matches!(options.format, Format::Svg | Format::LayoutJson)
-        && let Some((set, _)) = in_columns(graph)
-        && let Some(placed) = place_columns(&measure(&set.labelled()).sized)?
-    {
-        return draw_placed(&set, options, &|_, _| Ok(placed.clone()));
-    }
-    draw_with(graph, options, &tree)
 }
 
 fn draw_map(graph: &FlowGraph, map: &RouteMap, options: &DrawOptions) -> String {

@@ -1,7 +1,7 @@
 //! Rendering options: output format, layout engine and other user settings.
 
 use crate::graph::heat::Heat;
-use crate::input::previous::Previous;
+use crate::layout::previous::Previous;
 
 /// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,14 +1,15 @@
-//! Checks whether labels are legible on a page or a screen, and collapses a graph until they are.
+//! Checks whether labels are legible on a page or a screen.
 
 use std::collections::{HashMap, HashSet};
 
-use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
+use crate::call_tree::select::DEFAULT_MAX_NODES;
+use crate::graph::annotations::ChartLayout;
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
+use crate::layout::Size;
 use crate::layout::columns::{place_columns, size_in_columns};
 use crate::layout::{
-    Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit, place_tree,
-    tree_size,
+    Direction, Embedded, Indented, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
 };
 use crate::output::column::place_in_column;
 use crate::output::measure::{columns, measure};
@@ -20,8 +21,6 @@ const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
 const MIN_REPORT_FONT_SIZE: f64 = 10.4;
 /// A report's graph leaves the plain left-to-right layout only to be displayed this much larger.
 const MIN_GAIN: f64 = 1.06;
-/// Percentages of the node limit to try in turn while names are too small.
-const NODE_LIMIT_PERCENTS: [usize; 7] = [90, 75, 62, 50, 40, 30, 22];
 
 /// Returns the font size of node names, in points, when the chart of `graph` with title and legend
 /// is scaled to fit a 1440 by 800 point laptop window or, for a call flow of spans, a page of 880 by
@@ -30,14 +29,18 @@ const NODE_LIMIT_PERCENTS: [usize; 7] = [90, 75, 62, 50, 40, 30, 22];
 /// # Errors
 /// Fails if layout fails.
 pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
+    Ok(TITLE_SIZE * chart_size(graph)?.scale_to_fit(svg::screen(graph)))
+}
+
+/// Returns the size of a chart with its title and legend.
+pub(crate) fn chart_size(graph: &FlowGraph) -> Result<Size, LayoutError> {
     let graph = &*graph.labelled();
     let mut scene = measure(graph);
-    let placed = match (graph.call_tree(), graph.direction()) {
-        (Some(tree), _) => tree.place(&scene.sized)?,
-        (None, Some(_)) => Embedded.place(&scene.sized)?,
-        (None, None) => place_on_screen(graph, &mut scene.sized)?,
+    let placed = match graph.direction() {
+        Some(_) => Embedded.place(&scene.sized)?,
+        None => place_on_screen(graph, &mut scene.sized)?,
     };
-    Ok(TITLE_SIZE * svg::size(graph, &placed).scale_to_fit(svg::screen(graph)))
+    Ok(svg::size(graph, &placed))
 }
 
 /// Whether all text of a report's chart is legible on its page or screen.
@@ -56,7 +59,7 @@ pub(crate) fn fits_page(graph: &FlowGraph, is_first: bool) -> bool {
     let size = match graph.is_in_columns() {
         true if is_first && columns::has_too_many(graph, &sized) => return false,
         true => size_in_columns(&sized),
-        false => tree_size(&sized, svg::inner_width(graph)).map(Some),
+        false => indented(graph).place(&sized).map(|placed| Some(placed.size)),
     };
     let Ok(Some(size)) = size else { return false };
 
@@ -66,7 +69,7 @@ pub(crate) fn fits_page(graph: &FlowGraph, is_first: bool) -> bool {
 
 /// Returns the least legible size of the names in a chart, in points. On a page, nothing may shrink.
 fn min_font_size(graph: &FlowGraph) -> f64 {
-    match (svg::is_for_page(graph), graph.is_report()) {
+    match (svg::is_for_page(graph) || graph.annotations.is_for_column(), graph.is_report()) {
         (true, _) => TITLE_SIZE,
         (false, true) => MIN_REPORT_FONT_SIZE,
         (false, false) => MIN_LEGIBLE_FONT_SIZE,
@@ -79,15 +82,17 @@ pub(super) fn place_on_screen(
     graph: &FlowGraph,
     sized: &mut SizedGraph,
 ) -> Result<Placed, LayoutError> {
-    if let Some(width) = graph.annotations.map_width {
+    if let Some(width) = graph.annotations.width.filter(|_| graph.annotations.is_structure()) {
         return place_in_column(graph, sized, width);
     }
 
-    // If the tree has no room for an edge, the layered engine routes it.
-    if sized.hints.aspect.is_none() && graph.frames().is_some() {
+    // If the columns have no room for an edge, the layered engine routes it.
+    if (sized.hints.aspect.is_none() || graph.annotations.is_for_column())
+        && graph.frames().is_some()
+    {
         let placed = match graph.is_in_columns() {
             true => place_columns(sized)?,
-            false => place_tree(sized, svg::inner_width(graph))?,
+            false => Some(indented(graph).place(sized)?),
         };
         if let Some(placed) = placed {
             return Ok(placed);
@@ -135,48 +140,23 @@ pub(super) fn place_on_screen(
     Ok(best)
 }
 
-impl FlowGraph {
-    /// Like [`FlowGraph::collapsed`], but keeps collapsing until node names are legible on a laptop
-    /// without zooming, if possible.
-    ///
-    /// # Errors
-    /// Fails if a name to expand matches nothing.
-    pub fn collapsed_until_legible(
-        &self,
-        options: &CollapseOptions,
-    ) -> Result<FlowGraph, ExpandError> {
-        // A layout failure is reported later, when the graph is drawn.
-        self.collapsed_until_legible_by(options, |graph| {
-            fitted_font_size(graph).unwrap_or(f64::INFINITY)
-        })
+fn indented(graph: &FlowGraph) -> Indented {
+    Indented {
+        width: svg::inner_width(graph),
+        is_inverted: graph.annotations.layout == ChartLayout::Callers,
     }
+}
 
-    /// Like [`FlowGraph::collapsed_until_legible`], with `font_size` computing the font size of names.
-    #[doc(hidden)]
-    pub fn collapsed_until_legible_by(
-        &self,
-        options: &CollapseOptions,
-        font_size: impl Fn(&FlowGraph) -> f64,
-    ) -> Result<FlowGraph, ExpandError> {
-        let mut best = self.collapsed(options)?;
-        if !options.open.is_empty() {
-            return Ok(best);
+impl FlowGraph {
+    /// Indents a tree whose columns would exceed the width of its column of text, or leave an edge no room.
+    pub(crate) fn indent_if_too_wide(&mut self) {
+        if !self.is_in_columns() || !self.annotations.is_for_column() {
+            return;
         }
-        let max_nodes = options.boxes_max.min(self.node_count());
-        let mut best_font_size = font_size(&best);
-        let min_font_size = min_font_size(self);
-        for percent in NODE_LIMIT_PERCENTS {
-            if best_font_size >= min_font_size {
-                break;
-            }
-            let mut fewer = options.clone();
-            fewer.boxes_max = max_nodes * percent / 100;
-            let collapsed = self.collapsed(&fewer)?;
-            let collapsed_font_size = font_size(&collapsed);
-            if collapsed_font_size > best_font_size {
-                (best, best_font_size) = (collapsed, collapsed_font_size);
-            }
+
+        let placed = place_columns(&measure(&self.labelled()).sized).ok().flatten();
+        if placed.is_none_or(|placed| placed.size.width > svg::inner_width(self)) {
+            self.annotations.layout = ChartLayout::Indented;
         }
-        Ok(best)
     }
 }

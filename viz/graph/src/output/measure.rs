@@ -9,6 +9,7 @@ pub(crate) mod polygons;
 
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
+use crate::graph::flow_graph::ClusterMembers;
 use crate::graph::flow_graph::{
     ChartKind, Cluster, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
 };
@@ -38,7 +39,7 @@ pub(crate) const CLUSTER_LINE: f64 = 16.0;
 
 /// Maximum line width in a node; longer titles wrap.
 const NODE_TEXT_WIDTH: f64 = 250.0;
-/// The same in a call tree, whose texts were already fitted to their place.
+/// The same in a structure chart, whose texts were already fitted to their place.
 const TREE_TEXT_WIDTH: f64 = 700.0;
 /// The same in a swimlane layout, where several columns share the width.
 const LANE_TEXT_WIDTH: f64 = 176.0;
@@ -108,21 +109,25 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         edges: Vec::with_capacity(graph.edge_count()),
         end_labels: Vec::with_capacity(graph.edge_count()),
     };
-    let is_tree = graph.call_tree().is_some();
-    let [title_width, label_width] = if is_tree || graph.annotations.is_context_tree {
-        [TREE_TEXT_WIDTH; 2]
-    } else {
-        [CLUSTER_TITLE_WIDTH, NODE_TEXT_WIDTH]
-    };
-    for cluster in &clusters {
+    let is_compact = graph.frames().is_some();
+    let text_widths = if is_compact { compact::text_widths(graph) } else { Vec::new() };
+    let members = FlowGraph::cluster_members(&clusters, &node_clusters);
+    for (index, cluster) in clusters.iter().enumerate() {
         let lines = graph.cluster_title_lines(cluster);
-        let title: Vec<Line> =
-            lines.iter().map(|line| Line::truncated(line, CLUSTER_SIZE, title_width)).collect();
+        let title: Vec<Line> = if is_compact {
+            let width = text_widths[first_member(&members, index).index()];
+            lines.iter().flat_map(|line| wrap(line, CLUSTER_SIZE, width, usize::MAX)).collect()
+        } else {
+            lines
+                .iter()
+                .map(|line| Line::truncated(line, CLUSTER_SIZE, CLUSTER_TITLE_WIDTH))
+                .collect()
+        };
         // Reserve no title space for an untitled cluster.
         let is_untitled = title.iter().all(|line| line.text.is_empty());
         let height = if is_untitled { 0.0 } else { CLUSTER_LINE * title.len() as f64 };
         let width = title.iter().map(|line| line.max_width).fold(0.0, f64::max);
-        let room = if graph.annotations.map_width.is_some() { ARROWHEAD_ROOM } else { 0.0 };
+        let room = if graph.annotations.is_structure() { ARROWHEAD_ROOM } else { 0.0 };
         let size = Size { width, height: height + room };
         scene.sized.clusters.push(SizedCluster { parent: cluster.parent, title: size });
         scene.clusters.push(title);
@@ -132,7 +137,6 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         ChartKind::Flow => NODE_TEXT_WIDTH,
         ChartKind::Time => LANE_TEXT_WIDTH,
     };
-    let is_compact = graph.frames().is_some();
     let note_size = style::note_size(graph);
     for ((id, node), cluster) in graph.nodes().zip(node_clusters) {
         let (sized, text) = match &node.authored {
@@ -142,7 +146,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
                 let text = NodeText { notes, cells: Some(cells), ..NodeText::default() };
                 (sized, text)
             }
-            None if is_compact => compact::measure(graph, id),
+            None if is_compact => compact::measure(graph, id, text_widths[id.index()]),
             None => {
                 let mut text = node_text(graph, id, note_size, max_width);
                 if graph.emphasis.finding_nodes.contains(&id) {
@@ -166,13 +170,12 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.sized.boxes.push(SizedNode { cluster, ..sized });
         scene.nodes.push(text);
     }
-    if is_tree {
-        nest_subtrees(graph, &mut scene.sized);
-    }
+
     scene.sized.hints = hints::for_graph(graph);
     let mut ports: Vec<Ports> = Vec::new();
     ports.resize_with(graph.node_count(), Ports::default);
     let label_size = style::edge_label_size(graph);
+    let parents = if is_compact { graph.tree_parents() } else { Vec::new() };
     for (id, from, to, edge) in graph.edges() {
         let mut label = describe::distinct_edge_label(graph, id, to);
         if graph.is_report() && !is_compact && graph.node(from).kind == NodeKind::Case {
@@ -182,8 +185,16 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
             label.retain(|line| !framed.whole.contains(line));
             label.extend_from_slice(&framed.rest);
         }
-        let mut lines =
-            Vec::from_iter(label.iter().map(|line| Line::truncated(line, label_size, label_width)));
+        let mut lines = if is_compact {
+            let child = from.max(to).index();
+            let is_in_tree = parents[child].is_some_and(|(_, edge)| edge == id);
+            let width = if is_in_tree { text_widths[child] } else { compact::SIDE_LABEL_WIDTH };
+            label.iter().flat_map(|line| wrap(line, label_size, width, usize::MAX)).collect()
+        } else {
+            Vec::from_iter(
+                label.iter().map(|line| Line::truncated(line, label_size, NODE_TEXT_WIDTH)),
+            )
+        };
         if graph.is_report() {
             lines.iter_mut().for_each(|line| line.max_width = line.width);
         }
@@ -199,6 +210,14 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     scene
 }
 
+/// Returns a node in a frame.
+fn first_member(members: &[ClusterMembers], mut frame: usize) -> NodeId {
+    while let ([], [inner, ..]) = (&members[frame].nodes[..], &members[frame].clusters[..]) {
+        frame = *inner;
+    }
+    members[frame].nodes.first().copied().unwrap_or_default()
+}
+
 /// Puts two of the reasons for a branch on each line, if it has many. Its figures, which follow, keep theirs.
 fn with_paired_reasons(mut label: Vec<String>) -> Vec<String> {
     let count = label.iter().take_while(|line| line.starts_with(char::is_alphabetic)).count();
@@ -207,19 +226,6 @@ fn with_paired_reasons(mut label: Vec<String>) -> Vec<String> {
         label.splice(..count, pairs);
     }
     label
-}
-
-/// Puts the subtree of each node of a call tree into that node's cluster.
-fn nest_subtrees(graph: &FlowGraph, sized: &mut SizedGraph) {
-    let outermost: Vec<_> =
-        (0..sized.boxes.len()).map(|node| sized.clusters_of(node).pop()).collect();
-    for (node, parent) in graph.tree_parents().into_iter().enumerate() {
-        let inherited = parent.and_then(|(parent, _)| sized.boxes[parent.index()].cluster);
-        match outermost[node] {
-            None => sized.boxes[node].cluster = inherited,
-            Some(own) => sized.clusters[own].parent = inherited.filter(|outer| *outer < own),
-        }
-    }
 }
 
 impl Scene {

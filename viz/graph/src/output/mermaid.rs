@@ -114,7 +114,7 @@ fn edge_statement(graph: &FlowGraph, id: EdgeId, from: NodeId, to: NodeId) -> St
     let is_dotted = is_hand_off || edge.provenance.is_dashed() || is_inferred;
     let shaft = if is_dotted { "-.->" } else { "-->" };
     let mut lines = describe::edge_label(graph, id, to);
-    if is_inferred && (lines.is_empty() || !graph.annotations.is_context_tree) {
+    if is_inferred && (lines.is_empty() || !graph.is_tree()) {
         lines.push("inferred".to_owned());
     }
     if graph.emphasis.concurrent_edges.contains(&id) {

@@ -12,4 +12,3 @@ pub(crate) mod mermaid;
 pub(crate) mod picture;
 pub(crate) mod route_map;
 pub(crate) mod svg;
-pub(crate) mod tree_columns;

@@ -28,6 +28,6 @@ mod real_fonts;
 mod six_charts;
 #[cfg(feature = "source")]
 mod source_parts;
-mod span_chart;
+mod spans;
 #[cfg(feature = "pdf")]
 mod viewers;

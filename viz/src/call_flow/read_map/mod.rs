@@ -16,13 +16,14 @@ mod way;
 
 use std::collections::BTreeMap;
 
-use raftlens_graph::internal::span_to_node;
+use raftlens_graph::internal::site_of;
 use raftlens_graph::{FlowGraph, FlowNode};
 use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::internal::analysis::inputs::TraceIds;
 use raftlens_tracer::internal::analysis::spans::Attribution;
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::model::read_stages::STAGES;
+
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::{Span, TraceSet, WaitState};
 
@@ -150,7 +151,7 @@ impl<'a> ReadMap<'a> {
         }
 
         // A log has several kinds of request.
-        let request = self.nodes.entry(0).or_insert_with(|| node_of(traces, root));
+        let request = self.nodes.entry(0).or_insert_with(|| node_of(root));
         if request.title != *root.name {
             *request = FlowNode {
                 identity: MIXED_REQUESTS.into(),
@@ -166,14 +167,14 @@ impl<'a> ReadMap<'a> {
             }
 
             // Another function runs `apply_reads` for a lease read. The node is that of the usual one.
-            let node = self.nodes.entry(stop.index()).or_insert_with(|| node_of(traces, span));
+            let node = self.nodes.entry(stop.index()).or_insert_with(|| node_of(span));
             let is_usual = |function: &str| STAGES.iter().any(|stage| stage.function == function);
             if !is_usual(&node.identity) && span.text(FUNCTION).is_some_and(is_usual) {
-                *node = node_of(traces, span);
+                *node = node_of(span);
             }
         }
         for (stop, span) in &way.calls {
-            self.nodes.entry(stop.index()).or_insert_with(|| node_of(traces, span));
+            self.nodes.entry(stop.index()).or_insert_with(|| node_of(span));
         }
         for stop in way.shown.iter() {
             if let Stop::Wait(state) = stop {
@@ -211,8 +212,8 @@ impl<'a> ReadMap<'a> {
 }
 
 /// Returns the node of a stage, which has the name of its span and the identity of its function.
-fn node_of(traces: &TraceSet, span: &Span) -> FlowNode {
-    let FlowNode { identity, file, line, .. } =
-        span_to_node(traces, span, span.text(FUNCTION).unwrap_or(&span.name), None);
+fn node_of(span: &Span) -> FlowNode {
+    let site = site_of(span);
+    let (identity, file, line) = (site.function.unwrap_or(site.name), site.file, site.line);
     FlowNode { identity, title: span.name.to_string(), file, line, ..FlowNode::default() }
 }

@@ -10,33 +10,29 @@ use super::label::Substitutions;
 use super::{attribute_text, text_lines};
 use crate::dot::parse::{self, Document, Value};
 use crate::dot::preprocess::Source;
-use crate::graph::annotations::{CallTree, Mark};
+use crate::graph::annotations::{ChartLayout, Mark};
+use crate::graph::cluster::Frames;
+use crate::graph::describe::{CONDITION_WIDTH, NOTE_WIDTH};
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use crate::graph::style::MEASUREMENT_SIZE;
+use crate::graph::text::wrap_at_spaces;
 
 /// The attributes that hold the content of a chart; all others are styles.
-const CONTENT: [&str; 11] = [
-    "id",
-    "identity",
-    "code",
-    "label",
-    "xlabel",
-    "tooltip",
-    "URL",
-    "sortv",
-    "class",
-    "legend",
-    "tree_columns",
-];
+const CONTENT: [&str; 10] =
+    ["id", "identity", "code", "label", "xlabel", "tooltip", "URL", "sortv", "class", "legend"];
 
 /// Returns `authored`, the graph of `document`, as a call tree if it was saved from one.
 pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph {
     let root = &document.subgraphs[0];
     let width = root.get("tree_width").and_then(|width| width.text.parse().ok());
     let (Some(kind), Some(width)) = (root.get("tree"), width) else { return authored };
-    let (is_inverted, columns) = (&*kind.text == "callers", root.get("tree_columns"));
-    authored.annotations.call_tree =
-        Some(CallTree { width, is_inverted, prefers_columns: columns.is_some() });
-    authored.annotations.paragraphs = lines(columns).into_iter().collect();
+
+    let layout = match &*kind.text {
+        "callers" => ChartLayout::Callers,
+        "columns" => ChartLayout::Columns,
+        _ => ChartLayout::Indented,
+    };
+    authored.annotations.width = Some(width);
 
     let mut order: Vec<NodeId> = authored.nodes().map(|(id, _)| id).collect();
     order.sort_by_key(|id| {
@@ -44,22 +40,107 @@ pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph
         position.and_then(|position| position.parse().ok()).unwrap_or(usize::MAX)
     });
 
-    let native = native(document, &authored, &order);
+    let mut graph = native(document, &authored, &order);
+    let mut is_tree = make_tree(&mut graph, layout);
     let written =
-        parse::document(&Source::plain(crate::dot::write(&native, None, crate::Heat::None), None));
-    let has_own_styles = written.is_ok_and(|written| styles(document).is_subset(&styles(&written)));
-    let mut graph = if has_own_styles { native } else { authored.subgraph(order.into_iter()) };
+        parse::document(&Source::plain(crate::dot::write(&graph, None, crate::Heat::None), None));
 
     // Only the indented layout draws an author's styles.
-    graph.annotations.call_tree.iter_mut().for_each(|tree| tree.prefers_columns &= has_own_styles);
-    if !clusters_hold_siblings(&graph) {
-        graph.annotations.call_tree = None;
+    if !written.is_ok_and(|written| styles(document).is_subset(&styles(&written))) {
+        graph = authored.subgraph(order.into_iter());
+        is_tree = make_tree(
+            &mut graph,
+            if layout == ChartLayout::Columns { ChartLayout::Indented } else { layout },
+        );
+    }
+
+    if !is_tree {
+        (graph.annotations.layout, graph.annotations.width) = (ChartLayout::Layered, None);
         graph.annotations.warnings.push(
             "a cluster holds callees of different functions, so the call order is not kept"
                 .to_owned(),
         );
     }
+
+    graph.indent_if_too_wide();
     graph
+}
+
+/// Gives a graph a layout, and makes its clusters the frames of a tree. Returns whether they can be that.
+fn make_tree(graph: &mut FlowGraph, layout: ChartLayout) -> bool {
+    let (mut clusters, mut of_node) = graph.clusters();
+    graph.annotations.layout = layout;
+    keep_roots(graph);
+    let Some(parents) = graph.context_callers() else { return false };
+
+    // A frame also holds all below its members, which a file need not say.
+    let mut callers = HashMap::new();
+    for (node, parent) in parents.into_iter().enumerate() {
+        let inherited = parent.and_then(|parent| of_node[parent.index()]);
+        let around =
+            |frame| Vec::from_iter(std::iter::successors(frame, |at: &usize| clusters[*at].parent));
+        let (own, outer) = (around(of_node[node]), around(inherited));
+        let Some(entered) = own.into_iter().take_while(|frame| !outer.contains(frame)).last()
+        else {
+            of_node[node] = inherited;
+            continue;
+        };
+        if *callers.entry(entered).or_insert(parent) != parent || inherited > Some(entered) {
+            return false;
+        }
+        clusters[entered].parent = inherited;
+    }
+
+    // A path had the names of subgraphs, since two frames may have one title.
+    let is_native = graph.authored.is_none();
+    let is_group =
+        Vec::from_iter(clusters.iter().map(|it| graph.annotations.groups.contains(&it.path)));
+    for at in (0..clusters.len()).filter(|_| is_native) {
+        let mut path = clusters[at].parent.map_or(Vec::new(), |outer| clusters[outer].path.clone());
+        path.push(graph.cluster_title(&clusters[at]));
+        graph.annotations.groups.extend(is_group[at].then(|| path.clone()));
+        clusters[at].path = path;
+    }
+
+    let is_condition = |at: &usize| is_native && !is_group[*at];
+    let conditions = (0..clusters.len()).filter(is_condition).collect();
+    graph.annotations.frames = Frames { clusters, of_node, conditions, ..Frames::default() };
+
+    // The frames now say where a node stands.
+    for id in (0..graph.node_count()).map(NodeId::new) {
+        graph.node_mut(id).owner.clear();
+    }
+    true
+}
+
+/// Marks the edges into a node that would make it no part of the tree in pre-order. An author has stated those.
+fn keep_roots(graph: &mut FlowGraph) {
+    let mut path: Vec<NodeId> = Vec::new();
+    for (node, parent) in (0..).map(NodeId::new).zip(graph.tree_parents()) {
+        while path.pop_if(|last| parent.is_none_or(|(parent, _)| *last != parent)).is_some() {}
+        if let Some((_, edge)) =
+            parent.filter(|_| path.is_empty() && graph.annotations.layout != ChartLayout::Callers)
+        {
+            graph.mark_beside_tree(edge);
+        }
+        path.push(node);
+    }
+}
+
+/// Joins the lines that the DOT writer has broken.
+fn paragraphs(lines: &[String], width: f64) -> Vec<String> {
+    let mut paragraphs: Vec<String> = Vec::new();
+    for line in lines {
+        let joined = paragraphs.last().map(|last| format!("{last} {line}"));
+        match joined
+            .filter(|text| wrap_at_spaces(text, MEASUREMENT_SIZE, width).last() == Some(line))
+        {
+            Some(text) => _ = paragraphs.last_mut().map(|last| *last = text),
+            None => paragraphs.push(line.clone()),
+        }
+    }
+
+    paragraphs
 }
 
 fn lines(value: Option<&Value>) -> Vec<String> {
@@ -81,15 +162,18 @@ fn native(document: &Document, authored: &FlowGraph, order: &[NodeId]) -> FlowGr
     for id in order {
         let attributes = &document.nodes[id.index()].attributes;
         let mut node = FlowNode { authored: None, ..authored.node(*id).clone() };
+        let mut below = Vec::new();
         node.owner = add_frames(&mut graph, document, &clusters.ancestors(document, id.index()));
         if let [title, notes @ ..] = &lines(attributes.get("label"))[..]
             && !matches!(node.kind, NodeKind::Struct { .. })
         {
             node.title.clone_from(title);
-            for line in notes.iter().cloned().chain(node.note.take()) {
-                node.add_note(line);
-            }
+            notes.clone_into(&mut below);
         }
+
+        // The notes of a record are in its external label.
+        below.extend(node.note.take().iter().flat_map(|note| note.lines()).map(str::to_owned));
+        paragraphs(&below, NOTE_WIDTH).into_iter().for_each(|line| node.add_note(line));
 
         for class in attribute_text(attributes, "class").unwrap_or_default().split(' ') {
             let mark = match class {
@@ -108,31 +192,32 @@ fn native(document: &Document, authored: &FlowGraph, order: &[NodeId]) -> FlowGr
         graph.add_parallel_edge(
             new_ids[&from],
             new_ids[&to],
-            FlowEdge { via, authored: None, ..edge.clone() },
+            FlowEdge {
+                via,
+                words: paragraphs(&edge.words, CONDITION_WIDTH),
+                authored: None,
+                ..edge.clone()
+            },
         );
     }
     graph
 }
 
-/// Records the titles of nested clusters, and returns their path, which their tooltips hold.
+/// Records the titles of nested clusters, and returns their path.
 fn add_frames(graph: &mut FlowGraph, document: &Document, subgraphs: &[usize]) -> Vec<String> {
     let mut path: Vec<String> = Vec::new();
     for subgraph in subgraphs.iter().map(|index| &document.subgraphs[*index]) {
         let own = |name: &str| {
             lines(subgraph.own.iter().find(|(key, _)| &**key == name).map(|(_, value)| value))
         };
-        let outer: String = path.iter().flat_map(|name| [name, " / "]).collect();
-        let tooltip = own("tooltip").join(" ");
-        path.push(
-            tooltip
-                .strip_prefix(&outer)
-                .filter(|name| !name.is_empty())
-                .unwrap_or(&subgraph.name)
-                .to_owned(),
-        );
 
-        graph.annotations.cluster_titles.insert(path.clone(), own("label").join("\n"));
-        if own("style").concat().contains("dashed") {
+        path.push(subgraph.name.to_string());
+
+        graph
+            .annotations
+            .cluster_titles
+            .insert(path.clone(), paragraphs(&own("label"), CONDITION_WIDTH).join("\n"));
+        if own("class").concat().contains("group") {
             graph.annotations.groups.push(path.clone());
         }
     }
@@ -157,14 +242,4 @@ fn styles(document: &Document) -> BTreeSet<[String; 3]> {
         }
     }
     styles
-}
-
-fn clusters_hold_siblings(graph: &FlowGraph) -> bool {
-    let mut cluster_parents = HashMap::new();
-    graph.nodes().zip(graph.tree_parents()).all(|((_, node), parent)| {
-        let parent = parent.map(|(parent, _)| parent);
-        node.owner
-            .first()
-            .is_none_or(|cluster| *cluster_parents.entry(cluster).or_insert(parent) == parent)
-    })
 }

@@ -279,6 +279,7 @@ fn convert_edge(
         to_port,
         authored: Some(Box::new(AuthoredEdge {
             attributes: attributes(&edge.attributes.all()),
+            end_label_lines: end_label_lines(&attributes(&edge.attributes.all())),
             look: style,
             from_side,
             to_side,
@@ -383,10 +384,9 @@ fn ranks(document: &Document, clusters: &Clusters, nodes: &[NodeId]) -> Vec<Auth
 }
 
 /// Returns how many of an edge's first and last label lines are its tail and head labels.
-pub(crate) fn end_label_lines(edge: &AuthoredEdge) -> [usize; 2] {
+fn end_label_lines(attributes: &[DotAttribute]) -> [usize; 2] {
     ["taillabel", "headlabel"].map(|name| {
-        let Some(attribute) = edge.attributes.iter().find(|attribute| attribute.name == name)
-        else {
+        let Some(attribute) = attributes.iter().find(|attribute| attribute.name == name) else {
             return 0;
         };
         let value = Value { text: attribute.value.as_str().into(), is_html: attribute.is_html };

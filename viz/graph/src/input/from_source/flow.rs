@@ -4,8 +4,8 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use super::{Call, CallKind, FlowOptions, Function, SourceError, SourceGraph};
+use crate::call_tree::names::similar_names;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
-use crate::input::from_trace::similar_names;
 
 /// Builds the call graph of `source`, or of the callees of one function.
 ///

@@ -1,6 +1,8 @@
-//! The call graph of Rust source. `source_chart` draws a selection of it.
+//! The call graph of Rust source. `call_flow/` draws a selection of it.
 
 pub(crate) mod aliases;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
+pub(crate) mod call_flow;
 mod cycles;
 pub(crate) mod flow;
 mod parts;

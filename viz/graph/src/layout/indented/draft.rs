@@ -57,7 +57,7 @@ impl Draft<'_> {
         draft.placed.normalize();
 
         // The labels of the edges to the lanes come later, and need their room.
-        for (node, rect) in draft.placed.boxes.iter().enumerate().filter(|_| tree.has_steps) {
+        for (node, rect) in draft.placed.boxes.iter().enumerate() {
             draft.placed.size.width = draft.placed.size.width.max(rect.x + tree.extent(node));
         }
         draft.placed
@@ -76,7 +76,7 @@ impl Draft<'_> {
 
             // The first frame has room on the last part of the edge, so that siblings line up.
             let padding = PADDING * tree.entered_frames(node).saturating_sub(1) as f64;
-            let x = start + padding + tree.label_room(node);
+            let x = start + padding;
             self.placed.boxes[node].x = x;
             self.trunks[node] =
                 x + STUB + if self.is_below[node] { 0.0 } else { tree.column_width(node) };
@@ -101,33 +101,7 @@ impl Draft<'_> {
         if self.is_straight_below(node) {
             return self.placed.boxes[caller].x;
         }
-        let mut start = self.trunks[caller];
-
-        // Shared code stands to the right of all siblings that call it.
-        for other in tree.further_callers(node) {
-            if tree.caller(other) == tree.caller(caller) && !self.is_below[caller] {
-                let right = self.placed.boxes[caller].x + tree.graph.boxes[other].size.width;
-                start = start.max(right + PADDING + STUB);
-            }
-        }
-
-        // An outcome stands to the right of all since its first branch, so that their edges can join.
-        if let Some(first) = tree.further_callers(node).min()
-            && tree.leads_to_outcome(caller)
-            && !self.is_below[caller]
-        {
-            let between = self.placed.boxes[first..node].iter().map(Rect::right);
-            start = start.max(between.fold(0.0, f64::max) + PADDING + STUB);
-        }
-
-        // A callee leaves the frame of its caller on the right, unless that has ended above it.
-        if let Some(frame) = tree.outer_frame(caller).filter(|_| tree.is_entry(node)) {
-            let is_in_row = !self.is_below[caller] && caller + 1 == node;
-            if is_in_row || tree.members[frame].last() > Some(&node) {
-                start = start.max(self.placed.clusters[frame].right());
-            }
-        }
-        start + BRANCH
+        self.trunks[caller] + BRANCH
     }
 
     fn is_straight_below(&self, node: usize) -> bool {
@@ -156,7 +130,7 @@ impl Draft<'_> {
             self.placed.arrows[edge] = self.route(caller, node);
             self.skyline.add(rect.x.min(self.trunks[caller] - STUB / 2.0), rect.x, line);
         }
-        let lowest = rect.bottom() + tree.margins[node];
+        let lowest = rect.bottom();
         self.skyline.add(rect.x - PADDING / 2.0, self.right_end(node) + PADDING / 2.0, lowest);
 
         let (mut top, mut bottom) = (line - tree.ascent(node), rect.bottom());
@@ -239,10 +213,6 @@ impl Draft<'_> {
         };
 
         let label = self.tree.label(node).map(|Size { width, height }| {
-            if !self.tree.has_steps {
-                return Rect { x: end.x - STUB - width, y: end.y - height - 2.0, width, height };
-            }
-
             // Its background must not cover the border of the node.
             let indent = if self.is_straight_below(node) { CAPTION_INDENT } else { 0.0 };
             Rect { x: head.x + indent, y: head.y - height - 1.0, width, height }

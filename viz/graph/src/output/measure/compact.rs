@@ -4,14 +4,16 @@
 //! SVG pins each text to its measured width, so these nodes reserve no room for a wider fallback font.
 
 use super::{
-    MAX_NOTE_LINES, MAX_TITLE_LINES, MIN_WIDTH, NodeText, SHAPE_PADDING, TITLE_LINE,
-    TREE_TEXT_WIDTH, embolden, field_lines, with_fields,
+    MAX_TITLE_LINES, MIN_WIDTH, NodeText, SHAPE_PADDING, TITLE_LINE, TREE_TEXT_WIDTH, embolden,
+    field_lines, with_fields,
 };
 use crate::graph::annotations::Mark;
+use crate::graph::describe;
 use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 use crate::graph::style::{CODE_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, code_lines, wrap, wrap_between_names};
 use crate::layout::{Point, SizedNode};
+use crate::output::svg::inner_width;
 
 /// Padding of the text, the gap before a figure, and the height of a note, in points.
 const PAD_X: f64 = 8.0;
@@ -20,8 +22,16 @@ const FIGURE_GAP: f64 = 9.0;
 const NOTE_LINE: f64 = 13.0;
 /// The baseline of a text, as a fraction of its line.
 pub(super) const BASELINE: f64 = 0.78;
-/// Maximum width of a line in points, by the number of frames that share the width of a page.
-const LINE_WIDTHS: [f64; 4] = [480.0, 480.0, 340.0, 230.0];
+/// The greatest and the least width of a line, in points: about 80 and 27 characters.
+const MAX_LINE_WIDTH: f64 = 480.0;
+const MIN_LINE_WIDTH: f64 = 160.0;
+/// The indentation of a callee, and what a frame takes on both sides, in points.
+const INDENT: f64 = 27.0;
+const FRAME_WIDTH: f64 = 12.0;
+/// The width that texts leave for the padding of a node and for a few edges beside the tree, in points.
+const RESERVED_WIDTH: f64 = 80.0;
+/// The width of the label of such an edge, in points.
+pub(super) const SIDE_LABEL_WIDTH: f64 = 150.0;
 /// Maximum width of a note, in points: about 50 characters.
 const NOTE_WIDTH: f64 = 300.0;
 
@@ -89,10 +99,34 @@ impl Header {
     }
 }
 
-/// Returns the size and the texts of a node.
-pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
+/// Returns the width that the texts of each node have if all above it is indented, in points.
+pub(super) fn text_widths(graph: &FlowGraph) -> Vec<f64> {
+    let (frames, parents) = (&graph.annotations.frames, graph.tree_parents());
+    let mut callee_counts = vec![0; graph.node_count()];
+    parents.iter().flatten().for_each(|(parent, _)| callee_counts[parent.index()] += 1);
+
+    let mut indents: Vec<f64> = Vec::new();
+    for parent in &parents {
+        // Of a chain of only callees, the layout indents just the first.
+        indents.push(parent.map_or(0.0, |(parent, _)| {
+            let is_chain = callee_counts[parent.index()] == 1
+                && frames.of_node[parent.index()] == frames.of_node[indents.len()];
+            indents[parent.index()] + if is_chain { INDENT / 2.0 } else { INDENT }
+        }));
+    }
+
+    let width = |(indent, frame): (&f64, &Option<usize>)| {
+        let depth = std::iter::successors(*frame, |at| frames.clusters[*at].parent).count();
+        let rest = inner_width(graph) - RESERVED_WIDTH - indent - FRAME_WIDTH * depth as f64;
+        rest.clamp(MIN_LINE_WIDTH, MAX_LINE_WIDTH)
+    };
+    indents.iter().zip(&frames.of_node).map(width).collect()
+}
+
+/// Returns the size and the texts of a node whose lines have `max_width` points.
+pub(super) fn measure(graph: &FlowGraph, id: NodeId, max_width: f64) -> (SizedNode, NodeText) {
     let (node, context) = (graph.node(id), graph.timings.contexts.get(&id));
-    let max_width = LINE_WIDTHS[graph.annotations.frames.columns.min(LINE_WIDTHS.len() - 1)];
+
     let is_wait = graph.annotations.mark(&node.identity) == Some(Mark::Wait);
     let has_tips = is_wait || node.kind == NodeKind::Case;
     let left = PAD_X + if has_tips { SHAPE_PADDING } else { 0.0 };
@@ -114,17 +148,16 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
         }
     }
 
-    let figures = context.iter().flat_map(|it| it.database.iter().chain([&it.figure, &it.more]));
-    let figures = Vec::from_iter(figures.map(String::as_str).filter(|text| !text.is_empty()));
-    let figures = joined(&figures);
+    let figures = joined(&describe::figures(graph, id));
     if !figures.is_empty() {
         let line = Line::truncated(&figures, MEASUREMENT_SIZE, TREE_TEXT_WIDTH);
         header.add_figure(line, max_width);
     }
     for note in node.note.iter().flat_map(|note| note.split('\n')) {
         // A note may be as wide as the name above it.
-        let width = header.texts.iter().map(PlacedText::right).fold(NOTE_WIDTH, f64::max);
-        for line in wrap_between_names(note, MEASUREMENT_SIZE, width, MAX_NOTE_LINES + 1) {
+        let width =
+            header.texts.iter().map(PlacedText::right).fold(NOTE_WIDTH.min(max_width), f64::max);
+        for line in wrap_between_names(note, MEASUREMENT_SIZE, width, usize::MAX) {
             header.add_line(Role::Note, line);
         }
     }
@@ -133,7 +166,7 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
         header.add_line(Role::Code, line);
     }
 
-    let fields = field_lines(node, MEASUREMENT_SIZE, NOTE_WIDTH);
+    let fields = field_lines(node, MEASUREMENT_SIZE, NOTE_WIDTH.min(max_width));
     let ends = header.texts.iter().map(PlacedText::right);
     let right = ends.chain(fields.iter().map(|line| left + line.width)).fold(0.0, f64::max);
     let corner = if node.kind == NodeKind::Variable { SHAPE_PADDING } else { 0.0 };
@@ -146,7 +179,7 @@ pub(super) fn measure(graph: &FlowGraph, id: NodeId) -> (SizedNode, NodeText) {
 }
 
 /// Joins figures as in `redis · 2 ms (+3 more)`.
-pub(super) fn joined(figures: &[&str]) -> String {
+pub(super) fn joined(figures: &[String]) -> String {
     figures.join(" · ").replace(" · (+", " (+")
 }
 

@@ -4,7 +4,6 @@ use super::LABEL_LINE;
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, NodeId};
 use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
-use crate::input::from_dot::end_label_lines;
 use crate::layout::{Point, Rect, Size};
 
 /// Longest line of such a label, in points.
@@ -23,7 +22,7 @@ pub(super) fn split(
     mut lines: Vec<Line>,
 ) -> ([Vec<Line>; 2], Vec<Line>) {
     let short = |text: &str| Line::truncated(text, end_label_size(graph), MAX_LINE_WIDTH);
-    let [tail, head] = edge.authored.as_deref().map_or([0, 0], end_label_lines);
+    let [tail, head] = edge.authored.as_deref().map_or([0, 0], |authored| authored.end_label_lines);
     if tail + head == 0 || tail + head > edge.words.len().min(lines.len()) {
         return (
             [Vec::new(), graph.head_label(from, to, edge).map(short).into_iter().collect()],

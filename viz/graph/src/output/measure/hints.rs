@@ -14,7 +14,7 @@ const MAP_GAPS: (f64, f64) = (8.0, 22.0);
 
 /// Returns the graph-level hints. The direction defaults to left to right.
 pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
-    if graph.annotations.map_width.is_some() {
+    if graph.annotations.is_structure() {
         let (box_gap, rank_gap) = (Some(MAP_GAPS.0), Some(MAP_GAPS.1));
         let direction = graph.direction().unwrap_or_default();
         return Hints { direction, box_gap, rank_gap, ..Hints::default() };

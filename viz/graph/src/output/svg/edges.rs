@@ -16,10 +16,6 @@ use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 /// Length and half-width of an arrowhead, in points.
 pub(super) const ARROWHEAD: (f64, f64) = (8.0, 3.4);
 
-/// The distances of the two bars of a concurrent call from its arrowhead, and half their length, in points.
-const BARS: [f64; 2] = [1.5, 4.7];
-const BAR_REACH: f64 = 5.5;
-
 /// The dashes of an inferred edge.
 pub(super) const DOTTED: &str = "1.5 3";
 /// Its width in a chart in columns, in points. A long curve of thinner dots is hard to follow.
@@ -45,7 +41,7 @@ pub(super) fn write(
 
     // The edges of a tree share their first part. There, calls and then the main path lie on top.
     let mut edges: Vec<_> = graph.edges().collect();
-    if graph.annotations.is_context_tree {
+    if graph.is_tree() {
         edges.sort_by_key(|(id, .., edge)| (is_main[id.index()], edge.kind == EdgeKind::Call));
     }
 
@@ -114,7 +110,7 @@ pub(super) fn write(
         };
         let width = match (is_finding || is_main, graph.has_edge_widths()) {
             (true, _) => style::BOLD_WIDTH,
-            (false, _) if is_inferred && graph.annotations.has_columns => DOTTED_WIDTH,
+            (false, _) if is_inferred && graph.annotations.has_columns() => DOTTED_WIDTH,
             (false, true) => style::effective_edge_width(edge, shares[id.index()]),
             (false, false) => style::effective_edge_width(edge, 0.0),
         };
@@ -122,10 +118,7 @@ pub(super) fn write(
             Some(authored) => authored_line(out, points, authored, color, width),
             None => line(out, points, color, dashed, width),
         }
-        // In columns, a frame or a note says that.
-        if is_concurrent && !graph.annotations.has_columns {
-            parallel_bars(out, points, color);
-        }
+
         if link.is_some() {
             out.close("a");
         }
@@ -155,22 +148,6 @@ pub(super) fn line(
     out.empty("path", &attributes);
     let head = arrowhead_path(tip, &base);
     out.empty("path", &[("class", "head"), ("d", &head), ("fill", color)]);
-}
-
-/// Writes the mark of a concurrent call, also for the legend: two bars across a line, before its head.
-pub(super) fn parallel_bars(out: &mut Markup, points: &[Point], color: &str) {
-    let (Some(tip), Some(base)) = (points.last(), arrowhead_base(points)) else { return };
-    let (dx, dy) = ((tip.x - base.x) / ARROWHEAD.0, (tip.y - base.y) / ARROWHEAD.0);
-
-    let mut path = String::new();
-    for distance in BARS {
-        let (x, y) = (base.x - dx * distance, base.y - dy * distance);
-        for (command, side) in [("M", BAR_REACH), ("L", -BAR_REACH)] {
-            path += &format!("{command}{} {}", number(x - dy * side), number(y + dx * side));
-        }
-    }
-    let attributes = [("class", "line"), ("d", &path), ("stroke", color), ("stroke-width", "1.3")];
-    out.empty("path", &attributes);
 }
 
 /// Writes a line with authored arrowheads and colours.
@@ -262,6 +239,7 @@ fn rounded_path(points: &[Point], shaft: &[Point]) -> String {
 /// Writes the labels, each on a background that matches the colour beneath it.
 pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: &Placed) {
     let mut occupied: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
+    let is_indented = graph.is_indented();
     let depths = match scene.frame_titles.is_empty() {
         true => scene.cluster_depths().into_iter().map(Some).collect(),
         false => frames::fill_levels(graph),
@@ -299,11 +277,8 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
         out.element("title", &[], &tooltip(graph, id, (from, to)));
         out.rect("behind", rect, 3.0, &[("fill", background), ("fill-opacity", "0.95")]);
         for (row, line) in scene.edges[id.index()].iter().enumerate() {
-            // In a call tree, a label starts where its node does.
-            let x = match graph.call_tree() {
-                Some(_) => rect.x + 3.0 + line.width / 2.0,
-                None => rect.center().x,
-            };
+            // In an indented tree, a label starts where its node does.
+            let x = if is_indented { rect.x + 3.0 + line.width / 2.0 } else { rect.center().x };
             let y = rect.y + 1.5 + LABEL_LINE * (row as f64 + 0.8);
             let is_failed = failures::is_failure_line(&line.text, graph.edge_failures(id));
             let style = if is_failed { FAILED_STYLE } else { style };

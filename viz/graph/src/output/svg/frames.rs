@@ -40,7 +40,7 @@ pub(super) fn write(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: 
 
     for (index, (cluster, level)) in clusters.enumerate() {
         let rect = &placed.clusters[index];
-        let title = describe::truncate(cluster.path.last().map_or("", String::as_str));
+        let title = describe::truncate(&graph.cluster_title(cluster));
 
         let color = if let Some(level) = level {
             let class = format!("cluster depth{}", level % style::CLUSTER_FILLS.len());

@@ -38,7 +38,6 @@ enum LegendSample {
     Provenance(Provenance),
     Faint,
     Inferred(EdgeKind),
-    Concurrent,
     Awaited,
     Heat(&'static [(Color, Color); STEPS]),
     Finding,
@@ -191,14 +190,7 @@ impl Entry {
                 edges::line(out, &ends, color, Some(edges::DOTTED), style::edge_width(0.1));
                 out.close("g");
             }
-            LegendSample::Concurrent => {
-                let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
-                out.open("g", &[("class", "arrow call concurrent")]);
-                let color = style::edge_color(EdgeKind::Call).light;
-                edges::line(out, &ends, color, None, style::edge_width(0.1));
-                edges::parallel_bars(out, &ends, color);
-                out.close("g");
-            }
+
             LegendSample::Awaited => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow data")]);
@@ -250,7 +242,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     if !graph.emphasis.finding_nodes.is_empty() {
         entries.push(Entry::new(LegendSample::Finding, style::FINDING.name));
     }
-    let is_map = graph.annotations.map_width.is_some();
+    let is_map = graph.annotations.is_structure();
     let kinds = [
         NodeKind::Function,
         NodeKind::Case,
@@ -263,7 +255,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             |other: &NodeKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
         // A report's plain nodes need no explanation.
         let is_obvious = graph.is_report() && kind == NodeKind::Function
-            || graph.annotations.has_columns && kind == NodeKind::Case;
+            || graph.annotations.has_columns() && kind == NodeKind::Case;
 
         // An external function has its own entry.
         let mut nodes = graph
@@ -279,14 +271,14 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         }
     }
     for mark in Mark::ALL {
-        let is_obvious = graph.annotations.has_columns && mark == Mark::Highlight;
+        let is_obvious = graph.annotations.has_columns() && mark == Mark::Highlight;
         if !is_obvious
             && graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark))
         {
             entries.push(Entry::new(LegendSample::Mark(mark), style::mark_style(mark).name));
         }
     }
-    let is_tree = graph.annotations.is_context_tree;
+    let is_tree = graph.is_tree();
     let edges = match graph.reading {
         ChartKind::Flow
             if is_tree && graph.nodes().all(|(_, node)| node.kind == NodeKind::Function) =>
@@ -326,9 +318,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             ),
         });
     }
-    if !graph.emphasis.concurrent_edges.is_empty() && !graph.annotations.has_columns {
-        entries.push(Entry::new(LegendSample::Concurrent, "concurrent"));
-    }
+
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
         let caption = match graph.reading {
             ChartKind::Flow => "back edge of a cycle",

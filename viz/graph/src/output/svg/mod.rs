@@ -148,7 +148,7 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
         }
         // Its author alone knows what the colours mean.
         ChartKind::Flow if graph.authored.is_some() => ".",
-        ChartKind::Flow if graph.annotations.is_context_tree => {
+        ChartKind::Flow if graph.is_tree() => {
             ". Solid grey edges are calls, and green edges lead to work that runs elsewhere."
         }
         ChartKind::Flow => {

@@ -53,7 +53,7 @@ pub(super) fn write(
             true => style::node_style(&node.kind),
             false => style::effective_node_style(node),
         };
-        let is_plain_branch = graph.annotations.has_columns && node.kind == NodeKind::Case;
+        let is_plain_branch = graph.annotations.has_columns() && node.kind == NodeKind::Case;
         if is_plain_branch && style.fill == style::node_style(&node.kind).fill {
             let NodeStyle { fill, stroke, .. } = style::node_style(&NodeKind::Function);
             style = NodeStyle { fill, stroke, ..style };
@@ -144,16 +144,16 @@ pub(super) fn write(
 fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &'a FlowNode)> {
     let mut nodes: Vec<_> = graph.nodes().collect();
 
-    // The steps of a source are read in the order of execution.
-    if graph.annotations.has_columns && graph.annotations.call_tree.is_some() {
+    // A tree is read in the order of execution.
+    if graph.has_tree_layout() {
         return nodes;
     }
     nodes.sort_by(|(one, _), (other, _)| {
         let position = |id: &NodeId| {
             let rect = &placed.boxes[id.index()];
             match graph.reading {
-                ChartKind::Flow if graph.call_tree().is_none() => (rect.x, rect.y),
-                ChartKind::Flow | ChartKind::Time => (rect.y, rect.x),
+                ChartKind::Flow => (rect.x, rect.y),
+                ChartKind::Time => (rect.y, rect.x),
             }
         };
         let (one, other) = (position(one), position(other));
@@ -252,7 +252,7 @@ fn texts(
     if is_finding {
         out.open("g", &[("font-weight", "bold")]);
     }
-    // A call tree is read down its left edges, like an outline. So are the paragraphs and quotes of a map.
+    // The paragraphs and quotes of a structure chart are read down their left edges.
     let is_left = graph.annotations.is_for_column();
     let middle =
         |line: &Line| if is_left { rect.x + PAD_X + line.width / 2.0 } else { rect.center().x };

@@ -3,7 +3,7 @@
 use super::Shading;
 use super::legend::{self, Legend};
 use super::markup::{Markup, TextStyle};
-use crate::graph::annotations::CallTree;
+use crate::graph::annotations::COLUMN_MARGIN;
 use crate::graph::distribution::Distribution;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::graph::source_link::sanitize_link;
@@ -54,13 +54,13 @@ const SUBTITLE_STYLE: TextStyle =
 
 /// Whether a chart is set for a page. A chart of spans is, unless its author asks for a greater width.
 pub(crate) fn is_for_page(graph: &FlowGraph) -> bool {
-    graph.annotations.screen_width.map_or(graph.is_report(), |width| f64::from(width) <= PAGE.width)
+    graph.is_report() && graph.annotations.width.is_none_or(|width| f64::from(width) <= PAGE.width)
 }
 
 /// Returns the area that a chart is read in: a page, or the window of a laptop.
 pub(crate) fn screen(graph: &FlowGraph) -> Size {
-    let area = if is_for_page(graph) { PAGE } else { SCREEN };
-    Size { width: graph.annotations.screen_width.map_or(area.width, f64::from), ..area }
+    let area = if is_for_page(graph) || graph.annotations.is_for_column() { PAGE } else { SCREEN };
+    Size { width: graph.annotations.width.map_or(area.width, f64::from), ..area }
 }
 
 /// Returns the scale at which a report of this size opens in its window.
@@ -71,12 +71,11 @@ pub(crate) fn screen_scale(graph: &FlowGraph, size: Size) -> f64 {
 
 /// Returns the width of that area without the margins, in points.
 pub(crate) fn inner_width(graph: &FlowGraph) -> f64 {
-    column_tree(graph).map_or(screen(graph).width - 2.0 * MARGIN, CallTree::inner_width)
+    screen(graph).width - 2.0 * margin(graph)
 }
 
-/// Returns the tree of a chart of call sites that is read in a column of text, in either of its layouts.
-fn column_tree(graph: &FlowGraph) -> Option<CallTree> {
-    graph.call_tree().or(graph.annotations.call_tree.filter(|_| graph.annotations.has_columns))
+fn margin(graph: &FlowGraph) -> f64 {
+    if graph.annotations.is_for_column() { COLUMN_MARGIN } else { MARGIN }
 }
 
 /// Returns the distribution that a chart plots.
@@ -98,16 +97,8 @@ pub(super) struct PageLayout {
 
 impl PageLayout {
     pub(super) fn new(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
-        if let Some(tree) = column_tree(graph) {
-            return PageLayout::column(graph, placed, shading, tree);
-        }
-        if let Some(width) = graph.annotations.map_width {
-            return PageLayout::column(
-                graph,
-                placed,
-                shading,
-                CallTree { width, is_inverted: false, prefers_columns: false },
-            );
+        if graph.annotations.is_for_column() {
+            return PageLayout::column(graph, placed, shading);
         }
         if !graph.is_report() {
             return PageLayout::plain(graph, placed, shading);
@@ -125,8 +116,8 @@ impl PageLayout {
     }
 
     /// Lays out a call tree or a map, whose title and legend wrap at its width.
-    fn column(graph: &FlowGraph, placed: &Placed, shading: &Shading, tree: CallTree) -> PageLayout {
-        let (margin, limit) = (CallTree::MARGIN, tree.inner_width().max(placed.size.width));
+    fn column(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
+        let (margin, limit) = (COLUMN_MARGIN, inner_width(graph).max(placed.size.width));
         let mut heading = wrap(&graph.title, HEADING_SIZE, limit, 3);
         heading.retain(|line| !line.text.is_empty());
         let legend = Legend::new(graph, shading, limit);
@@ -234,7 +225,7 @@ impl PageLayout {
         let legend = Legend::new(graph, shading, inner);
 
         // A tree begins at the top left, like the text above it.
-        let is_tree = graph.annotations.is_context_tree;
+        let is_tree = graph.is_tree();
         let indent = if is_tree { 0.0 } else { (inner - placed.size.width) / 2.0 };
         let mut graph_at = Point { x: MARGIN + indent, y: top };
         let mut bottom = top + placed.size.height;
@@ -257,7 +248,7 @@ impl PageLayout {
                 let mut height = left.clamp(MIN_PLOT.height, MAX_PLOT.height);
 
                 // A tree leaves out steps to make room for its plot, which the stages of reads cannot.
-                if is_for_page(graph) && !graph.annotations.is_context_tree {
+                if is_for_page(graph) && !graph.is_tree() {
                     let rest = PAGE.height - bottom - PLOT_GAP - legend.height() - MARGIN;
                     height = height.min(rest.floor().max(MIN_PAGE_PLOT_HEIGHT));
                 }
@@ -272,8 +263,7 @@ impl PageLayout {
 
     /// Writes the title and the subtitle.
     pub(super) fn write_heading(&self, out: &mut Markup, graph: &FlowGraph) {
-        let is_column = column_tree(graph).is_some() || graph.annotations.map_width.is_some();
-        let margin = if is_column { CallTree::MARGIN } else { MARGIN };
+        let margin = margin(graph);
         let mut y = margin + HEADING_SIZE - HEADING_LINE;
         if graph.is_report() {
             out.open("g", &[("font-weight", "bold")]);

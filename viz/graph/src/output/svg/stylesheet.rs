@@ -60,7 +60,7 @@ pub(super) fn css(graph: &FlowGraph) -> String {
     let emphasis =
         EMPHASIS_RULES.iter().filter(|_| is_emphasized(graph)).map(|rule| (*rule).to_owned());
     let overrides = override_rules(&provenances).into_iter().chain(emphasis);
-    let of_columns = frames::RULES.iter().filter(|_| graph.annotations.has_columns);
+    let of_columns = frames::RULES.iter().filter(|_| graph.annotations.has_columns());
     let of_columns = of_columns.map(|rule| (*rule).to_owned());
     for rule in rules(has_errors).into_iter().chain(of_columns).chain(marks).chain(overrides) {
         out.push_str(&rule);

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use super::code::Code;
 use crate::graph::spelling::letters;
-use crate::source_chart::comments::SourceText;
+use crate::input::from_source::call_flow::comments::SourceText;
 
 /// Maximum length of a name that is searched, in bytes. It bounds the prefixes that a search holds.
 const MAX_NAME: usize = 200;

@@ -9,7 +9,7 @@ use super::EvidenceRelation;
 use super::run::{Period, Run};
 use crate::graph::latency::Latency;
 use crate::graph::spelling::key;
-use crate::span_chart::{Operation, is_frame};
+use crate::input::from_spans::{Operation, is_frame};
 use crate::written_chart::model::{ModelRole, WrittenChart};
 use crate::written_chart::names::{Match, Names, best_match, last_segment, prefer};
 

@@ -14,7 +14,7 @@ pub use run::Run;
 use std::path::PathBuf;
 
 use crate::input::from_source::SourceGraph;
-use crate::source_chart::SourceModel;
+use crate::input::from_source::call_flow::SourceModel;
 use code::Code;
 
 /// The source and the run that charts are checked against.

@@ -10,8 +10,8 @@ use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
 use crate::graph::latency::Latency;
 use crate::graph::span_source::SpanSource;
 use crate::graph::spelling::key;
-use crate::input::from_trace::{FromTraceError, Options, Scope};
-use crate::span_chart::{ContextTree, NameIndex, Operation};
+use crate::input::from_spans::{ContextTree, NameIndex, Operation};
+use crate::input::from_spans::{FromTraceError, Options, Scope};
 
 /// The spans of a run, added up by calling context.
 #[derive(Debug, Default)]

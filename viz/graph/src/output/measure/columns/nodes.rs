@@ -2,6 +2,7 @@
 
 use super::texts::Widths;
 use crate::graph::annotations::Mark;
+use crate::graph::describe;
 use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 use crate::graph::style::{CODE_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, code_lines, wrap_pinned};
@@ -24,7 +25,7 @@ pub(super) struct NodeWords<'a> {
     name: &'a str,
     is_bold: bool,
     /// The database, the count with the time, and the number of undrawn callees. Each stays on one line.
-    figures: Vec<&'a str>,
+    figures: Vec<String>,
     notes: Vec<&'a str>,
     quote: &'a str,
     fields: &'a [String],
@@ -47,14 +48,12 @@ impl<'a> NodeWords<'a> {
         let (node, context) = (graph.node(id), graph.timings.contexts.get(&id));
         let is_wait = graph.annotations.mark(&node.identity) == Some(Mark::Wait);
         let has_plain_sides = !is_wait && !matches!(node.kind, NodeKind::Case | NodeKind::Variable);
-        let figures =
-            context.iter().flat_map(|it| it.database.iter().chain([&it.figure, &it.more]));
 
         let mut words = NodeWords {
             qualifier: context.map_or("", |context| &context.qualifier),
             name: &node.title,
             is_bold: graph.emphasis.finding_nodes.contains(&id),
-            figures: figures.map(String::as_str).filter(|text| !text.is_empty()).collect(),
+            figures: describe::figures(graph, id),
             notes: node.note.iter().flat_map(|note| note.split('\n')).collect(),
             quote: context.map_or("", |context| &context.quote),
             fields: match &node.kind {
@@ -138,11 +137,11 @@ impl<'a> NodeWords<'a> {
     /// Returns the figures on as few lines as hold them.
     fn figure_lines(&self, room: f64) -> Vec<String> {
         let mut lines: Vec<String> = Vec::new();
-        for figure in self.figures.iter().copied() {
-            let longer = lines.last().map(|last| joined(&[last, figure]));
+        for figure in self.figures.iter() {
+            let longer = lines.last().map(|last| joined(&[last.clone(), figure.clone()]));
             match longer.filter(|line| Line::new(line, MEASUREMENT_SIZE).width <= room) {
                 Some(line) => _ = lines.last_mut().map(|last| *last = line),
-                None => lines.push(figure.to_owned()),
+                None => lines.push(figure.clone()),
             }
         }
         lines

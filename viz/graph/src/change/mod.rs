@@ -1,5 +1,0 @@
-//! Graph transformations between input and output: collapse and diff.
-
-pub(crate) mod collapse;
-pub mod diff;
-mod waits;
