@@ -74,6 +74,7 @@ pub(super) fn has_method(wrapper: &str, name: &str) -> bool {
                 | "is_ok"
                 | "is_err"
         ),
+        "MaybeUninit" => name.starts_with("assume_init"),
         "Cow" => matches!(name, "into_owned" | "to_mut"),
         "ArcSwap" => matches!(name, "load" | "store" | "swap" | "load_full"),
         _ => false,

@@ -113,7 +113,15 @@ impl Walker<'_, '_> {
 
     /// Returns the name of the type that has an external method. A type of the source only inherits
     /// it, from a trait or through `Deref`, and so does not lend it its name.
-    fn method_owner(&self, receiver: &Ty) -> Option<String> {
+    fn method_owner(&self, receiver: &Ty, method: &str) -> Option<String> {
+        // Its contents cannot be used before they are initialized.
+        if let Ty::Foreign(name, _) = receiver
+            && &**name == "MaybeUninit"
+            && std_types::has_method(name, method)
+        {
+            return Some(name.to_string());
+        }
+
         match self.unwrap_wrappers(receiver) {
             local @ Ty::Local(..) => {
                 match self.unwrap_wrappers(&self.tables.assoc(&local, "Target", 0)) {
@@ -158,7 +166,7 @@ impl Walker<'_, '_> {
         let at = line(call.method.span());
         let candidates = self.possible_methods(call, receiver, name);
         self.record_unmatched_method(name, at, candidates);
-        self.boundary_step(self.method_owner(receiver), name, at, candidates > 0);
+        self.boundary_step(self.method_owner(receiver, name), name, at, candidates > 0);
 
         // Infer a list's element type from what is inserted.
         if let Expr::Path(path) = &*call.receiver

@@ -182,19 +182,12 @@ impl Walker<'_, '_> {
 
     /// Returns the name of the foreign type or trait that a method of `ty` belongs to.
     pub(super) fn owner_name(&self, ty: &Ty) -> Option<String> {
-        let first_foreign = |bounds: &[TraitRef]| {
-            bounds.iter().find_map(|bound| match bound {
-                TraitRef::Foreign(name, _) => Some(name.to_string())
-                    .filter(|name| !matches!(name.as_str(), "Send" | "Sync" | "Clone" | "Sized")),
-                TraitRef::Local(..) | TraitRef::Call(_) => None,
-            })
-        };
         match &self.unwrap_wrappers(ty) {
             unnamed if unnamed.is_unnamed() => None,
             Ty::Foreign(name, _) => Some(name.to_string()),
             Ty::Local(index, _) => Some(self.tables.types[*index].name.to_string()),
-            Ty::Param(index) => first_foreign(&self.tables.params[*index].bounds),
-            Ty::Bound(bounds) => first_foreign(bounds),
+            Ty::Param(index) => only_foreign_bound(&self.tables.params[*index].bounds),
+            Ty::Bound(bounds) => only_foreign_bound(bounds),
             Ty::Assoc(_, name) => Some(name.to_string()),
             Ty::Unknown | Ty::Tuple(_) | Ty::Function(_) | Ty::Part(_) => None,
         }
@@ -490,4 +483,18 @@ impl Walker<'_, '_> {
             );
         }
     }
+}
+
+/// Returns the trait of another crate that must declare a method of a type with these bounds. Of several, any may.
+fn only_foreign_bound(bounds: &[TraitRef]) -> Option<String> {
+    let is_marker = |name: &str| {
+        matches!(name, "Send" | "Sync" | "Clone" | "Copy" | "Sized" | "Unpin" | "Debug")
+    };
+    let mut names = bounds.iter().filter_map(|bound| match bound {
+        TraitRef::Foreign(name, _) if !is_marker(name) => Some(name),
+        TraitRef::Foreign(..) | TraitRef::Local(..) | TraitRef::Call(_) => None,
+    });
+
+    let first = names.next()?;
+    names.all(|other| other == first).then(|| first.to_string())
 }

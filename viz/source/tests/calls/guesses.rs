@@ -154,3 +154,20 @@ fn a_conversion_is_listed_as_unresolved_but_is_no_gap_in_the_outline() {
     }
     assert_eq!(gaps, ["decode"]);
 }
+
+#[test]
+fn an_external_method_is_named_only_after_a_type_or_trait_that_must_have_it() {
+    let source = read_crate(
+        "fn caller<R: Read + Send, F: Read + Seek, K: Hash>(one: R, two: F, key: MaybeUninit<K>) {
+             one.read_exact(); two.rewind(); key.assume_init();
+         }",
+    );
+
+    let mut owners = Vec::new();
+    for step in source.outlines.functions.iter().flat_map(|outline| &outline.steps) {
+        if let StepKind::Boundary(call) = &step.kind {
+            owners.push(call.owner.as_deref());
+        }
+    }
+    assert_eq!(owners, [Some("Read"), None, Some("MaybeUninit")]);
+}
