@@ -270,6 +270,21 @@ fn a_picture_of_the_release_9f6e4db5_passes_while_it_is_true() {
 }
 
 #[test]
+fn a_first_draft_of_the_release_4e8a554b_is_outdated_by_any_edit() {
+    let recipe = "source = \"../src\"\nroot = \"gate\"\n";
+    let project = Project::new();
+    project.write("src/lib.rs", include_str!("stored_chart/lib.rs.txt"));
+    project.write("docs/draft.toml", recipe);
+    project.write("docs/draft.svg", include_str!("stored_chart/gate-draft.svg"));
+    project.run(0, "check docs");
+
+    for edit in ["hide = ['greet']", "highlight = ['greet']", "notes = { sell = 'Cash only.' }"] {
+        project.write("docs/draft.toml", &format!("{recipe}{edit}\n"));
+        assert!(project.run(1, "check docs").contains("outdated"), "{edit}");
+    }
+}
+
+#[test]
 fn a_map_with_two_roots_is_saved_drawn_and_checked() {
     let project = Project::new();
     let options = "--style map --root ship --root weigh --show pick,Depot.stock";
