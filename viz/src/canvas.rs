@@ -1,5 +1,6 @@
 //! Writes the shapes and text of timelines and sequence diagrams as SVG, in a light and a dark theme.
 
+pub(crate) use raftlens_graph::internal::Anchor;
 use raftlens_graph::internal::{
     BACKGROUND, Color, FONT_STACK, Line, Markup, Point, Rect, SECONDARY_TEXT, TEXT, number, wrap,
 };
@@ -51,14 +52,6 @@ pub(crate) fn wrap_within(text: &str, size: f64, width: f64, max_lines: usize) -
 
     // Some scripts, such as CJK, are equally wide in every font.
     wrap(text, size, width, max_lines)
-}
-
-/// The horizontal alignment of the lines of a label.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Anchor {
-    Start,
-    Middle,
-    End,
 }
 
 /// The font of a line of text.
@@ -181,20 +174,10 @@ impl Svg {
     /// Draws a line of text on the baseline at `at`. It is pinned to its measured width.
     pub(crate) fn text(&mut self, line: &Line, font: Font, anchor: Anchor, at: Point) {
         let Paint(name, color) = font.paint;
-        let [x, y, size, width] = [at.x, at.y, font.size, line.width].map(number);
         let class = format!("fill-{name}");
-        let mut attributes = vec![("class", &*class), ("x", &x), ("y", &y)];
-        attributes.extend([("font-size", &*size), ("fill", color.light)]);
-        attributes.extend([("textLength", &*width), ("lengthAdjust", "spacingAndGlyphs")]);
-        attributes.extend(font.is_bold.then_some(("font-weight", "bold")));
-        match anchor {
-            Anchor::Start => {}
-            Anchor::Middle => attributes.push(("text-anchor", "middle")),
-            Anchor::End => attributes.push(("text-anchor", "end")),
-        }
-        if !line.text.is_empty() {
-            self.0.element("text", &attributes, &line.text);
-        }
+        let mut look = vec![("class", &*class), ("fill", color.light)];
+        look.extend(font.is_bold.then_some(("font-weight", "bold")));
+        self.0.styled(line, anchor, at, font.size, &look);
     }
 }
 

@@ -115,6 +115,7 @@ fn hints(source: &mut Source<'_>, nodes: usize) -> Hints {
     let known = if source.chance(4) { source.below(nodes + 2) } else { 0 };
     let middle = |source: &mut Source<'_>| Point { x: source.side(), y: source.side() };
     Hints {
+        is_sequence: false,
         direction: [LeftRight, TopDown, RightLeft, BottomUp][source.below(4)],
         splines: [Splines::Curved, Splines::Polyline, Splines::Orthogonal, Splines::Straight]
             [source.below(4)],

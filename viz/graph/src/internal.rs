@@ -35,9 +35,9 @@ pub use crate::input::from_spans::{
 };
 pub use crate::layout::previous::{Previous, PreviousError};
 pub use crate::layout::{
-    EdgeHints, Embedded, Graphviz, Hints, Lanes, Layout, LayoutError, Outline, Placed, PlacedEdge,
-    Point, Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
-    SizedPort, Splines, layout_json, layout_violations, quality,
+    EdgeHints, Embedded, Graphviz, Hints, Layout, LayoutError, Outline, Placed, PlacedEdge, Point,
+    Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort,
+    Splines, layout_json, layout_violations, quality,
 };
 pub use crate::output::draw::{Geometry, draw_with_geometry};
 pub use crate::output::draw::{draw_with, sized};
@@ -46,6 +46,7 @@ pub use crate::output::legible::fitted_font_size;
 pub use crate::output::legible::is_legible;
 #[cfg(feature = "png")]
 pub use crate::output::picture::PictureFonts;
+pub use crate::output::shapes::Anchor;
 pub use crate::output::svg::markup::{Markup, number};
 #[cfg(feature = "source")]
 pub use crate::written_chart::check;

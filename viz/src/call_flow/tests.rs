@@ -467,8 +467,8 @@ fn a_single_call_has_no_percentiles() {
     let mut options = CallFlowOptions::default();
     options.spans.trace_id = Some(TraceId(1));
     let map = svg(&without_findings(&reads(), &options).unwrap().graph);
-    let columns = texts(&map, "columns").concat();
-    assert!(columns.ends_with("|500 µs|100%") && !columns.contains("p99"), "{columns}");
+    assert_eq!(texts(&map, "columns"), ["time|share of the time"]);
+    assert_eq!(texts(&map, "row").last().unwrap(), "whole read|500 µs|100%");
 
     options.draws_calls = true;
     let svg = svg(&without_findings(&reads(), &options).unwrap().graph);

@@ -75,6 +75,11 @@ impl Emphasis {
 
 #[doc(hidden)]
 impl FlowGraph {
+    /// Whether a node is one of those that a finding is about.
+    pub(crate) fn is_finding(&self, id: NodeId) -> bool {
+        self.emphasis.finding_nodes.contains(&id)
+    }
+
     /// Whether the chart has a subtitle and the quiet palette of a report.
     pub fn is_report(&self) -> bool {
         self.annotations.report.is_some()

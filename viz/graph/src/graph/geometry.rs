@@ -249,6 +249,8 @@ pub struct Hints {
     pub rank_gap: Option<f64>,
     /// Rank constraints, with node indices.
     pub ranks: Vec<(RankKind, Vec<usize>)>,
+    /// Whether the nodes are successive events, each of which has a rank of its own.
+    pub is_sequence: bool,
     /// Requested aspect ratio (width / height).
     pub aspect: Option<f64>,
     /// Node centres in a previous layout, in node order, for the nodes that it had. Keeps the

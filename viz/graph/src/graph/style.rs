@@ -201,6 +201,13 @@ pub(crate) fn mark_stroke(mark: Mark) -> (&'static str, &'static str) {
     }
 }
 
+/// The colours of a map: its lines, its waits, and its bars for all reads and for those of a finding.
+pub(crate) const WAY: Color = Color { light: "#a9bacb", dark: "#566879" };
+pub(crate) const SHORTCUT: Color = Color { light: "#8fcf9f", dark: "#3f7d52" };
+pub(crate) const WAIT_FILL: Color = Color { light: "#e2edf7", dark: "#23384c" };
+pub(crate) const BAR: Color = Color { light: "#7d9cbb", dark: "#6e92b5" };
+pub(crate) const AFFECTED_BAR: Color = Color { light: "#f0b48f", dark: "#8a5330" };
+
 /// The provenance-specific styles.
 pub(crate) const PROVENANCE_STYLES: [NodeStyle; 3] = [UNDOCUMENTED, ADDED, SLOWER];
 

@@ -12,7 +12,6 @@ mod graphviz;
 mod indented;
 mod json;
 mod labels;
-mod lanes;
 mod layered;
 pub(crate) mod previous;
 mod quality;
@@ -34,7 +33,6 @@ pub use geometry::{
 pub use graphviz::Graphviz;
 pub(crate) use indented::Indented;
 pub use json::layout_json;
-pub use lanes::Lanes;
 pub use quality::{Quality, quality};
 pub(crate) use rounding::Corner;
 pub(crate) use rounding::corners;
@@ -107,14 +105,6 @@ pub enum LayoutError {
     DotFailed {
         /// The error message from Graphviz or the OS.
         reason: String,
-    },
-    /// A swimlane layout has nested clusters.
-    #[error(
-        "cluster {cluster} is nested in another one: a sequence chart has one column per process"
-    )]
-    NestedLanes {
-        /// Index of the nested cluster.
-        cluster: usize,
     },
     /// The embedded engine failed on this graph.
     #[error("the embedded layout failed on {boxes} nodes and {arrows} edges: {reason}")]

@@ -4,13 +4,11 @@ use thiserror::Error;
 
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
-use crate::graph::route_map::RouteMap;
 use crate::layout::{
-    self, Direction, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size,
-    SizedGraph,
+    self, Direction, Embedded, Graphviz, Layout, LayoutError, Placed, Point, Size, SizedGraph,
 };
 use crate::output::legible::place_on_screen;
-use crate::output::measure::measure;
+use crate::output::measure::{Scene, measure};
 use crate::output::{call_order, mermaid, route_map, svg};
 
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
@@ -29,9 +27,11 @@ pub enum DrawError {
 /// Fails if layout fails: `dot` is requested but missing, or the engine cannot handle the graph.
 pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawError> {
     // A map has a fixed layout, which only a direction or another engine replaces.
-    let map = graph.route_map().filter(|_| graph.direction().is_none());
-    if let (Some(map), Engine::Embedded) = (map, options.engine) {
-        return Ok(draw_map(graph, map, options));
+    let is_placed = matches!(options.format, Format::Svg | Format::LayoutJson);
+    let has_fixed_layout = graph.direction().is_none() && options.engine == Engine::Embedded;
+    if let Some(map) = graph.route_map().filter(|_| is_placed && has_fixed_layout) {
+        let (scene, placed) = route_map::place(graph, map);
+        return Ok(write(graph, &scene, &placed, options));
     }
 
     // A tree runs from left to right anyway.
@@ -43,23 +43,8 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
         {
             draw_placed(graph, options, &place_on_screen)
         }
-        (Engine::Embedded, ChartKind::Flow) => draw_with(graph, options, &Embedded),
-        (Engine::Embedded, ChartKind::Time) => draw_with(graph, options, &Lanes),
+        (Engine::Embedded, _) => draw_with(graph, options, &Embedded),
         (Engine::Dot, _) => draw_with(graph, options, &Graphviz::default()),
-    }
-}
-
-fn draw_map(graph: &FlowGraph, map: &RouteMap, options: &DrawOptions) -> String {
-    let source_url = options.source_url.as_deref();
-    match options.format {
-        Format::Dot => dot::write(graph, source_url, options.heat),
-        Format::Mermaid => mermaid::write(graph, source_url),
-        Format::Svg => svg::route_map::write(graph, map, &route_map::place(graph, map), source_url),
-        Format::LayoutJson => {
-            let (mut sized, placed) = (measure(graph).sized, route_map::place(graph, map).placed);
-            sized.hints.direction = Direction::TopDown;
-            layout::layout_json(&sized, &placed, &dot::node_names(graph))
-        }
     }
 }
 
@@ -94,10 +79,8 @@ pub fn draw_with_geometry(
     options: &DrawOptions,
 ) -> Result<(String, Geometry), DrawError> {
     if let Some(map) = graph.route_map() {
-        let layout = route_map::place(graph, map);
-        let svg = svg::route_map::write(graph, map, &layout, options.source_url.as_deref());
-        let (size, origin) = (layout.placed.size, Point { x: 0.0, y: 0.0 });
-        return Ok((svg, Geometry { size, origin, placed: layout.placed }));
+        let (scene, placed) = route_map::place(graph, map);
+        return Ok(with_geometry(graph, &scene, placed, options));
     }
 
     let graph = &*graph.labelled();
@@ -109,8 +92,17 @@ pub fn draw_with_geometry(
 
     let numbered = call_order::number(graph, &mut scene, &placed);
     let graph = numbered.as_ref().unwrap_or(graph);
-    let (size, origin) = svg::frame(graph, &placed, options);
-    Ok((svg::write(graph, &scene, &placed, options), Geometry { size, origin, placed }))
+    Ok(with_geometry(graph, &scene, placed, options))
+}
+
+fn with_geometry(
+    graph: &FlowGraph,
+    scene: &Scene,
+    placed: Placed,
+    options: &DrawOptions,
+) -> (String, Geometry) {
+    let (size, origin) = svg::frame(graph, scene, &placed, options);
+    (svg::write(graph, scene, &placed, options), Geometry { size, origin, placed })
 }
 
 fn draw_placed(
@@ -138,10 +130,15 @@ fn draw_placed(
     let placed = layout(graph, &mut scene.sized)?;
     let numbered = call_order::number(graph, &mut scene, &placed);
     let graph = numbered.as_ref().unwrap_or(graph);
-    Ok(match options.format {
-        Format::LayoutJson => layout::layout_json(&scene.sized, &placed, &dot::node_names(graph)),
-        Format::Svg | Format::Dot | Format::Mermaid => svg::write(graph, &scene, &placed, options),
-    })
+    Ok(write(graph, &scene, &placed, options))
+}
+
+/// Writes a placed scene as SVG, or as its coordinates.
+fn write(graph: &FlowGraph, scene: &Scene, placed: &Placed, options: &DrawOptions) -> String {
+    if options.format == Format::LayoutJson {
+        return layout::layout_json(&scene.sized, placed, &dot::node_names(graph));
+    }
+    svg::write(graph, scene, placed, options)
 }
 
 /// Measures every element of `graph`. This is the input that [`draw`] passes to a [`Layout`].

@@ -19,6 +19,7 @@ use crate::layout::{
     Direction, EdgeHints, Hints, Rect, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
     SizedPort,
 };
+use crate::output::shapes::Group;
 use cells::PlacedCells;
 use hints::Ports;
 
@@ -41,7 +42,7 @@ pub(crate) const CLUSTER_LINE: f64 = 16.0;
 const NODE_TEXT_WIDTH: f64 = 250.0;
 /// The same in a structure chart, whose texts were already fitted to their place.
 const TREE_TEXT_WIDTH: f64 = 700.0;
-/// The same in a swimlane layout, where several columns share the width.
+/// The same in a timeline, where several columns share the width.
 const LANE_TEXT_WIDTH: f64 = 176.0;
 /// Maximum width of a cluster title.
 const CLUSTER_TITLE_WIDTH: f64 = 400.0;
@@ -76,10 +77,28 @@ pub(crate) struct NodeText {
     pub(crate) fields: Vec<Line>,
     /// The content of an authored node, which replaces title and fields.
     pub(crate) cells: Option<PlacedCells>,
+    pub(crate) is_bold: bool,
+    /// An outline and a tooltip that replace those of its kind.
+    pub(crate) outline: Option<RoundedOutline>,
+    pub(crate) tooltip: Option<Vec<String>>,
+}
+
+/// A rectangle with round corners.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct RoundedOutline {
+    pub(crate) radius: f64,
+    pub(crate) is_strong: bool,
+}
+
+/// An edge whose width is its count.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Band {
+    pub(crate) width: f64,
+    pub(crate) is_shortcut: bool,
 }
 
 /// All texts with the graph of their sizes.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Scene {
     pub(crate) sized: SizedGraph,
     pub(crate) nodes: Vec<NodeText>,
@@ -90,6 +109,11 @@ pub(crate) struct Scene {
     pub(crate) edges: Vec<Vec<Line>>,
     /// The tail and head labels of each edge.
     pub(crate) end_labels: Vec<[Vec<Line>; 2]>,
+    /// One for each edge, or none if the edges are arrows.
+    pub(crate) bands: Vec<Band>,
+    /// The heading of a layout that sets its whole page, and all else that it puts around the graph.
+    pub(crate) heading: Vec<Group>,
+    pub(crate) shapes: Vec<Group>,
 }
 
 /// Measures all text in the chart of `graph`.
@@ -101,14 +125,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     }
 
     let (clusters, node_clusters) = graph.clusters();
-    let mut scene = Scene {
-        frame_titles: Vec::new(),
-        sized: SizedGraph::default(),
-        nodes: Vec::with_capacity(graph.node_count()),
-        clusters: Vec::with_capacity(clusters.len()),
-        edges: Vec::with_capacity(graph.edge_count()),
-        end_labels: Vec::with_capacity(graph.edge_count()),
-    };
+    let mut scene = Scene::default();
     let is_compact = graph.frames().is_some();
     let text_widths = if is_compact { compact::text_widths(graph) } else { Vec::new() };
     let members = FlowGraph::cluster_members(&clusters, &node_clusters);
@@ -207,6 +224,10 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         authored_ends(&mut scene, &mut ports, (from, to), edge, &clusters);
         scene.edges.push(lines);
     }
+
+    if graph.reading == ChartKind::Time {
+        hints::route_timeline(&mut scene.sized);
+    }
     scene
 }
 
@@ -229,6 +250,11 @@ fn with_paired_reasons(mut label: Vec<String>) -> Vec<String> {
 }
 
 impl Scene {
+    /// Whether it has its own heading and legend, so that the placed graph is the whole picture.
+    pub(crate) fn is_whole_page(&self) -> bool {
+        !self.heading.is_empty()
+    }
+
     /// Returns the number of clusters around each cluster.
     pub(crate) fn cluster_depths(&self) -> Vec<usize> {
         let mut depths: Vec<usize> = Vec::new();

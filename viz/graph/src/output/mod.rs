@@ -11,4 +11,5 @@ pub(crate) mod mermaid;
 #[cfg(feature = "png")]
 pub(crate) mod picture;
 pub(crate) mod route_map;
+pub(crate) mod shapes;
 pub(crate) mod svg;

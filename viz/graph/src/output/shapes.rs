@@ -7,13 +7,13 @@ use crate::layout::{Point, Rect};
 
 /// The style of a line of text.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct TextStyle {
+pub(crate) struct TextStyle {
     /// Class for the style sheet.
-    pub class: &'static str,
+    pub(crate) class: &'static str,
     /// Font size in points.
-    pub size: f64,
+    pub(crate) size: f64,
     /// Colour where there is no style sheet.
-    pub fill: &'static str,
+    pub(crate) fill: &'static str,
 }
 
 /// The point of a line of text that its position refers to.
@@ -30,10 +30,23 @@ pub enum Anchor {
 /// One shape, at its final position.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Shape {
-    Text { style: TextStyle, line: Line, at: Point, anchor: Anchor },
-    Bar { class: &'static str, color: Color, rect: Rect },
+    Text {
+        style: TextStyle,
+        line: Line,
+        at: Point,
+        anchor: Anchor,
+    },
+    Bar {
+        class: &'static str,
+        color: Color,
+        rect: Rect,
+    },
     /// A horizontal line that separates or leads the eye.
-    Rule { from: Point, to_x: f64, is_dotted: bool },
+    Rule {
+        from: Point,
+        to_x: f64,
+        is_dotted: bool,
+    },
 }
 
 /// Shapes that belong together.

@@ -46,6 +46,8 @@ pub(crate) struct Component {
     pub(crate) ranks: Vec<(RankKind, Vec<usize>)>,
     /// Each node's `across` coordinate in a previous layout.
     pub(crate) previous: Vec<Option<f64>>,
+    /// Whether its nodes are ranked in their order.
+    pub(crate) is_sequence: bool,
 }
 
 impl Component {
@@ -73,13 +75,19 @@ impl Component {
                 sets.union(pair[0], pair[1]);
             }
         }
+        if graph.hints.is_sequence {
+            for index in 1..nodes {
+                sets.union(0, index);
+            }
+        }
         let mut components: Vec<Component> = Vec::new();
         let mut component_of: Vec<Option<usize>> = vec![None; nodes + clusters];
         let mut local = vec![0usize; nodes + clusters];
         for (index, local) in local.iter_mut().enumerate().take(nodes) {
             let root = sets.find(index);
             let component = *component_of[root].get_or_insert_with(|| {
-                components.push(Component::default());
+                let is_sequence = graph.hints.is_sequence;
+                components.push(Component { is_sequence, ..Component::default() });
                 components.len() - 1
             });
             let component = &mut components[component];

@@ -35,6 +35,10 @@ pub(crate) struct Ranking {
 /// Among equal-cost rankings, each node takes the earliest rank. That ranking is unique, so it
 /// changes as little as possible when the graph does.
 pub(crate) fn rank(component: &Component) -> Ranking {
+    if component.is_sequence {
+        return Ranking::new(component, ranks_in_order(component));
+    }
+
     let step = if component.edges.iter().any(|edge| edge.label.is_some()) { 2 } else { 1 };
     let (group, groups) = groups(component);
     let constrains = |index: usize| {
@@ -87,9 +91,24 @@ pub(crate) fn rank(component: &Component) -> Ranking {
         group.iter().map(|group| positions[*group].max(0) as usize).collect();
     let min = rank.iter().copied().min().unwrap_or(0);
     rank.iter_mut().for_each(|rank| *rank -= min);
-    let reversed = component.edges.iter().map(|edge| rank[edge.from] > rank[edge.to]).collect();
-    let count = rank.iter().copied().max().map_or(0, |last| last + 1);
-    Ranking { rank, reversed, count }
+    Ranking::new(component, rank)
+}
+
+impl Ranking {
+    fn new(component: &Component, rank: Vec<usize>) -> Ranking {
+        let reversed = component.edges.iter().map(|edge| rank[edge.from] > rank[edge.to]).collect();
+        let count = rank.iter().copied().max().map_or(0, |last| last + 1);
+        Ranking { rank, reversed, count }
+    }
+}
+
+/// Ranks the nodes in their order, with a rank for labels after each upper end of an edge that has one.
+fn ranks_in_order(component: &Component) -> Vec<usize> {
+    let mut steps = vec![1; component.nodes.len()];
+    for edge in component.edges.iter().filter(|edge| edge.label.is_some()) {
+        steps[edge.from.min(edge.to)] = 2;
+    }
+    steps.into_iter().scan(0, |next, step| Some(std::mem::replace(next, *next + step))).collect()
 }
 
 /// Makes the earliest equal-cost ranking the unique optimum: node number `nodes` pulls on all

@@ -2,8 +2,10 @@
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{Cluster, FlowEdge, FlowGraph};
-use crate::layout::{EdgeHints, Hints, Rect, Side, SizedNode, SizedPort};
+use crate::graph::flow_graph::{ChartKind, Cluster, FlowEdge, FlowGraph};
+use crate::layout::{
+    Direction, EdgeHints, Hints, Point, Rect, Side, SizedGraph, SizedNode, SizedPort,
+};
 
 use super::cells::PlacedCells;
 
@@ -11,9 +13,18 @@ use super::cells::PlacedCells;
 const REPORT_GAPS: (f64, f64) = (10.0, 26.0);
 /// The same in a map of source code, which must fit a column of text.
 const MAP_GAPS: (f64, f64) = (8.0, 22.0);
+/// The gap between two events of a timeline, in points: room for an arrowhead and a bend.
+const EVENT_GAP: f64 = 20.0;
+/// The weight of an edge to the next event of a process. It outweighs all messages of one event.
+const LIFELINE_WEIGHT: f64 = 100.0;
+/// The gap between two processes, in points: room for the arrowhead of a message.
+const PROCESS_GAP: f64 = 28.0;
 
 /// Returns the graph-level hints. The direction defaults to left to right.
 pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
+    if graph.reading == ChartKind::Time {
+        return for_timeline(graph);
+    }
     if graph.annotations.is_structure() {
         let (box_gap, rank_gap) = (Some(MAP_GAPS.0), Some(MAP_GAPS.1));
         let direction = graph.direction().unwrap_or_default();
@@ -38,6 +49,39 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
             .map(|rank| (rank.kind, rank.boxes.iter().map(|id| id.index()).collect()))
             .collect(),
         ..Hints::default()
+    }
+}
+
+/// Returns the hints of a timeline: one event per rank from the top down, and the processes in their order.
+fn for_timeline(graph: &FlowGraph) -> Hints {
+    let (_, clusters) = graph.clusters();
+    let column = |cluster: Option<usize>| Some(Point { x: cluster? as f64, y: 0.0 });
+    Hints {
+        direction: Direction::TopDown,
+        is_sequence: true,
+        box_gap: Some(PROCESS_GAP),
+        rank_gap: Some(EVENT_GAP),
+        previous: clusters.into_iter().map(column).collect(),
+        ..Hints::default()
+    }
+}
+
+/// Keeps the events of a process in a straight line, and lets a message pass from side to side.
+pub(super) fn route_timeline(graph: &mut SizedGraph) {
+    for node in &mut graph.boxes {
+        let area = Rect { x: 0.0, y: 0.0, width: node.size.width, height: node.size.height };
+        node.ports =
+            [Side::West, Side::East].map(|side| SizedPort { area, side: Some(side) }).into();
+    }
+
+    for edge in &mut graph.arrows {
+        let [from, to] = [edge.from, edge.to].map(|end| graph.boxes[end].cluster);
+        if from != to {
+            let exit = usize::from(from < to);
+            (edge.from_port, edge.to_port) = (Some(exit), Some(1 - exit));
+        } else if edge.label.is_none() {
+            edge.hints.weight = LIFELINE_WEIGHT;
+        }
     }
 }
 

@@ -12,12 +12,6 @@ const CLEARANCE: f64 = 3.0;
 /// The width of a line of a label that lists several words, in pixels: from the main line to the lanes.
 const MAX_WIDTH: f64 = 250.0;
 
-/// A label with its place.
-pub(crate) struct EdgeLabel {
-    pub(crate) lines: Vec<Line>,
-    pub(crate) rect: Rect,
-}
-
 /// Returns the lines of each edge's label: its words, and its count unless its head has the same.
 pub(super) fn texts(graph: &FlowGraph) -> Vec<Vec<Line>> {
     let mut ways_out = vec![0; graph.node_count()];
@@ -59,18 +53,17 @@ fn joined(parts: Vec<String>) -> Vec<Line> {
 
 /// Places each label at the first free place along its line. One without any stays in the edge's tooltip.
 pub(super) fn place(
-    texts: Vec<Vec<Line>>,
+    texts: &[Vec<Line>],
     arrows: &mut [PlacedEdge],
     boxes: &[Rect],
     widths: &[f64],
-) -> Vec<Option<EdgeLabel>> {
+) {
     let mut taken = boxes.to_vec();
     for (arrow, width) in arrows.iter().zip(widths) {
         taken.extend(arrow.points.windows(2).map(|ends| covered(ends[0], ends[1], *width)));
     }
 
-    let mut labels = Vec::new();
-    for ((lines, arrow), line_width) in texts.into_iter().zip(arrows).zip(widths) {
+    for ((lines, arrow), line_width) in texts.iter().zip(arrows).zip(widths) {
         let width = lines.iter().map(|line| line.width).fold(0.0, f64::max);
         let size = Rect { x: 0.0, y: 0.0, width, height: SMALL_LINE * lines.len() as f64 };
         let is_free =
@@ -81,9 +74,7 @@ pub(super) fn place(
             segments.flat_map(|ends| places_along(covered(ends[0], ends[1], *line_width), size));
         arrow.label = places.find(is_free);
         taken.extend(arrow.label);
-        labels.push(arrow.label.map(|rect| EdgeLabel { lines, rect }));
     }
-    labels
 }
 
 /// Returns the area of a horizontal or vertical piece of a line.

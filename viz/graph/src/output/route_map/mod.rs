@@ -1,23 +1,25 @@
 //! Places a route map on a page: each node in a row of its own, on the track that the map gives it.
 //!
 //! A row has one node, so a line that runs along a row meets no other. `routes.rs` finds the lines, and `labels.rs`
-//! the places of their labels.
+//! the places of their labels. `table.rs` sets the figures beside them, and `scene.rs` all other text.
 
 mod labels;
 mod routes;
+mod scene;
+mod table;
 
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::route_map::{MapRow, RouteMap, Track};
-use crate::graph::style::{HEADING_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
+use crate::graph::style::{HEADING_SIZE, MEASUREMENT_SIZE, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{Placed, Rect, Size};
-use crate::output::measure::embolden;
-pub(crate) use labels::EdgeLabel;
+use crate::output::measure::{Scene, embolden};
+use crate::output::shapes::TextStyle;
 
 /// The width of the column of a README, and the height of a page in it, in pixels.
 const WIDTH: f64 = 880.0;
 const MAX_HEIGHT: f64 = 1_100.0;
-pub(crate) const MARGIN: f64 = 12.0;
+const MARGIN: f64 = 12.0;
 
 /// The space on both sides of a detail in its node, in pixels, and the lines of one: about 80 characters.
 const DETAIL_MARGINS: f64 = 16.0;
@@ -27,18 +29,27 @@ const EXIT: [f64; 2] = [18.0, 150.0];
 const MAIN: [f64; 2] = [96.0, 190.0];
 const SIDE: [f64; 2] = [222.0, 232.0];
 /// The left edge of the columns. The lines that skip rows run between the side track and this.
-pub(crate) const COLUMNS_LEFT: f64 = 520.0;
+const COLUMNS_LEFT: f64 = 520.0;
 const BAND_RIGHT: f64 = COLUMNS_LEFT - 8.0;
 /// The width of a column without bars, in pixels.
 const PLAIN_COLUMN: f64 = 76.0;
 
 /// The distance between lines of small text, of the subtitle and of the title, in pixels.
-pub(crate) const SMALL_LINE: f64 = 14.0;
-pub(crate) const SUBTITLE_LINE: f64 = 17.0;
-pub(crate) const HEADING_LINE: f64 = 22.0;
-pub(crate) const SUBTITLE_SIZE: f64 = 13.0;
+const SMALL_LINE: f64 = 14.0;
+const SUBTITLE_LINE: f64 = 17.0;
+const HEADING_LINE: f64 = 22.0;
+const SUBTITLE_SIZE: f64 = 13.0;
 /// The space above and below the nodes of a band, in pixels. Its title stands left of the first.
 const BAND_PADDING: f64 = 5.0;
+
+/// The space between the border of a node and its text, and between a bar and its figure, in pixels.
+const PADDING: f64 = 10.0;
+/// The distance from the middle of a line of text to its baseline, in pixels.
+const BASELINE: f64 = 4.0;
+
+const NAME: TextStyle = TextStyle { class: "title", size: TITLE_SIZE, fill: TEXT.light };
+const NOTE: TextStyle =
+    TextStyle { class: "note", size: MEASUREMENT_SIZE, fill: SECONDARY_TEXT.light };
 
 /// The height of a node of one line, and the least gap between two rows, in pixels.
 #[derive(Clone, Copy)]
@@ -51,31 +62,34 @@ struct Pitch {
 const PITCHES: [Pitch; 2] = [Pitch { node: 26.0, gap: 13.0 }, Pitch { node: 22.0, gap: 5.0 }];
 
 /// A map with all its positions.
-pub(crate) struct MapLayout {
-    pub(crate) heading: Vec<Line>,
-    pub(crate) subtitle: Vec<Line>,
+struct MapLayout {
+    heading: Vec<Line>,
+    subtitle: Vec<Line>,
     /// The left edge and the width of each column, and the lines of its heading.
-    pub(crate) columns: Vec<([f64; 2], Vec<Line>)>,
+    columns: Vec<([f64; 2], Vec<Line>)>,
     /// The baseline of the last line of those headings.
-    pub(crate) headings_y: f64,
+    headings_y: f64,
     /// The nodes, the bands as clusters, and the edges.
-    pub(crate) placed: Placed,
+    placed: Placed,
     /// The height of the first line of a node, and the lines below the figures of each.
-    pub(crate) node_height: f64,
-    pub(crate) notes: Vec<Vec<Line>>,
+    node_height: f64,
+    notes: Vec<Vec<Line>>,
     /// By edge: the width of its line, and its label.
-    pub(crate) line_widths: Vec<f64>,
-    pub(crate) labels: Vec<Option<EdgeLabel>>,
+    line_widths: Vec<f64>,
+    labels: Vec<Vec<Line>>,
     /// The middle of the row of the totals.
-    pub(crate) total_y: f64,
-    pub(crate) legend: Vec<Line>,
-    pub(crate) legend_y: f64,
+    total_y: f64,
+    legend: Vec<Line>,
+    legend_y: f64,
 }
 
 /// Places a map, more densely if it would exceed a page.
-pub(crate) fn place(graph: &FlowGraph, map: &RouteMap) -> MapLayout {
-    let usual = place_at(graph, map, PITCHES[0]);
-    if usual.placed.size.height <= MAX_HEIGHT { usual } else { place_at(graph, map, PITCHES[1]) }
+pub(crate) fn place(graph: &FlowGraph, map: &RouteMap) -> (Scene, Placed) {
+    let mut layout = place_at(graph, map, PITCHES[0]);
+    if layout.placed.size.height > MAX_HEIGHT {
+        layout = place_at(graph, map, PITCHES[1]);
+    }
+    (scene::scene(graph, map, &layout), layout.placed)
 }
 
 fn place_at(graph: &FlowGraph, map: &RouteMap, pitch: Pitch) -> MapLayout {
@@ -98,13 +112,13 @@ fn place_at(graph: &FlowGraph, map: &RouteMap, pitch: Pitch) -> MapLayout {
     let notes = Vec::from_iter(
         map.rows.iter().map(|row| Vec::from_iter(row.notes.iter().flat_map(note_lines))),
     );
-    let label_lines = labels::texts(graph);
-    let (boxes, bottom) = place_nodes(graph, map, (&notes, &label_lines), pitch, headings_y + 8.0);
+    let labels = labels::texts(graph);
+    let (boxes, bottom) = place_nodes(graph, map, (&notes, &labels), pitch, headings_y + 8.0);
 
     let line_widths = routes::widths(graph);
     let mut arrows = routes::find(graph, map, &boxes, pitch.node);
     let clusters = place_bands(graph, &boxes);
-    let labels = labels::place(label_lines, &mut arrows, &boxes, &line_widths);
+    labels::place(&labels, &mut arrows, &boxes, &line_widths);
 
     let total_y = bottom + 4.0 + pitch.node / 2.0;
     let legend = fitted(&graph.annotations.legend.join(" "), MEASUREMENT_SIZE, text_width, 4);
@@ -127,7 +141,7 @@ fn place_at(graph: &FlowGraph, map: &RouteMap, pitch: Pitch) -> MapLayout {
 }
 
 /// Wraps a text for a width in our own font. Each line is pinned to that, so a wider font needs no room.
-pub(crate) fn fitted(text: &str, size: f64, width: f64, max_lines: usize) -> Vec<Line> {
+fn fitted(text: &str, size: f64, width: f64, max_lines: usize) -> Vec<Line> {
     if text.is_empty() {
         return Vec::new();
     }
@@ -143,7 +157,7 @@ pub(crate) fn fitted(text: &str, size: f64, width: f64, max_lines: usize) -> Vec
 }
 
 /// Returns the lines below the title of a node of some width. A long error takes several, so that two differ.
-pub(crate) fn detail_lines(row: &MapRow, width: f64) -> Vec<Line> {
+fn detail_lines(row: &MapRow, width: f64) -> Vec<Line> {
     let wrapped =
         |text: &String| fitted(text, MEASUREMENT_SIZE, width - DETAIL_MARGINS, MAX_DETAIL_LINES);
     row.details.iter().flat_map(wrapped).collect()

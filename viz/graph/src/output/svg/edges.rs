@@ -3,7 +3,7 @@
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::nodes::classes;
-use super::{Shading, arrowheads, authored, frames};
+use super::{Shading, arrowheads, authored, bands, frames};
 use crate::graph::authored::AuthoredEdge;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, Tone};
 use crate::graph::source_link::{sanitize_link, source_link};
@@ -32,6 +32,7 @@ const FAILED_STYLE: TextStyle =
 pub(super) fn write(
     out: &mut Markup,
     graph: &FlowGraph,
+    scene: &Scene,
     placed: &Placed,
     (ids, source_url): (&Ids, Option<&str>),
     shading: &Shading,
@@ -43,6 +44,11 @@ pub(super) fn write(
     let mut edges: Vec<_> = graph.edges().collect();
     if graph.is_tree() {
         edges.sort_by_key(|(id, .., edge)| (is_main[id.index()], edge.kind == EdgeKind::Call));
+    }
+
+    // Where two bands share a piece, the thinner one lies on top.
+    if !scene.bands.is_empty() {
+        edges.sort_by_key(|(.., edge)| std::cmp::Reverse(edge.count));
     }
 
     for (id, from, to, edge) in edges {
@@ -66,8 +72,12 @@ pub(super) fn write(
         let inferred = if is_inferred { " inferred" } else { "" };
         let is_concurrent = graph.emphasis.concurrent_edges.contains(&id);
         let concurrent = if is_concurrent { " concurrent" } else { "" };
-        let class =
-            format!("arrow {}{extra_classes}{emphasis}{inferred}{concurrent}", class(edge.kind));
+        let band = scene.bands.get(id.index()).copied();
+        let of_band = band.map_or("", |band| bands::look(edge, band).0);
+        let class = format!(
+            "arrow {}{of_band}{extra_classes}{emphasis}{inferred}{concurrent}",
+            class(edge.kind)
+        );
         let ends = [from, to].map(|end| ids.node(end.index()));
         let count = edge.count.to_string();
         let times = super::latency_attributes(&edge.latency);
@@ -114,9 +124,10 @@ pub(super) fn write(
             (false, true) => style::effective_edge_width(edge, shares[id.index()]),
             (false, false) => style::effective_edge_width(edge, 0.0),
         };
-        match &edge.authored {
-            Some(authored) => authored_line(out, points, authored, color, width),
-            None => line(out, points, color, dashed, width),
+        match (&edge.authored, band) {
+            (_, Some(band)) => bands::write(out, points, edge, band),
+            (Some(authored), None) => authored_line(out, points, authored, color, width),
+            (None, None) => line(out, points, color, dashed, width),
         }
 
         if link.is_some() {

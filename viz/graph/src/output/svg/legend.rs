@@ -51,6 +51,7 @@ pub(super) fn row_top(baseline: f64) -> f64 {
 }
 
 /// All entries, broken into rows.
+#[derive(Default)]
 pub(super) struct Legend {
     rows: Vec<Vec<Entry>>,
 }

@@ -2,17 +2,8 @@
 
 use crate::graph::text::{Line, printable};
 use crate::layout::{Point, Rect};
-
-/// The style of a text line.
-#[derive(Clone, Copy)]
-pub(crate) struct TextStyle {
-    /// Class for the style sheet.
-    pub(crate) class: &'static str,
-    /// Font size in points.
-    pub(crate) size: f64,
-    /// Colour where there is no style sheet.
-    pub(crate) fill: &'static str,
-}
+use crate::output::shapes::Anchor;
+pub(crate) use crate::output::shapes::TextStyle;
 
 /// An SVG file that is being written.
 #[derive(Default)]
@@ -80,36 +71,48 @@ impl Markup {
 
     /// A line of text that begins at `at`.
     pub(crate) fn text(&mut self, style: TextStyle, line: &Line, at: Point) {
-        self.fixed_width_text(style, line, at, None);
+        self.anchored(style, line, Anchor::Start, at);
     }
 
     /// A line of text whose middle is at `at`.
     pub(crate) fn centered(&mut self, style: TextStyle, line: &Line, at: Point) {
-        self.fixed_width_text(style, line, at, Some(("text-anchor", "middle")));
+        self.anchored(style, line, Anchor::Middle, at);
     }
 
     /// A line of text that ends at `at`.
     pub(crate) fn right_aligned(&mut self, style: TextStyle, line: &Line, at: Point) {
-        self.fixed_width_text(style, line, at, Some(("text-anchor", "end")));
+        self.anchored(style, line, Anchor::End, at);
     }
 
     /// Text with its width fixed: a viewer with another font squeezes or stretches it.
-    fn fixed_width_text(
+    pub(crate) fn anchored(&mut self, style: TextStyle, line: &Line, anchor: Anchor, at: Point) {
+        self.styled(line, anchor, at, style.size, &[("class", style.class), ("fill", style.fill)]);
+    }
+
+    /// The same, with any attributes for its look. The first is its class.
+    pub fn styled(
         &mut self,
-        style: TextStyle,
         line: &Line,
+        anchor: Anchor,
         at: Point,
-        anchor: Option<(&'static str, &'static str)>,
+        size: f64,
+        look: &[(&str, &str)],
     ) {
         if line.text.trim().is_empty() {
             return;
         }
         let (x, y) = (number(at.x), number(at.y));
-        let (width, size) = (number(line.width), number(style.size));
-        let mut attributes = vec![("class", style.class), ("x", &x), ("y", &y)];
-        attributes.extend([("textLength", width.as_str()), ("lengthAdjust", "spacingAndGlyphs")]);
-        attributes.extend([("font-size", size.as_str()), ("fill", style.fill)]);
-        attributes.extend(anchor);
+        let (width, size) = (number(line.width), number(size));
+        let (class, rest) = look.split_at(look.len().min(1));
+        let mut attributes = [class, &[("x", &x), ("y", &y), ("textLength", &width)]].concat();
+        attributes.extend([("lengthAdjust", "spacingAndGlyphs"), ("font-size", size.as_str())]);
+        attributes.extend(rest);
+        match anchor {
+            Anchor::Start => {}
+            Anchor::Middle => attributes.push(("text-anchor", "middle")),
+            Anchor::End => attributes.push(("text-anchor", "end")),
+        }
+
         self.start("text", &attributes);
         self.out.push('>');
         // A bidirectional isolate (UAX #9) preserves a line's order in every viewer. The

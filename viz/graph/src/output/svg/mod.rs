@@ -6,6 +6,7 @@
 
 mod arrowheads;
 mod authored;
+mod bands;
 mod edges;
 mod frames;
 mod ids;
@@ -14,7 +15,7 @@ pub(crate) mod markup;
 mod nodes;
 mod page_layout;
 mod plot;
-pub(crate) mod route_map;
+mod shapes;
 mod stylesheet;
 
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowGraph};
@@ -68,18 +69,23 @@ pub(crate) fn write(
     options: &DrawOptions,
 ) -> String {
     let source_url = options.source_url.as_deref();
-    let shading = Shading::new(graph, options.heat);
+    // Bars beside the nodes take the place of their shading.
+    let shading =
+        Shading::new(graph, if scene.is_whole_page() { Heat::None } else { options.heat });
     // Measured before anything is written, because the root element states the height.
-    let page = PageLayout::new(graph, placed, &shading);
+    let page = PageLayout::around(graph, scene, placed, &shading);
     let Size { width, height } = page.size;
     let mut out = Markup::new();
 
     // A small report opens enlarged, so that it fills a window.
-    let zoom = if graph.is_report() { screen_scale(graph, page.size).max(1.0) } else { 1.0 };
-    open(&mut out, graph, &summary(graph, scene.sized.hints.direction), (page.size, zoom));
+    let is_enlarged = graph.is_report() && !scene.is_whole_page();
+    let zoom = if is_enlarged { screen_scale(graph, page.size).max(1.0) } else { 1.0 };
+    open(&mut out, graph, &summary(graph, scene), (page.size, zoom));
     let background = Rect { x: 0.0, y: 0.0, width, height };
     out.rect("ground", &background, 0.0, &[("fill", BACKGROUND.light)]);
+    let ids = Ids::new(graph);
     page.write_heading(&mut out, graph);
+    shapes::write(&mut out, &scene.heading, &ids);
     let (left, top) = (number(page.graph_at.x), number(page.graph_at.y));
     out.open("g", &[("transform", &format!("translate({left} {top})"))]);
     let mut crossed = Vec::new();
@@ -88,9 +94,9 @@ pub(crate) fn write(
     } else {
         frames::write(&mut out, graph, scene, placed);
     }
-    let ids = Ids::new(graph);
+    shapes::write(&mut out, &scene.shapes, &ids);
     // Edges go under nodes, so that no arrowhead covers a border; labels go on top of both.
-    edges::write(&mut out, graph, placed, (&ids, source_url), &shading);
+    edges::write(&mut out, graph, scene, placed, (&ids, source_url), &shading);
     nodes::write(&mut out, graph, scene, placed, (&ids, source_url, &shading));
     for (depth, line, at) in crossed {
         title_above_edges(&mut out, depth, line, at);
@@ -133,7 +139,8 @@ fn open(out: &mut Markup, graph: &FlowGraph, summary: &str, (size, zoom): (Size,
 }
 
 /// Summarizes the chart's size and reading direction.
-fn summary(graph: &FlowGraph, direction: Direction) -> String {
+fn summary(graph: &FlowGraph, scene: &Scene) -> String {
+    let direction = scene.sized.hints.direction;
     let (nodes, edges) = (graph.node_count(), graph.edge_count());
     let reading_direction = match (graph.reading, direction) {
         (ChartKind::Time, _) | (ChartKind::Flow, Direction::TopDown) => "top to bottom",
@@ -146,6 +153,7 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
             ", one column per process. Grey edges lead to its next event, dashed green edges \
              are messages, and red marks a violation."
         }
+        ChartKind::Flow if !scene.bands.is_empty() => ". The width of a line is its count.",
         // Its author alone knows what the colours mean.
         ChartKind::Flow if graph.authored.is_some() => ".",
         ChartKind::Flow if graph.is_tree() => {
@@ -306,7 +314,12 @@ fn x_range_between(one: Point, other: Point, (top, bottom): (f64, f64)) -> Optio
 mod tests;
 
 /// Returns the size of the SVG of a graph, and the position of the graph in it.
-pub(crate) fn frame(graph: &FlowGraph, placed: &Placed, options: &DrawOptions) -> (Size, Point) {
-    let page = PageLayout::new(graph, placed, &Shading::new(graph, options.heat));
+pub(crate) fn frame(
+    graph: &FlowGraph,
+    scene: &Scene,
+    placed: &Placed,
+    options: &DrawOptions,
+) -> (Size, Point) {
+    let page = PageLayout::around(graph, scene, placed, &Shading::new(graph, options.heat));
     (page.size, page.graph_at)
 }

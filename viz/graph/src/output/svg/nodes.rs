@@ -12,7 +12,9 @@ use crate::graph::text::Line;
 use crate::graph::{describe, failures};
 use crate::layout::{Placed, Point, Rect};
 use crate::output::measure::compact::{PlacedText, Role};
-use crate::output::measure::{FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, Scene, TITLE_LINE};
+use crate::output::measure::{
+    FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, RoundedOutline, Scene, TITLE_LINE,
+};
 
 /// Side of the folded corner of a value.
 const DOG_EAR: f64 = 9.0;
@@ -41,8 +43,8 @@ pub(super) fn write(
     placed: &Placed,
     (ids, source_url, shading): (&Ids, Option<&str>, &Shading),
 ) {
-    for (id, node) in in_reading_order(graph, placed) {
-        let index = id.index();
+    for (id, node) in in_reading_order(graph, scene, placed) {
+        let (index, text) = (id.index(), &scene.nodes[id.index()]);
         if node.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
@@ -69,6 +71,9 @@ pub(super) fn write(
         let marked = mark.map(style::mark_style);
         if let Some(marked) = marked.filter(|_| heat.is_none()) {
             style = NodeStyle { fill: marked.fill, stroke: marked.stroke, ..style };
+        }
+        if text.outline.is_some() && mark == Some(Mark::Wait) {
+            style.fill = style::WAIT_FILL;
         }
         if is_finding {
             style = NodeStyle { fill: style::FINDING.fill, stroke: style::FINDING.stroke, ..style };
@@ -105,7 +110,7 @@ pub(super) fn write(
             out.open("a", &[("href", link)]);
         }
         // Must be the first child, or viewers show no tooltip.
-        let mut tooltip = describe::node_tooltip(graph, id);
+        let mut tooltip = text.tooltip.clone().unwrap_or_else(|| describe::node_tooltip(graph, id));
         tooltip.extend(group.into_iter().flat_map(describe::group_tooltip));
         tooltip.extend(is_finding.then(|| describe::truncate(&graph.title)));
         out.element("title", &[], &tooltip.join("\n"));
@@ -115,7 +120,6 @@ pub(super) fn write(
         };
         out.element("desc", &[], &description);
         let rect = &placed.boxes[index];
-        let text = &scene.nodes[index];
         match &node.authored {
             Some(authored) => authored::write(out, rect, (authored, text), style),
             None => {
@@ -125,8 +129,9 @@ pub(super) fn write(
                         Rect { x: rect.x + STACK_OFFSET, y: rect.y + STACK_OFFSET, ..*rect };
                     shape(out, &shadow, &node.kind, style);
                 }
-                match mark {
-                    Some(Mark::Wait) => wait_shape(out, rect, style),
+                match (text.outline, mark) {
+                    (Some(outline), _) => rounded_shape(out, rect, outline, style),
+                    (None, Some(Mark::Wait)) => wait_shape(out, rect, style),
                     _ if is_plain_branch => branch_shape(out, rect, style, &[]),
                     _ => shape(out, rect, &node.kind, style),
                 }
@@ -141,29 +146,27 @@ pub(super) fn write(
 }
 
 /// Returns nodes in reading order: by column, or chronologically. Tab order follows document order.
-fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &'a FlowNode)> {
+fn in_reading_order<'a>(
+    graph: &'a FlowGraph,
+    scene: &Scene,
+    placed: &Placed,
+) -> Vec<(NodeId, &'a FlowNode)> {
     let mut nodes: Vec<_> = graph.nodes().collect();
 
-    // A tree is read in the order of execution.
-    if graph.has_tree_layout() {
+    // A tree, a map and a timeline have their nodes in the order of execution.
+    if graph.has_tree_layout() || scene.is_whole_page() || graph.reading == ChartKind::Time {
         return nodes;
     }
+
     nodes.sort_by(|(one, _), (other, _)| {
-        let position = |id: &NodeId| {
-            let rect = &placed.boxes[id.index()];
-            match graph.reading {
-                ChartKind::Flow => (rect.x, rect.y),
-                ChartKind::Time => (rect.y, rect.x),
-            }
-        };
-        let (one, other) = (position(one), position(other));
-        one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1))
+        let [one, other] = [one, other].map(|id| placed.boxes[id.index()]);
+        one.x.total_cmp(&other.x).then(one.y.total_cmp(&other.y))
     });
     nodes
 }
 
 /// Returns a node's data attributes, for scripts.
-pub(super) fn data_attributes(node: &FlowNode) -> Vec<(&'static str, String)> {
+fn data_attributes(node: &FlowNode) -> Vec<(&'static str, String)> {
     let mut data = vec![("data-identity", describe::truncate(&node.identity))];
     if node.calls > 0 {
         data.push(("data-calls", node.calls.to_string()));
@@ -210,6 +213,12 @@ pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, style: NodeS
     }
 }
 
+fn rounded_shape(out: &mut Markup, rect: &Rect, outline: RoundedOutline, style: NodeStyle) {
+    let border = ("stroke-width", if outline.is_strong { "1.8" } else { "1" });
+    let look = [("fill", style.fill.light), ("stroke", style.stroke.light), border];
+    out.rect("shape", rect, outline.radius, &look);
+}
+
 /// Writes the outline of a branch, which has round ends.
 fn branch_shape(out: &mut Markup, rect: &Rect, style: NodeStyle, dashes: &[(&str, &str)]) {
     let colors = [("fill", style.fill.light), ("stroke", style.stroke.light)];
@@ -249,7 +258,8 @@ fn texts(
     let (node, size) = (graph.node(id), style::note_size(graph));
     let is_finding = graph.emphasis.finding_nodes.contains(&id);
     let accent = TextStyle { fill: style::FINDING.stroke.light, ..TITLE_STYLE };
-    if is_finding {
+    let is_bold = is_finding || text.is_bold;
+    if is_bold {
         out.open("g", &[("font-weight", "bold")]);
     }
     // The paragraphs and quotes of a structure chart are read down their left edges.
@@ -265,7 +275,7 @@ fn texts(
     for name in text.placed.iter().filter(|text| text.role == Role::Name) {
         placed_text(out, rect, name, if is_finding { accent } else { TITLE_STYLE });
     }
-    if is_finding {
+    if is_bold {
         out.close("g");
     }
 

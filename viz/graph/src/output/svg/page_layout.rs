@@ -10,7 +10,7 @@ use crate::graph::source_link::sanitize_link;
 use crate::graph::style::{HEADING_SIZE, SECONDARY_TEXT, TEXT};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{Placed, Point, Rect, Size};
-use crate::output::measure::embolden;
+use crate::output::measure::{Scene, embolden};
 
 /// Size of a laptop window, in points.
 const SCREEN: Size = Size { width: 1440.0, height: 800.0 };
@@ -84,6 +84,7 @@ pub(super) fn distribution(graph: &FlowGraph) -> Option<&Distribution> {
 }
 
 /// The page around the graph: the title above, and the legend beside it if it fits, else below.
+#[derive(Default)]
 pub(super) struct PageLayout {
     heading: Vec<Line>,
     subtitle: Vec<Line>,
@@ -96,6 +97,19 @@ pub(super) struct PageLayout {
 }
 
 impl PageLayout {
+    /// Lays out the page of a scene, unless it has its own.
+    pub(super) fn around(
+        graph: &FlowGraph,
+        scene: &Scene,
+        placed: &Placed,
+        shading: &Shading,
+    ) -> PageLayout {
+        if scene.is_whole_page() {
+            return PageLayout { size: placed.size, ..PageLayout::default() };
+        }
+        PageLayout::new(graph, placed, shading)
+    }
+
     pub(super) fn new(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
         if graph.annotations.is_for_column() {
             return PageLayout::column(graph, placed, shading);

@@ -3,7 +3,7 @@
 //! It is wrapped in `@supports`, so viewers without CSS variables skip it entirely and use the
 //! elements' presentation attributes.
 
-use super::{frames, route_map};
+use super::frames;
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::graph::heat::{self, STEPS};
@@ -27,6 +27,32 @@ const EMPHASIS_RULES: [&str; 9] = [
 
 /// The rules of the text in nodes that may be shaded.
 const SHADE_RULES: &str = ".box .note{fill:var(--note)}\n.box .note.failed{fill:var(--alert)}\n";
+
+/// The rules that only a map has. They come last, to override the others.
+const MAP_RULES: &str = "\
+.arrow.way .line{stroke:var(--way)}
+.arrow.way.shortcut .line{stroke:var(--shortcut)}
+.arrow.way .head{fill:var(--way)}
+.arrow.way.shortcut .head{fill:var(--shortcut)}
+.arrow.way.wrong .line{stroke:var(--wrong-line)}
+.arrow.way:hover .line{stroke:var(--main)}
+.box.wait:not(.finding) .shape{fill:var(--wait-fill)}
+.guide{stroke:var(--cluster-line)}
+.figure{fill:var(--ink)}
+.figure.accent,.note.accent{fill:var(--finding)}
+.bar{fill:var(--bar)}
+.bar.affected{fill:var(--finding-bar)}
+.bar.accent{fill:var(--finding)}
+";
+
+/// The colours that only a map has, by the names of their CSS variables.
+const MAP_COLORS: [(&str, Color); 5] = [
+    ("way", style::WAY),
+    ("shortcut", style::SHORTCUT),
+    ("wait-fill", style::WAIT_FILL),
+    ("bar", style::BAR),
+    ("finding-bar", style::AFFECTED_BAR),
+];
 
 fn is_emphasized(graph: &FlowGraph) -> bool {
     graph.is_report() || graph.emphasis.has_main_path()
@@ -70,7 +96,7 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         out.push_str(SHADE_RULES);
     }
     if graph.route_map().is_some() {
-        out.push_str(route_map::RULES);
+        out.push_str(MAP_RULES);
     }
     out.push_str("}\n </style>\n");
     out
@@ -119,7 +145,7 @@ fn variables(
         all.extend(colors.map(|(name, color)| (name.to_owned(), color)));
     }
     if graph.route_map().is_some() {
-        all.extend(route_map::COLORS.map(|(name, color)| (name.to_owned(), color)));
+        all.extend(MAP_COLORS.map(|(name, color)| (name.to_owned(), color)));
     }
     for (step, (fill, line)) in heat::scale(graph).iter().copied().enumerate() {
         all.push((format!("heat{step}-fill"), fill));

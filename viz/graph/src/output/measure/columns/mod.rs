@@ -219,6 +219,7 @@ impl<'a> ColumnWords<'a> {
             clusters: vec![Vec::new(); self.frames.len()],
             frame_titles: Vec::new(),
             sized,
+            ..Scene::default()
         };
         for (node, (lines, column)) in lines.into_iter().zip(&grid.columns).enumerate() {
             let (sized, text) = lines.centered(widths[*column]);
