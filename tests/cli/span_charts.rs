@@ -127,6 +127,13 @@ groups = { Outbound = ["export"] }
 }
 
 #[test]
+fn a_target_has_each_step_on_the_way_to_it() {
+    let dot = |option: &str| run(&with_trace(&ORDER), &format!("draw t.jsonl {option} -o -")).1;
+    assert!(dot("--show download").contains("via 2 steps"));
+    assert!(!dot("--to download").contains("via 2 steps"));
+}
+
+#[test]
 fn a_wrong_recipe_of_spans_is_reported_with_its_line() {
     let sandbox = with_trace(&ORDER);
     for (line, expected) in [

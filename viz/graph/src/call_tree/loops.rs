@@ -31,12 +31,13 @@ pub(super) fn find(
     let DirectlyFollows { starts, ends, .. } = graph;
 
     // The steps of concurrent workers alternate too, but the next begins before the last has ended.
-    let wraps = |start: &Callee| ends.iter().any(|end| end != start && overlap(*start, *end));
+    let between = between_rounds(graph);
+    let wraps =
+        |start: &Callee| ends.union(&between).any(|last| last != start && overlap(*start, *last));
     if starts.iter().any(wraps) {
         return Vec::new();
     }
 
-    let between = between_rounds(graph);
     let restarts = |last: Callee, next: Callee| ends.contains(&last) && starts.contains(&next);
     let at_ends =
         |last, next| restarts(last, next) || between.contains(&last) != between.contains(&next);
@@ -61,6 +62,15 @@ pub(super) fn recurring(runs: &[Run]) -> Callees {
         recurring.extend(callees.filter(|callee| !seen.insert(*callee)));
     }
     recurring
+}
+
+/// Returns the recurring callee with the first number that never recurs often enough for a loop.
+pub(super) fn with_two_call_sites(runs: &[Run]) -> Option<Callee> {
+    let has_few = |callee: &Callee, run: &Run| {
+        let places = run.callees.chunk_by(|one, next| one == next);
+        places.filter(|equal| equal[0] == *callee).count() < MIN_ROUNDS
+    };
+    recurring(runs).into_iter().find(|callee| runs.iter().all(|run| has_few(callee, run)))
 }
 
 /// Returns the callees that only lead from the end of a round to the start of the next, such as a backoff.

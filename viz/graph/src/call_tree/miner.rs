@@ -67,9 +67,28 @@ impl<'a> Miner<'a> {
             return repeat;
         }
 
-        let (helper, runs) = simplified(runs, graph);
+        // A step before a loop and after it closes a cycle around that loop.
+        let around = loops::with_two_call_sites(runs).filter(|_| self.helpers.is_empty());
+        let with_loop = around.map(|helper| self.simplified(runs, Some(helper), occasions));
+        if let Some(block) = with_loop.filter(|block| !callees_in_loops(block).is_empty()) {
+            return BlockKind::Unordered(Box::new(block));
+        }
+        BlockKind::Unordered(Box::new(self.simplified(runs, helper(runs, graph), occasions)))
+    }
+
+    /// Mines runs without the later calls of a helper. Without one, it sorts the runs.
+    fn simplified(&self, runs: &[Run], helper: Option<Callee>, occasions: u64) -> Block {
+        let simplify = |callees: &[Callee]| {
+            let Some(helper) = helper else {
+                return Callees::from_iter(callees.iter().copied()).into_iter().collect();
+            };
+            let mut is_seen = false;
+            let is_kept = |it: &Callee| *it != helper || !std::mem::replace(&mut is_seen, true);
+            callees.iter().copied().filter(is_kept).collect()
+        };
+
         let helpers = self.helpers.iter().copied().chain(helper).collect();
-        BlockKind::Unordered(Box::new(Miner { helpers, ..*self }.block(&runs, occasions)))
+        Miner { helpers, ..*self }.block(&rewritten(runs, &simplify), occasions)
     }
 
     fn choice(&self, runs: &[Run], parts: &[Callees], occasions: u64) -> BlockKind {
@@ -122,23 +141,12 @@ fn callees_in_loops(block: &Block) -> Callees {
     }
 }
 
-/// Removes the later calls of the recurring callee with the most neighbours, and returns that too. Without one, it
-/// sorts the runs.
-fn simplified(runs: &[Run], graph: &DirectlyFollows) -> (Option<Callee>, Vec<Run>) {
+/// Returns the recurring callee with the most neighbours.
+fn helper(runs: &[Run], graph: &DirectlyFollows) -> Option<Callee> {
     let degree = |callee: &Callee| {
         graph.edges.iter().filter(|(from, to)| from == callee || to == callee).count()
     };
-    let helper = loops::recurring(runs).into_iter().rev().max_by_key(degree);
-
-    let simplify = |callees: &[Callee]| {
-        let Some(helper) = helper else {
-            return Callees::from_iter(callees.iter().copied()).into_iter().collect();
-        };
-        let mut is_seen = false;
-        let is_kept = |it: &Callee| *it != helper || !std::mem::replace(&mut is_seen, true);
-        callees.iter().copied().filter(is_kept).collect()
-    };
-    (helper, rewritten(runs, &simplify))
+    loops::recurring(runs).into_iter().rev().max_by_key(degree)
 }
 
 fn projected(runs: &[Run], part: &Callees) -> Vec<Run> {

@@ -37,6 +37,9 @@ pub struct Edits {
     /// Whether an operation has one node, whoever calls it.
     #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "std::ops::Not::not"))]
     pub is_folded: bool,
+    /// Whether the steps on the way to those of `show` have their nodes.
+    #[cfg_attr(feature = "stored-words", serde(skip_serializing_if = "std::ops::Not::not"))]
+    pub has_whole_paths: bool,
     /// Whether callees are indented below their caller, and not set in columns.
     pub is_indented: bool,
     /// The width of the column that the chart is read in, in points; by default, that of a page.
@@ -105,6 +108,7 @@ impl crate::input::from_source::call_flow::recipe::Recipe {
             frames,
             quotes: self.quote.code.clone(),
             edges: self.edges.clone(),
+            has_whole_paths: false,
             is_indented: self.indented,
             width,
             omits_times,
@@ -127,6 +131,7 @@ impl Edits {
 
     /// Shows and highlights a `target`, which gives the paths to it.
     pub fn leading_to(mut self, target: Option<&String>) -> Edits {
+        self.has_whole_paths = target.is_some();
         self.show.extend(target.cloned());
         self.highlight.extend(target.cloned());
         self

@@ -142,6 +142,9 @@ impl ContextTree {
         limits.edits.annotate(&mut graph, &|node, name| {
             nodes.iter().any(|(id, own)| *own == node && names::is_step(self, *id, name))
         });
+        if graph.title.is_empty() {
+            graph.title = "Calls by operation".to_owned();
+        }
         graph.annotations.width = None;
         graph.annotations.warnings.extend(self.unused_hide().map(|name| unused_hide(name)));
 

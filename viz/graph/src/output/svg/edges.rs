@@ -21,6 +21,9 @@ pub(super) const DOTTED: &str = "1.5 3";
 /// Its width in a chart in columns, in points. A long curve of thinner dots is hard to follow.
 const DOTTED_WIDTH: f64 = 1.7;
 
+/// The length below which an edge has no room for two dashes before its arrowhead, in points.
+const SHORT_EDGE: f64 = ARROWHEAD.0 + 15.0;
+
 const LABEL_STYLE: TextStyle =
     TextStyle { class: "measured", size: EDGE_LABEL_SIZE, fill: SECONDARY_TEXT.light };
 
@@ -115,7 +118,7 @@ pub(super) fn write(
             _ if is_inferred => Some(DOTTED),
             provenance if provenance.is_dashed() => Some("3 3"),
             _ if graph.emphasis.awaited_edges.contains(&id) => None,
-            _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some("6 3"),
+            _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some(dashes(points)),
             _ => None,
         };
         let width = match (is_finding || is_main, graph.has_edge_widths()) {
@@ -135,6 +138,12 @@ pub(super) fn write(
         }
         out.close("g");
     }
+}
+
+/// Returns the dashes of a data edge. A short one would look solid with the usual ones.
+fn dashes(points: &[Point]) -> &'static str {
+    let lengths = points.windows(2).map(|it| (it[1].x - it[0].x).hypot(it[1].y - it[0].y));
+    if lengths.sum::<f64>() < SHORT_EDGE { "2 2" } else { "6 3" }
 }
 
 /// One line with its head, also for the legend.

@@ -421,6 +421,13 @@ fn calls_that_start_in_one_tick_are_concurrent_if_either_may_end_last() {
 }
 
 #[test]
+fn a_call_within_two_calls_of_a_fan_out_is_concurrent_with_it() {
+    let shards = String::from_iter((0..20).map(|at| format!("  shard {at} {}\n", 80 + at)));
+    let search = format!("search 0 100\n{shards}  ads 25 40");
+    assert_eq!(concurrent_callees(&search), [["shard", "ads"]]);
+}
+
+#[test]
 fn a_producer_that_its_last_job_outlasts_is_concurrent_with_the_jobs() {
     let jobs = String::from_iter((10..90).step_by(10).map(|at| format!("  job {at} {}\n", at + 9)));
     let run = |end: u64| format!("backup 0 200\n  walk 0 100\n{jobs}  job 90 {end}");

@@ -94,6 +94,31 @@ fn a_retry_has_its_rounds_and_its_backoff() {
 }
 
 #[test]
+fn a_step_before_and_after_a_loop_does_not_hide_it() {
+    let runs = Vec::from_iter((0..12).map(|request| format!("hm{}cms", "cta".repeat(request % 4))));
+    let graph = chart(&requests(&runs));
+    assert_eq!(
+        text(&parts(&graph, None)),
+        "h m [repeats 30 rounds: c [between rounds 18×: t a]] s"
+    );
+}
+
+#[test]
+fn the_jobs_of_a_pool_and_their_clean_ups_are_no_loop() {
+    let mut tree = "batch 0 500\n".to_owned();
+    for job in 0..40 {
+        let at = job * 10;
+        tree += &format!("  p {at} {}\n", at + 38);
+        if job % 5 == 3 {
+            tree += &format!("  q {} {}\n", at + 2, at + 7);
+        }
+    }
+
+    let drawn = text(&parts(&chart(&traces(&tree)), None));
+    assert!(!drawn.contains("repeats"), "{drawn}");
+}
+
+#[test]
 fn a_loop_beyond_the_stored_runs_keeps_its_frame_and_claims_no_count() {
     let graph = chart(&requests(&[format!("o{}z", "rw".repeat(3_000))]));
     assert_eq!(text(&parts(&graph, None)), "o [repeats : r w] z");

@@ -160,6 +160,12 @@ fn are_concurrent(earlier: &OpenCall, later: &OpenCall, spans: &[Span]) -> bool 
         return true;
     }
 
+    // Of two open calls of a fan-out, at most one can be its wrapper.
+    let mut other_ends = earlier.other_ends.iter().take(MAX_OPEN);
+    if other_ends.any(|end| end.0 > first.start && overlap(&(first.start..end.0), second)) {
+        return true;
+    }
+
     // Rounding keeps the order of two starts, unless they are computed from rounded ends.
     let start_error_ns = if first.start.is_multiple_of(TICK_NS) { 0 } else { error_ns };
     let (one, other) = (&spans[earlier.span], &spans[later.span]);

@@ -19,7 +19,7 @@ impl ContextTree {
     /// Lets it keep only the roots and the named steps, if `edits` has steps to show. That must be set before
     /// any span is added.
     pub fn set_shown(&mut self, edits: &Edits) {
-        if !edits.show.is_empty() {
+        if !edits.show.is_empty() && !edits.has_whole_paths {
             self.add_shown(edits);
         }
     }

@@ -247,10 +247,12 @@ impl ChartBuilder<'_> {
 
     /// Whether each of some calls is concurrent with each other one.
     fn are_all_concurrent(&self, calls: &[CallId]) -> bool {
-        calls.iter().all(|call| {
-            let others = self.concurrent(*call);
-            calls.iter().all(|other| other == call || others.contains(other))
-        })
+        // What runs beside a fan-out may overlap only a few of its calls.
+        let is_beside = |call: &CallId, other: &CallId| {
+            self.concurrent(*call).contains(other)
+                || self.steps.calls[*call].peak.is_some() && self.concurrent(*other).contains(call)
+        };
+        calls.iter().all(|call| calls.iter().all(|other| other == call || is_beside(call, other)))
     }
 
     /// Whether a call runs after the server span of its caller has ended.
