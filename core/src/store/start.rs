@@ -173,7 +173,7 @@ impl Starting {
             refused: Arc::default(),
             disk_space: DiskSpace::default(),
             log: ThreadLog::default(),
-            watchdog: Watchdog::start(store.store_id, is_new),
+            watchdog: Watchdog::start(store.store_id, is_new, &store.config),
             is_new,
             rng: SmallRng::seed_from_u64(store.seed),
             store,

@@ -96,7 +96,11 @@ impl Fact {
 
         match self {
             Fact::Start { is_new } => {
-                span!("raft.start", raft.reason = if is_new { "new" } else { "restart" })
+                span!(
+                    "raft.start",
+                    raft.reason = if is_new { "new" } else { "restart" },
+                    raft.settings = Empty
+                )
             }
             Fact::Stop { has_failed } => span!(
                 "raft.stop",
@@ -109,7 +113,7 @@ impl Fact {
             Fact::Persist => thread_span!("raft.persist"),
             Fact::Poll { region } => thread_span!("raft.poll", raft.region_id = region.0 as i64),
             Fact::Stall => thread_span!("raft.stall"),
-            Fact::Apply => thread_span!("raft.apply"),
+            Fact::Apply => thread_span!("raft.apply", apply.longest_task_ns = Empty),
             Fact::Election { region, lost, reason } => span!(
                 "raft.election",
                 raft.region_id = region.0 as i64,

@@ -4,6 +4,7 @@
 pub(crate) mod context;
 pub(crate) mod facts;
 pub(crate) mod raft_log;
+pub(crate) mod settings;
 pub(crate) mod spans;
 pub(crate) mod thread_log;
 pub(crate) mod thread_meter;

@@ -12,9 +12,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::clock::Instant;
+use crate::config::Config;
 use crate::error::Error;
 use crate::ids::StoreId;
 use crate::trace::facts::{Fact, Ongoing, SLOW, record_stop};
+use crate::trace::settings;
 use crate::trace::thread_meter::ThreadTimes;
 
 /// The watchdog of one store, shared by its threads.
@@ -39,13 +41,19 @@ struct Threads {
     apply: Option<Ongoing>,
     /// The times of the apply threads in that period so far.
     apply_times: Option<ThreadTimes>,
+    /// When the last task ended, and the longest one in that period so far.
+    last_applied: Option<Instant>,
+    longest_task: Duration,
     has_stopped: bool,
 }
 
 impl Watchdog {
     /// Records the start of a store.
-    pub(crate) fn start(store: StoreId, is_new: bool) -> Watchdog {
-        drop(Fact::Start { is_new }.span(store, Duration::ZERO));
+    pub(crate) fn start(store: StoreId, is_new: bool, config: &Config) -> Watchdog {
+        let span = Fact::Start { is_new }.span(store, Duration::ZERO);
+        if !span.is_disabled() {
+            span.record("raft.settings", settings::of(config));
+        }
         Watchdog { store, threads: Arc::default() }
     }
 
@@ -132,7 +140,10 @@ impl Watchdog {
             threads.apply_times = Some(threads.apply_times.map_or(lap, |times| times.plus(lap)));
         }
 
-        threads.apply_tasks.pop_front();
+        let began = threads.apply_tasks.pop_front().max(threads.last_applied.replace(now));
+        if let Some(began) = began.filter(|_| threads.apply.is_some()) {
+            threads.longest_task = threads.longest_task.max(now.saturating_since(began));
+        }
         self.check_apply(&mut threads, now);
     }
 
@@ -144,7 +155,9 @@ impl Watchdog {
                 threads.apply.get_or_insert(backlog).record(now);
             }
             _ => {
-                if let Some(backlog) = threads.apply.take() {
+                if let Some(mut backlog) = threads.apply.take() {
+                    let longest_ns = std::mem::take(&mut threads.longest_task).as_nanos() as i64;
+                    backlog.record(now).record("apply.longest_task_ns", longest_ns);
                     backlog.end(threads.apply_times.take(), now);
                 }
             }

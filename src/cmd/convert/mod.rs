@@ -1,6 +1,7 @@
 //! `raftlens convert`: converts traces for a file or a running Jaeger, optionally filtering them.
 
 mod converted;
+mod script;
 mod shift;
 mod streamed;
 mod target;
@@ -46,7 +47,7 @@ pub(crate) struct ConvertArgs {
     #[arg(required = true, value_name = "INPUT")]
     inputs: Vec<String>,
     /// Output file; `-` for standard output. The extension selects the format: .otlp.jsonl,
-    /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json.
+    /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json. A .sim is the script that replays a recording of Raft reads.
     #[arg(short, long, value_name = "FILE", default_value = "-", help_heading = help::OUTPUT)]
     output: String,
     /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
@@ -203,6 +204,10 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
 
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     args.redaction.select();
+    if script::is_wanted(args) {
+        return script::write(args);
+    }
+
     let (target, options) = (Target::from_args(args)?, args.parse.options()?);
     let mut converted = Converted::default();
 

@@ -27,6 +27,8 @@ mod span_tests;
 mod summary;
 mod violation;
 
+pub(crate) use scripted::play_stages;
+
 use std::io::IsTerminal as _;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! Runs a script, and writes its spans as they end.
 
-use std::io::{self, Write};
+use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
@@ -13,6 +13,7 @@ use raftlens_core::sim::{Violation, Watch};
 use raftlens_core::{Rule, Tracer};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::internal::show::document::figures::count;
+use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
 
@@ -30,6 +31,9 @@ const WHOLE_RUN: Range<u64> = 0..u64::MAX;
 /// Of a run with more events, only the period of a violation is kept. An idle cluster of three has that
 /// many in about two minutes, and their log and story take some 30 MiB.
 const MAX_EXPLAINED_EVENTS: u64 = 100_000;
+
+/// Takes the spans of a run, batch by batch.
+type Consume<'a> = &'a mut (dyn FnMut(TraceSet) -> io::Result<()> + Send);
 
 /// A script with the options of its run.
 struct Script<'a> {
@@ -86,6 +90,11 @@ pub(crate) fn run(
     Ok((played, written))
 }
 
+/// Plays a script, and records only the stages of its requests. A [`PlayError`] is an I/O error here.
+pub(crate) fn play_stages(text: &str, consume: Consume<'_>) -> io::Result<()> {
+    Script { text: text.to_owned(), rules_off: &[], is_large: true }.stream(consume).map(drop)
+}
+
 impl Script<'_> {
     fn play(&self, watch: &Watch, keep: Keep, tracer: &Tracer) -> Result<Played, PlayError> {
         play_keeping(&self.text, keep, |config| {
@@ -105,14 +114,20 @@ impl Script<'_> {
     fn record(&self, path: &Path) -> Result<Played> {
         let mut played = None;
         file::stream(path, |output| {
-            played = Some(self.stream(output)?);
+            let mut spans = 0;
+            played = Some(self.stream(&mut |batch| {
+                spans += batch.spans.len();
+                progress::set_activity(Some(format!("simulated {}", count(spans, "span"))));
+                format::write(&batch, &mut *output, Format::OtlpJsonLines)
+            })?);
+            progress::set_activity(Some("drawing and exporting".to_owned()));
             Ok(())
         })?;
         played.context("the script did not run")
     }
 
-    /// Plays the script, while another thread writes the spans that have ended.
-    fn stream(&self, output: &mut (dyn Write + Send)) -> io::Result<Played> {
+    /// Plays the script, while another thread consumes the spans that have ended.
+    fn stream(&self, consume: Consume<'_>) -> io::Result<Played> {
         let watch =
             Watch { story: if self.is_large { 0..0 } else { WHOLE_RUN }, ..Watch::default() };
 
@@ -123,16 +138,7 @@ impl Script<'_> {
         let (sender, batches) = mpsc::sync_channel(1);
         std::thread::scope(|scope| {
             let writer = scope.spawn(move || {
-                let mut spans = 0;
-                for batch in batches {
-                    let batch = export.prepare(batch);
-                    format::write(&batch, &mut *output, Format::OtlpJsonLines)?;
-
-                    spans += batch.spans.len();
-                    progress::set_activity(Some(format!("simulated {}", count(spans, "span"))));
-                }
-                progress::set_activity(Some("drawing and exporting".to_owned()));
-                io::Result::Ok(())
+                batches.into_iter().try_for_each(|batch| consume(export.prepare(batch)))
             });
             let recorder = self.recorder(&watch, WHOLE_RUN);
             let tracer = Tracer::new(RecordedPropagator);

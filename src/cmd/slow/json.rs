@@ -246,7 +246,7 @@ fn saturating_u64(ns: u128) -> u64 {
     u64::try_from(ns).unwrap_or(u64::MAX)
 }
 
-fn with_times(mut object: Value, times: &Sketch) -> Value {
+pub(super) fn with_times(mut object: Value, times: &Sketch) -> Value {
     let fields: Map<String, Value> = [
         ("total_ns".to_owned(), json!(saturating_u64(times.sum_ns()))),
         ("p50_ns".to_owned(), json!(times.quantile_ns(0.5))),
@@ -264,6 +264,7 @@ fn outcome(it: &WhatIfOutcome) -> Value {
     let times = |times: &Sketch| with_times(json!({}), times);
     json!({
         "what": it.what_if.to_string(),
+        "method": "arithmetic",
         "with": it.with,
         "before": times(&it.before),
         "after": times(&it.after),

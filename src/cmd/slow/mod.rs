@@ -11,6 +11,7 @@ pub(crate) mod json;
 mod log_json;
 pub(crate) mod picture;
 mod score;
+mod what_if;
 
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
@@ -21,7 +22,7 @@ use clap::{Args, ValueEnum};
 use raftlens_tracer::analysis::{
     Analysis, Basis, Finding, Options, Predicate, ReasonKind, Retain, Test,
 };
-use raftlens_tracer::internal::analysis::figures::{self, WhatIf};
+use raftlens_tracer::internal::analysis::figures;
 use raftlens_tracer::internal::analysis::inputs::Wanted;
 use raftlens_tracer::internal::show::document::{Document, terminal};
 use raftlens_tracer::internal::show::text::{Text, caveats};
@@ -33,6 +34,7 @@ use crate::input::analysis_args::{AnalysisArgs, check_selection};
 use crate::input::backend::with_scheme;
 use crate::input::input_options::InputOptions;
 use crate::output::{self, note};
+use what_if::{Answer, WhatIfArg};
 
 /// The arguments of `raftlens slow`.
 #[derive(Debug, Args)]
@@ -71,10 +73,11 @@ pub(crate) struct SlowArgs {
     /// Also show the time of all reads by wait state.
     #[arg(long)]
     totals: bool,
-    /// Estimate latency without a cause, or with a faster wait state or operation.
-    /// Examples: disk_sync, quorum=-2ms, "GET /cart=-50%". May be repeated.
-    #[arg(long, value_name = "NAME=-TIME")]
-    what_if: Vec<WhatIf>,
+    /// Replay a recording of Raft reads with a change: a setting such as lease=86ms, read=leader, quorum or replica,
+    /// or a cause such as disk_sync or disk_sync=-50%. A wait or an operation, as in quorum=-2ms or "GET /cart=-50%",
+    /// is subtracted from the recorded times instead. May be repeated.
+    #[arg(long, value_name = "CHANGE", value_parser = WhatIfArg::parse)]
+    what_if: Vec<WhatIfArg>,
     /// Print the ClickHouse queries without sending them.
     #[arg(long, conflicts_with_all = ["score", "baseline", "fail_if_slower_than"])]
     dry_run: bool,
@@ -172,7 +175,7 @@ impl SlowArgs {
         });
         options.wanted = draws.then(Wanted::default);
         options.top = self.top;
-        options.what_if.clone_from(&self.what_if);
+        options.what_if = self.what_if.iter().filter_map(WhatIfArg::subtracted).collect();
         options.keeps_stacks = self.format() == SlowFormatArg::Folded;
         options.group_by = match self.group_by {
             GroupBy::Cause | GroupBy::Digest => figures::GroupBy::Cause,
@@ -198,7 +201,7 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
         return database::dry_run(&inputs, &options);
     }
 
-    if options.wanted.is_some() {
+    if options.wanted.is_some() || args.what_if.iter().any(|it| it.replayed().is_some()) {
         crate::input::large_input::make_repeatable(&inputs, &options)?;
     }
     let mut analysis = database::analyze(&inputs, &options)?;
@@ -216,8 +219,16 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
         false => gate::check(&analysis, args.tolerance, &args.fail_if_slower_than)?,
     };
     output::keep_exit_code(code);
-    print(args, &analysis)?;
-    draw(args, &mut analysis)?;
+
+    let picture =
+        args.out.as_deref().filter(|path| picture::is_picture(path) && args.picture.is_none());
+    let answer =
+        Answer::of(&args.what_if, &analysis, &args.inputs, input_options, picture.is_some())?;
+    print(args, &analysis, answer.as_ref())?;
+    match answer.zip(picture) {
+        Some((answer, path)) => answer.draw(path, input_options)?,
+        None => draw(args, &mut analysis)?,
+    }
     Ok(code)
 }
 
@@ -239,7 +250,7 @@ fn warn(args: &SlowArgs, analysis: &Analysis) {
 }
 
 /// Writes the report to standard output, or to the file of `-o`.
-fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
+fn print(args: &SlowArgs, analysis: &Analysis, answer: Option<&Answer>) -> Result<()> {
     let file = args.report_file();
     let is_by_digest = args.group_by == GroupBy::Digest;
     let text = match args.format() {
@@ -250,7 +261,11 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
         }
         SlowFormatArg::Folded => sorted_stacks(analysis),
         SlowFormatArg::Json => {
-            terminal::json(&format!("{:#}", json::report(analysis, is_by_digest))) + "\n"
+            let mut report = json::report(analysis, is_by_digest);
+            if let Some(answer) = answer {
+                answer.add_to(&mut report);
+            }
+            terminal::json(&format!("{report:#}")) + "\n"
         }
         SlowFormatArg::Text | SlowFormatArg::Markdown => {
             let mut document =
@@ -260,6 +275,9 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
                 args.analysis.to_paste(&args.fail_if_slower_than),
             ));
             Text { analysis, is_by_digest, has_totals: args.totals }.render(&mut document);
+            if let Some(answer) = answer {
+                answer.render(&mut document);
+            }
             if let Some(path) = args.embedded_picture() {
                 document.picture(path.to_string_lossy());
             }

@@ -105,7 +105,11 @@ impl Node {
             pd: crate::pd::Pd::default(),
             tracer: Tracer::default(),
             log: Default::default(),
-            watchdog: crate::trace::watchdog::Watchdog::start(StoreId(id), true),
+            watchdog: crate::trace::watchdog::Watchdog::start(
+                StoreId(id),
+                true,
+                &Config::default(),
+            ),
             meter: Default::default(),
             between_work_since: None,
             votes_from,

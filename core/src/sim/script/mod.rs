@@ -41,7 +41,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use self::setup::Setup;
 pub use self::shrink::shrink;
-pub use self::size::{MAX_DETAILED_REQUESTS, count_requests};
+pub use self::size::{MAX_DETAILED_REQUESTS, MAX_REPEATED, MAX_TIME, count_requests};
 use self::stage::{Output, Stage};
 use crate::rules::Rule;
 pub use crate::sim::command::mistake::{Mistake, PlayError};

@@ -7,10 +7,10 @@ use crate::sim::command::words::{Line, Words, lines};
 use crate::sim::script::repeat::schedule;
 
 /// The limit on the requests of all `repeat` lines. The history check keeps each one in memory.
-const MAX_REPEATED: u64 = 1_000_000;
+pub const MAX_REPEATED: u64 = 1_000_000;
 
 /// The limit on the simulated time: a day, in which an idle cluster of three has some 70 million events.
-const MAX_TIME: Duration = Duration::from_secs(86_400);
+pub const MAX_TIME: Duration = Duration::from_secs(86_400);
 
 /// A script with more requests is large. With every function, a follower read has some 100 spans, so this
 /// many have 200,000.

@@ -255,7 +255,7 @@ impl Node {
             pd: self.pd.clone(),
             tracer: self.tracer.clone(),
             log: ThreadLog::default(),
-            watchdog: Watchdog::start(StoreId(self.id), self.incarnation == 1),
+            watchdog: Watchdog::start(StoreId(self.id), self.incarnation == 1, config),
             meter: ThreadMeter::default(),
             between_work_since: None,
             votes_from: now + silence,

@@ -110,7 +110,7 @@ impl WhatIf {
     }
 
     /// Returns the cause that the change names, unless a wait state has that name.
-    pub(crate) fn cause(&self) -> Option<Cause> {
+    pub fn cause(&self) -> Option<Cause> {
         Cause::ALL
             .iter()
             .copied()

@@ -1,0 +1,165 @@
+//! Runs a scenario unchanged and with each change, and predicts only if the first run matches the recording.
+
+use std::io::{self, BufWriter, Write as _};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use anyhow::{Context as _, Result};
+use raftlens_core::sim::script::{PlayError, play};
+use raftlens_tracer::analysis::{Analysis, Cause, Options, analyze};
+use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::internal::show::document::figures::share;
+use tempfile::NamedTempFile;
+
+use super::change::{Change, ChangeError, Mechanism};
+use super::outcome::{Outcome, READ};
+use super::{NoReplay, Scenario};
+use crate::cmd::Usage;
+use crate::cmd::sim::play_stages;
+use crate::output::progress;
+
+/// One simulated run.
+pub(crate) struct Run {
+    pub(crate) outcome: Outcome,
+    /// Its spans, if they were asked for.
+    pub(crate) spans: Option<NamedTempFile>,
+}
+
+/// The run with one change, or why that change cannot be made.
+pub(crate) struct Prediction {
+    pub(crate) change: Change,
+    pub(crate) run: Result<Run, ChangeError>,
+}
+
+/// A faithful replay, and the runs with changes.
+pub(crate) struct Replay {
+    pub(crate) recorded: Outcome,
+    pub(crate) unchanged: Run,
+    pub(crate) predictions: Vec<Prediction>,
+}
+
+/// Replays the scenario of `analysis` with each change. With `keeps_spans`, those runs have their spans too.
+///
+/// # Errors
+/// Fails if a setting is unknown or unsafe, or a temporary file cannot be written.
+pub(crate) fn predict(
+    scenario: &Scenario,
+    analysis: &Analysis,
+    changes: &[Change],
+    keeps_spans: bool,
+) -> Result<Result<Replay, NoReplay>> {
+    let script = scenario.script();
+    if let Err(error) = check_world(&script) {
+        return Ok(Err(NoReplay::Refused(error.to_string())));
+    }
+
+    let mut scripts = Vec::new();
+    for change in changes {
+        let changed = change.applied_to(scenario).map(|it| it.script());
+        if let Some(error) = changed.as_ref().ok().and_then(|script| check_world(script).err()) {
+            return Err(Usage(format!("--what-if {}: {}", change.text, error.why)).into());
+        }
+        scripts.push(changed);
+    }
+
+    let runs = 1 + scripts.iter().flatten().count() as u64;
+    let progress =
+        Progress { done: AtomicU64::new(0), all: runs * scenario.recorded.times.count() };
+    let (unchanged, changed) = std::thread::scope(|scope| {
+        let progress = &progress;
+        let start = |script: String| scope.spawn(move || run(&script, keeps_spans, progress));
+        let threads = Vec::from_iter(scripts.into_iter().map(|script| script.map(start)));
+
+        let unchanged = faithful_run(&script, scenario, analysis, progress);
+        let join = |thread: std::thread::ScopedJoinHandle<'_, _>| {
+            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        };
+        (unchanged, Vec::from_iter(threads.into_iter().map(|thread| thread.map(join))))
+    });
+    progress::set_activity(None);
+
+    let unchanged = match unchanged? {
+        Ok(run) => run,
+        Err(reason) => return Ok(Err(reason)),
+    };
+    let mut predictions = Vec::new();
+    for (change, run) in changes.iter().cloned().zip(changed) {
+        let run = match run {
+            Ok(run) => Ok(run.with_context(|| format!("--what-if {}", change.text))?),
+            Err(error) => Err(error),
+        };
+        predictions.push(Prediction { change, run });
+    }
+    Ok(Ok(Replay { recorded: scenario.recorded.clone(), unchanged, predictions }))
+}
+
+/// Creates only the world of a script, which checks its settings.
+fn check_world(script: &str) -> Result<(), PlayError> {
+    let world = script.lines().find(|line| line.starts_with("world"));
+    play(world.unwrap_or_default(), &[]).map(drop)
+}
+
+/// Runs the unchanged script, and compares its reads and its causes with those of the recording.
+fn faithful_run(
+    script: &str,
+    scenario: &Scenario,
+    analysis: &Analysis,
+    progress: &Progress,
+) -> Result<Result<Run, NoReplay>> {
+    let unchanged = match run(script, true, progress) {
+        Err(error) if error.get_ref().is_some_and(|it| it.is::<PlayError>()) => {
+            return Ok(Err(NoReplay::Refused(error.to_string())));
+        }
+        result => result.context("cannot write the spans of the replay to a temporary file")?,
+    };
+
+    let mut differences = scenario.recorded.differences(&unchanged.outcome);
+    let first = analysis.report().first_finding().and_then(|finding| finding.cause);
+    if let Some((cause, file)) =
+        first.zip(unchanged.spans.as_ref()).filter(|_| differences.is_empty())
+    {
+        let mut options = Options::default();
+        options.threshold_ns = analysis.options().threshold_ns;
+        let replayed = analyze([file.path()], &options)?;
+
+        let mut causes = replayed.report().findings.iter().filter_map(|finding| finding.cause);
+        if !causes.any(|other| is_same_fault(cause, other)) {
+            differences.push(format!("it has no finding of the cause {}", cause.as_str()));
+        }
+    }
+
+    if differences.is_empty() {
+        return Ok(Ok(unchanged));
+    }
+    Ok(Err(NoReplay::Unfaithful(differences.join("; "))))
+}
+
+/// The simulator has one way to stop a thread, whatever stopped the recorded one.
+fn is_same_fault(one: Cause, other: Cause) -> bool {
+    one.nearest() == other.nearest()
+        || Mechanism::of(one).is_some_and(|it| Some(it) == Mechanism::of(other))
+}
+
+/// The reads of all runs.
+struct Progress {
+    done: AtomicU64,
+    all: u64,
+}
+
+fn run(script: &str, keeps_spans: bool, progress: &Progress) -> io::Result<Run> {
+    let mut spans = keeps_spans.then(NamedTempFile::new).transpose()?;
+    let mut output = spans.as_mut().map(BufWriter::new);
+    let mut outcome = Outcome::default();
+
+    play_stages(script, &mut |batch| {
+        let before = outcome.times.count();
+        batch.spans.iter().filter(|span| span.name == READ).for_each(|read| outcome.add(read));
+
+        let added = outcome.times.count() - before;
+        let done = progress.done.fetch_add(added, Ordering::Relaxed) + added;
+        progress::set_activity(Some(format!("replayed {}", share(done, progress.all.max(done)))));
+        output.as_mut().map_or(Ok(()), |output| format::write(&batch, output, Format::OtlpProtobuf))
+    })?;
+
+    output.map_or(Ok(()), |mut output| output.flush())?;
+    Ok(Run { outcome, spans })
+}
